@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -124,6 +124,27 @@ test('names and output cannot break out of a syslog message', () => {
   assert.equal(encodeSyslog(batch), `${message.length + 1} ${message}`);
 });
 
+test('a syslog batch is not shipped if the receiver closes a new connection after reading it', async (t) => {
+  let connections = 0;
+  const server = createTcpServer((socket) => {
+    if (connections++ === 0) socket.once('data', () => socket.end());
+    else socket.resume();
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const address = `tcp://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const sink = openLogSink(
+    { type: 'syslog', address, caFile: '', authorization: null, namespaces: [] },
+    systemClock,
+  );
+  t.after(() => {
+    sink.close();
+    server.close();
+  });
+  await assert.rejects(sink.send(batch, t.signal), /closed a new connection/);
+  for (const _ of [1, 2]) assert.equal(await sink.send(batch, t.signal), 0);
+  assert.equal(connections, 2);
+});
+
 test('an OTLP batch is retried unless the receiver rejects its data, and a hanging request can be aborted', async (t) => {
   const responses = [
     [503, ''],
@@ -138,13 +159,16 @@ test('an OTLP batch is retried unless the receiver rejects its data, and a hangi
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const sink = openLogSink({
-    type: 'otlp',
-    address,
-    caFile: '',
-    authorization: new Secret('Bearer x'),
-    namespaces: [],
-  });
+  const sink = openLogSink(
+    {
+      type: 'otlp',
+      address,
+      caFile: '',
+      authorization: new Secret('Bearer x'),
+      namespaces: [],
+    },
+    systemClock,
+  );
   t.after(() => {
     sink.close();
     server.close();

@@ -5,12 +5,17 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
-import { AppError, fetchHttp, HttpPool, systemCaCertificates } from '#base';
+import { AppError, type Clock, fetchHttp, HttpPool, systemCaCertificates } from '#base';
 import { encodeOtlp, encodeSyslog, type ShippedLines } from './sink-formats.ts';
 import type { LogSinkOptions } from './sink-options.ts';
 
 /** Maximum size in bytes of an OTLP receiver's response. */
 const maxResponseBytes = 64 * 1024;
+/** Milliseconds for which a new syslog connection must stay open before its first batch counts as shipped. */
+const syslogAcceptMs = 1_000;
+
+const closedEarly =
+  'the receiver closed a new connection; check that it expects TLS only for tls://, and requires no client certificate';
 
 /** A connection to a receiver of task logs. */
 export interface LogSink {
@@ -20,15 +25,17 @@ export interface LogSink {
 }
 
 /** Creates the sender for a `log_sink` block. It connects on first use. @throws if the CA file can't be read */
-export function openLogSink(options: LogSinkOptions): LogSink {
+export function openLogSink(options: LogSinkOptions, clock: Clock): LogSink {
   const url = new URL(options.address);
   const secureContext = ['tls:', 'https:'].includes(url.protocol)
     ? createSecureContext({ ca: options.caFile ? readFileSync(options.caFile) : systemCaCertificates() })
     : undefined;
-  return options.type === 'syslog' ? syslogSink(url, secureContext) : otlpSink(url, secureContext, options);
+  return options.type === 'syslog'
+    ? syslogSink(url, secureContext, clock)
+    : otlpSink(url, secureContext, options);
 }
 
-function syslogSink(url: URL, secureContext: SecureContext | undefined): LogSink {
+function syslogSink(url: URL, secureContext: SecureContext | undefined, clock: Clock): LogSink {
   const host = url.hostname.replace(/^\[|\]$/g, '');
   const address = { host, port: Number(url.port) };
   let socket: Socket | undefined;
@@ -38,6 +45,7 @@ function syslogSink(url: URL, secureContext: SecureContext | undefined): LogSink
     async send(batch, signal) {
       signal.addEventListener('abort', close);
       try {
+        const isNew = !socket?.writable;
         if (!socket?.writable) {
           close();
           socket = secureContext
@@ -51,7 +59,10 @@ function syslogSink(url: URL, secureContext: SecureContext | undefined): LogSink
         await new Promise<void>((resolve, reject) => {
           open.write(encodeSyslog(batch), (error) => (error ? reject(error) : resolve()));
         });
-        if (open.destroyed) throw new AppError('unavailable', 'the connection was closed');
+        // Syslog has no acknowledgments, and a receiver rejects a client only after the first write has succeeded.
+        if (isNew) await clock.sleep(syslogAcceptMs, signal);
+        if (!open.writable)
+          throw new AppError('unavailable', isNew ? closedEarly : 'the connection was closed');
         return 0;
       } finally {
         signal.removeEventListener('abort', close);

@@ -143,7 +143,7 @@ export class TaskLogs {
     ]);
     const shipper = new LogShipper(
       { name, path: this.#path('sinks', `${encodeURIComponent(name)}.json`), namespaces: options.namespaces },
-      { ...this.#deps, log: this.#log, sink: openLogSink(options) },
+      { ...this.#deps, log: this.#log, sink: openLogSink(options, this.#deps.clock) },
     );
     this.#shippers.push(shipper);
     this.#work.run(`log sink ${name}`, (signal) => shipper.run(signal));

@@ -2,27 +2,44 @@
 import assert from 'node:assert/strict';
 import { Resolver } from 'node:dns';
 import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
-import { test } from 'node:test';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { rootCertificates } from 'node:tls';
 import { Secret, systemClock } from '#base';
 import { sendNotification } from './send.ts';
 
-test('a mail server in the hosts file is reached while DNS does not respond', async (t) => {
-  for (const method of ['resolve4', 'resolve6'] as const) t.mock.method(Resolver.prototype, method, () => {});
-  const server = createServer((socket) => socket.on('error', () => {}).end('421 try again later\r\n'));
+async function sendTo(t: TestContext, serve: (socket: Socket) => void, CACertPEM = ''): Promise<void> {
+  const server = createServer((socket) => serve(socket.on('error', () => {})));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close());
   const receiver = {
     Format: 'email',
     From: 'serai@example.com',
     To: ['ops@example.com'],
-    CACertPEM: '',
+    CACertPEM,
     url: new Secret(`smtp://localhost:${(server.address() as AddressInfo).port}`),
     signingSecret: new Secret(''),
   };
   const notification = { ID: 'a', Region: 'global', CreateMs: 0, Alerts: [] };
-  await assert.rejects(
-    sendNotification(receiver, notification, { clock: systemClock, signal: t.signal }),
-    /421 try again later/,
-  );
+  await sendNotification(receiver, notification, { clock: systemClock, signal: t.signal });
+}
+
+test('a mail server in the hosts file is reached while DNS does not respond', async (t) => {
+  for (const method of ['resolve4', 'resolve6'] as const) t.mock.method(Resolver.prototype, method, () => {});
+  const sending = sendTo(t, (socket) => socket.end('421 try again later\r\n'));
+  await assert.rejects(sending, /421 try again later/);
+});
+
+test('a target with a CA sends nothing to a mail server without STARTTLS', async (t) => {
+  const commands: string[] = [];
+  const serve = (socket: Socket): void => {
+    socket.write('220 ready\r\n');
+    socket.on('data', (line) => {
+      const [command = ''] = String(line).split(/\s/);
+      commands.push(command);
+      socket.write(command === 'EHLO' ? '250 hello\r\n' : '502 not implemented\r\n');
+    });
+  };
+  await assert.rejects(sendTo(t, serve, rootCertificates[0]));
+  assert.deepEqual(commands, ['EHLO', 'STARTTLS']);
 });

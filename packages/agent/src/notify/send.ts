@@ -136,7 +136,7 @@ async function sendEmail(receiver: Receiver, notification: Notification): Promis
     port,
     secure,
     // A password never crosses a network unencrypted. A local relay often has a certificate that nobody can verify.
-    requireTLS: hasLogin && !isLocal,
+    requireTLS: (hasLogin && !isLocal) || receiver.CACertPEM !== '',
     ignoreTLS: isLocal && receiver.CACertPEM === '',
     ...(hasLogin ? { auth } : {}),
     tls: { ca: trustedCas(receiver) },

@@ -19,6 +19,7 @@ export * from './names/identity-uri.ts';
 export * from './names/name-constraints.ts';
 export * from './names/peer-identity.ts';
 export * from './names/role-name.ts';
+export * from './tls/peer-certificate.ts';
 export * from './tls/revoked.ts';
 export * from './tls/tls-acceptor.ts';
 export * from './tls/tls-connect.ts';

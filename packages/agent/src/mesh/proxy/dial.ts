@@ -64,7 +64,8 @@ export function meshSecureContext(
 /** Returns the mesh identity of a TLS peer, or undefined unless its certificate is verified and has exactly that one name. */
 export function meshPeerOf(socket: TLSSocket, trustDomain: string): MeshIdentity | undefined {
   if (!socket.authorized || socket.isSessionReused()) return undefined;
-  const names = socket.getPeerX509Certificate()?.subjectAltName ?? '';
+  // Node's `getPeerX509Certificate` leaks every issuer in the peer's chain.
+  const names = socket.getPeerCertificate()?.subjectaltname ?? '';
   return names.startsWith('URI:') && !names.includes(',')
     ? parseSpiffeId(names.slice(4), trustDomain)
     : undefined;

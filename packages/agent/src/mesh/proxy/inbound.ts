@@ -129,6 +129,6 @@ async function serve(context: ListenerContext, listener: Inbound, secure: TLSSoc
 }
 
 function certificateProblem(socket: TLSSocket): string {
-  if (!socket.getPeerX509Certificate()) return 'it presented none';
+  if (!socket.getPeerCertificate()?.raw) return 'it presented none';
   return socket.authorized ? 'it names no service of this mesh' : String(socket.authorizationError);
 }

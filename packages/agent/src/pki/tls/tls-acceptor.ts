@@ -5,6 +5,7 @@ import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { AppError, type Logger } from '#base';
 import { type PeerIdentity, peerIdentity } from '../names/peer-identity.ts';
+import { peerCertificate } from './peer-certificate.ts';
 import type { TlsGeneration, TlsStore } from './tls-store.ts';
 
 /** An incoming TLS connection after its handshake, with the verified peer. */
@@ -125,7 +126,7 @@ export class TlsAcceptor {
   ): PeerIdentity | undefined | AppError {
     if (!of.required) return undefined;
     if (socket.isSessionReused()) return new AppError('denied', 'resumed TLS sessions are not accepted');
-    const certificate = socket.getPeerX509Certificate();
+    const certificate = peerCertificate(socket);
     if (!certificate || !socket.authorized) return new AppError('denied', 'the peer showed no certificate');
     const peer = peerIdentity(certificate, of.of.material.alias);
     const reason = this.#store.refusal(peer);

@@ -6,6 +6,7 @@ import { connect, type TLSSocket } from 'node:tls';
 import { AppError } from '#base';
 import { hasRole, type PeerIdentity, peerIdentity } from '../names/peer-identity.ts';
 import { type RoleName, roleName } from '../names/role-name.ts';
+import { peerCertificate } from './peer-certificate.ts';
 import { handshakeFailure } from './tls-acceptor.ts';
 import type { TlsGeneration, TlsStore } from './tls-store.ts';
 
@@ -75,7 +76,7 @@ function verified(
   socket: TLSSocket,
   of: { readonly generation: TlsGeneration; readonly expect: RoleName; readonly store: TlsStore },
 ): PeerIdentity {
-  const certificate = socket.getPeerX509Certificate();
+  const certificate = peerCertificate(socket);
   if (!certificate || !socket.authorized) throw new AppError('denied', 'the server showed no certificate');
   const peer = peerIdentity(certificate, of.generation.material.alias);
   const refusal = of.store.refusal(peer);

@@ -15,8 +15,13 @@ import type { Route } from './route-table.ts';
 export const maxBackendAttempts = 4;
 /** Timeout in milliseconds for a streamed response or WebSocket through the ingress on which no data moves. Then it is closed. */
 const streamIdleTimeoutMs = 3_600_000;
-/** Timeout in milliseconds for a client of the ingress to read more of a response. Then its request is aborted. */
-const slowReaderTimeoutMs = 60_000;
+/**
+ * Timeout in milliseconds for a client of the ingress to read more of a response. Then its request is aborted. Socket
+ * buffers hide a client's progress for up to a few megabytes, which takes minutes on a slow link.
+ */
+const slowReaderTimeoutMs = 600_000;
+/** Timeout in milliseconds for a client of the ingress to end its request after an error or a complete response. */
+const lingerTimeoutMs = 60_000;
 /** Size in bytes up to which a response body fits into the client connection's buffer. */
 const smallBodyBytes = 16 * 1024;
 
@@ -133,8 +138,16 @@ export class Forwarding {
       else this.#fail({ status: 504, text: 'the service did not respond in time' });
       return;
     }
-    const waitsForClient = this.#isOver || output.writableNeedDrain || output.writableEnded;
-    if (this.#idleMs > (waitsForClient ? slowReaderTimeoutMs : streamIdleTimeoutMs)) this.#exchange.abort();
+    if (this.#isOver || output.writableFinished) {
+      if (this.#idleMs > lingerTimeoutMs) this.#exchange.abort();
+      return;
+    }
+    const waitsForClient = output.writableNeedDrain || output.writableEnded;
+    if (this.#idleMs <= (waitsForClient ? slowReaderTimeoutMs : streamIdleTimeoutMs)) return;
+    this.error ||= waitsForClient
+      ? 'the client did not read the response in time'
+      : 'the stream was idle for too long';
+    this.#exchange.abort();
   }
 
   /** Releases the backend, and cancels the request to it if that is unfinished. */

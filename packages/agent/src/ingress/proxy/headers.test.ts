@@ -13,6 +13,8 @@ test("a client behind a trusted proxy never gets that proxy's address, however i
     '10.0.0.9, 203.0.113.9:1, 10.0.0.2:80': '203.0.113.9',
     '::ffff:203.0.113.9': '203.0.113.9',
     '10.0.0.9, hidden': 'unknown',
+    '203.0.113.9,': '203.0.113.9',
+    '203.0.113.9, , 10.0.0.2': '203.0.113.9',
     '': '10.0.0.1',
   };
   for (const [header, client] of Object.entries(expected)) {
@@ -27,6 +29,8 @@ test("the first entry of a trusted proxy's X-Forwarded-Proto decides whether a r
     'https, http': true,
     'https,https': true,
     'http, https': false,
+    wss: true,
+    ws: false,
     httpsx: false,
     '': false,
   };

@@ -24,6 +24,9 @@ const hopByHop: ReadonlySet<string> = new Set([
 const forwarding =
   /^(x[-_]forwarded([-_].*)?|x[-_]real[-_]ip|forwarded|proxy|(true|x)[-_]client[-_]ip|x[-_]original[-_]url|x[-_]rewrite[-_]url)$/;
 
+/** Matches an `X-Forwarded-Proto` whose first entry means TLS. Traefik sends `wss` for WebSockets. */
+const secureProto = /^(https|wss)\s*(,|$)/i;
+
 /**
  * Copies the HTTP headers that the ingress proxy forwards between client and backend, leaving out hop-by-hop headers.
  */
@@ -88,11 +91,11 @@ export function forwardedOrigin(
   for (const hop of String(headers['x-forwarded-for'] ?? '')
     .split(',')
     .reverse()) {
-    if (!isInNetworks(trusted, address) || hop.trim() === '') break;
-    address = addressOfHop(hop.trim());
+    if (!isInNetworks(trusted, address)) break;
+    if (hop.trim() !== '') address = addressOfHop(hop.trim());
   }
   const proto = headers['x-forwarded-proto'];
-  return { address, isSecure: proto === undefined ? peer.isSecure : /^https\s*(,|$)/i.test(String(proto)) };
+  return { address, isSecure: proto === undefined ? peer.isSecure : secureProto.test(String(proto)) };
 }
 
 /** Some proxies append a port. An entry without an address is in no network, so that it doesn't get the proxy's access. */

@@ -34,6 +34,11 @@ interface Usage {
   readonly finished: Map<string, number>;
 }
 
+/** Returns a request target for the access log, without its query or a URL's user info, which often carry secrets. */
+function loggedPath(target: string): string {
+  return (target.split('?', 1)[0] ?? '').replace(/^(\w+:\/\/)[^/]*@/, '$1').slice(0, 256);
+}
+
 /** The reverse proxy that serves the ingress's ports. */
 export class IngressProxy implements KeptService<IngressProxyConfig> {
   readonly #host: KeptWorkerHost<IngressProxyReport>;
@@ -249,8 +254,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
             method: exchange.method.slice(0, 16),
             host: exchange.authority.slice(0, 260),
           },
-          // The query is left out, since it often carries tokens.
-          path: exchange.target.split('?', 1)[0]?.slice(0, 256) ?? '',
+          path: loggedPath(exchange.target),
           ...{ status, duration_ms: Math.round(this.#clock.monotonicMs() - startMs) },
           ...(route && { namespace: route.spec.Namespace, service: route.spec.Service }),
           ...(backend && { alloc_id: backend.target.AllocID }),

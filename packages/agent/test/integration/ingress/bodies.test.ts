@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
+import { until } from '#testing';
 import { routesOf, serve, TestIngress } from './proxy-fixture.ts';
 
 test('small responses arrive whole over one backend connection, and a truncated one is aborted', async (t) => {
@@ -48,4 +49,29 @@ test('a 502 names a service that closes the connection without responding', asyn
   const web = await serve(t, ({ socket }) => socket.destroy());
   const ingress = await TestIngress.start(t, routesOf('host=shop.test', [web]));
   assert.match((await ingress.get('/')).body, /^502 Bad Gateway: the service closed the connection/);
+});
+
+test('a client may pause a download for minutes, and one that never resumes is logged with an error', async (t) => {
+  const size = 1_000_000;
+  const web = await serve(t, (_, response) => response.end(Buffer.alloc(size)));
+  const ingress = await TestIngress.start(t, routesOf('host=shop.test', [web]));
+  const pausedDownload = async (path: string) => {
+    const stream = ingress.newSession().request({ ':authority': 'shop.test', ':path': path });
+    stream.on('error', () => {});
+    await until(() => stream.readableLength >= 65_535);
+    return stream;
+  };
+  const [slow] = await Promise.all([pausedDownload('/slow'), pausedDownload('/stalled')]);
+  await ingress.clock.advance(300_000);
+  assert.equal(Buffer.concat(await slow.toArray()).length, size);
+  await ingress.clock.advance(310_000);
+  const logged = () => ingress.reports.flatMap(({ accessLog }) => accessLog);
+  await until(() => ingress.clock.advance(1_000).then(() => logged().length === 2));
+  assert.deepEqual(
+    logged().map(({ path, error }) => [path, error]),
+    [
+      ['/slow', undefined],
+      ['/stalled', 'the client did not read the response in time'],
+    ],
+  );
 });

@@ -69,3 +69,11 @@ test('an HTTP/2 service may respond with more than 128 headers', async (t) => {
   ]);
   assert.equal(response.match(/^set-cookie:/gm)?.length, cookies.length);
 });
+
+test('the access log leaves out the credentials of a request target that is a URL', async (t) => {
+  const ingress = await TestIngress.start(t);
+  await ingress.raw('https', ['GET https://ann:secret@shop.test/a@b HTTP/1.1', 'Host: shop.test']);
+  await ingress.clock.advance(1_000);
+  const paths = ingress.reports.flatMap(({ accessLog }) => accessLog.map(({ path }) => path));
+  assert.deepEqual(paths, ['https://shop.test/a@b']);
+});

@@ -4,7 +4,7 @@
 
 import type { Allocation } from '@serai/api';
 import { AppError, type Logger } from '#base';
-import { isClientTerminal } from '#model';
+import { isClientTerminal, isServerTerminal } from '#model';
 import type { LocalAllocs } from './alloc-runner/alloc-hook.ts';
 import { AllocRunner } from './alloc-runner/alloc-runner.ts';
 import type { AllocRunnerDependencies, AllocRunnerOptions } from './alloc-runner/alloc-runner-options.ts';
@@ -74,6 +74,10 @@ export class Allocs implements LocalAllocs {
       const runner = this.#add(record.alloc, record);
       runner.start();
       this.#onUpdate(runner, false);
+    }
+    for (const runner of this.#runners.values()) {
+      const previous = runner.isWaiting && !isServerTerminal(runner.alloc) && this.#updatedBy(runner.alloc);
+      if (previous && isServerTerminal(previous.alloc)) runner.prefetchBefore(previous);
     }
     await this.#deps.secrets?.sweep(this.#options.allocDir, (allocId) => this.isAlive(allocId));
   }
@@ -191,6 +195,15 @@ export class Allocs implements LocalAllocs {
     return tasks.some(({ record }) => record.driverTask?.id === taskId && record.state.State !== 'dead');
   }
 
+  predecessorOf({ PreviousAllocation }: Allocation): string {
+    let runner = this.#runners.get(PreviousAllocation);
+    for (let left = this.#runners.size; runner && left > 0; left--) {
+      runner = this.#runners.get(runner.alloc.PreviousAllocation);
+      if (runner?.status.status === 'running' && isServerTerminal(runner.alloc)) return runner.id;
+    }
+    return PreviousAllocation;
+  }
+
   async untilTerminal(allocId: string, signal: AbortSignal): Promise<void> {
     await this.#runners.get(allocId)?.untilFinished(signal);
   }
@@ -201,12 +214,20 @@ export class Allocs implements LocalAllocs {
 
   /** Starts an update's replacement before its predecessor on this node learns of its stop, so that images are pulled first. */
   #startReplacement(alloc: Allocation | undefined, changed: AllocChanges['allocs']): void {
-    const previous = alloc && this.#runners.get(alloc.PreviousAllocation);
-    if (!alloc || previous?.status.status !== 'running') return;
-    const { Migrate, NoShutdownDelay } = changed.get(previous.id)?.DesiredTransition ?? {};
-    if (Migrate || NoShutdownDelay || alloc.Job?.Version === previous.alloc.Job?.Version) return;
+    const previous = alloc && this.#updatedBy(alloc, changed);
+    if (!alloc || !previous) return;
     this.#start(alloc);
     this.#runners.get(alloc.ID)?.prefetchBefore(previous);
+  }
+
+  /** Returns the running allocation that one replaces in an update, unless it must stop without waiting for a pull. */
+  #updatedBy(alloc: Allocation, changed?: AllocChanges['allocs']): AllocRunner | undefined {
+    const previous = this.#runners.get(this.predecessorOf(alloc));
+    if (previous?.status.status !== 'running') return undefined;
+    const { Migrate, NoShutdownDelay } = (changed?.get(previous.id) ?? previous.alloc).DesiredTransition;
+    return Migrate || NoShutdownDelay || alloc.Job?.Version === previous.alloc.Job?.Version
+      ? undefined
+      : previous;
   }
 
   #start(alloc: Allocation): void {

@@ -29,6 +29,11 @@ export interface LocalAllocs {
   /** Resolves when an allocation's tasks have stopped, or immediately if it is not on this node. */
   untilTerminal(allocId: string, signal: AbortSignal): Promise<void>;
   isLocal(allocId: string): boolean;
+  /**
+   * Returns the ID of the allocation that one takes over from, or ''. That is its previous allocation, unless that one
+   * was replaced while it waited for an older allocation, which still runs on this node.
+   */
+  predecessorOf(alloc: Allocation): string;
   /** Streams the ephemeral disk of an allocation on another node as a tar archive, once its tasks have stopped. */
   readDisk(allocId: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
 }

@@ -359,7 +359,11 @@ export class AllocRunner {
   #beginStop(): void {
     if (this.#stopping) return;
     const stop = async (signal: AbortSignal): Promise<void> => {
-      if (this.#replacementReady) await this.#replacementReady;
+      // A further update can bring another replacement meanwhile.
+      for (let awaited: Promise<void> | undefined; awaited !== this.#replacementReady; ) {
+        awaited = this.#replacementReady;
+        await awaited;
+      }
       await this.#services.withdraw(signal);
       await runHooks(
         'prekill',

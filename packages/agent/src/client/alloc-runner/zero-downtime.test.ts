@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { AllocRestart, make, second } from '@serai/api';
 import { ClientHarness, fakeAlloc, fakeTask, mockUpdate } from '#testing';
 
@@ -22,27 +22,87 @@ test('pre_stop runs in the task before its signal, and is killed at its timeout'
   assert.match(JSON.stringify(bench.state(alloc.ID, 'web').Events), /timed out after 20s/);
 });
 
-test('an updated allocation keeps running until its replacement on the same node has its image', async (t) => {
+test('pre_stop interpolates the variables of its task and node', async (t) => {
+  const bench = await ClientHarness.create(t);
+  const PreStop = { Command: '${TOOL}', Args: ['${NOMAD_ALLOC_ID}', '${node.region}'], Timeout: second };
+  const alloc = fakeAlloc([fakeTask('web', { Env: { TOOL: 'drain' }, PreStop })]);
+  bench.server.put(alloc);
+  await bench.untilStatus(alloc.ID, 'running');
+  const task = bench.tasks.of('web');
+  await bench.restart();
+  bench.server.stop(alloc.ID);
+  await bench.until(() => task.execs.length === 1);
+  assert.deepEqual(task.execs[0]?.request.command, ['drain', alloc.ID, 'global']);
+});
+
+/** Runs an allocation, and updates it to a version whose image pull lasts until it is finished or canceled. */
+async function duringPull(t: TestContext) {
   const bench = await ClientHarness.create(t);
   const pull = Promise.withResolvers<void>();
   const pulled: string[] = [];
-  const prefetch = ({ allocId }: { allocId: string }): Promise<void> => {
+  const prefetch = ({ allocId }: { allocId: string }, { signal }: { signal: AbortSignal }): Promise<void> => {
     pulled.push(allocId);
-    return pull.promise;
+    return new Promise((resolve) => {
+      signal.addEventListener('abort', () => resolve());
+      void pull.promise.then(resolve);
+    });
   };
-  Object.assign(bench.driver, { prefetch });
+  // An agent restart creates a new driver, which must prefetch too.
+  let driver = Object.assign(bench.driver, { prefetch });
+  Object.defineProperty(bench, 'driver', {
+    get: () => driver,
+    set: (next: typeof bench.driver) => {
+      driver = Object.assign(next, { prefetch });
+    },
+  });
+  const replace = (PreviousAllocation: string, Version: number): string => {
+    const alloc = fakeAlloc([fakeTask('web')], { job: { Version }, alloc: { PreviousAllocation } });
+    bench.server.stop(PreviousAllocation);
+    bench.server.put(alloc);
+    return alloc.ID;
+  };
   const old = fakeAlloc([fakeTask('web')]);
   bench.server.put(old);
   await bench.untilStatus(old.ID, 'running');
   const task = bench.tasks.of('web');
-  const next = fakeAlloc([fakeTask('web')], { job: { Version: 1 }, alloc: { PreviousAllocation: old.ID } });
-  bench.server.stop(old.ID);
-  bench.server.put(next);
+  const next = replace(old.ID, 1);
   await bench.pass(30_000);
-  assert.deepEqual([pulled, task.stopped], [[next.ID], undefined]);
-  pull.resolve();
-  await bench.untilStatus(old.ID, 'complete');
-  await bench.untilStatus(next.ID, 'running');
+  return { bench, pulled, finishPull: pull.resolve, replace, old: old.ID, task, next };
+}
+
+test('an updated allocation keeps running until its replacement on the same node has its image', async (t) => {
+  const { bench, pulled, finishPull, old, task, next } = await duringPull(t);
+  assert.deepEqual([pulled, task.stopped], [[next], undefined]);
+  finishPull();
+  await bench.untilStatus(old, 'complete');
+  await bench.untilStatus(next, 'running');
+});
+
+test('an updated allocation keeps running through a second update during the pull', async (t) => {
+  const { bench, pulled, finishPull, replace, old, task, next } = await duringPull(t);
+  const last = replace(next, 2);
+  await bench.pass(30_000);
+  assert.deepEqual([pulled, task.stopped, bench.tasks.started.length], [[next, last], undefined, 1]);
+  finishPull();
+  await bench.untilStatus(old, 'complete');
+  await bench.untilStatus(last, 'running');
+});
+
+test('an updated allocation keeps running through an agent restart during the pull', async (t) => {
+  const { bench, pulled, finishPull, old, task, next } = await duringPull(t);
+  await bench.restart();
+  await bench.pass(30_000);
+  assert.deepEqual([pulled, task.stopped], [[next, next], undefined]);
+  finishPull();
+  await bench.untilStatus(old, 'complete');
+  await bench.untilStatus(next, 'running');
+});
+
+test('an updated allocation stops if its replacement is stopped during the pull', async (t) => {
+  const { bench, old, next } = await duringPull(t);
+  bench.server.stop(next);
+  await bench.pass(2_000);
+  assert.equal(bench.state(old, 'web').State, 'dead');
 });
 
 test('a rolling restart happens once, even across an agent restart, and completes after min_healthy_time', async (t) => {

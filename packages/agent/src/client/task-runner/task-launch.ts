@@ -5,6 +5,7 @@
 import type { Allocation } from '@serai/api';
 import { AppError, type Logger } from '#base';
 import { emptyTaskSetup, type StartContext, type TaskDriver, type TaskSetup } from '#drivers';
+import { taskEnv } from '../task/env-builder.ts';
 import type { Redactor } from '../task/redactor.ts';
 import { taskEvents } from '../task/task-events.ts';
 import { addedValues, HookRunner, ownEnv, setupFromJob } from './hook-runner.ts';
@@ -79,6 +80,12 @@ export class TaskLaunch {
     } catch (error) {
       return redactor.text(AppError.from(error).message);
     }
+  }
+
+  /** Replaces the task's and the node's variables in a command for the running process, as in the task's own `args`. */
+  interpolate(command: readonly string[]): readonly string[] {
+    const { process, node, region } = this.#deps;
+    return taskEnv(process.setup?.env ?? {}, { node: node(), region }).replaceConfig(command);
   }
 
   /** Returns the task's driver if it is usable and can download ahead of a start. */

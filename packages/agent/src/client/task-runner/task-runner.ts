@@ -63,7 +63,10 @@ export class TaskRunner {
       requests: this.#requests,
     };
     this.#launch = new TaskLaunch(shared);
-    this.#stop = new TaskStop({ ...shared, exec: (command) => this.exec({ command }) });
+    this.#stop = new TaskStop({
+      ...shared,
+      exec: (command) => this.exec({ command: this.#launch.interpolate(command) }),
+    });
     this.#loop = new TaskLoop(
       { ...shared, launch: this.#launch, stop: this.#stop, control: this },
       record?.restarts,

@@ -22,7 +22,7 @@ export interface TaskStopDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   readonly onStopping?: (signal: AbortSignal) => Promise<void>;
-  /** Runs a command inside the task. */
+  /** Interpolates a command, and runs it inside the task. */
   readonly exec: (command: readonly string[]) => Promise<ExecSession>;
   readonly machine: TaskStateMachine;
   readonly requests: TaskRequests;

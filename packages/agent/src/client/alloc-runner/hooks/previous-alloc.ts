@@ -27,7 +27,7 @@ async function replacePrevious(context: AllocHookContext): Promise<void> {
   const { alloc, group, restored, localAllocs, signal, dir } = context;
   if (restored) return;
   for (const id of alloc.PreemptedAllocations ?? []) await localAllocs.untilTerminal(id, signal);
-  const previous = alloc.PreviousAllocation;
+  const previous = localAllocs.predecessorOf(alloc);
   if (previous === '') return;
   await localAllocs.untilTerminal(previous, signal);
   const disk = group.EphemeralDisk;

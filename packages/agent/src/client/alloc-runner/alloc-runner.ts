@@ -23,15 +23,10 @@ import { AllocTasks } from './alloc-tasks.ts';
 import type { ClientStatus } from './client-status.ts';
 import { deploymentStatusAfterUpdate, withHealth } from './deployment-status.ts';
 import { prerun, runHooks } from './hook-runs.ts';
+import { prefetchImages } from './prefetch.ts';
 import { RecordWriter } from './record-writer.ts';
 import { RollingRestart } from './rolling-restart.ts';
 import { RunLimit } from './run-limit.ts';
-
-/**
- * Maximum time in milliseconds that an updated allocation keeps running while its replacement on the same node pulls
- * images. After it, the allocation stops anyway.
- */
-const maxPrefetchMs = 300_000;
 
 /** Runs one allocation: its hooks, tasks and services, and the persistence of its state. */
 export class AllocRunner {
@@ -194,15 +189,9 @@ export class AllocRunner {
     if (tasks.length === 0) return;
     const { promise, resolve } = Promise.withResolvers<void>();
     previous.#replacementReady = promise;
-    this.#work.run('prefetch', async (signal) => {
-      const late = new AbortController();
-      const timer = this.#deps.clock.after(maxPrefetchMs, () => late.abort());
-      const end = AbortSignal.any([signal, late.signal, this.#cancelHooks.signal, previous.#hurry.signal]);
-      end.addEventListener('abort', () => resolve(), { once: true });
-      // A failed pull is repeated and reported when the task starts.
-      await Promise.allSettled(tasks.map((task) => task.prefetch(end)));
-      timer.cancel();
-      resolve();
+    this.#work.run('prefetch', (signal) => {
+      const signals = [signal, this.#cancelHooks.signal, previous.#hurry.signal];
+      return prefetchImages(tasks, { clock: this.#deps.clock, signals, onEnd: resolve });
     });
   }
 

@@ -27,10 +27,15 @@ export function isVaultConstraintText(text: string): boolean {
   return /^\$\{attr\.vault\.([^}]+\.)?version\} semver >= 0\.6\.1$/.test(text);
 }
 
-/** Returns the job with the constraints that each group's services, Vault and secret blocks imply, without duplicates. */
+/**
+ * Returns the job with the constraints that each group's services, Vault and secret blocks imply, without duplicates,
+ * and without those that Nomad adds to Connect groups.
+ */
 export function withImpliedConstraints(job: Job): Job {
   const groups = job.TaskGroups ?? [];
-  const changed = groups.map((group) => withSecretSources(withServiceDiscovery(group)));
+  const changed = groups.map((group) =>
+    withSecretSources(withServiceDiscovery(withoutConnectConstraints(group))),
+  );
   return changed.every((group, i) => group === groups[i]) ? job : { ...job, TaskGroups: changed };
 }
 
@@ -45,6 +50,13 @@ function withSecretSources(group: TaskGroup): TaskGroup {
     ...[...providers].filter(isSecretPlugin).map(secretPluginConstraint),
   ].filter((each) => !known.has(keyOf(each)));
   return missing.length === 0 ? group : { ...group, Constraints: [...constraints, ...missing] };
+}
+
+/** A job exported from Nomad requires what Envoy needs, such as the consul-cni plugin. The built-in mesh needs none of it. */
+function withoutConnectConstraints(group: TaskGroup): TaskGroup {
+  if (!group.Services?.some(({ Connect }) => Connect)) return group;
+  const kept = group.Constraints?.filter((each) => !isAddedByNomad(each, { usesMesh: true }));
+  return kept && kept.length !== group.Constraints?.length ? { ...group, Constraints: kept } : group;
 }
 
 function withServiceDiscovery(group: TaskGroup): TaskGroup {

@@ -22,7 +22,7 @@ export const maxIngressHeaderBytes = 32 * 1024;
  * Maximum number of fields in an HTTP/2 header block. Each counts as at least 32 bytes, so only the size limit applies.
  * Node's default of 128 is too low, because browsers send each cookie as its own field.
  */
-const maxIngressHeaderFields = maxIngressHeaderBytes / 32;
+export const maxIngressHeaderFields = maxIngressHeaderBytes / 32;
 
 /** The failure of a connection to an ingress backend, before anything was sent. */
 export class ConnectFailure extends Error {}

@@ -6,7 +6,7 @@ import { createServer as createHttp2Server, type ServerHttp2Session } from 'node
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { createServer as createTlsServer, type SecureContext, type TLSSocket } from 'node:tls';
-import { maxIngressHeaderBytes } from './backend.ts';
+import { maxIngressHeaderBytes, maxIngressHeaderFields } from './backend.ts';
 import { type Exchange, http1Exchange, http2Exchange, responseHead, upgradeExchange } from './exchange.ts';
 import { clientLimitKey, type RequestOrigin } from './headers.ts';
 import { ingressAlpnProtocols, ingressTlsSettings } from './tls-settings.ts';
@@ -70,6 +70,7 @@ export class Front {
   });
   readonly #http2 = createHttp2Server({
     settings: { maxConcurrentStreams: maxRequestsPerConnection, maxHeaderListSize: maxIngressHeaderBytes },
+    maxHeaderListPairs: maxIngressHeaderFields,
   });
   readonly #tls = createTlsServer({
     ...ingressTlsSettings,

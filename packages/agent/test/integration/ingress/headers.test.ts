@@ -77,3 +77,10 @@ test('the access log leaves out the credentials of a request target that is a UR
   const paths = ingress.reports.flatMap(({ accessLog }) => accessLog.map(({ path }) => path));
   assert.deepEqual(paths, ['https://shop.test/a@b']);
 });
+
+test('an HTTP/2 client may send more than 128 cookies, each as its own field', async (t) => {
+  const cookies = Array.from({ length: 150 }, (_, i) => `c${i}=1`);
+  const web = await serve(t, ({ headers }, response) => response.end(headers.cookie));
+  const ingress = await TestIngress.start(t, routesOf('host=shop.test', [web]));
+  assert.equal((await ingress.get('/', { cookie: cookies })).body, cookies.join('; '));
+});

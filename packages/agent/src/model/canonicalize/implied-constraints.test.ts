@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ConsulConnect, make } from '@serai/api';
 import { mockJob, mockService, mockTask, mockTaskGroup } from '#testing';
 import { serviceDiscoveryConstraint, withImpliedConstraints } from './implied-constraints.ts';
 
@@ -27,4 +28,19 @@ test('other groups stay the same objects', () => {
   const job = mockJob({ TaskGroups: [mockTaskGroup({ Services: [mockService({ Provider: 'consul' })] })] });
   assert.equal(withImpliedConstraints(job), job);
   assert.deepEqual(constraintsOf({}), []);
+});
+
+test("a Connect group loses the constraints that Nomad generated, and keeps the user's", () => {
+  const own = { LTarget: '${meta.rack}', Operand: '=', RTarget: 'a' };
+  // Nomad 1.11.3 adds these to a group with a transparent proxy.
+  const Constraints = [
+    { LTarget: '${attr.plugins.cni.version.consul-cni}', Operand: 'semver', RTarget: '>= 1.4.2' },
+    { LTarget: '${attr.nomad.version}', Operand: 'semver', RTarget: '>= 1.8.0-dev' },
+    { LTarget: '${attr.consul.version}', Operand: 'semver', RTarget: '>= 1.8.0' },
+    own,
+  ];
+  const service = mockService({ Provider: 'consul' });
+  const Connect = make(ConsulConnect, { Native: true });
+  assert.deepEqual(constraintsOf({ Services: [{ ...service, Connect }], Constraints }), [own]);
+  assert.deepEqual(constraintsOf({ Services: [service], Constraints }), Constraints);
 });

@@ -21,7 +21,7 @@ export interface CommitObjects {
   readonly objects: readonly ApplyObject[];
   readonly warnings: readonly string[];
   /** Some files were not fetched, so nothing may be pruned. */
-  readonly isPartial?: boolean;
+  readonly isPartial: boolean;
 }
 
 /**

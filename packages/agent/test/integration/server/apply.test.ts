@@ -51,7 +51,10 @@ async function start(t: TestContext) {
   const head = { commit: '', objects: [] as ApplyObject[] };
   const cluster = await TestCluster.start(t, {
     dependencies: {
-      readGitSource: async () => ({ commit: head.commit, declared: { objects: head.objects, warnings: [] } }),
+      readGitSource: async () => ({
+        commit: head.commit,
+        declared: { objects: head.objects, warnings: [], isPartial: false },
+      }),
     },
   });
   const failing = new Set(['bad']);

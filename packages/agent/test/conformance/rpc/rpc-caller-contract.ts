@@ -118,6 +118,8 @@ function callContract(name: string, setUp: SetUp): void {
 
   test(`${name}: a time-out rejects and aborts the handler`, async (t) => {
     const { caller, router } = await setUp(t);
+    // Connect first, because a timeout while connecting is a different error.
+    await assert.rejects(caller.call(Status_Leader, query), { code: 'unsupported' });
     const aborted = Promise.withResolvers<void>();
     let started = false;
     router.handle(Status_Leader, async (_, context) => {

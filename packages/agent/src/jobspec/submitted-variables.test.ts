@@ -25,7 +25,7 @@ job "web" {
 }
 `;
 
-/** Returns the stored variables, after checking that they give the same job as the original inputs. */
+/** Returns the stored variables, after checking that they produce the same job as the submitted values. */
 function stored(given: {
   readonly env?: Record<string, string>;
   readonly files?: readonly string[];

@@ -439,6 +439,21 @@ test('a supplied certificate is checked, reported before it expires, and replace
   await assert.rejects(put(), /it is valid from/);
 });
 
+test('a wildcard without a DNS hook is reported from its publication on, with advice on the hook', async (t) => {
+  const { cluster, submit, configure, eventually } = await start(t);
+  await configure({ ACMEDirectory: 'https://127.0.0.1:1/dir', Reservations: { 'example.com': 'default' } });
+  const publishedMs = cluster.clock.nowMs();
+  await submit(jobWith('host=*.example.com'));
+  const issue = async () =>
+    (await cluster.call(Overview_Attention, { Namespace: '*' })).Attention?.Items?.find(
+      ({ Kind }) => Kind === 'ingress-certificate',
+    );
+  await eventually(async () => (await issue()) !== undefined);
+  const { Since, Next } = must(await issue(), 'issue');
+  assert.ok(Date.parse(String(Since)) >= publishedMs - 1_000, String(Since));
+  assert.match(Next, /DNS hook/);
+});
+
 test("the web UI can't take a host that a running job publishes", async (t) => {
   const { cluster, submit, serves, configure } = await start(t);
   await submit(jobWith('host=a.test'));

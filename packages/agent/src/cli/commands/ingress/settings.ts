@@ -127,6 +127,15 @@ their values, and an empty value clears one. Setting -acme accepts that CA's ter
   },
 };
 
+/** Returns a warning for the reservation of a TCP port that ingress nodes use for HTTP or HTTPS by default. */
+export function reservationWarning(name: string): string | undefined {
+  const key = name === 'tcp:80' ? 'http_port' : name === 'tcp:443' ? 'https_port' : undefined;
+  return (
+    key &&
+    `Warning: ${name} is the default ingress.${key}, so only nodes that change that setting can serve it. Reserve another port.`
+  );
+}
+
 /** The `serai ingress reserve` command. */
 export const reserve: Command = {
   usage: 'ingress reserve -namespace=<name> [options] <domain | tcp:port>',
@@ -147,6 +156,8 @@ Wildcard hosts and TCP ports can be published only with a reservation. It needs 
       body: { Reservations: { [name]: namespace } },
     });
     context.ui.output(`Reserved ${name} for namespace "${namespace}"`);
+    const warning = reservationWarning(name);
+    if (warning) context.ui.warn(warning);
     return 0;
   },
 };

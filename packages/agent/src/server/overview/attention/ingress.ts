@@ -2,8 +2,9 @@
 // Attention issues for the ingress's certificates.
 
 import { shellQuote } from '#base';
+import { backdateMs } from '#pki';
 import type { IngressCertificateRow, StateReader } from '#state';
-import { secureHosts, suppliedCertificateId } from '../../ingress/certificates.ts';
+import { type SecureHost, secureHosts, suppliedCertificateId } from '../../ingress/certificates.ts';
 import { ingressRoutes } from '../../ingress/routes.ts';
 import type { Issue } from './issue.ts';
 
@@ -22,6 +23,13 @@ function escalating(
   ];
 }
 
+function orderAdvice(name: string, { obstacle }: SecureHost): string {
+  if (obstacle !== '') return 'configure a DNS hook, or supply a wildcard certificate';
+  return name.startsWith('*.')
+    ? 'check that the servers can reach the CA and the DNS hook, and that the hook publishes the TXT record'
+    : 'check that the servers can reach the CA, that the name resolves to an ingress node, and that the CA can reach its port 80';
+}
+
 /** Returns problems for the attention list: published hosts whose ACME certificate is missing or was not renewed. That of the web UI has no namespace. */
 export function ingressHostIssues(state: StateReader, nowMs: number): readonly Issue[] {
   return [...secureHosts(state, ingressRoutes(state), nowMs)].flatMap(([name, host]): Issue[] => {
@@ -33,9 +41,9 @@ export function ingressHostIssues(state: StateReader, nowMs: number): readonly I
       ...(claim
         ? ({ object: 'job', namespace: claim.Namespace, id: claim.JobID, name: claim.JobID } as const)
         : ({ object: 'certificate', id: row.Serial, name } as const)),
-      next: 'check that the servers can reach the CA, that the name resolves to an ingress node, and that the CA can reach its port 80',
+      next: orderAdvice(name, host),
       command: `serai ingress status -namespace=${shellQuote(claim?.Namespace ?? '*')} ${shellQuote(name)}`,
-      sinceMs: row.FailingSinceMs || row.NotBeforeMs,
+      sinceMs: row.FailingSinceMs || row.NotBeforeMs + (row.Source === 'local' ? backdateMs : 0),
     };
     if (row.Source !== 'acme')
       return why === ''

@@ -111,6 +111,8 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxNamespaceIntentions',
     'maxDestinationIntentions',
     'maxMeshRoots',
+    'maxWorkloadCalls',
+    'maxTaskConnections',
   ],
   Ingress: [
     'maxIngressRoutes',

@@ -32,9 +32,15 @@ export function splitMeshKey(text: string, home = ''): MeshIdentity {
 
 /**
  * Parses a mesh service as `name` (in the namespace `home`) or `namespace/name`. With `wildcards`, the name or both parts
- * may be `*`, and the name's case is ignored, as in Consul's intentions. @throws AppError `invalid`
+ * may be `*`, and the name's case is ignored, as in Consul's intentions. If `home` is `*`, a bare name is invalid.
+ * @throws AppError `invalid`
  */
 export function parseMeshIdentity(text: string, home: string, { wildcards = false } = {}): MeshIdentity {
+  if (home === '*' && !text.includes('/'))
+    throw new AppError(
+      'invalid',
+      `${JSON.stringify(text.slice(0, 300))} needs a namespace: write namespace/name, or select one namespace instead of "*"`,
+    );
   const { namespace, name: given } = splitMeshKey(text, home);
   const name = wildcards ? given.toLowerCase() : given;
   const isAny = wildcards && name === '*';

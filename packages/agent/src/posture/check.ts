@@ -61,7 +61,9 @@ export interface ClusterFacts {
   /** Vault clusters that tasks log in to with their workload identity. */
   readonly identityVaults?: readonly { readonly name: string; readonly address: string }[];
   /** The published ports through which services with a mesh sidecar can be reached directly. */
-  readonly meshBypasses?: readonly Readonly<Record<'job' | 'namespace' | 'service' | 'label', string>>[];
+  readonly meshBypasses?: readonly Readonly<
+    Record<'job' | 'namespace' | 'service' | 'label', string> & { byAddressMode?: true }
+  >[];
   /** The unfinished jobs that the current rules of their namespace would reject. */
   readonly deniedJobs?: readonly Readonly<Record<'job' | 'namespace' | 'reason', string>>[];
   /** The unfinished allocations on a node outside their job's node pool. */

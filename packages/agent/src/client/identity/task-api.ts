@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { AppError, type Logger, SafeDir, type SafeOwner } from '#base';
 import type { TaskContext } from '../task-runner/task-hook.ts';
 
-/** Maximum number of concurrent connections to one task's Task API socket. Further ones are closed. */
+/** Maximum number of concurrent connections to each of a task's sockets: the Task API, Consul's API and the SPIFFE Workload API. Further ones are closed. */
 const maxTaskConnections = 32;
 
 const apiSocketName = 'api.sock';

@@ -66,6 +66,7 @@ test('what would have no effect is rejected or warned about', () => {
     [{ Name: 'api-${node.unique.name}' }, 'errors', /lowercase name/],
     [{ Name: 'db_ns_a' }, 'errors', /aliases of other services/],
     [{ Meta: { mesh_allow: 'web, */db' } }, 'errors', /"\*\/db" is not a mesh service/],
+    [{ Meta: { 'mesh-allow': 'web' } }, 'warnings', /"mesh-allow" allows no caller; did you mean mesh_allow/],
     [{ PortLabel: 'http' }, 'errors', /"http" is not a number or a label/],
     [upstream({ LocalBindPort: 9001 }), 'errors', /both use port 9001/],
     [upstream({ DestinationPeer: 'east' }), 'errors', /destination_peer/],
@@ -146,6 +147,9 @@ test("a published port of a sidecar's application is a bypass", () => {
   ];
   assert.deepEqual(meshBypasses(jobWith({}, { Networks })), [{ service: 'api', label: 'http' }]);
   assert.deepEqual(meshBypasses(jobWith({})), []);
+  assert.deepEqual(meshBypasses(jobWith({ AddressMode: 'alloc' })), [
+    { service: 'api', label: '9001', byAddressMode: true },
+  ]);
 });
 
 test('a published upstream listener bypasses the mesh, unless it is bound to loopback', () => {

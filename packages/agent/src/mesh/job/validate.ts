@@ -4,7 +4,7 @@
 import { isIP } from 'node:net';
 import type { ConsulUpstream, Job, Port, Service, TaskGroup } from '@serai/api';
 import { splitQualifiedServiceName } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, closestMatch } from '#base';
 import { isMeshName, meshKey, parseMeshIdentity } from '../identity.ts';
 import { exposedPathsOf, isEnvoyMetricsPath, sidecarLocalPort, upstreamsByVariable } from './alloc-plan.ts';
 import {
@@ -125,6 +125,9 @@ function checkService(place: Place): void {
     if (allowedCallers(service, job.Namespace).length > maxAllowedCallers)
       throw new AppError('limit', `more than ${maxAllowedCallers} callers; use namespace/* or intentions`);
   });
+  for (const key of Object.keys(service.Meta ?? {}))
+    if (key !== meshAllowKey && closestMatch(key.toLowerCase(), [meshAllowKey]))
+      warn(`meta ${quote(key)} allows no caller; did you mean ${meshAllowKey}?`);
   if (service.CanaryMeta?.[meshAllowKey] !== undefined)
     warn(`${meshAllowKey} has no effect in canary_meta; put it in meta`);
   const isOfGroup = group.Services?.includes(service) === true;
@@ -268,8 +271,15 @@ function checkPorts({ group, service, error, warn }: Place, taken: Map<string, s
     error('another mesh service in the group has the same name');
 }
 
+interface MeshBypass {
+  readonly service: string;
+  readonly label: string;
+  /** Set if the network block does not declare the port, and `address_mode = "alloc"` advertises it. */
+  readonly byAddressMode?: true;
+}
+
 /** Returns the published ports through which a job's sidecar services or their upstreams can be reached without mTLS or intentions. */
-export function meshBypasses(job: Job): { readonly service: string; readonly label: string }[] {
+export function meshBypasses(job: Job): MeshBypass[] {
   return (job.TaskGroups ?? []).flatMap((group) =>
     meshServicesOf(group)
       .filter(({ Connect }) => Connect?.SidecarService)
@@ -288,12 +298,13 @@ export function meshBypasses(job: Job): { readonly service: string; readonly lab
           .filter(isLocal)
           .map(({ Label }) => Label);
         // Other allocations on the bridge may reach a port that is advertised on the allocation's own address.
-        if (labels.length === 0 && service.AddressMode === 'alloc' && local === service.PortLabel)
-          labels.push(local);
+        const byAddressMode =
+          labels.length === 0 && service.AddressMode === 'alloc' && local === service.PortLabel;
+        if (byAddressMode) labels.push(local);
         const closed = transparentClosedPorts(group, service);
         return labels
           .filter((label) => label !== '' && !closed.includes(label))
-          .map((label) => ({ service: service.Name, label }));
+          .map((label) => ({ service: service.Name, label, ...(byAddressMode && { byAddressMode }) }));
       }),
   );
 }

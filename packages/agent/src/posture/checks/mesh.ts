@@ -11,10 +11,12 @@ export const meshChecks: readonly SecurityCheck[] = [
     title: 'Mesh services publish no port beside their sidecar',
     why: 'callers can reach the service there without mTLS or intentions',
     find: ({ meshBypasses = [] }) =>
-      meshBypasses.map(({ job, namespace, service, label }) => ({
+      meshBypasses.map(({ job, namespace, service, label, byAddressMode }) => ({
         where: `job ${job} (${namespace}), service ${service}`,
         what: `its port "${label}" is reachable outside the mesh`,
-        fix: 'remove the port from the network block, give the service its port as a number, and listen on 127.0.0.1',
+        fix: byAddressMode
+          ? 'remove address_mode = "alloc" from the service, and listen on 127.0.0.1'
+          : 'remove the port from the network block, give the service its port as a number, and listen on 127.0.0.1',
       })),
   },
 ];

@@ -129,8 +129,8 @@ function graphEndpoints(context: MeshContext): readonly Endpoint[] {
         if (!sees(splitMeshKey(args.Source, home).namespace))
           rpc.guard.require('read-job', splitMeshKey(args.Destination, home).namespace);
         const [source, destination] = [
-          parseMeshIdentity(args.Source, home),
-          parseMeshIdentity(args.Destination, home),
+          parseMeshIdentity(args.Source, namespaceOf(args)),
+          parseMeshIdentity(args.Destination, namespaceOf(args)),
         ];
         return { index, value: { Explanation: explainMeshEdge(input(sees), source, destination) } };
       }),

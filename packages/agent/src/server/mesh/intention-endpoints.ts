@@ -125,7 +125,8 @@ async function write(
   if (guard) for (const destination of namedDestinations(args, permissions.home)) requireWrite(destination);
   if ((args.Intentions?.length ?? 0) > maxIntentionsPerRequest)
     throw new AppError('limit', `a request may have at most ${maxIntentionsPerRequest} intentions`);
-  const writer = { context, permissions: { home: permissions.home, requireWrite } };
+  const home = args.Namespace === '*' ? '*' : permissions.home;
+  const writer = { context, permissions: { home, requireWrite } };
   const { index, result } = await context.writes.write('apply intentions', (tx) => apply(tx, args, writer));
   return { Applied: result !== undefined, Intentions: result ?? [], Index: index };
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `serai mesh allow`, `deny`, `remove` and `intentions`.
 
-import { MeshIntention, make, routes } from '@serai/api';
+import { ApiError, MeshIntention, make, routes } from '@serai/api';
 import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
@@ -17,6 +17,32 @@ const ends = (of: MeshIntention): [string, string] => [
   `${of.SourceNS}/${of.SourceName}`,
   `${of.DestinationNS}/${of.DestinationName}`,
 ];
+
+/** Whether a `namespace/name`, which may have wildcards, includes all services of another. */
+const covers = (pattern: string, other: string): boolean =>
+  pattern.split('/').every((part, i) => part === '*' || part === other.split('/')[i]);
+
+/**
+ * Describes the connections that an intention covers and that one with the opposite action decides.
+ * @param all Sorted by precedence.
+ */
+function overrides(stored: MeshIntention, all: readonly MeshIntention[]): string[] {
+  const [source, destination] = ends(stored);
+  const narrower = (a: string, b: string): string => (covers(a, b) ? b : a);
+  const applies = (intention: MeshIntention, from: string, to: string): boolean =>
+    covers(ends(intention)[0], from) && covers(ends(intention)[1], to);
+  return all.flatMap((each) => {
+    const [from, to] = [narrower(source, ends(each)[0]), narrower(destination, ends(each)[1])];
+    if (each.Action === stored.Action || !applies(each, from, to)) return [];
+    if (all.find((other) => applies(other, from, to)) !== each) return [];
+    const by = each.JobID
+      ? `the mesh_allow of job ${each.JobID}`
+      : `the intention ${ends(each).join(' => ')}`;
+    return [
+      `${from} => ${to} stays ${each.Action === 'allow' ? 'allowed' : 'denied'} by ${by}, which takes precedence.`,
+    ];
+  });
+}
 
 const setter = (Action: 'allow' | 'deny', effect: string): Command => ({
   usage: `mesh ${Action} [options] <source> <destination>`,
@@ -38,6 +64,15 @@ const setter = (Action: 'allow' | 'deny', effect: string): Command => ({
       client.value(routes.mesh.putIntention, { body }),
     );
     context.ui.output(`${Action === 'allow' ? 'Allowed' : 'Denied'}: ${ends(stored).join(' => ')}`);
+    if (!ends(stored).join().includes('*')) return 0;
+    // The intention is stored, even if the token may not list the others.
+    const all = await client
+      .value(routes.mesh.intentions, { namespace: stored.DestinationNS })
+      .catch((error: unknown) => {
+        if (error instanceof ApiError && error.status === 403) return [];
+        throw error;
+      });
+    for (const line of overrides(stored, all ?? [])) context.ui.warn(line);
     return 0;
   },
 });
@@ -59,12 +94,13 @@ export const remove: Command = {
   run: async (context, flags, args) => {
     exactArgs(args, 2, '<source> <destination>');
     const [source = '', destination = ''] = args;
-    const { client } = connect(context, flags);
+    const { client, namespace } = connect(context, flags);
     await attempting(
       'Error removing the intention',
       client.value(routes.mesh.deleteIntention, { query: { source, destination } }),
     );
-    context.ui.output(`Removed: ${source} => ${destination}`);
+    const names = [source, destination].map((name) => (name.includes('/') ? name : `${namespace}/${name}`));
+    context.ui.output(`Removed: ${names.join(' => ')}`);
     return 0;
   },
 };

@@ -5,7 +5,7 @@ import { ApiError, type MeshEdge, type MeshGraph, routes } from '@serai/api';
 import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
-import { CommandFailure } from '../../failure.ts';
+import { CommandFailure, isCanceled } from '../../failure.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatBytes, formatDuration, formatTime } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
@@ -13,7 +13,8 @@ import { formatList } from '../../output/ui.ts';
 const counts = ({ Open, Connections, Denied, Failed }: MeshEdge): string[] =>
   [Open, Connections, Denied, Failed].map(String);
 
-function sections({ DefaultAllow, Services, Edges, Proxies }: MeshGraph): string[] {
+/** Returns the paragraphs and tables that `serai mesh status` prints. */
+export function statusSections({ DefaultAllow, Services, Edges, Proxies }: MeshGraph): string[] {
   const table = (title: string, head: string[], rows: string[][] = []): string[] =>
     rows.length === 0 ? [] : [`${title}\n${formatList([head, ...rows])}`];
   const services = Services?.map(({ Namespace, Name, JobID, Native, Healthy, Instances }) => [
@@ -24,6 +25,8 @@ function sections({ DefaultAllow, Services, Edges, Proxies }: MeshGraph): string
     ...[edge.Source || '(unknown)', edge.Destination, edge.Allowed ? 'allow' : 'deny', ...counts(edge)],
     formatBytes(edge.BytesSent + edge.BytesReceived),
   ]);
+  // `mesh explain` takes a source, so only this command can show these.
+  const unidentified = Edges?.filter(({ Source, LastError }) => Source === '' && LastError !== '');
   const proxies = Proxies?.map(({ NodeName, Allocations, StateAge, OldCertificates, Problem }) => [
     ...[NodeName, String(Allocations), formatDuration(Math.round(StateAge / 1e9) * 1000)],
     Problem || (OldCertificates > 0 ? `renewing certificates of an old root: ${OldCertificates}` : 'ok'),
@@ -37,6 +40,11 @@ function sections({ DefaultAllow, Services, Edges, Proxies }: MeshGraph): string
       'Connections',
       ['Source', 'Destination', 'Intention', 'Open', 'Total', 'Denied', 'Failed', 'Traffic'],
       edges,
+    ),
+    ...table(
+      'Unknown Callers',
+      ['Destination', 'Last Error'],
+      unidentified?.map(({ Destination, LastError }) => [Destination, LastError]),
     ),
     ...table('Proxies', ['Node', 'Allocations', 'State Age', 'Status'], proxies),
   ];
@@ -54,7 +62,7 @@ Counts are up to 5 seconds old, and restart when a node's agent does.`,
     exactArgs(args, 0, '');
     const value = await connect(context, flags).client.value(routes.mesh.graph, {});
     if (!(await printData(context, flags, { value, schema: schemaOf(routes.mesh.graph) })))
-      context.ui.output(sections(value).join('\n\n'));
+      context.ui.output(statusSections(value).join('\n\n'));
     return 0;
   },
 };
@@ -76,7 +84,9 @@ Requires read-job in the namespace of either service.`,
         query: { source, destination },
       })
       .catch((error: unknown) => {
-        if (!(error instanceof ApiError && error.status === 403)) throw error;
+        if (isCanceled(error)) throw error;
+        if (!(error instanceof ApiError && error.status === 403))
+          throw new CommandFailure('Error explaining the connection', error);
         throw new CommandFailure(
           `Explaining ${source} => ${destination} requires read-job in the namespace of either service (write namespace/name, or set -namespace)`,
           error,

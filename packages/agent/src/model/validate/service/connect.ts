@@ -37,10 +37,7 @@ function validateProxy(errors: ErrorList, proxy: Proxy): void {
     const transparent = proxy.TransparentProxy !== null && proxy.TransparentProxy !== undefined;
     errors.addIf(upstream.DestinationName === '', `upstream ${i + 1} needs a destination_name`);
     const bound = upstream.LocalBindPort > 0 || upstream.LocalBindSocketPath !== '';
-    errors.addIf(
-      !bound && !transparent,
-      `upstream ${quote(upstream.DestinationName)} needs local_bind_port or local_bind_socket_path`,
-    );
+    errors.addIf(!bound && !transparent, `upstream ${quote(upstream.DestinationName)} needs local_bind_port`);
     errors.addIf(
       !['', 'none', 'local', 'remote'].includes(upstream.MeshGateway.Mode),
       `Connect mesh_gateway mode ${quote(upstream.MeshGateway.Mode)} not supported`,

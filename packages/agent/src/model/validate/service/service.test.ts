@@ -165,7 +165,7 @@ test('connect is one of three kinds, and a sidecar needs a bridge', () => {
   assert.match(ofService({ Connect: { Native: true, SidecarService: {} } }), /must be exactly one/);
   const upstream = (over: object) => ({ Connect: { SidecarService: { Proxy: { Upstreams: [over] } } } });
   assert.match(ofService(upstream({ LocalBindPort: 1 }), bridge), /upstream 1 needs a destination_name/);
-  assert.match(ofService(upstream({ DestinationName: 'db' }), bridge), /needs local_bind_port/);
+  assert.match(ofService(upstream({ DestinationName: 'db' }), bridge), /needs local_bind_port(?! or)/);
   assert.equal(ofService(upstream({ DestinationName: 'db', LocalBindPort: 1 }), bridge), '');
   assert.match(ofService({ Connect: { Gateway: {} } }), /One Consul Gateway Configuration must be set/);
   const ingress = (listener: object) => ({ Connect: { Gateway: { Ingress: { Listeners: [listener] } } } });

@@ -67,7 +67,8 @@ const setter = (Action: 'allow' | 'deny', effect: string): Command => ({
     if (!ends(stored).join().includes('*')) return 0;
     // The intention is stored, even if the token may not list the others.
     const all = await client
-      .value(routes.mesh.intentions, { namespace: stored.DestinationNS })
+      .with({ namespace: stored.DestinationNS })
+      .value(routes.mesh.intentions, {})
       .catch((error: unknown) => {
         if (error instanceof ApiError && error.status === 403) return [];
         throw error;

@@ -42,7 +42,13 @@ test('mesh commands and jobs', async (t) => {
       Constraints,
       Networks: [{ Mode: 'bridge' }],
       Services: [
-        { Name: 'api', Provider: 'consul', PortLabel: '9001', Meta, Connect: { SidecarService: { Proxy: proxy } } },
+        {
+          Name: 'api',
+          Provider: 'consul',
+          PortLabel: '9001',
+          Meta,
+          Connect: { SidecarService: { Proxy: proxy } },
+        },
       ],
     });
     const { Networks, Services } = group;

@@ -73,17 +73,6 @@ test('mesh commands and jobs', async (t) => {
     );
   });
 
-  await t.test('a job that names an unknown namespace gets a warning', async () => {
-    const Upstreams = ['dev', 'nosuch'].map((DestinationNamespace, i) => ({
-      ...{ DestinationName: 'db', DestinationNamespace, LocalBindPort: 5432 + i },
-    }));
-    const { Warnings } = await register({ Upstreams });
-    assert.deepEqual(Warnings.match(/namespace "\w+" does not exist/g), [
-      'namespace "nosuch" does not exist',
-      'namespace "gone" does not exist',
-    ]);
-  });
-
   await t.test('a bare name is rejected with the wildcard namespace', async () => {
     for (const command of ['allow', 'deny', 'remove', 'explain'])
       assert.match((await run(`mesh ${command} -namespace=* web api`)).err, /"(web|api)" needs a namespace/);

@@ -40,9 +40,7 @@ test('an agent may fill a share of the memory, which the environment sets', (t) 
   assert.deepEqual(run(t, ['agent', '-dev']).flags, [
     '--disable-sigusr1',
     '--max-old-space-size-percentage=60',
-    '--external-memory-accounted-in-global-limit',
     '--max-semi-space-size=32',
-    '--no-allocation-site-pretenuring',
   ]);
   assert.ok(run(t, ['agent'], { SERAI_HEAP: '40%' }).flags.includes('--max-old-space-size-percentage=40'));
   assert.ok(run(t, ['agent'], { SERAI_HEAP: '8192' }).flags.includes('--max-old-space-size=8192'));

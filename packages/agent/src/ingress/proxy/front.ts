@@ -22,6 +22,12 @@ const ingressHeaderTimeoutMs = 10_000;
 /** Timeout in milliseconds after which the ingress closes a client's connection that has no request. */
 const ingressIdleTimeoutMs = 75_000;
 
+// An upload moves one HTTP/2 flow-control window per round trip, and the proxy buffers a window for each request whose
+// backend is not reading. So a connection has large windows only until it has had many requests with a body at once.
+const largeWindowBytes = 1024 * 1024;
+const smallWindowBytes = 65_535;
+const uploadsWithLargeWindows = 6;
+
 /** The peer of a connection to the ingress. */
 export interface Peer extends RequestOrigin {
   readonly isTrustedProxy: boolean;
@@ -51,6 +57,20 @@ interface FrontHandlers {
 export const peerAddress = (socket: Socket): string =>
   (socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '');
 
+/** Opens a connection's flow-control window, and shrinks its streams' windows once it has many uploads. */
+function manageWindows(session: ServerHttp2Session): void {
+  session.setLocalWindowSize(largeWindowBytes);
+  let uploads = 0;
+  session.on('stream', function count(stream) {
+    if (stream.endAfterHeaders) return;
+    uploads += 1;
+    stream.once('close', () => uploads--);
+    if (uploads <= uploadsWithLargeWindows) return;
+    session.off('stream', count);
+    session.settings({ initialWindowSize: smallWindowBytes });
+  });
+}
+
 /** Accepts the ingress's client connections and turns them into requests. */
 export class Front {
   readonly #handlers: FrontHandlers;
@@ -69,7 +89,13 @@ export class Front {
       !Number(headers['content-length']),
   });
   readonly #http2 = createHttp2Server({
-    settings: { maxConcurrentStreams: maxRequestsPerConnection, maxHeaderListSize: maxIngressHeaderBytes },
+    settings: {
+      maxConcurrentStreams: maxRequestsPerConnection,
+      maxHeaderListSize: maxIngressHeaderBytes,
+      initialWindowSize: largeWindowBytes,
+    },
+    // Megabytes, above what the windows allow. Node resets streams beyond it.
+    maxSessionMemory: 20,
     maxHeaderListPairs: maxIngressHeaderFields,
   });
   readonly #tls = createTlsServer({
@@ -179,6 +205,7 @@ export class Front {
     this.#http2.once('session', (session) => {
       connection.session = session;
       session.on('error', () => session.destroy());
+      manageWindows(session);
       session.on('stream', (stream, headers) => {
         stream.on('error', () => {});
         this.#dispatch(socket, http2Exchange(stream, headers));

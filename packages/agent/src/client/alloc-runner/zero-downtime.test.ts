@@ -22,6 +22,36 @@ test('pre_stop runs in the task before its signal, and is killed at its timeout'
   assert.match(JSON.stringify(bench.state(alloc.ID, 'web').Events), /timed out after 20s/);
 });
 
+async function duringPreStop(t: TestContext, Timeout: number) {
+  const bench = await ClientHarness.create(t);
+  const alloc = fakeAlloc([fakeTask('web', { PreStop: { Command: 'drain', Args: [], Timeout } })]);
+  bench.server.put(alloc);
+  await bench.untilStatus(alloc.ID, 'running');
+  const task = bench.tasks.of('web');
+  bench.server.stop(alloc.ID);
+  await bench.until(() => task.execs.length === 1);
+  const finalEvents = async (): Promise<string> => {
+    await bench.untilStatus(alloc.ID, 'complete');
+    return JSON.stringify(bench.state(alloc.ID, 'web').Events);
+  };
+  return { bench, task, finalEvents };
+}
+
+test("a pre_stop timeout names the client's limit if that shortened it", async (t) => {
+  const { bench, finalEvents } = await duringPreStop(t, 600 * second);
+  await bench.pass(25_000);
+  assert.match(await finalEvents(), /timed out after 30s, the client's max_kill_timeout/);
+});
+
+test('a killed pre_stop command is a failure only if its task keeps running', async (t) => {
+  for (const endsTask of [true, false]) {
+    const { bench, task, finalEvents } = await duringPreStop(t, 20 * second);
+    task.execs[0]?.exit(137);
+    if (endsTask) bench.tasks.exit('web', 0);
+    assert.equal(/exited with code 137/.test(await finalEvents()), !endsTask);
+  }
+});
+
 test('pre_stop interpolates the variables of its task and node', async (t) => {
   const bench = await ClientHarness.create(t);
   const PreStop = { Command: '${TOOL}', Args: ['${NOMAD_ALLOC_ID}', '${node.region}'], Timeout: second };

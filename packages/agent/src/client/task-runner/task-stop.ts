@@ -14,6 +14,11 @@ import type { KillRequest, TaskRequests } from './task-requests.ts';
 import { taskDefinition } from './task-runner-options.ts';
 import type { TaskStateMachine } from './task-state.ts';
 
+/** The exit code of a command that got SIGKILL. */
+const killedExitCode = 137;
+/** How long a driver may take to report that a task has exited, in milliseconds. */
+const exitReportMs = 2_000;
+
 /** The process, state and kill timeout limit that a task runner needs to stop a task. */
 export interface TaskStopDependencies {
   readonly taskName: string;
@@ -120,12 +125,23 @@ export class TaskStop {
     try {
       const session = await exec([Command, ...(Args ?? [])]);
       const { exitCode } = await scriptResult(session, AbortSignal.any([late.signal, requests.detachSignal]));
-      if (exitCode !== 0) fail(`exited with code ${exitCode}`);
+      // A command that ends its task is killed with the task's container.
+      const hasEndedTask = exitCode === killedExitCode && (await this.#exitsSoon());
+      if (exitCode !== 0 && !hasEndedTask) fail(`exited with code ${exitCode}`);
     } catch (error) {
-      if (late.signal.aborted) fail(`timed out after ${formatDuration(timeoutMs * 1e6)}`);
+      const limit = Timeout / 1e6 > maxKillTimeoutMs ? ", the client's max_kill_timeout" : '';
+      if (late.signal.aborted) fail(`timed out after ${formatDuration(timeoutMs * 1e6)}${limit}`);
       else if (!requests.detached) fail(`could not be run: ${AppError.from(error).message}`);
     } finally {
       timer.cancel();
     }
+  }
+
+  async #exitsSoon(): Promise<boolean> {
+    const late = new AbortController();
+    const timer = this.#deps.clock.after(exitReportMs, () => late.abort());
+    const result = await this.#deps.process.wait(late.signal);
+    timer.cancel();
+    return result !== undefined;
   }
 }

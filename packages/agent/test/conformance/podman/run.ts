@@ -212,7 +212,7 @@ async function options({ shop }: Scene): Promise<void> {
     /^pid (?!1$)/m,
     /^10\.0\.0\.7\s+db$/m,
     /^::1\s+six$/m,
-    /^CapBnd:\s+00000000a80405fa\nNoNewPrivs:\s+1\n333\n900\n100\n50\n67108864\nend/m,
+    /^CapBnd:\s+00000000800405fa\nNoNewPrivs:\s+1\n333\n900\n100\n50\n67108864\nend/m,
   ])
     assert.match(output, expected);
   const maps = 'cat /proc/self/uid_map; id -u; touch /local/x /alloc/x';

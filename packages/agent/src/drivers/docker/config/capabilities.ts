@@ -71,3 +71,21 @@ export function containerCapabilities({
     : dockerDefault.filter((name) => allowsAll || allowed.includes(name));
   return [...new Set([...base.filter((name) => !dropped.includes(name)), ...added])].sort();
 }
+
+/** Capabilities added in Linux 5.8 and later. They are not among Podman's defaults, and older kernels lack them. */
+const recentCapabilities: readonly string[] = ['PERFMON', 'BPF', 'CHECKPOINT_RESTORE'];
+
+/**
+ * Returns the lists that limit a Podman container to `capabilities`. Unlike Docker, Podman grants every added capability
+ * to a non-root user too. So only those in the task's `cap_add` are added, and the rest come from Podman's defaults.
+ */
+export function podmanCapabilityLists(
+  capabilities: readonly string[],
+  add: readonly string[],
+): { readonly CapAdd: readonly string[]; readonly CapDrop: readonly string[] } {
+  const requested = add.map(capabilityName);
+  const added = capabilities.filter((name) => requested.includes(name) || requested.includes('ALL'));
+  if (added.length === capabilities.length) return { CapAdd: added, CapDrop: ['ALL'] };
+  const others = allCapabilities.filter((name) => !capabilities.includes(name));
+  return { CapAdd: added, CapDrop: others.filter((name) => !recentCapabilities.includes(name)) };
+}

@@ -47,7 +47,12 @@ const task: TaskStart = {
   logs: zero(LogConfig),
 };
 
-function requestOf(config: Config, plugin: Config = {}, overrides: Partial<TaskStart> = {}) {
+function requestOf(
+  config: Config,
+  plugin: Config = {},
+  overrides: Partial<TaskStart> = {},
+  isPodman = false,
+) {
   const context = { task: { ...task, ...overrides }, plugin: parsePluginConfig(plugin) };
   const parsed = parseDockerTaskConfig({ image: 'app:1', ...config });
   const mounts = containerMounts(parsed, context);
@@ -56,7 +61,7 @@ function requestOf(config: Config, plugin: Config = {}, overrides: Partial<TaskS
     config: parsed,
     image: 'id',
     mounts,
-    isPodman: false,
+    isPodman,
     coreMhz: 2000,
   });
   return { ...body, host: body['HostConfig'] as Record<string, unknown> } as Record<string, unknown> & {
@@ -179,6 +184,23 @@ test('privileges: none new, unless a capability was given or the job says so', (
   assert.deepEqual(options({ cap_add: ['ipc_lock'] }), []);
   assert.deepEqual(options({ security_opt: ['no-new-privileges=false'] }), ['no-new-privileges=false']);
   assert.throws(() => requestOf({ ulimit: [{ nofile: 'many' }] }), /"ulimit" nofile must be a number/);
+});
+
+test('Podman adds only the capabilities in cap_add, because it grants them to non-root users too', () => {
+  const listsOf = (config: Config, plugin: Config = {}) => {
+    const { host } = requestOf(config, plugin, {}, true);
+    return { add: host['CapAdd'], drop: host['CapDrop'] as string[] };
+  };
+  const { add, drop } = listsOf({ cap_drop: ['kill'] });
+  assert.deepEqual(add, []);
+  assert.deepEqual(
+    ['ALL', 'CHOWN', 'KILL', 'NET_RAW', 'SYS_ADMIN'].filter((name) => drop.includes(name)),
+    ['KILL', 'NET_RAW', 'SYS_ADMIN'],
+  );
+  assert.deepEqual(listsOf({ cap_add: ['cap_chown'] }).add, ['CHOWN']);
+  assert.ok(listsOf({}, { allow_caps: ['chown'] }).drop.includes('SETUID'));
+  assert.deepEqual(listsOf({ cap_add: ['chown'], cap_drop: ['all'] }), { add: ['CHOWN'], drop: ['ALL'] });
+  assert.deepEqual(listsOf({ cap_add: ['all'] }, { allow_caps: ['all'] }).add, ['ALL']);
 });
 
 test('containers that are swept: of unknown allocations, and old ones that no task leads to', () => {

@@ -4,7 +4,7 @@
 import type { DockerDevice, DockerTaskConfig } from '#model';
 import { noMemoryLimit } from '#model';
 import type { TaskStart } from '../../contract.ts';
-import { containerCapabilities } from '../config/capabilities.ts';
+import { containerCapabilities, podmanCapabilityLists } from '../config/capabilities.ts';
 import { isNvidiaDevice } from '../config/permissions.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
 import { engineMounts } from './engine-mounts.ts';
@@ -54,7 +54,7 @@ export function containerCreateRequest(input: CreateInput): Readonly<Record<stri
     HostConfig: {
       ...hostConfig(input),
       ...resourcesOf(input),
-      ...securityOf(config, plugin),
+      ...securityOf(config, plugin, input),
       ...network.host,
     },
     NetworkingConfig: network.networkingConfig,
@@ -150,7 +150,11 @@ function resourcesOf({ config, task, coreMhz }: CreateInput): Readonly<Record<st
   };
 }
 
-function securityOf(config: DockerTaskConfig, plugin: DockerPluginConfig): Readonly<Record<string, unknown>> {
+function securityOf(
+  config: DockerTaskConfig,
+  plugin: DockerPluginConfig,
+  { isPodman }: Pick<CreateInput, 'isPodman'>,
+): Readonly<Record<string, unknown>> {
   const { privileged, cap_add: add, cap_drop: drop } = config;
   const pids = config.pids_limit === 0 ? plugin.pids_limit : config.pids_limit;
   const limits = pids > 0 ? { PidsLimit: pids } : {};
@@ -166,8 +170,7 @@ function securityOf(config: DockerTaskConfig, plugin: DockerPluginConfig): Reado
   const options = isExplicit || add.length > 0 ? [] : ['no-new-privileges'];
   return {
     ...limits,
-    CapDrop: ['ALL'],
-    CapAdd: capabilities,
+    ...(isPodman ? podmanCapabilityLists(capabilities, add) : { CapDrop: ['ALL'], CapAdd: capabilities }),
     SecurityOpt: [...options, ...config.security_opt],
   };
 }

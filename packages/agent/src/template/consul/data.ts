@@ -13,6 +13,7 @@ import {
 } from '../source/dependency.ts';
 import { defineFunction, defineStringFunction, intArg, stringArg, variadic } from '../values/arguments.ts';
 import { textOfBytes } from '../values/bytes.ts';
+import { trimSpace } from '../values/strings.ts';
 import type { FunctionTable, TemplateFunction, Value } from '../values/value.ts';
 import {
   dependencyLabel,
@@ -139,7 +140,7 @@ function writtenData(pairs: readonly Value[]): Readonly<Record<string, string>> 
     texts.map((pair) => {
       const at = pair.indexOf('=');
       if (at < 0) throw new Error('arguments after the path must have the form key=value');
-      return [pair.slice(0, at).trim(), pair.slice(at + 1).trim()];
+      return [trimSpace(pair.slice(0, at)), trimSpace(pair.slice(at + 1))];
     }),
   );
 }

@@ -14,7 +14,15 @@ import { fromBase64 } from '../values/base64.ts';
 import { bytesOfText } from '../values/bytes.ts';
 import { checkStringLength } from '../values/limits.ts';
 import { compilePattern, patternWeight, replaceMatches } from '../values/regex.ts';
-import { lowerCase, replaceAll, splitText, trimCutset, trimSuffix, upperCase } from '../values/strings.ts';
+import {
+  lowerCase,
+  replaceAll,
+  splitText,
+  trimCutset,
+  trimSpace,
+  trimSuffix,
+  upperCase,
+} from '../values/strings.ts';
 import type { FunctionTable } from '../values/value.ts';
 
 /** Spaces before each line that is not empty. */
@@ -35,7 +43,7 @@ function titled(text: string): string {
 const urlSafe = (text: string): string => text.replaceAll('+', '-').replaceAll('/', '_');
 
 function split(by: string, text: string): readonly string[] {
-  const inner = text.trim();
+  const inner = trimSpace(text);
   return inner === '' ? [] : splitText(inner, by);
 }
 
@@ -52,7 +60,7 @@ export const textFunctions: FunctionTable = {
     text.startsWith(start) ? text.slice(start.length) : text,
   ),
   trimSuffix: defineStringFunction(2, (end = '', text = '') => trimSuffix(text, end)),
-  trimSpace: defineStringFunction(1, (text = '') => text.trim()),
+  trimSpace: defineStringFunction(1, (text = '') => trimSpace(text)),
   split: defineStringFunction(2, (by = '', text = '') => split(by, text)),
   splitToMap: defineStringFunction(3, (by = '', colon = '', text = '') =>
     mapFrom(

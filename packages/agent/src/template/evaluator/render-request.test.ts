@@ -75,3 +75,8 @@ test('random functions derive their bytes from the seed as earlier releases did'
   const expected = createHmac('sha256', seed).update('1 0 t').digest('base64');
   assert.equal(render('{{ sprig_randBytes 32 }}'), expected);
 });
+
+test('trimming removes U+0085 and keeps a byte order mark, as in Go', () => {
+  for (const call of ['trimSpace', 'sprig_trim', 'split "," | join ","'])
+    assert.equal(render(`[{{ " \\u0085a\\ufeff\\n" | ${call} }}]`), '[a\ufeff]', call);
+});

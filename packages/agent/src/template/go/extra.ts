@@ -2,6 +2,7 @@
 // Additional functions for the CLI's `-t` templates. The value is the last argument, so that it can be piped in.
 
 import { formatGoValue, goQuote } from '../values/print.ts';
+import { trimSpace } from '../values/strings.ts';
 import {
   compareBytes,
   type FunctionTable,
@@ -80,8 +81,8 @@ export const extraFunctions: FunctionTable = {
   toUpper: on(1, (text = '') => text.toUpperCase()),
   lower: on(1, (text = '') => text.toLowerCase()),
   toLower: on(1, (text = '') => text.toLowerCase()),
-  trim: on(1, (text = '') => text.trim()),
-  trimSpace: on(1, (text = '') => text.trim()),
+  trim: on(1, (text = '') => trimSpace(text)),
+  trimSpace: on(1, (text = '') => trimSpace(text)),
   trimPrefix: on(2, (prefix = '', text = '') => (text.startsWith(prefix) ? text.slice(prefix.length) : text)),
   trimSuffix: on(2, (suffix = '', text = '') =>
     suffix !== '' && text.endsWith(suffix) ? text.slice(0, -suffix.length) : text,

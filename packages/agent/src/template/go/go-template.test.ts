@@ -130,3 +130,18 @@ test('a template can be run over many values', () => {
     ['a', 'b'],
   );
 });
+
+test('printf rounds an exact tie to the even digit', () => {
+  assert.equal(
+    run('{{ printf "%.0f %.0f %.0f %.0f %.1f %.2f %.2f" 382.5 0.5 1.5 -2.5 1.25 0.125 2.675 }}'),
+    '382 0 2 -2 1.2 0.12 2.67',
+  );
+  assert.equal(
+    run('{{ printf "%.1e %.2g %.3v %.0e %.0e %.1g" 1.25 0.125 1.125 25.0 9.5 0.0 }}'),
+    '1.2e+00 0.12 1.12 2e+01 1e+01 0',
+  );
+});
+
+test('printf writes more than 100 digits', () => {
+  assert.equal(run('{{ printf "%.120f" 0.5 }}'), `0.5${'0'.repeat(119)}`);
+});

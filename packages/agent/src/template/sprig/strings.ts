@@ -13,7 +13,15 @@ import {
 import { bytesOfText, textOfBytes } from '../values/bytes.ts';
 import { checkStringLength } from '../values/limits.ts';
 import { formatGoValue, goQuote } from '../values/print.ts';
-import { lowerCase, replaceAll, splitText, trimCutset, trimSuffix, upperCase } from '../values/strings.ts';
+import {
+  lowerCase,
+  replaceAll,
+  splitText,
+  trimCutset,
+  trimSpace,
+  trimSuffix,
+  upperCase,
+} from '../values/strings.ts';
 import { compareBytes, type FunctionTable, isList, isNil, type Value } from '../values/value.ts';
 
 /** Converts any value to a string, like sprig's `toString`. */
@@ -126,7 +134,7 @@ const hashed = (algorithm: string) =>
 const present = (values: readonly Value[]): readonly Value[] => values.filter((value) => !isNil(value));
 
 const cutting: FunctionTable = {
-  trim: defineStringFunction(1, (text = '') => text.trim()),
+  trim: defineStringFunction(1, (text = '') => trimSpace(text)),
   trimAll: defineStringFunction(2, (cutset = '', text = '') => trimCutset(text, cutset)),
   trimall: defineStringFunction(2, (cutset = '', text = '') => trimCutset(text, cutset)),
   trimSuffix: defineStringFunction(2, (end = '', text = '') => trimSuffix(text, end)),

@@ -2,6 +2,7 @@
 // Go's formatted printing.
 
 import { bytesOfText } from './bytes.ts';
+import { fixedDecimal, scientificDecimal } from './decimal.ts';
 import { maxPrintWidth } from './limits.ts';
 import { formatExponent, formatGoFloat, formatGoValue, goQuote, isPrintable } from './print.ts';
 import { GoDuration, GoFloat, GoMap, GoNumber, GoStruct, isList, typeName, type Value } from './value.ts';
@@ -220,11 +221,8 @@ function floatingText(value: number, verb: string, spec: Spec): string | undefin
   return pad(sign + digits, { ...spec, zero: false });
 }
 
-/** Maximum precision in digits that toFixed and toExponential accept. Higher values are clamped. */
-const maxDigits = 100;
-
 function finiteText(value: number, verb: string, spec: Spec): string | undefined {
-  const digits = Math.min(maxDigits, spec.precision ?? 6);
+  const digits = spec.precision ?? 6;
   switch (verb) {
     case 'v':
       return spec.precision === undefined ? formatGoFloat(value) : generalText(value, digits, 'e');
@@ -235,7 +233,7 @@ function finiteText(value: number, verb: string, spec: Spec): string | undefined
         : generalText(value, digits, verb === 'G' ? 'E' : 'e');
     case 'f':
     case 'F':
-      return fixed(value, digits);
+      return fixedDecimal(value, digits);
     case 'e':
     case 'E':
       return exponential(value, digits, verb);
@@ -244,24 +242,18 @@ function finiteText(value: number, verb: string, spec: Spec): string | undefined
   }
 }
 
-/** toFixed gives up at 1e21: then every digit of the integer is written. */
-function fixed(value: number, digits: number): string {
-  if (Math.abs(value) < 1e21) return Object.is(value, -0) ? `-${(0).toFixed(digits)}` : value.toFixed(digits);
-  return `${BigInt(value)}${digits === 0 ? '' : `.${'0'.repeat(digits)}`}`;
-}
-
 function exponential(value: number, digits: number, letter: string): string {
-  const [mantissa = '', power = '0'] = value.toExponential(digits).split('e');
-  return `${mantissa}${letter}${formatExponent(Number(power))}`;
+  const { mantissa, power } = scientificDecimal(value, digits);
+  return `${mantissa}${letter}${formatExponent(power)}`;
 }
 
 /** %g with a precision: significant digits, without trailing zeros. */
 function generalText(value: number, precision: number, letter: string): string {
   const significant = Math.max(1, precision);
-  const power = value === 0 ? 0 : Number(value.toExponential(significant - 1).split('e')[1]);
+  const { mantissa, power } = scientificDecimal(value, significant - 1);
   const trim = (text: string): string => (text.includes('.') ? text.replace(/\.?(?<!0)0+$/, '') : text);
-  if (power >= -4 && power < significant) return trim(fixed(value, Math.max(0, significant - 1 - power)));
-  const [mantissa = ''] = value.toExponential(significant - 1).split('e');
+  if (power >= -4 && power < significant)
+    return trim(fixedDecimal(value, Math.max(0, significant - 1 - power)));
   return `${trim(mantissa)}${letter}${formatExponent(power)}`;
 }
 

@@ -13,6 +13,16 @@ export function trimCutset(text: string, cutset: string): string {
   return characters.slice(from, to).join('');
 }
 
+const whiteSpace = /\p{White_Space}/u;
+
+/** Removes leading and trailing white space, like Go's `strings.TrimSpace`: U+0085 counts, and U+FEFF does not. */
+export function trimSpace(text: string): string {
+  let [from, to] = [0, text.length];
+  while (from < to && whiteSpace.test(text.charAt(from))) from += 1;
+  while (to > from && whiteSpace.test(text.charAt(to - 1))) to -= 1;
+  return text.slice(from, to);
+}
+
 /**
  * Splits a string at a separator for a template function. Throws if there are more parts than a template's list size
  * limit allows.

@@ -180,7 +180,11 @@ test('published services on two machines get certificates and lose no request', 
   await t.test('a failed order is explained, and the valid certificate is still served', async () => {
     const record = JSON.stringify({ host: `${shop}.`, addresses: [visitor.address] });
     await curlOn(server, ['-d', record, 'http://127.0.0.1:8055/add-a']);
-    await server.ok(['ingress', 'certificate', 'renew', shop]);
+    // The suggested command must find a host outside the operator's current namespace.
+    assert.match(
+      await server.ok(['ingress', 'certificate', 'renew', shop]),
+      /"serai ingress status -namespace='\*' shop.example.com" shows the result/,
+    );
     await holds('the failure is reported', async () =>
       assert.match(
         await red.ok('ingress', 'status', shop),

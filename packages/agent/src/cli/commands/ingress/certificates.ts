@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { routes } from '@serai/api';
-import { systemRandom, UsageError } from '#base';
+import { shellQuote, systemRandom, UsageError } from '#base';
 import { maxPemBytes } from '#pki';
 import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
@@ -56,7 +56,8 @@ apply. Renewals are otherwise automatic.`,
     exactArgs(args, 1, 'the host name');
     const name = args[0]?.toLowerCase() ?? '';
     await connect(context, flags).client.value(routes.ingress.renew, { params: { name } });
-    context.ui.output(`Requested a new certificate for ${name}. "serai ingress status" shows the result.`);
+    const command = `serai ingress status -namespace='*' ${shellQuote(name)}`;
+    context.ui.output(`Requested a new certificate for ${name}. "${command}" shows the result.`);
     return 0;
   },
 };

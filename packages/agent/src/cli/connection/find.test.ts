@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { ApiClient, ApiError } from '@serai/api';
 import { FakeTransport } from '#testing';
 import type { Api } from './api.ts';
-import { evenPrefix, findAlloc, findJob, findNode, undefinedIfNotFound } from './find.ts';
+import { evenPrefix, findAlloc, findJob, findJobId, findNode, undefinedIfNotFound } from './find.ts';
 
 const ids = ['ab120000-0000-4000-8000-000000000000', 'ab130000-0000-4000-8000-000000000000'];
 
@@ -57,6 +57,22 @@ test('an allocation is looked for in all namespaces, unless one was named', asyn
   assert.deepEqual(
     transport.requests.map((request) => request.path),
     ['/v1/allocations?namespace=*&prefix=ab', '/v1/allocations?namespace=default&prefix=ab'],
+  );
+});
+
+test('a token without list-jobs names a job by its exact ID', async () => {
+  const denied = { status: 403, body: 'Permission denied' };
+  const transport = new FakeTransport().on('GET /v1/jobs', denied).on('GET /v1/job/web', denied);
+  assert.deepEqual(await findJobId(api(transport), 'web'), { ID: 'web', Namespace: 'default' });
+  await assert.rejects(findJob(api(transport), 'web'), { status: 403 });
+  await assert.rejects(findJobId({ ...api(transport), namespace: '*' }, 'web'), { status: 403 });
+
+  transport.on('GET /v1/job/web', { body: { ID: 'web', Stop: true, Status: 'dead' } });
+  transport.on('GET /v1/job/web/summary', { body: { JobID: 'web' } });
+  const { Stop, Status, Periodic, ParameterizedJob, JobSummary } = await findJob(api(transport), 'web');
+  assert.deepEqual(
+    [Stop, Status, Periodic, ParameterizedJob, JobSummary?.JobID],
+    [true, 'dead', false, false, 'web'],
   );
 });
 

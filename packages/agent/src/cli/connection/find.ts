@@ -112,14 +112,45 @@ export function findDeployment(api: Api, input: string): Promise<Deployment> {
   });
 }
 
-/** Finds a job by ID or unique prefix. An exact match wins; `ofKind` filters only prefix matches. */
-export async function findJob(
+/** What identifies a job in a request. */
+export type JobId = Pick<JobListStub, 'ID' | 'Namespace'>;
+
+/** Finds a job by ID or unique prefix. A token without `list-jobs` needs the exact ID, and `read-job`. */
+export async function findJob(api: Api, input: string): Promise<JobListStub> {
+  const listed = await findListedJob(api, input);
+  if (listed) return listed;
+  const target = jobTarget(api, { ID: input });
+  const job = await api.client.value(routes.jobs.get, target);
+  const { jobListStub } = await import('#model');
+  return jobListStub(job, await api.client.value(routes.jobs.summary, target));
+}
+
+/**
+ * Like `findJob`, for commands that don't read the job. As in Nomad, the input is taken as the exact ID if the token lacks
+ * `list-jobs`, so that one with only `dispatch-job` or `submit-job` works. `ofKind` filters only prefix matches.
+ */
+export async function findJobId(
+  api: Api,
+  input: string,
+  ofKind?: (job: JobListStub) => boolean,
+): Promise<JobId> {
+  return (await findListedJob(api, input, ofKind)) ?? { ID: input, Namespace: api.namespace };
+}
+
+/** Finds a job in the list, where an exact match wins. Returns undefined if the token may not list the namespace. */
+async function findListedJob(
   api: Api,
   input: string,
   ofKind: (job: JobListStub) => boolean = () => true,
-): Promise<JobListStub> {
+): Promise<JobListStub | undefined> {
   const options = { prefix: input, namespace: api.namespace };
-  const jobs = (await api.client.value(routes.jobs.list, { options })) ?? [];
+  let jobs: readonly JobListStub[];
+  try {
+    jobs = (await api.client.value(routes.jobs.list, { options })) ?? [];
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 403 && api.namespace !== '*') return undefined;
+    throw error;
+  }
   const exact = jobs.filter((job) => job.ID === input);
   const found = exact.length > 0 ? exact : jobs.filter(ofKind);
   const [first] = found;
@@ -133,7 +164,7 @@ export async function findJob(
 /** Returns the path parameter and namespace for API requests about a job. */
 export function jobTarget(
   api: Api,
-  job: JobListStub,
+  job: JobId,
 ): { readonly params: { readonly id: string }; readonly options: { readonly namespace: string } } {
   return { params: { id: job.ID }, options: { namespace: job.Namespace ?? api.namespace } };
 }

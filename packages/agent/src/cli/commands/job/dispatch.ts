@@ -6,7 +6,7 @@ import { UsageError } from '#base';
 import type { Command, CommandContext } from '../../command.ts';
 import { detachFlag, verboseFlag } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
-import { findJob, jobTarget } from '../../connection/find.ts';
+import { findJobId, jobTarget } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 import { EvaluationMonitor } from '../../monitor/evaluation-monitor.ts';
@@ -51,7 +51,7 @@ Exits with 0 if all allocations were placed, 2 on a placement failure, and 1 on 
     const Meta = parseMeta(flags.list('meta'));
     const Payload = args[1] === undefined ? null : await readPayload(context, args[1]);
     const api = connect(context, flags);
-    const job = await findJob(api, args[0] ?? '', (stub) => stub.ParameterizedJob);
+    const job = await findJobId(api, args[0] ?? '', (stub) => stub.ParameterizedJob);
     const response = await attempting(
       'Failed to dispatch job',
       api.client.value(routes.jobs.dispatch, {

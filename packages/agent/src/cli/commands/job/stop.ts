@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type JobListStub, routes } from '@serai/api';
+import { routes } from '@serai/api';
 import { UsageError } from '#base';
 import type { Command, CommandContext } from '../../command.ts';
 import { detachFlag, verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
-import { findJob, jobTarget } from '../../connection/find.ts';
+import { findJobId, type JobId, jobTarget } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
@@ -33,7 +33,7 @@ Stops jobs and their allocations. A stopped job remains visible and can be start
     const api = connect(context, flags);
     let worst = 0;
     for (const input of args) {
-      const job = await findJob(api, input);
+      const job = await findJobId(api, input);
       if (job.ID !== input && !flags.bool('yes')) await confirmStop(context, job.ID);
       worst = Math.max(worst, await stop(api, context, { flags, job }));
     }
@@ -51,7 +51,7 @@ async function confirmStop({ ask }: CommandContext, id: string): Promise<void> {
 async function stop(
   api: Api,
   context: CommandContext,
-  of: { readonly flags: Flags; readonly job: JobListStub },
+  of: { readonly flags: Flags; readonly job: JobId },
 ): Promise<number> {
   const { flags, job } = of;
   const reply = await attempting(

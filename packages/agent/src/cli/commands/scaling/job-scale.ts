@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type JobListStub, routes } from '@serai/api';
+import { routes } from '@serai/api';
 import { UsageError } from '#base';
 import type { Command } from '../../command.ts';
 import { detachFlag, verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
-import { findJob, jobTarget } from '../../connection/find.ts';
+import { findJobId, type JobId, jobTarget } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 
@@ -20,7 +20,7 @@ active deployment.`,
   run: async (context, flags, args) => {
     const { input, named, count } = parseArguments(args);
     const api = connect(context, flags);
-    const job = await findJob(api, input);
+    const job = await findJobId(api, input);
     const group = named ?? (await onlyGroup(api, job));
     const body = {
       Count: count,
@@ -53,7 +53,7 @@ function parseArguments(args: readonly string[]): {
   return { input: args[0] ?? '', named: args.length === 3 ? args[1] : undefined, count };
 }
 
-async function onlyGroup(api: Api, job: JobListStub): Promise<string> {
+async function onlyGroup(api: Api, job: JobId): Promise<string> {
   const found = await api.client.value(routes.jobs.get, jobTarget(api, job));
   const names = (found?.TaskGroups ?? []).map(({ Name }) => Name);
   const [name] = names;

@@ -4,7 +4,7 @@ import { routes } from '@serai/api';
 import type { Command } from '../../../command.ts';
 import { detachFlag, exactArgs, verboseFlag } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
-import { findJob, jobTarget } from '../../../connection/find.ts';
+import { findJobId, jobTarget } from '../../../connection/find.ts';
 import { attempting } from '../../../failure.ts';
 import { followUnlessDetached } from '../../../monitor/follow.ts';
 
@@ -17,7 +17,7 @@ export const command: Command = {
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the periodic job');
     const api = connect(context, flags);
-    const job = await findJob(api, args[0] ?? '', (stub) => stub.Periodic);
+    const job = await findJobId(api, args[0] ?? '', (stub) => stub.Periodic);
     const response = await attempting(
       `Error forcing periodic job ${JSON.stringify(job.ID)}`,
       api.client.value(routes.jobs.periodicForce, jobTarget(api, job)),

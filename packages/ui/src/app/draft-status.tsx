@@ -8,12 +8,18 @@ import { frameStrings as strings } from '../strings/frame.ts';
 /** A button that discards a form's unsaved input. It is shown only while there is any. */
 export function DiscardDraft({
   draft,
+  onDiscard,
 }: {
   readonly draft: { readonly value: unknown; readonly discard: () => void };
+  readonly onDiscard?: () => void;
 }): JSX.Element | null {
   if (draft.value === undefined) return null;
+  const discard = (): void => {
+    draft.discard();
+    onDiscard?.();
+  };
   return (
-    <Button kind="quiet" onClick={draft.discard}>
+    <Button kind="quiet" onClick={discard}>
       {strings.discard}
     </Button>
   );

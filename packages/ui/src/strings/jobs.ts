@@ -247,6 +247,9 @@ export const jobEditorStrings = {
     `“${group}” was scaled to ${count}, but this file was submitted with a count of ${inFile}`,
   scaledHint: (count: number): string =>
     `Running the file applies its count. Set it to ${count} to keep the current size.`,
+  sensitive: (names: readonly string[]): string => `Sensitive variables have no value: ${names.join(', ')}`,
+  sensitiveHint:
+    'Values from NOMAD_VAR_ are not stored for sensitive variables, so their defaults would apply. To keep such a value, update the job with serai job run. Values entered here are stored with the job.',
   noEffects: 'no allocation changes',
   // The scheduler's `Ignore` count is left out: it includes stopped allocations and later batches of a rolling update.
   effects: {

@@ -23,6 +23,7 @@ export const meshStrings = {
   allowed: 'allowed',
   denied: 'denied',
   open: 'Open',
+  total: 'Total',
   deniedCount: 'Denied',
   failed: 'Failed',
   lastError: 'Last error',

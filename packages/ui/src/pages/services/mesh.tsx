@@ -5,7 +5,16 @@ import { type MeshEdge, MeshIntention, make, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, GuardedButton, type PageProps, useClusterActions } from '../../app/index.ts';
-import { Badge, ConfirmDialog, EmptyState, Notice, Section, Table } from '../../design/index.ts';
+import {
+  Badge,
+  ConfirmDialog,
+  EmptyState,
+  Notice,
+  parseTimestamp,
+  Section,
+  Table,
+  Time,
+} from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { Loaded, NamespaceFilter } from '../../objects/index.ts';
 import { designStrings } from '../../strings/design.ts';
@@ -121,13 +130,24 @@ function Connections({ edges }: { readonly edges: readonly MeshEdge[] }): JSX.El
               <Badge plain tone={edgeTone(edge)} label={edge.Allowed ? strings.allowed : strings.denied} />
             ),
           },
+          {
+            key: 'total',
+            title: strings.total,
+            cell: ({ Connections }) => Connections,
+            end: true,
+            wide: true,
+          },
           { key: 'open', title: strings.open, cell: ({ Open }) => Open, end: true, wide: true },
           { key: 'denied', title: strings.deniedCount, cell: ({ Denied }) => Denied, end: true, wide: true },
           { key: 'failed', title: strings.failed, cell: ({ Failed }) => Failed, end: true, wide: true },
           {
             key: 'error',
             title: strings.lastError,
-            cell: ({ LastError }) => <span class="long">{LastError}</span>,
+            cell: ({ LastError, LastErrorTime }) => (
+              <span class="long">
+                {LastError} {LastErrorTime && <Time at={parseTimestamp(LastErrorTime)} />}
+              </span>
+            ),
             wide: true,
           },
           {

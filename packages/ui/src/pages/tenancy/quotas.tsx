@@ -26,7 +26,7 @@ interface Measure {
   readonly set: (limit: QuotaLimit, value: number) => QuotaLimit;
 }
 
-const resource = (label: string, key: 'CPU' | 'MemoryMB'): Measure => ({
+const resource = (label: string, key: 'CPU' | 'Cores' | 'MemoryMB' | 'MemoryMaxMB'): Measure => ({
   label,
   get: (limit) => limit?.RegionLimit?.[key] ?? 0,
   set: (limit, value) => ({ ...limit, RegionLimit: make(Resources, { ...limit.RegionLimit, [key]: value }) }),
@@ -34,7 +34,9 @@ const resource = (label: string, key: 'CPU' | 'MemoryMB'): Measure => ({
 
 const measures: readonly Measure[] = [
   resource(strings.cpu, 'CPU'),
+  resource(strings.cores, 'Cores'),
   resource(strings.memory, 'MemoryMB'),
+  resource(strings.memoryMax, 'MemoryMaxMB'),
   {
     label: strings.count,
     get: (limit) => limit?.CountLimit ?? 0,

@@ -55,7 +55,8 @@ export function AgentLog({
     read().then(again, (failure: unknown) => {
       if (abort.signal.aborted) return;
       setError(failure);
-      if (!(failure instanceof ApiError) || failure.status >= 500) again();
+      // A node that is restarting is not found until it has reconnected.
+      if (!(failure instanceof ApiError) || failure.status >= 500 || failure.status === 404) again();
     });
     return () => {
       abort.abort();

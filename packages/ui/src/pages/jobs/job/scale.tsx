@@ -5,7 +5,7 @@ import { type Job, routes, type TaskGroup } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, useClusterActions } from '../../../app/index.ts';
-import { ConfirmDialog, Field } from '../../../design/index.ts';
+import { ConfirmDialog, capitalize, Field } from '../../../design/index.ts';
 import { useLive, usePinned } from '../../../live/index.ts';
 import { usePolicyOverride } from '../../../objects/index.ts';
 import { inNamespace } from '../../../strings/design.ts';
@@ -87,7 +87,8 @@ function Capacity({
   if (!found || old) return null;
   return (
     <p role="status">
-      {strings.scaleMore(more, found.Room)} {found.Room < more && found.Why !== '' && `${found.Why}.`}
+      {strings.scaleMore(more, found.Room)}{' '}
+      {found.Room < more && found.Why !== '' && `${capitalize(found.Why)}.`}
     </p>
   );
 }

@@ -107,7 +107,7 @@ export function ComposeNotes({ draft, onChange }: Props): JSX.Element | null {
       <ul>
         {secrets && <li>{strings.secrets(Object.keys(secrets.items).join(', '), secrets.path)}</li>}
         {converted.notes.map((note) => (
-          <li key={note}>{/^\S+:/.test(note) ? note : capitalize(note)}</li>
+          <li key={note}>{/^(?:\S+, )*\S+:/.test(note) ? note : capitalize(note)}</li>
         ))}
       </ul>
     </Notice>

@@ -9,7 +9,23 @@ import {
   jsonSyntaxErrors,
   parseJobErrors,
   summarizePlan,
+  unsetSensitiveVariables,
 } from './messages.ts';
+
+test('sensitive variables without a value in the editor are named', () => {
+  const source = `variable "plain" { default = "a" }
+variable "key" {
+  default   = ""
+  sensitive = true
+}
+variable token { sensitive = true }
+job "web" {}`;
+  const unset = (variables: string, flags: Record<string, string> | null = null): string[] =>
+    unsetSensitiveVariables({ source, variables, flags });
+  assert.deepEqual(unset(''), ['key', 'token']);
+  assert.deepEqual(unset('key = "x"\n# token = "y"'), ['token']);
+  assert.deepEqual(unset('{"plain": "b", "token": "x"}', { key: 'x' }), []);
+});
 
 test('errors of a job file have their place', () => {
   const summary =

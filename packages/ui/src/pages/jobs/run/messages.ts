@@ -89,6 +89,25 @@ const secrets =
 /** Whether a job file appears to contain a password, private key or access token. */
 export const containsSecret = (text: string): boolean => secrets.test(text);
 
+/** Returns the variables that a job file marks `sensitive` and that neither its variable file nor its flags set. */
+export function unsetSensitiveVariables(draft: {
+  readonly source: string;
+  readonly variables: string;
+  readonly flags: Readonly<Record<string, string>> | null;
+}): string[] {
+  const assigned = [...draft.variables.matchAll(/(?:^|[{,])[ \t]*"?([\w-]+)"?[ \t]*[=:]/gm)].map(
+    ([, name]) => name,
+  );
+  const given = new Set([...assigned, ...Object.keys(draft.flags ?? {})]);
+  return draft.source
+    .split(/^[ \t]*variable[ \t]+/m)
+    .slice(1)
+    .flatMap((block) => {
+      const name = /^"?([\w-]+)/.exec(block)?.[1];
+      return name && !given.has(name) && /\bsensitive[ \t]*=[ \t]*true\b/.test(block) ? [name] : [];
+    });
+}
+
 /** One failed Sentinel policy in a job's errors or warnings. */
 export interface PolicyFailure {
   readonly policy: string;

@@ -26,7 +26,13 @@ import { jobStrings, jobEditorStrings as strings } from '../../../strings/jobs.t
 import { problemStrings } from '../../../strings/problems.ts';
 import { Editor } from '../../../widgets/editor/index.ts';
 import { ComposeConverter, ComposeNotes, isComposeFile } from './compose.tsx';
-import { containsSecret, type JobErrors, jsonSyntaxErrors, parseJobErrors } from './messages.ts';
+import {
+  containsSecret,
+  type JobErrors,
+  jsonSyntaxErrors,
+  parseJobErrors,
+  unsetSensitiveVariables,
+} from './messages.ts';
 import { PlanView } from './plan-view.tsx';
 import { PolicyFailures, PolicyOverride } from './policy-failures.tsx';
 import { type JobDraft, loadDraft, type PlannedJob, plan, registerPlannedJob } from './submit.ts';
@@ -96,6 +102,7 @@ interface Submission {
   readonly planned: PlannedJob | undefined;
   readonly errors: JobErrors;
   readonly busy: 'plan' | 'run' | undefined;
+  readonly clearErrors: () => void;
   readonly look: () => Promise<void>;
   readonly run: (planned: PlannedJob) => Promise<void>;
 }
@@ -132,7 +139,7 @@ function useSubmission(draft: JobDraft, onSubmitted: () => void): Submission {
       onSubmitted();
       navigate(linkTo.job(of.target));
     });
-  return { planned, errors, busy, look, run };
+  return { planned, errors, busy, clearErrors: () => setErrors(nothing), look, run };
 }
 
 /** Returns the opened job's modify index if the job has changed since the draft's file was loaded. */
@@ -180,10 +187,20 @@ function ScaledNotices({ draft }: { readonly draft: JobDraft }): JSX.Element {
   );
 }
 
+function SensitiveNotice({ draft }: { readonly draft: JobDraft }): JSX.Element | null {
+  const names = unsetSensitiveVariables(draft);
+  if (names.length === 0) return null;
+  return (
+    <Notice tone="warn" title={strings.sensitive(names)}>
+      {strings.sensitiveHint}
+    </Notice>
+  );
+}
+
 function JobEditor({ title, draft: given, draftName, job }: JobEditorProps): JSX.Element {
   const unsaved = useDraft<JobDraft>(draftName);
   const { value: draft = given, set: setDraft } = unsaved;
-  const { planned, errors, busy, look, run } = useSubmission(draft, unsaved.discard);
+  const { planned, errors, busy, clearErrors, look, run } = useSubmission(draft, unsaved.discard);
   const isPlanned = planned?.draft === draft;
   const isCompose = isComposeFile(draft.source);
   const newer = job && newerIndex({ stored: given, job }, draft, planned);
@@ -201,7 +218,7 @@ function JobEditor({ title, draft: given, draftName, job }: JobEditorProps): JSX
         ]}
         actions={
           <>
-            <DiscardDraft draft={unsaved} />
+            <DiscardDraft draft={unsaved} onDiscard={clearErrors} />
             <FileButton onText={replace} />
             {!isCompose && (
               <Button kind={isPlanned ? 'plain' : 'main'} busy={busy === 'plan'} onClick={() => void look()}>
@@ -226,6 +243,7 @@ function JobEditor({ title, draft: given, draftName, job }: JobEditorProps): JSX
         <JobChanged job={job} onKeep={() => setDraft({ ...draft, baseIndex: newer })} />
       )}
       <ScaledNotices draft={given} />
+      {job && <SensitiveNotice draft={draft} />}
       {errors.other !== '' && <PolicyFailures tone="bad" text={errors.other} />}
       <PolicyOverride draft={draft} failure={errors.other} onChange={setDraft} />
       {planned && !isPlanned && <Notice tone="off" title={strings.edited} />}

@@ -35,12 +35,12 @@ function linked(sizes: readonly number[]): [Duplex, Duplex] {
 
 async function collect(stream: YamuxStream): Promise<Buffer> {
   const pieces: Buffer[] = [];
-  for await (const piece of stream) pieces.push(piece as Buffer);
+  for await (const piece of stream.iterator({ destroyOnReturn: false })) pieces.push(piece as Buffer);
   return Buffer.concat(pieces);
 }
 
 async function echo(stream: YamuxStream): Promise<void> {
-  for await (const piece of stream) {
+  for await (const piece of stream.iterator({ destroyOnReturn: false })) {
     if (!stream.write(piece)) await new Promise((resolve) => stream.once('drain', resolve));
   }
   stream.end();

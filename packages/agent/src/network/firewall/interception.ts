@@ -3,6 +3,7 @@
 // the namespace.
 
 import { type HostCommand, mustRun } from '../host-command.ts';
+import { setNamespaceSysctls } from '../namespaces.ts';
 import type { NetworkHost } from '../network-host.ts';
 
 /** Which TCP connections of a network namespace go to a transparent proxy, and which may enter the namespace. */
@@ -17,6 +18,15 @@ export interface TrafficInterception {
 }
 
 const chain = 'SERAI-MESH';
+
+/**
+ * The kernel forgets a half-closed connection after a minute or two, and with it the redirection, so that a late reply or
+ * close would be lost. These keep it for as long as an established one: five days, in seconds.
+ */
+const halfClosedTimeouts = {
+  'netfilter/nf_conntrack_tcp_timeout_close_wait': '432000',
+  'netfilter/nf_conntrack_tcp_timeout_fin_wait': '432000',
+};
 
 function iptablesInput(
   { network, proxyPort, excludedUids, openPorts }: TrafficInterception,
@@ -81,6 +91,7 @@ export async function interceptTraffic(
       await inside({ file: `${name}-restore`, args: ['--noflush', '--wait=30'], input });
     }
   } else await inside({ file: 'nft', args: ['-f', '-'], input: nftInput(interception) });
+  await setNamespaceSysctls(host.run, netns, halfClosedTimeouts);
   // The loopback source lets the proxy tell the allocation's own connections from any other.
   await inside({
     file: 'ip',

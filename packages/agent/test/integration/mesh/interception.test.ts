@@ -73,3 +73,19 @@ for (const tool of ['iptables', 'nft']) {
     ]);
   });
 }
+
+test('a half-closed connection stays redirected, so that a late reply arrives', { skip }, async (t) => {
+  const own = await namespaceWith(
+    t,
+    `require('net').createServer({ allowHalfOpen: true }, (s) =>
+      s.resume().on('end', () => setTimeout(() => s.end('late'), 2500))).listen(15001, '0.0.0.0', console.log)`,
+  );
+  // Shortens the kernel's timeouts, which exist once a rule needs connection tracking.
+  await own.sh(
+    `ip link set lo up; iptables -A OUTPUT -m conntrack --ctstate NEW; cd /proc/sys/net/netfilter
+    echo 1 >nf_conntrack_tcp_timeout_close_wait; echo 1 >nf_conntrack_tcp_timeout_fin_wait`,
+  );
+  const rules = { network: '240.0.0.0/5', proxyPort: 15_001, excludedUids: [], openPorts: [] };
+  await interceptTraffic(networkHost, own.path, rules);
+  assert.equal(await own.sh('timeout 60 busybox nc 243.1.2.3 80 </dev/null || echo lost'), 'late');
+});

@@ -113,6 +113,10 @@ async function reloadsDrivers(cluster: Cluster): Promise<void> {
   cluster.edit('enabled = false', 'enabled = true');
   assert.match(await cluster.reload(), /applied=plugin\.raw_exec\.config\.enabled/);
   await ran('new');
+  const valid = readFileSync(cluster.file, 'utf8');
+  appendFileSync(cluster.file, 'plugin "podman" {\n config {\n allow_priviledged = true\n }\n}\n');
+  assert.match(await cluster.reload(), /not reloaded.*allow_priviledged/);
+  writeFileSync(cluster.file, valid);
 }
 
 async function movesCatalog(cluster: Cluster): Promise<void> {

@@ -17,6 +17,7 @@ import {
 } from '../protections/directory-record.ts';
 import { unusedDowngrades } from '../protections/protections.ts';
 import { checkDriverNames } from '../start-check/driver-names.ts';
+import { checkPlugins } from '../task-drivers.ts';
 import type { AgentBase } from './agent-base.ts';
 import type { HttpPorts } from './http-ports.ts';
 
@@ -34,7 +35,7 @@ interface ReloadableComponents {
 /** Reloads the agent's configuration. Rejects, and changes nothing, if it is invalid. */
 export type ReloadAgent = (overrides?: ReloadOverrides) => Promise<void>;
 
-type Base = Pick<AgentBase, 'hub' | 'metrics' | 'config'>;
+type Base = Pick<AgentBase, 'hub' | 'metrics' | 'config' | 'clock'>;
 
 /** Returns the function that reloads an agent's configuration. Reloads run one at a time. */
 export function createReloader(base: Base, parts: ReloadableComponents): ReloadAgent {
@@ -62,7 +63,7 @@ export function createReloader(base: Base, parts: ReloadableComponents): ReloadA
 }
 
 async function apply(
-  { hub, config }: Base,
+  { hub, config, clock }: Base,
   parts: ReloadableComponents,
   { overrides, log }: { readonly overrides: ReloadOverrides; readonly log: Logger },
 ): Promise<void> {
@@ -72,6 +73,8 @@ async function apply(
 
   // Check everything that can be checked without changing anything.
   checkRecordedProtections({ ...configured, dataDir: options.dataDir });
+  // Plugin keys that need a restart are checked now, so that the restart does not fail.
+  if (configured.client) checkPlugins(configured, clock);
   const warnings = [
     ...plan.warnings,
     ...checkDriverNames(configured),

@@ -114,7 +114,7 @@ test('http: an answer without end is cut off', async (t) => {
   const port = await web(t, (_, response) => {
     response.writeHead(500);
     const more = (): void => {
-      if (!response.destroyed) response.write('x'.repeat(4096), more);
+      if (!response.destroyed) response.write('x'.repeat(4096), () => setImmediate(more));
     };
     response.once('close', () => {
       closed = true;

@@ -71,7 +71,8 @@ test('the guides lead to a cluster in which everybody may do what is meant, and 
 
   const refusals: readonly (readonly [token: string, words: string, needed: string])[] = [
     [deployer, `job run -detach -namespace production ${hello}`, 'submit-job on namespace "production"'],
-    [alpha, 'job status hello', 'list-jobs on namespace "default"'],
+    [alpha, 'job status', 'list-jobs on namespace "default"'],
+    [alpha, 'job status hello', 'read-job on namespace "default"'],
     [alpha, 'node status', 'read on node'],
   ];
   for (const [token, words, needed] of refusals) {

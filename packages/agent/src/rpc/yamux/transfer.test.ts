@@ -33,6 +33,7 @@ function linked(sizes: readonly number[]): [Duplex, Duplex] {
   return [a, d];
 }
 
+// The default iterator would destroy a stream at the end of its input, while it is still being written to.
 async function collect(stream: YamuxStream): Promise<Buffer> {
   const pieces: Buffer[] = [];
   for await (const piece of stream.iterator({ destroyOnReturn: false })) pieces.push(piece as Buffer);

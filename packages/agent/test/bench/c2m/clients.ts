@@ -13,7 +13,7 @@ const registering = 64;
 /** What runs is told in one message for so many milliseconds. */
 const tellMs = 10;
 
-/** Buffers are counted as in an agent. One thread collects the garbage: helpers of it would take the server's core as well. */
+/** These keep garbage collection in the simulated clients rare and on one thread, so that it leaves the server its core. */
 const clientFlags = [
   '--min-semi-space-size=64',
   '--max-semi-space-size=64',

@@ -3,10 +3,11 @@
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { createHmac, randomInt } from 'node:crypto';
+import { createHmac, randomInt, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { globSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
+import { get } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -81,7 +82,7 @@ test('a rollback is announced once to its namespace, across a restart and a rece
     rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
   });
 
-  await ok(`up -data-dir=${data} -http-port=5646 -bind=${host}`);
+  await ok(`up -data-dir=${data} -http-port=5646 -ui-port=5649 -bind=${host}`);
   writeFileSync(join(directory, 'policy.hcl'), policy);
   writeFileSync(join(directory, 'good.hcl'), job('exec sleep 1000'));
   writeFileSync(join(directory, 'bad.hcl'), job('exit 3'));
@@ -146,6 +147,21 @@ test('a rollback is announced once to its namespace, across a restart and a rece
     headers['webhook-signature'],
     `v1,${createHmac('sha256', key).update(signed).digest('base64')}`,
   );
+
+  // Neither half reaches the limit of 100 by itself.
+  const ca = readFileSync(globSync(`${data}/**/ca.pem`)[0] ?? '');
+  for (let count = 0; count < 120; count += 1) {
+    const headers = count % 2 === 0 ? {} : { 'X-Nomad-Token': randomUUID() };
+    const options = {
+      ca,
+      headers,
+      checkServerIdentity: () => undefined,
+      localAddress: `127.0.9.${count + 1}`,
+    };
+    const [response] = await once(get(`https://${host}:5649/v1/jobs`, options), 'response');
+    assert.equal(response.resume().statusCode, 403);
+  }
+  await until('the email about denied requests', () => /requests were denied/.test(mails));
 
   const files = globSync([`${data}/server/**`, `${data}/audit/**`, `${data}/*.log`]).filter((path) =>
     statSync(path).isFile(),

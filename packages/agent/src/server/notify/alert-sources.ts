@@ -10,6 +10,7 @@ import { IssueSources } from '../overview/attention/sources.ts';
 import { type AgentResults, auditCluster, queryAgentsAsServer } from '../posture/audit.ts';
 import { MisplacedAllocFinder } from '../posture/misplaced-allocs.ts';
 import type { NotifyContext } from './context.ts';
+import { recentDenialCount } from './denied-requests.ts';
 
 /** Number of denied requests per minute, on all servers together, from which a notification is sent. */
 const deniedRequestsLimit = 100;
@@ -85,7 +86,7 @@ export class AlertSources {
   }
 
   async #countDenied(signal: AbortSignal): Promise<void> {
-    const { servers, calls, denials, options, clock } = this.#context;
+    const { servers, calls, options, clock } = this.#context;
     const args = make(Notify_CountDenied.request, { Region: options.region, AllowStale: true });
     const replies = await Promise.allSettled(
       servers.livePeers
@@ -94,7 +95,7 @@ export class AlertSources {
     );
     const Count = replies.reduce(
       (sum, reply) => sum + (reply.status === 'fulfilled' ? reply.value.Count : 0),
-      denials.recentCount(),
+      recentDenialCount(this.#context),
     );
     const item = make(AttentionItem, {
       Kind: 'requests-denied',

@@ -27,6 +27,7 @@ import type { AccessGuard } from '../authz/guard.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { queryMetaAt } from '../core/query.ts';
 import type { NotifyContext } from './context.ts';
+import { recentDenialCount } from './denied-requests.ts';
 import { receiverOf, sealTargetSecrets } from './receivers.ts';
 
 /** Maximum number of notification targets in a region. */
@@ -75,7 +76,7 @@ export function notifyEndpoints(context: NotifyContext): readonly Endpoint[] {
       await sendNotification(receiver, notification, { clock, signal });
       return { Index: store.index };
     }),
-    endpoint(Notify_CountDenied, () => ({ Count: context.denials.recentCount() })),
+    endpoint(Notify_CountDenied, () => ({ Count: recentDenialCount(context) })),
   ];
 }
 

@@ -28,6 +28,7 @@ export {
 } from './catalog/input/configured-registrations.ts';
 export * from './catalog/input/decode.ts';
 export * from './catalog/input/definitions.ts';
+export * from './catalog/input/proxy.ts';
 export { serviceMetaProblem } from './catalog/input/service-limits.ts';
 export * from './catalog/query-template.ts';
 export { rpcSource } from './catalog/rpc-source.ts';

@@ -14,6 +14,7 @@ export {
 } from './canonicalize/implied-constraints.ts';
 export * from './canonicalize/job.ts';
 export { defaultReschedulePolicy, defaultRestartPolicy, defaultUpdate } from './canonicalize/policies.ts';
+export * from './connect-proxy.ts';
 export * from './consul-token.ts';
 export * from './cron/cron.ts';
 export * from './csi-claims.ts';

@@ -39,6 +39,7 @@ import {
   Service,
   ServiceRegistration_DeleteByID,
   ServiceRegistration_Upsert,
+  Txn_Apply,
 } from '@serai/api';
 import { must } from '#base';
 import { noAcls } from '#server';
@@ -390,4 +391,32 @@ test('mesh instances name their namespace, from which Traefik derives their SPIF
     Instances?.map(({ Service }) => Service.Namespace),
     ['red'],
   );
+});
+
+test('registering a Connect proxy needs service:write on its destination', async (t) => {
+  const { call, token, registerOutside } = await setUp(t);
+  await registerOutside('ext', 5);
+  const { SecretID: AuthToken } = await token('service_prefix "foo" { policy = "write" }');
+  const proxyFor = (DestinationServiceName: string) =>
+    make(CatalogService, {
+      ID: 'p',
+      Service: 'foo-proxy',
+      Kind: 'connect-proxy',
+      Proxy: { DestinationServiceName },
+    });
+  const Node = make(CatalogNode, { Node: 'outside', Address: '192.0.2.1' });
+  await assert.rejects(
+    call(Catalog_Register, { Node, Service: proxyFor('ext'), AuthToken }),
+    denied(/"ext"/),
+  );
+  const Ops = [
+    {
+      KV: null,
+      Node: null,
+      Check: null,
+      Service: { Verb: 'set', Node: 'outside', Service: proxyFor('ext') },
+    },
+  ];
+  assert.match((await call(Txn_Apply, { Ops, AuthToken })).Errors?.[0]?.What ?? '', /"ext"/);
+  await call(Catalog_Register, { Node, Service: proxyFor('foo'), AuthToken });
 });

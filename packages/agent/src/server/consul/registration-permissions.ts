@@ -4,7 +4,7 @@
 
 import type { Catalog_Register, CatalogNode } from '@serai/api';
 import { type Authorizer, requirePermission } from '#consul';
-import { equalObjects } from '#model';
+import { equalObjects, proxyDestination } from '#model';
 import { catalogKey, catalogNodeKey, type StateReader } from '#state';
 import type { Args } from '../core/endpoint.ts';
 
@@ -20,7 +20,10 @@ export function authorizeRegistration(
   if (!isSame) requirePermission(authorizer, 'node:write', node.Node);
   const nameOf = (id: string): string | undefined =>
     state.get('catalogServices', catalogKey(node.Node, id))?.Service.Service;
-  const names = service ? [service.Service, nameOf(service.ID || service.Service)] : [];
+  // A proxy receives the connections to its destination, so it needs the permission for that service too.
+  const names = service
+    ? [service.Service, nameOf(service.ID || service.Service), proxyDestination(service)]
+    : [];
   for (const { ServiceID: id } of args.Checks ?? []) {
     if (id !== '' && id === service?.ID) continue;
     const name = id === '' ? undefined : nameOf(id);

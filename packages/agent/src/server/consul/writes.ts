@@ -11,6 +11,7 @@ import {
   hasPermission,
   requirePermission,
 } from '#consul';
+import { proxyDestination } from '#model';
 import {
   catalogKey,
   checkAgentOwnsName,
@@ -149,7 +150,7 @@ function neededFor(
   if (Node) return [[`node:${level(Node.Verb)}`, Node.Node.Node]];
   if (Service) {
     const known = state.get('catalogServices', catalogKey(Service.Node, Service.Service.ID))?.Service.Service;
-    const names = [known, Service.Service.Service].filter((name) => name);
+    const names = [known, Service.Service.Service, proxyDestination(Service.Service)].filter((name) => name);
     return names.map((name = '') => [`service:${level(Service.Verb)}`, name]);
   }
   if (!Check) return [];

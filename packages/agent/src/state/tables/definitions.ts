@@ -28,6 +28,7 @@ import {
   hasCsiPlugin,
   isAllocRestarting,
   isAllocRestartQueued,
+  proxyDestination,
   runsCsiPlugins,
 } from '#model';
 import type { IndexDefinition } from '../tree/table.ts';
@@ -94,9 +95,7 @@ const text = (value: string): string | undefined => (value === '' ? undefined : 
 function reachedByMesh({ Service: service }: CatalogServiceRow): string | undefined {
   const native = (service.Connect as { readonly Native?: boolean } | null)?.Native;
   if (native) return service.Service.toLowerCase();
-  if (service.Kind !== 'connect-proxy') return undefined;
-  const proxy = service.Proxy as { readonly DestinationServiceName?: string } | null;
-  return proxy?.DestinationServiceName?.toLowerCase();
+  return proxyDestination(service)?.toLowerCase();
 }
 
 const hasMeshService = ({ TaskGroups }: Job): boolean =>

@@ -4,6 +4,7 @@
 import { type CatalogCheck, type CatalogService, formatDuration } from '@serai/api';
 import { AppError } from '#base';
 import type { CheckDefinition, ServiceDefinition } from './definitions.ts';
+import { normalizeProxy } from './proxy.ts';
 
 const statuses: ReadonlySet<string> = new Set(['', 'passing', 'warning', 'critical']);
 
@@ -115,7 +116,7 @@ export function serviceOf(definition: ServiceDefinition): CatalogService {
     ...(SocketPath === '' ? {} : { SocketPath }),
     Weights: Weights ?? { Passing: 1, Warning: 1 },
     EnableTagOverride: definition.EnableTagOverride,
-    Proxy: definition.Proxy ?? { MeshGateway: {}, Expose: {} },
+    Proxy: normalizeProxy(definition.Proxy),
     Connect: Connect?.Native ? { Native: true } : {},
     ...(definition.Locality ? { Locality: definition.Locality } : {}),
     CreateIndex: 0,

@@ -55,14 +55,15 @@ export function decodeKnown<S extends Schema>(
 
 class UnknownField extends Error {}
 
-const plain = (name: string): string => name.replaceAll('_', '').toLowerCase();
+/** Returns a key without what Consul ignores in it: case and underscores. */
+export const plainKey = (name: string): string => name.replaceAll('_', '').toLowerCase();
 
 const fieldNames = new WeakMap<Schema, ReadonlyMap<string, string>>();
 
 function namesOf(schema: Schema): ReadonlyMap<string, string> {
   let names = fieldNames.get(schema);
   if (!names) {
-    names = new Map(Object.keys(schema.fields ?? {}).map((name) => [plain(name), name]));
+    names = new Map(Object.keys(schema.fields ?? {}).map((name) => [plainKey(name), name]));
     fieldNames.set(schema, names);
   }
   return names;
@@ -79,7 +80,7 @@ function withOwnNames(schema: Schema, value: unknown): unknown {
   const names = namesOf(schema);
   return Object.fromEntries(
     Object.entries(value).map(([key, item]) => {
-      const name = names.get(plain(key));
+      const name = names.get(plainKey(key));
       if (name === undefined) throw new UnknownField(`json: unknown field ${JSON.stringify(key)}`);
       const field = schema.fields?.[name];
       return [name, field ? withOwnNames(field, item) : item];

@@ -9,9 +9,12 @@ import {
   allowAll,
   allows,
   CheckDefinition,
+  normalizeProxy,
   requirePermission,
+  requireProxyDestination,
   ServiceDefinition,
 } from '#consul';
+import { proxyDestination } from '#model';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody } from './body.ts';
@@ -120,7 +123,9 @@ async function register(call: Call): Promise<Outcome> {
   const { local } = agentOf(call);
   const authorizer = await authorizerOf(call);
   const known = local.service(definition.ID || definition.Name);
-  for (const name of [definition.Name, known?.Service])
+  const proxy = { Kind: definition.Kind, Proxy: normalizeProxy(definition.Proxy) };
+  requireProxyDestination(proxy);
+  for (const name of [definition.Name, known?.Service, proxyDestination(proxy)])
     if (name) requirePermission(authorizer, 'service:write', name);
   const replaceChecks = ['', 'true', '1'].includes(call.search.get('replace-existing-checks') ?? 'no');
   const Token = definition.Token || call.token;

@@ -26,7 +26,7 @@ import {
   uint,
 } from '@serai/api';
 import { AppError } from '#base';
-import { serviceMetaProblem } from '#consul';
+import { normalizeProxy, requireProxyDestination, serviceMetaProblem } from '#consul';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody } from './body.ts';
@@ -126,7 +126,7 @@ export function serviceFrom(body: Static<typeof serviceBody>): CatalogService {
     ...(SocketPath === '' ? {} : { SocketPath }),
     Weights: isWeighted ? weights : { Passing: 1, Warning: 1 },
     EnableTagOverride: body.EnableTagOverride,
-    Proxy: body.Proxy ?? { MeshGateway: {}, Expose: {} },
+    Proxy: normalizeProxy(body.Proxy),
     Connect: body.Connect ?? {},
     ...(body.Locality ? { Locality: body.Locality } : {}),
     CreateIndex: 0,
@@ -196,6 +196,7 @@ async function register(call: Call): Promise<Outcome> {
     checkFrom(check, name),
   );
   const Service = body.Service && serviceFrom(body.Service);
+  if (Service) requireProxyDestination(Service);
   const problem = registrationProblem(name, Service, Checks);
   if (problem) throw new AppError('invalid', problem, { status: 500 });
   const args = { ...writeArgs(call, body.Datacenter), Node, SkipNodeUpdate, Service, Checks };

@@ -13,6 +13,11 @@ interface Scene {
   readonly readOnlyNode?: boolean;
   readonly missing?: string;
   readonly mounts?: boolean;
+  readonly driver?: string;
+  /** A mount point of the node. */
+  readonly mountPoint?: string;
+  /** Receives the messages of task events. */
+  readonly events?: string[];
   /** Checks a task that is running with these mounts, instead of starting one. */
   readonly running?: readonly Mount[];
 }
@@ -23,6 +28,8 @@ async function mounted(scene: Scene): Promise<readonly Mount[] | undefined> {
   driver.capabilities = { ...driver.capabilities, mounts: scene.mounts ?? true };
   const host = new FakeHost();
   if (scene.missing) host.missing.add(scene.missing);
+  if (scene.mountPoint)
+    host.files.set('/proc/self/mountinfo', `28 27 0:1 / ${scene.mountPoint} rw - tmpfs tmpfs rw\n`);
   const volume = (Name: string, Path: string) => ({ Name, Path, ReadOnly: scene.readOnlyNode ?? false });
   const context = {
     alloc: fakeAlloc([], { alloc: { Name: 'job.group[2]' } }),
@@ -42,7 +49,8 @@ async function mounted(scene: Scene): Promise<readonly Mount[] | undefined> {
       HostVolumes: { data: volume('data', '/srv/data'), 'data[2]': volume('data[2]', '/srv/data2') },
     }),
     region: 'global',
-    driver,
+    driver: { name: scene.driver ?? 'fake', capabilities: driver.capabilities },
+    emit: (event: { fields: { DisplayMessage: string } }) => scene.events?.push(event.fields.DisplayMessage),
   };
   const csi = {
     mounts: { mounted: (_: string, name: string) => ({ path: `/csi/${name}`, readOnly: false }) },
@@ -103,4 +111,17 @@ test('a running task is denied if its host volume was removed, moved or made rea
   await assert.rejects(mounted({ running, volume: { Source: 'gone' } }), /offers no host volume/);
   await assert.rejects(mounted({ running, volume: { Source: 'data[2]' } }), /is no longer \/srv\/data/);
   await assert.rejects(mounted({ running, readOnlyNode: true }), /is now read-only/);
+});
+
+test('a task event reports a file system below a volume that is hidden or stays writable', async () => {
+  const reported = async (scene: Scene): Promise<string> => {
+    const events: string[] = [];
+    await mounted({ mountPoint: '/srv/data/disk', events, ...scene });
+    return events.join('\n');
+  };
+  assert.match(await reported({}), /^\/data\/disk .* can't see its files.*"host-to-task"/);
+  assert.match(await reported({ driver: 'docker', readOnlyNode: true }), /^\/data\/disk .* may be writable/);
+  assert.equal(await reported({ driver: 'docker' }), '');
+  assert.equal(await reported({ mount: { PropagationMode: 'host-to-task' }, readOnlyNode: true }), '');
+  for (const mountPoint of ['/srv/data', '/srv/data2/disk']) assert.equal(await reported({ mountPoint }), '');
 });

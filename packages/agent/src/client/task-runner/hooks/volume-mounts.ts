@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // Task hook for `volume_mount`. A mount is read-only if the node, the group's volume or the mount itself says so.
 
+import { realpath } from 'node:fs/promises';
 import { posix } from 'node:path';
 import type { TaskGroup, VolumeMount, VolumeRequest } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, parseMountInfo } from '#base';
 import type { Mount } from '#drivers';
 import { allocIndex } from '#model';
 import type { HostReader } from '../../host/host-reader.ts';
 import { taskEnv } from '../../task/env-builder.ts';
+import { taskEvents } from '../../task/task-events.ts';
 import type { CsiVolumes } from '../../volumes/open-csi.ts';
 import type { TaskContext, TaskHook } from '../task-hook.ts';
 
@@ -16,7 +18,7 @@ export const volumeMountsHook = ({
   host,
   csi,
 }: {
-  readonly host: Pick<HostReader, 'exists'>;
+  readonly host: Pick<HostReader, 'exists' | 'readText'>;
   readonly csi: { readonly mounts: Pick<CsiVolumes['mounts'], 'mounted'> };
 }): TaskHook => ({
   name: 'volumes',
@@ -38,6 +40,7 @@ export const volumeMountsHook = ({
       if (!(await host.exists(source)))
         throw new AppError('unavailable', `volume: ${source} does not exist on this node`);
     }
+    await reportSubmounts(context, mounts, host);
     return { mounts };
   },
   checkAllowed: (context, { env, mounts }) => {
@@ -60,6 +63,35 @@ export const volumeMountsHook = ({
     }
   },
 });
+
+/** Emits a task event for each volume with a submount that the task won't get as the job describes it. */
+async function reportSubmounts(
+  context: TaskContext,
+  mounts: readonly Mount[],
+  host: Pick<HostReader, 'readText'>,
+): Promise<void> {
+  const table = parseMountInfo((await host.readText('/proc/self/mountinfo')) ?? '');
+  for (const mount of mounts) {
+    const problem = submountProblem(context.driver.name, mount);
+    if (problem === undefined) continue;
+    const prefix = posix.join(await realpath(mount.source).catch(() => mount.source), '/');
+    const below = table.find(({ mountPoint }) => mountPoint !== prefix && mountPoint.startsWith(prefix));
+    if (!below) continue;
+    const path = posix.join(mount.target, below.mountPoint.slice(prefix.length));
+    context.emit(taskEvents.driver(`${path} is a separate file system on the node, ${problem}`));
+  }
+}
+
+/** Container engines bind a volume recursively, and the sandbox does so only for a mount with propagation. */
+function submountProblem(driver: string, { readOnly, propagation }: Mount): string | undefined {
+  if (driver === 'docker' || driver === 'podman')
+    return readOnly
+      ? 'and may be writable although its volume is read-only. Mount it read-only on the node'
+      : undefined;
+  return propagation === 'private'
+    ? `so the task can't see its files. Set propagation_mode = "host-to-task" in the volume_mount`
+    : undefined;
+}
 
 function mountOf(
   { alloc, group, node }: TaskContext,

@@ -66,7 +66,8 @@ async function fromPlugin(
 
 function valueAt(fields: Fields, key: string, block: TaskSecret): string {
   const value = Object.hasOwn(fields, key) ? fields[key] : undefined;
-  if (value !== undefined && value !== null) return typeof value === 'string' ? value : JSON.stringify(value);
+  if (value === null) throw invalid(block, `the key ${JSON.stringify(key)} of ${block.Path} is null`);
+  if (value !== undefined) return typeof value === 'string' ? value : JSON.stringify(value);
   const hint =
     'data' in fields && 'metadata' in fields ? '; for KV version 2, set config { engine = "kv_v2" }' : '';
   throw invalid(block, `${block.Path} has no key ${JSON.stringify(key)}${hint}`);

@@ -25,6 +25,20 @@ test('two volume mounts with one destination are reported', () => {
   assert.equal(warnings('/data', '/data/wal'), '');
 });
 
+test('a template below a volume mount is reported', () => {
+  const warnings = (Driver: string, Destination: string, DestPath: string, Envvars = false): string => {
+    const VolumeMounts = [make(VolumeMount, { Destination })];
+    const Templates = [make(Template, { DestPath, Envvars })];
+    const TaskGroups = [mockTaskGroup({ Tasks: [mockTask({ Driver, VolumeMounts, Templates })] })];
+    return runToCompletion(jobWarnings(mockJob({ TaskGroups }), {})).join();
+  };
+  assert.match(warnings('exec', '/data', 'data/app.conf'), /"data\/app.conf" is hidden by .* at "\/data"/);
+  assert.match(warnings('docker', '/local/conf/', 'local/conf/a'), /is hidden/);
+  assert.equal(warnings('docker', '/data', 'data/app.conf'), '');
+  assert.equal(warnings('exec', '/data', 'data2/app.conf'), '');
+  assert.equal(warnings('exec', '/data', 'data/env', true), '');
+});
+
 test('parts of a template that have no effect are reported', () => {
   const Templates = [
     make(Template, {

@@ -10,6 +10,7 @@ import { quote } from '../error-list.ts';
 import { surgeWarnings } from '../surge.ts';
 import { consulTokenWarnings } from './consul-token.ts';
 import { ignoredFieldWarnings } from './ignored-fields.ts';
+import { mountWarnings } from './mounts.ts';
 import { shortDurations } from './short-durations.ts';
 
 /**
@@ -82,7 +83,7 @@ function groupWarnings(group: TaskGroup, job: Job, { catalog = false }: WarningO
   if ((group.Tasks?.length ?? 0) === 0 && isGatewayGroup(group))
     warnings.push('no task runs for it: Consul gateways are not supported');
   for (const task of group.Tasks ?? []) {
-    warnings.push(...unusedParts(task), ...hiddenMounts(task));
+    warnings.push(...unusedParts(task), ...mountWarnings(task));
     if ((task.Resources?.IOPS ?? 0) > 0)
       warnings.push(
         `Task ${quote(task.Name)}: IOPS has been deprecated as of Nomad 0.9.0. Please remove IOPS from resource block`,
@@ -103,18 +104,6 @@ function staggerWarnings({ Update: update }: TaskGroup, job: Job): string[] {
   if (job.Type !== 'system' || !update || update.MaxParallel === 0) return [];
   if (update.Stagger === defaultUpdate.Stagger || update.Stagger <= update.MinHealthyTime) return [];
   return ['stagger has no effect on a deployment, which waits for health instead. Set min_healthy_time'];
-}
-
-function hiddenMounts({ Name, VolumeMounts }: Task): string[] {
-  const byTarget = Map.groupBy(VolumeMounts ?? [], ({ Destination }) =>
-    Destination.split('/').filter(Boolean).join('/'),
-  );
-  return [...byTarget]
-    .filter(([, mounts]) => mounts.length > 1)
-    .map(
-      ([target]) =>
-        `Task ${quote(Name)}: several volumes are mounted at ${quote(`/${target}`)}, and only one can be used. Give each its own destination`,
-    );
 }
 
 function unusedParts(task: Task): string[] {

@@ -278,7 +278,7 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'client.cpu_total_compute': 'Total CPU of all cores in MHz. 0: detect.',
   'client.memory_total_mb': 'Total memory in MiB. 0: detect.',
   'client.disk_total_mb': 'Total disk space in MiB. 0: detect.',
-  'client.disk_free_mb': 'Free disk space in MiB. 0: detect.',
+  'client.disk_free_mb': 'Disk space in MiB that allocations can reserve. 0: the total disk space.',
   'client.reservable_cores': 'Cores that tasks may reserve, such as `0-2,5`. Default: all.',
   'client.reserved.cpu': 'CPU reserved for the host, in MHz.',
   'client.reserved.cores': 'Cores reserved for the host, such as `0-2,5`.',

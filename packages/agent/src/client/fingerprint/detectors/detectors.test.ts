@@ -47,7 +47,12 @@ test('an ordinary machine has the attributes that job files ask for', async () =
   assert.match(found.attributes?.['os.signals'] ?? '', /SIGINT,.*SIGTERM/);
   assert.deepEqual(found.cpu, { totalMhz: 5200, cores: 2, reservable: [0, 1] });
   assert.equal(found.memoryMb, 24_576);
-  assert.equal(found.diskMb, 51_200);
+});
+
+test('disk capacity is the size of the file system, however much of it is in use', async () => {
+  // Half of the fake host's 100 GiB is free.
+  assert.equal((await detect()).diskMb, 102_400);
+  assert.equal((await detect(new FakeHost(), { diskTotalMb: 80_000 })).diskMb, 80_000);
 });
 
 test('a machine that tells nothing is still a node', async () => {

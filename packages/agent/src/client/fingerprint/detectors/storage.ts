@@ -27,8 +27,9 @@ export const storageFingerprinter: Fingerprinter = {
         'unique.storage.bytestotal': String(total),
         'unique.storage.bytesfree': String(free),
       },
-      // Only the free space can be allocated, not the total size.
-      diskMb: Math.floor(free / mib),
+      // Not the detected free space: it excludes the files of allocations, which the scheduler already counts, and it
+      // would stay low after they are deleted.
+      diskMb: options.diskFreeMb > 0 ? options.diskFreeMb : Math.floor(total / mib),
     };
   },
 };

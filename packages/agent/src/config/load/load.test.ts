@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { AppError } from '#base';
-import { formatHeadline } from '#hcl';
+import { formatDiagnostics, formatHeadline } from '#hcl';
 import type { NetworkInfo } from '../address/network.ts';
 import { type CompiledConfig, type CompileResult, checkConfig } from '../compile/compile.ts';
 import type { Environment } from './environment.ts';
@@ -478,4 +478,28 @@ test('secrets are never printed', () => {
   });
   assert.doesNotMatch(JSON.stringify(config), /tok-\d|cg8StVX/);
   assert.equal(config.keyring['awskms']?.secretKey?.reveal(), 'tok-5');
+});
+
+test('errors do not quote a secret whose key is misspelled or malformed', () => {
+  for (const text of [
+    'server {\n  encryt = "canary"\n}',
+    'server {\n  Encrypt = "canary"\n}',
+    'server {\n  encrypt "canary"\n}',
+    'server {\n  encrypt =\n    "canary\n}',
+    'encrypt_key = "canary"',
+    'vault { tokn = "canary" }',
+    'vault = { tokn = "canary" }',
+    'catalog { acl { tokens { defualt = "canary" } } }',
+    '{"vault": {"tokn": "canary"}}',
+  ]) {
+    const { diagnostics } = loadConfig({ paths: ['a.hcl'] }, memoryFiles({ 'a.hcl': text }));
+    const shown = formatDiagnostics(diagnostics.list);
+    assert.match(shown, /a\.hcl:\d/, text);
+    assert.doesNotMatch(shown, /canary/, text);
+  }
+});
+
+test('errors quote the values of keys that hold no secret', () => {
+  const text = 'server {\n  bootstrap_expect = "many"\n}';
+  assert.match(formatDiagnostics(check({ files: { 'a.hcl': text } }).errors), /bootstrap_expect = "many"/);
 });

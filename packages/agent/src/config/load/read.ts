@@ -18,6 +18,7 @@ import {
 import type { AnyField, AnyValueField, BlockField, NamedField, Shape } from '../schema/field.ts';
 import { auditSink } from '../schema/security.ts';
 import type { ConfigNode } from './node.ts';
+import { hideUnknownValues } from './secret-text.ts';
 
 /**
  * Reads an HCL body of the agent configuration into the tree `target.node`, according to the schema `target.shape`. A
@@ -47,6 +48,7 @@ class ShapeReader {
   }
 
   read(body: RawBody, target: Target): void {
+    hideUnknownValues(body, target.shape);
     const content = body.content(schemaOfShape(target.shape), this.#reporter(target));
     for (const attribute of content.attributes) {
       const field = target.shape[attribute.name];

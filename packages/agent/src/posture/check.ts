@@ -146,7 +146,7 @@ export function stopJobCommand({ ID, Namespace }: Pick<Job, 'ID' | 'Namespace'>)
 }
 
 /** A task together with its job and group. */
-interface TaskInJob {
+export interface TaskInJob {
   readonly job: Job;
   readonly group: TaskGroup;
   readonly task: Task;

@@ -347,3 +347,15 @@ test('fixes stop the job, enforce their policy and quote job IDs', () => {
   assert.match(fix(config({ privileged: true })), /-level hard-mandatory .* && serai job stop -namespace=/);
   assert.equal(fix(runningTask({ Denied: true, JobID: "a;b'c" })), `serai job stop -namespace=b 'a;b'\\''c'`);
 });
+
+test('job-host-processes names the namespaces that a task shares with the host', () => {
+  const finding = (options: Record<string, string>): string => {
+    const found = postureReport({ ...serialized, ...config(options) }).Findings?.[0];
+    return `${found?.What}; ${found?.Fix}`;
+  };
+  assert.equal(finding({ ipc_mode: 'host' }), "it shares the host's IPC namespace; remove ipc_mode");
+  assert.equal(
+    finding({ pid_mode: 'host', ipc_mode: 'host' }),
+    "it shares the host's PID namespace and IPC namespace; remove pid_mode and ipc_mode",
+  );
+});

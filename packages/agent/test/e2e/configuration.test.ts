@@ -166,6 +166,7 @@ async function reportsPending(cluster: Cluster): Promise<void> {
   const broken = await cluster.serai('up');
   assert.equal(broken.code, 1);
   assert.match(broken.stdout + broken.stderr, /Access control += on[\s\S]*has errors/);
+  assert.match((await cluster.serai('audit posture')).stdout, /unused permissions: .*"acll".*"acl"\?\n$/);
   writeFileSync(cluster.file, original);
   assert.doesNotMatch(await cluster.ok('up'), /not in effect/);
 }

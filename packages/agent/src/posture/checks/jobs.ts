@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // Security checks of jobs and of the separation between teams.
 
-import { driverOption, type SecurityCheck, stopJobCommand, taskCheck } from '../check.ts';
+import { driverOption, type SecurityCheck, stopJobCommand, type TaskInJob, taskCheck } from '../check.ts';
 
 const secretName = /(passw(or)?d|secret|token|api_?key|private_?key|credential)/i;
 const isSecret = ([name, value]: readonly [string, string]): boolean =>
   secretName.test(name) && !/_(file|path|url)$/i.test(name) && value !== '' && !value.startsWith('${');
 const builtin = (name: string): string => `serai sentinel apply -level hard-mandatory -builtin ${name}`;
+const hostNamespaces = (placed: TaskInJob): string[] =>
+  ['pid', 'ipc'].filter((kind) => driverOption(placed, `${kind}_mode`) === 'host');
 
 /** The security checks of jobs and of the separation between teams. */
 export const jobChecks: readonly SecurityCheck[] = [
@@ -55,8 +57,14 @@ export const jobChecks: readonly SecurityCheck[] = [
     title: 'Tasks see only their own processes',
     why: "they can read other processes' environments and secrets",
     find: taskCheck(
-      (placed) => [driverOption(placed, 'pid_mode'), driverOption(placed, 'ipc_mode')].includes('host'),
-      () => ({ what: 'it shares the processes of its machine', fix: 'remove pid_mode and ipc_mode' }),
+      (placed) => hostNamespaces(placed).length > 0,
+      (placed) => {
+        const shared = hostNamespaces(placed);
+        return {
+          what: `it shares the host's ${shared.map((kind) => `${kind.toUpperCase()} namespace`).join(' and ')}`,
+          fix: `remove ${shared.map((kind) => `${kind}_mode`).join(' and ')}`,
+        };
+      },
     ),
   },
   {

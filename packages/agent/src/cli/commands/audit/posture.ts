@@ -109,7 +109,8 @@ function print(
   ui.output(
     `Score ${report.Score} of 100: ${counted(findings.length, 'finding')}${left} by ${report.Checks} checks of ${counted(report.Agents, 'agent')}.`,
   );
-  if (skipped !== undefined) ui.output(`Skipped the check for unused permissions: ${skipped}.`);
+  if (skipped !== undefined)
+    ui.output(`Skipped the check for unused permissions: ${skipped}${/[.?]$/.test(skipped) ? '' : '.'}`);
 }
 
 /** The commands that `-fix` may run. */

@@ -27,7 +27,9 @@ export async function usageFindings(
   try {
     ({ files } = await findAuditLogFiles(context, flags, []));
   } catch (error) {
-    return { findings: [], skipped: AppError.from(error).message };
+    // A configuration error continues with a source excerpt.
+    const [headline = ''] = AppError.from(error).message.split('\n');
+    return { findings: [], skipped: headline };
   }
   const nowMs = context.clock.nowMs();
   const { sinceMs, rights } = await readUsage(files, nowMs);

@@ -11,6 +11,9 @@ const localDepth = 2;
 /** Maximum number of templates in one task. Jobs with more are rejected. */
 export const maxTaskTemplates = 1_000;
 
+/** The highest user or group ID on Linux. */
+const highestOwnerId = 2 ** 32 - 2;
+
 /** Length of a checksum in hexadecimal digits. */
 const checksumDigits: Readonly<Record<string, number>> = { md5: 32, sha1: 40, sha256: 64, sha512: 128 };
 
@@ -69,6 +72,8 @@ export function validateTemplate(errors: ErrorList, template: Template): void {
     !/^[0-7]{1,4}$/.test(template.Perms),
     `Failed to parse ${quote(template.Perms)} as octal: permissions are written like "0644"`,
   );
+  errors.addIf((template.Uid ?? 0) > highestOwnerId, `uid must be at most ${highestOwnerId}`);
+  errors.addIf((template.Gid ?? 0) > highestOwnerId, `gid must be at most ${highestOwnerId}`);
   const min = template.Wait?.Min ?? null;
   const max = template.Wait?.Max ?? null;
   errors.addIf(min !== null && max !== null && min > max, 'wait min must be less than or equal to wait max');

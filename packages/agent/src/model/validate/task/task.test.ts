@@ -106,6 +106,8 @@ test('templates', () => {
   check({ Templates: [{ ...good, ChangeMode: 'script', ChangeScript: {} }] }, 'must specify script command');
   check({ Templates: [{ ...good, Splay: -1 }] }, 'Must specify positive splay value');
   check({ Templates: [{ ...good, Perms: 'rwx' }] }, 'Failed to parse "rwx" as octal');
+  check({ Templates: [{ ...good, Uid: 2 ** 40 }] }, 'uid must be at most 4294967294');
+  check({ Templates: [{ ...good, Gid: 2 ** 32 - 1 }] }, 'gid must be at most 4294967294');
   check(
     { Templates: [{ ...good, Wait: { Min: 2, Max: 1 } }] },
     'wait min must be less than or equal to wait max',

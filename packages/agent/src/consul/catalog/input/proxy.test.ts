@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { normalizeProxy, requireProxyDestination } from './proxy.ts';
+import { normalizeProxy } from './proxy.ts';
 
 test("a proxy's keys get Consul's spelling, except those of its own configuration", () => {
   const config = { local_bind_port: 1 };
@@ -20,13 +20,4 @@ test("a proxy's keys get Consul's spelling, except those of its own configuratio
       Expose: { Paths: [{ LocalPathPort: 80 }] },
     },
   );
-});
-
-test('a Connect proxy without a destination is rejected', () => {
-  for (const proxy of [null, {}, 'api', { DestinationServiceName: '' }, { DestinationServiceName: 5 }])
-    assert.throws(
-      () => requireProxyDestination({ Kind: 'connect-proxy', Proxy: proxy }),
-      /must be non-empty/,
-    );
-  requireProxyDestination({ Kind: '', Proxy: null });
 });

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `Proxy` block of a service that is registered outside jobs. It is stored with the keys that Consul's API returns.
 
-import { AppError } from '#base';
-import { type MaybeConnectProxy, proxyDestination } from '#model';
 import { plainKey } from './decode.ts';
 
 const fieldNames: ReadonlyMap<string, string> = new Map(
@@ -34,13 +32,4 @@ function withFieldNames(value: unknown, depth: number): unknown {
       return [name, withFieldNames(item, depth - 1)];
     }),
   );
-}
-
-/** Rejects a Connect proxy without a destination. @throws AppError `invalid` with Consul's message */
-export function requireProxyDestination(service: MaybeConnectProxy): void {
-  if (service.Kind === 'connect-proxy' && proxyDestination(service) === undefined)
-    throw new AppError(
-      'invalid',
-      'Proxy.DestinationServiceName must be non-empty for Connect proxy services',
-    );
 }

@@ -11,10 +11,9 @@ import {
   CheckDefinition,
   normalizeProxy,
   requirePermission,
-  requireProxyDestination,
   ServiceDefinition,
 } from '#consul';
-import { proxyDestination } from '#model';
+import { proxyDestination, requireProxyDestination } from '#model';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody } from './body.ts';

@@ -26,7 +26,8 @@ import {
   uint,
 } from '@serai/api';
 import { AppError } from '#base';
-import { normalizeProxy, requireProxyDestination, serviceMetaProblem } from '#consul';
+import { normalizeProxy, serviceMetaProblem } from '#consul';
+import { requireProxyDestination } from '#model';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody } from './body.ts';

@@ -215,6 +215,32 @@ test('apply waits for a renamed job that needs the port of the pruned one', asyn
   assert.match(await ok('apply -prune -namespace=shop rename', tenant), /Deployment "\w+" successful/);
 });
 
+test('apply prunes a replaced dependency after the job that needed it is deployed', async () => {
+  const files = (name: string) => ({
+    'swap/step.nomad.hcl': job(name, { head: 'type = "batch"', command: 'true' }).replace(
+      /update \{[^}]*\}/,
+      '',
+    ),
+    'swap/app.nomad.hcl': job('app', {
+      head: `depends_on = ["${name}"]`,
+      command: `exec sleep 1000 # ${name}`,
+    }),
+  });
+  write(files('step-1'));
+  await ok('apply -namespace=shop swap', tenant);
+  write(files('step-2'));
+  const output = await ok('apply -prune -namespace=shop swap', tenant);
+  assert.match(
+    output,
+    /after job shop\/app is deployed.*Deployment "\w+" successful.*Removed job shop\/step-1/s,
+  );
+});
+
+test('namespace apply takes the name of a directory as a name', async () => {
+  write({ 'staging/web.nomad.hcl': idle('web') });
+  assert.match(await ok('namespace apply staging'), /applied namespace "staging"/);
+});
+
 /** Commits the files of the repository `site`, signed with an SSH key, and returns the commit. */
 function commit(files: Readonly<Record<string, string | null>>, key = 'trusted'): string {
   write(Object.fromEntries(Object.entries(files).map(([name, text]) => [`site/${name}`, text])));
@@ -244,7 +270,8 @@ test('a Git source deploys signed commits with its own token, and holds a versio
   });
   const create = `git create -namespace=shop -policy=shop -prune -path=jobs -interval=1h -url=http://${host}:8418/site -username=ci -password-file=password -signers=trusted.pub site`;
   assert.match(await exits(1, create, tenant), /Permission denied/);
-  assert.match(await ok(create), /Status += synced/);
+  const { stdout, stderr } = await run(create);
+  assert.match(stdout + stderr, /Status += synced.*the password is sent unencrypted/s);
   await eventually(
     'the first version is stable',
     waitTimeoutMs,

@@ -43,7 +43,7 @@ export const ApplyChange = struct('ApplyChange', {
   Namespace: str,
   ID: str,
   Path: str,
-  /** The changed fields, or the reason for `hold`. */
+  /** The changed fields, the reason for `hold`, or what a `remove` is postponed for. */
   Details: list(str),
   /** The changes to an existing job. */
   Diff: ptr(JobDiff),

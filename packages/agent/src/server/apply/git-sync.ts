@@ -120,6 +120,9 @@ export class GitSourceSync {
       const { Result } = await self().call(Apply_Run, args, { signal });
       if (Result.Error !== '') return failed(Result.Error);
       const changes = Result.Changes ?? [];
+      const postponed = changes
+        .filter(({ Action, Details }) => Action === 'remove' && Details?.length)
+        .map((change) => `${appliedObjectId(change)} is pruned ${change.Details?.[0]}`);
       const isNews = commit !== source.AppliedCommit || changes.some(({ Done }) => Done);
       return {
         FetchedCommit: commit,
@@ -133,7 +136,7 @@ export class GitSourceSync {
         // Admission warns only when a job is submitted, so its warnings are kept until the next change.
         ...(isNews && {
           AppliedAt: clock.nowIso(),
-          Warnings: shortened([...warnings, ...(Result.Warnings ?? [])]),
+          Warnings: shortened([...postponed, ...warnings, ...(Result.Warnings ?? [])]),
         }),
       };
     } catch (cause) {

@@ -45,7 +45,8 @@ export interface Difference extends Partial<Pick<ApplyChange, 'Details' | 'Diff'
   readonly warnings?: readonly string[];
   /** Throws unless the caller may make the change. */
   readonly authorize?: () => void;
-  readonly run?: (call: ApplyCall) => Promise<StepOutcome>;
+  /** Absent for a step that is only shown: a hold, or a removal that a later apply carries out. */
+  readonly run?: ((call: ApplyCall) => Promise<StepOutcome>) | undefined;
 }
 
 /** What carrying out one step of `serai apply` reports. */

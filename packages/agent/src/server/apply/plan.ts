@@ -15,6 +15,7 @@ import {
   rejectInvalidObject,
   requireForApply,
 } from './kind.ts';
+import { postponeRemovals } from './postponed-removals.ts';
 import { whyUndeployed } from './undeployed.ts';
 import { csiVolumeKind, hostVolumeKind } from './volume-kinds.ts';
 
@@ -146,8 +147,15 @@ export async function planApply(request: ApplyRequest, planning: Planning): Prom
     }
   }
   problems.throwIfAny();
-  warnings.push(...prunedDependencyWarnings(state, declared, steps));
-  return { owner, declared, steps, warnings, undeployed: undeployedJobs(state, declared, steps) };
+  const postponed = postponeRemovals(steps, declared, planning);
+  warnings.push(...postponed.warnings, ...prunedDependencyWarnings(state, declared, steps));
+  return {
+    owner,
+    declared,
+    steps: postponed.steps,
+    warnings,
+    undeployed: undeployedJobs(state, declared, steps),
+  };
 }
 
 /** Returns the declared jobs that need no step, but are not deployed. */

@@ -13,7 +13,15 @@ import {
 } from '@serai/api';
 import { AppError, must } from '#base';
 import { formatErrors, formatWarnings, isParameterized, isPeriodic, jobSpecChanged } from '#model';
-import { deleteJob, stopJob, type Tx, updateAllocDesiredTransition, upsertEvals, upsertJob } from '#state';
+import {
+  deleteJob,
+  forgetInterruptedRun,
+  stopJob,
+  type Tx,
+  updateAllocDesiredTransition,
+  upsertEvals,
+  upsertJob,
+} from '#state';
 import { admitSpecification, checkJob } from '../admission/admission.ts';
 import { checkEvalPriority, checkRegistrationAllowed, withServerFields } from '../admission/requests.ts';
 import type { Submitter } from '../admission/rule.ts';
@@ -266,6 +274,7 @@ function deregisterJob(
   const existing = tx.job(namespace, jobId);
   const evals = deregisterEvaluations(context, { ...of, job: existing });
   if (args.NoShutdownDelay) skipShutdownDelay(tx, { namespace, jobId, nowNs: stamp.nowNs });
+  if (existing) forgetInterruptedRun(tx, existing);
   if (existing && args.Purge) deleteJob(tx, { namespace, jobId, evals });
   else if (existing && !existing.Stop) {
     const { jobTrackedVersions: trackedVersions } = context.options;

@@ -17,6 +17,7 @@ import {
   isTerminalDeployment,
   jobKey,
   type StateReader,
+  stableDependencies,
 } from '#state';
 import { unconfirmedStoppedAllocs } from '../nodes/node-status.ts';
 import type { IndexAtTime } from './time-table.ts';
@@ -140,12 +141,14 @@ function* deadJobs(state: StateReader, cutoff: number, found: Found): SlicedWork
   return jobs;
 }
 
-/** Finds the keys of the jobs in any job's `depends_on`. Without them, its next version would wait forever. */
+/** Finds the keys of the jobs in any job's `depends_on`. Without them, its next version or a rollback would wait forever. */
 function* dependedOn(state: StateReader, found: Found): SlicedWork<Set<string>> {
   const keys = new Set<string>();
-  for (const { Namespace, DependsOn, Stop } of state.jobs()) {
+  for (const job of state.jobs()) {
     if (found.look()) yield;
-    if (!Stop) for (const id of DependsOn ?? []) keys.add(jobKey(Namespace, id));
+    if (job.Stop) continue;
+    for (const id of [...(job.DependsOn ?? []), ...stableDependencies(state, job)])
+      keys.add(jobKey(job.Namespace, id));
   }
   return keys;
 }

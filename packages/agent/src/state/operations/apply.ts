@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// State operations of Git sources.
+// State operations of `serai apply` and Git sources.
 
 import type { GitSource, Job } from '@serai/api';
 import type { StateReader } from '../reader.ts';
@@ -40,4 +40,20 @@ export function holdRolledBackJob(tx: Tx, { Namespace, ID, Origin }: Job): void 
       RolledBack: [Origin.Commit, source.FetchedCommit].filter(Boolean),
       ModifyIndex: tx.index,
     });
+}
+
+/** Makes `serai apply` submit a job again that is stopped before its run has ended, even once the job is purged. */
+export function forgetInterruptedRun(tx: Tx, { Namespace, ID, Status }: Job): void {
+  if (Status === 'dead') return;
+  for (const row of [
+    ...tx.byIndex('appliedObjects', 'object', appliedObjectId({ Kind: 'job', Namespace, ID })),
+  ])
+    if (row.RanDigest !== '') tx.put('appliedObjects', { ...row, RanDigest: '', ModifyIndex: tx.index });
+}
+
+/** Returns the `depends_on` of a job's newest stable version, which is the one that a failed update is rolled back to. */
+export function stableDependencies(state: StateReader, job: Job): readonly string[] {
+  if (job.Type.endsWith('batch')) return [];
+  const versions = job.Stable ? [job] : state.jobVersions(job.Namespace, job.ID);
+  return versions.find(({ Stable, Stop }) => Stable && !Stop)?.DependsOn ?? [];
 }

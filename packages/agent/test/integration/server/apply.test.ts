@@ -117,6 +117,80 @@ test('pruning warns about the remaining jobs that depend on a pruned one', async
   );
 });
 
+for (const Type of ['service', 'batch'])
+  test(`a replaced ${Type} dependency is pruned only once no rollback needs it`, async (t) => {
+    const { cluster, head } = await start(t);
+    const push = async (commit: string, version: string, dependency: string): Promise<void> => {
+      const objects = [
+        job(`${dependency}-store`),
+        job(dependency, { Type, DependsOn: [`${dependency}-store`] }),
+        job('web', { version, AutoRevert: true, DependsOn: [dependency] }),
+      ];
+      Object.assign(head, { commit, objects });
+      for (let round = 0; round < 3; round++) {
+        await cluster.call(GitSource_Sync, { Name: 'site' });
+        await cluster.call(System_GarbageCollect, {});
+        await cluster.advance(10_000, 1_000);
+      }
+    };
+    const active = (): string[] => [...cluster.state.jobs()].filter(({ Stop }) => !Stop).map(({ ID }) => ID);
+    const versions = () =>
+      cluster.live('web').map(({ Job }) => Job?.TaskGroups?.[0]?.Tasks?.[0]?.Env?.['version']);
+    const Source = make(GitSourceSpec, { URL: 'https://git.invalid/site', Management: true, Prune: true });
+    await cluster.call(GitSource_Put, { Name: 'site', Source });
+    await push('c1', 'good', 'old');
+    await push('c2', 'bad', 'new');
+    assert.deepEqual([versions(), active()], [['good'], ['new', 'new-store', 'old', 'old-store', 'web']]);
+    await push('c3', 'fixed', 'new');
+    assert.deepEqual([versions(), active()], [['fixed'], ['new', 'new-store', 'web']]);
+  });
+
+test('a completed job is not garbage collected while a rollback needs it', async (t) => {
+  const { cluster, apply } = await start(t);
+  await apply([job('migrate', { Type: 'batch' }), job('web', { DependsOn: ['migrate'] })]);
+  const isKept = async (version: string): Promise<boolean> => {
+    await apply([job('web', { version })]);
+    await cluster.call(System_GarbageCollect, {});
+    await cluster.advance(3_000, 1_000);
+    return cluster.state.job('default', 'migrate') !== undefined;
+  };
+  assert.deepEqual([await isKept('slow'), await isKept('fixed')], [true, false]);
+});
+
+test('a dependency is pruned at once, with a warning, if its successor needs its port or volume', async (t) => {
+  const { apply } = await start(t);
+  const claims = {
+    port: { Networks: [{ ReservedPorts: [{ Label: 'db', Value: 5432 }] }] },
+    volume: { Volumes: { data: { Name: 'data', Type: 'host', Source: 'data' } } },
+  };
+  for (const [Source, claim] of Object.entries(claims)) {
+    const objects = (id: string): ApplyObject[] => {
+      const { Spec, ...db } = job(id);
+      const TaskGroups = (Spec as Job).TaskGroups?.map((group) => ({ ...group, ...claim }));
+      return [{ ...db, Spec: { ID: id, TaskGroups } }, job(`${Source}-web`, { DependsOn: [id] })];
+    };
+    await apply([job(`${Source}-old`), job(`${Source}-web`, { DependsOn: [`${Source}-old`] })], { Source });
+    await apply(objects(`${Source}-old`), { Source });
+    const { Changes, Warnings } = await apply(objects(`${Source}-new`), { Source, Prune: true });
+    assert.equal(Changes?.find(({ Action }) => Action === 'remove')?.Done, true);
+    assert.match(
+      String(Warnings),
+      /-old is pruned now, because job default\/\w+-new needs its port or volume/,
+    );
+  }
+});
+
+test('a batch job that was stopped before it completed runs again, also after it was purged', async (t) => {
+  const { cluster, apply } = await start(t);
+  const objects = [job('done', { Type: 'batch' }), job('interrupted', { Type: 'batch', version: 'slow' })];
+  await apply(objects);
+  for (const id of ['done', 'interrupted']) await cluster.stopJob(id, { purge: true });
+  assert.deepEqual(
+    (await apply(objects)).Changes?.map(({ ID }) => ID),
+    ['interrupted'],
+  );
+});
+
 test('a cycle among new, changed or unchanged jobs changes nothing, and reversing a dependency is no cycle', async (t) => {
   const { cluster, apply } = await start(t);
   const [a, b] = [job('a', { DependsOn: ['b'] }), job('b', { DependsOn: ['a'] })];

@@ -2,12 +2,12 @@
 import { realpathSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import { type ApplyChange, type ApplyResult, routes } from '@serai/api';
+import { type ApplyChange, type ApplyRequest, type ApplyResult, routes } from '@serai/api';
 import { systemRandom, UsageError } from '#base';
 import { localFiles, readDeclaredObjects } from '#jobspec';
-import type { Command } from '../../command.ts';
+import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs, verboseFlag } from '../../common-flags.ts';
-import { connect } from '../../connection/api.ts';
+import { type Api, connect } from '../../connection/api.ts';
 import { formatJobDiff } from '../../output/job-diff.ts';
 import { type Color, paint, type Ui } from '../../output/ui.ts';
 import { waitForAppliedJobs, waitForUnchangedJobs } from './wait.ts';
@@ -96,18 +96,45 @@ has failed.`,
     ui.output(`Applied ${done.length} of ${plan.Changes.length} changes.`);
     if (result.Error !== '') throw new Error(result.Error);
     const isDeployed = detach || (await waitForAppliedJobs(api, context, done));
-    return Math.max(isDeployed ? 0 : 1, await awaitUnchanged(!isDeployed));
+    const code = Math.max(isDeployed ? 0 : 1, await awaitUnchanged(!isDeployed));
+    if (!result.Changes?.some(isPostponed)) return code;
+    const removed = code === 0 && !detach ? await removePostponed(api, context, { body, result }) : [];
+    for (const name of result.Changes.filter(isPostponed).map(nameOf))
+      ui.output(
+        removed.includes(name) ? `Removed ${name}.` : `Kept ${name} for a later "serai apply -prune".`,
+      );
+    return code;
   },
 };
+
+const nameOf = ({ Kind, Namespace, ID }: ApplyChange): string =>
+  `${Kind} ${Namespace === '' ? '' : `${Namespace}/`}${ID}`;
+
+const isPostponed = ({ Action, Details }: ApplyChange): boolean =>
+  Action === 'remove' && Boolean(Details?.length);
+
+/** Applies again, unless that would do more than the removals of the confirmed plan. Returns the names of what it removed. */
+async function removePostponed(
+  { client }: Api,
+  { signal }: CommandContext,
+  { body, result }: { readonly body: ApplyRequest; readonly result: ApplyResult },
+): Promise<string[]> {
+  const confirmed = new Set(result.Changes?.filter(({ Action }) => Action === 'remove').map(nameOf));
+  const plan = await client.value(routes.apply.run, { body: { ...body, DryRun: true, PlanID: '' }, signal });
+  if (!plan.Changes?.every((change) => confirmed.has(nameOf(change)))) return [];
+  const last = await client.value(routes.apply.run, { body: { ...body, PlanID: plan.PlanID }, signal });
+  if (last.Error !== '') throw new Error(last.Error);
+  return (last.Changes ?? []).filter(({ Done }) => Done).map(nameOf);
+}
 
 const colors: Readonly<Record<string, Color>> = { create: 'green', update: 'yellow', remove: 'red' };
 
 function printPlan(ui: Ui, { Changes, Unchanged }: ApplyResult, verbose: boolean): void {
   const changes = Changes ?? [];
-  for (const { Action, Kind, Namespace, ID, Path, Details, Diff } of changes) {
-    const name = `${Kind} ${Namespace === '' ? '' : `${Namespace}/`}${ID}`;
+  for (const change of changes) {
+    const { Action, Path, Details, Diff } = change;
     ui.output(
-      `${paint(ui, colors[Action] ?? 'cyan', Action.padEnd(6))} ${name}${Path === '' ? '' : ` (${Path})`}`,
+      `${paint(ui, colors[Action] ?? 'cyan', Action.padEnd(6))} ${nameOf(change)}${Path === '' ? '' : ` (${Path})`}`,
     );
     const lines = Diff ? formatJobDiff(Diff, { ui, verbose }).split('\n').slice(1) : (Details ?? []);
     for (const line of lines) ui.output(`       ${line}`.trimEnd());

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { make, Namespace, routes } from '@serai/api';
 import { systemRandom, UsageError } from '#base';
@@ -28,7 +28,8 @@ or a name. With a name, only the fields given as flags are changed.`,
     exactArgs(args, 1, 'the name of the namespace, or a file');
     const input = args[0] ?? '';
     const api = connect(context, flags);
-    const isFile = input === '-' || existsSync(resolve(context.cwd, input));
+    const path = resolve(context.cwd, input);
+    const isFile = input === '-' || (existsSync(path) && !statSync(path).isDirectory());
     const namespace = isFile ? await fromFile(context, flags, input) : await fromFlags(api, flags, input);
     await attempting(
       'Error applying namespace',

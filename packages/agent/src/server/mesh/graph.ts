@@ -117,11 +117,7 @@ export function explainMeshEdge(
   const isTransparent = callers.some(({ service }) => transparentProxyOf(service));
   const needsUpstream =
     !callers.some(({ service }) => service.Connect?.Native) &&
-    !(
-      isTransparent &&
-      source.namespace === destination.namespace &&
-      virtualServiceNames(state, source.namespace).includes(destination.name)
-    );
+    !(isTransparent && source.namespace === destination.namespace && isVirtual(state, destination));
   const Problems: { Problem: string; Fix: string }[] = [];
   if (!decision.allowed)
     Problems.push({
@@ -163,6 +159,12 @@ export function explainMeshEdge(
         : `the intentions of namespace "${destination.namespace}" decide`,
     Problems,
   };
+}
+
+/** Whether the transparent proxies of a service's namespace reach it without an upstream, or will once its job runs. */
+function isVirtual(state: StateReader, service: MeshIdentity): boolean {
+  if (virtualServiceNames(state, service.namespace).includes(service.name)) return true;
+  return meshInstances(state, service).total === 0;
 }
 
 /** Returns a warning that no proxy enforces a native destination's intentions, or ''. */

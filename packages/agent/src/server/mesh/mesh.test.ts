@@ -15,6 +15,7 @@ import {
   CatalogPolicy,
   CatalogToken,
   ConsulConnect,
+  decode,
   Mesh_ApplyIntentions,
   Mesh_Check,
   Mesh_Explain,
@@ -33,6 +34,7 @@ import {
   Namespace,
   Namespace_DeleteNamespaces,
   Namespace_UpsertNamespaces,
+  NetworkResource,
   type ReplyOf,
   type RpcMethod,
   Service,
@@ -182,6 +184,23 @@ test('mesh identities and intentions belong to namespaces', async (t) => {
   await t.test('a denial by a native service is explained as its own responsibility', async () => {
     const { Explanation } = await call(Mesh_Explain, { Source: 'blue/web', Destination: 'red/api' });
     assert.match(Explanation.Problems?.[0]?.Problem ?? '', /red\/api is a native service/);
+  });
+
+  await t.test('a transparent proxy needs no upstream for a service whose job is not running', async () => {
+    const Connect = decode(ConsulConnect, { SidecarService: { Proxy: { TransparentProxy: {} } } });
+    const groups = TaskGroups.map((group) => ({
+      ...group,
+      Networks: [make(NetworkResource, { Mode: 'bridge' })],
+      Services: [make(Service, { Name: 'transparent', Provider: 'consul', Connect })],
+      Tasks: (group.Tasks ?? []).map((each) => ({ ...each, Services: null })),
+    }));
+    await cluster.register({ ...job, ID: 'transparent', TaskGroups: groups }, { AuthToken: root });
+    const problems = async (Destination: string): Promise<string> =>
+      JSON.stringify(
+        (await call(Mesh_Explain, { Source: 'red/transparent', Destination })).Explanation.Problems,
+      );
+    assert.doesNotMatch(await problems('red/stopped'), /has no upstream/);
+    assert.match(await problems('blue/stopped'), /has no upstream/);
   });
 
   await t.test("only the destination's namespace decides who may call it", async () => {

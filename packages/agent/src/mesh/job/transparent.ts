@@ -41,16 +41,31 @@ export function transparentOpenPorts(group: TaskGroup, service: Service): string
   ];
 }
 
-/** Returns the labels of a group's published ports that a service's transparent proxy closes. */
-export function transparentClosedPorts(group: TaskGroup, service: Service): string[] {
+/** Returns the labels of a group's published ports, and those of the `further` port numbers, that a service's transparent proxy closes. */
+export function transparentClosedPorts(
+  group: TaskGroup,
+  service: Service,
+  further: readonly string[] = [],
+): string[] {
   if (!transparentProxyOf(service)) return [];
   const ports = groupNetworkPorts(group);
   const inside = new Map(
     ports.map(({ Label, To, Value }) => [Label, String((To > 0 ? To : Value) || Label)]),
   );
   const open = new Set(transparentOpenPorts(group, service).map((port) => inside.get(port) ?? port));
-  return [...inside].filter(([, port]) => !open.has(port)).map(([label]) => label);
+  return [...new Set([...inside.keys(), ...further])].filter((port) => !open.has(inside.get(port) ?? port));
 }
+
+/** Returns the port numbers that a group's checks connect to at the allocation's own address. */
+const directlyCheckedPorts = ({ Services }: TaskGroup): string[] =>
+  (Services ?? []).flatMap(({ Checks, PortLabel }) =>
+    (Checks ?? [])
+      .filter(
+        ({ Type, Expose, AddressMode }) => Type !== 'script' && !Expose && AddressMode.startsWith('alloc'),
+      )
+      .map((check) => check.PortLabel || PortLabel)
+      .filter((port) => /^\d+$/.test(port)),
+  );
 
 const isNumberIn = (text: string, least: number, most: number): boolean =>
   /^\d{1,10}$/.test(text) && Number(text) >= least && Number(text) <= most;
@@ -101,7 +116,9 @@ export function checkTransparentProxy(place: {
       warn(
         `${option} has no effect: only connections to virtual addresses go through the proxy, and all others are direct`,
       );
-  const closed = transparentClosedPorts(group, service).map((label) => JSON.stringify(label));
+  const closed = transparentClosedPorts(group, service, directlyCheckedPorts(group)).map((label) =>
+    JSON.stringify(label),
+  );
   if (closed.length > 0)
     warn(
       `transparent_proxy closes these ports to TCP connections from outside, including health checks: ${closed.slice(0, 10).join(', ')}; list those that must stay open in exclude_inbound_ports`,

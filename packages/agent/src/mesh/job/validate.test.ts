@@ -119,6 +119,13 @@ test('a transparent proxy closes dynamic ports, and needs one identity and the D
     assert.deepEqual(checkMeshJob(open), { errors: [], warnings: [] });
     assert.equal(meshBypasses(open).length, 1);
   }
+  const checked = (ExcludeInboundPorts: string[]) => {
+    const Checks = [{ Name: 'c', Type: 'tcp', AddressMode: 'alloc', PortLabel: '9002' }];
+    return checkMeshJob(jobWith({ ...proxy({ TransparentProxy: { ExcludeInboundPorts } }), Checks }))
+      .warnings;
+  };
+  assert.match(checked([]).join(), /closes these ports .*: "9002";/);
+  assert.deepEqual(checked(['9002']), []);
   const errorsWith = (TransparentProxy: object, group: object) =>
     checkMeshJob(jobWith(proxy({ TransparentProxy }), group)).errors.join();
   const ownDns = { Networks: [{ Mode: 'bridge', DNS: { Servers: ['10.0.0.53'] } }] };

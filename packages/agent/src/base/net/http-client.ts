@@ -165,9 +165,14 @@ async function exchange<T>(
     if (mayRetry && outgoing.reusedSocket && error.code === 'ECONNRESET') resolve(stale);
     else reject(mapError(error));
   };
-  outgoing.on('error', fail);
+  let received: HttpStream | undefined;
+  outgoing.on('error', (error: NodeJS.ErrnoException) => {
+    // Stray bytes after a complete response, such as a body in response to HEAD, cost only the connection.
+    if (!received?.complete || !error.code?.startsWith('HPE_')) fail(error);
+  });
   outgoing.on('response', (response) => {
     mayRetry = false;
+    received = response;
     onResponse(response).then(resolve, fail);
   });
   if (onUpgrade) outgoing.on('upgrade', (_, socket, head) => resolve(onUpgrade({ socket, head })));

@@ -38,8 +38,10 @@ function http1Server(context: ListenerContext, listener: Exposed): Server {
     const route = routeOf(listener, request.url);
     if (!route) response.writeHead(404).end('this path is not exposed\n');
     else
-      forward(context, route, { request, response }).catch(() => {
+      forward(context, route, { request, response }).catch((error: NodeJS.ErrnoException) => {
         if (response.headersSent) response.destroy();
+        else if (error.code?.startsWith('HPE_'))
+          response.writeHead(502).end(`the application's response is not valid HTTP (${error.message})\n`);
         else response.writeHead(503).end('the application does not respond\n');
       });
   });

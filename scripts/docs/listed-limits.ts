@@ -110,6 +110,7 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxNodeConnections',
     'maxNamespaceIntentions',
     'maxDestinationIntentions',
+    'maxMeshFlushMs',
     'maxMeshRoots',
     'maxWorkloadCalls',
     'maxTaskConnections',

@@ -39,6 +39,7 @@ import {
 } from './mesh-store.ts';
 import { NodeMeshTraffic } from './mesh-traffic.ts';
 import { NativeServices } from './native-services.ts';
+import { ProxyFlush } from './proxy-flush.ts';
 
 /** The user and group ID of the mesh proxy. It is outside the ranges that distributions and systemd assign. */
 const proxyUid = 65_530;
@@ -76,6 +77,7 @@ export class NodeMesh {
   readonly #work: TaskSet;
   readonly #proxy: KeptProcess<MeshProxyConfig, MeshProxyReport>;
   readonly #traffic: NodeMeshTraffic;
+  readonly #flush: ProxyFlush;
   readonly #changed = new Notifier();
   #state: MeshNodeState = emptyMeshState();
   /** Aborted when the set of allocations changes. */
@@ -95,6 +97,7 @@ export class NodeMesh {
     this.#deps = dependencies;
     this.#work = new TaskSet(log);
     this.#traffic = new NodeMeshTraffic(dependencies);
+    this.#flush = new ProxyFlush(clock, () => this.#update());
     this.natives = new NativeServices({
       ...{ rpc: dependencies.rpc, clock, region, changed: this.#changed },
       state: () => this.#state,
@@ -107,8 +110,10 @@ export class NodeMesh {
       {
         clock,
         log,
-        onReport: (report, pid) =>
-          this.#traffic.add(report, { pid, nowMs: clock.monotonicMs(), local: this.#identities() }),
+        onReport: (report, pid) => {
+          this.#traffic.add(report, { pid, nowMs: clock.monotonicMs(), local: this.#identities() });
+          if (report.some(({ Open }) => Open > 0)) this.#flush.extend();
+        },
       },
     );
   }
@@ -123,10 +128,13 @@ export class NodeMesh {
   /** Leaves the proxy running, unless no allocation needs it. */
   async stop(): Promise<void> {
     await this.#work.stop();
+    this.#flush.cancel();
     if (this.#isStarted) {
       await this.#attempt('save the mesh state', () => saveMeshState(this.#path, readBootId(), this.#state));
-      if (this.#state.allocs.size === 0)
+      if (this.#state.allocs.size === 0) {
+        this.#proxy.set(null);
         await this.#attempt('stop the mesh proxy', () => this.#proxy.applied());
+      }
     }
     await this.#proxy.stop();
   }
@@ -168,7 +176,9 @@ export class NodeMesh {
     const { allocs, natives } = this.#state;
     const gone = new Set(this.#allocIds().filter(isGone));
     if (gone.size === 0) return;
+    const hadSidecars = allocs.size > 0;
     for (const allocId of gone) allocs.delete(allocId);
+    if (hadSidecars && allocs.size === 0) this.#flush.start();
     for (const [key, { AllocID }] of natives) if (gone.has(AllocID)) natives.delete(key);
     const local = this.#identities();
     for (const identity of this.#state.credentials.keys())
@@ -192,7 +202,7 @@ export class NodeMesh {
 
   #update(): void {
     const { allocs, view, credentials } = this.#state;
-    if (allocs.size === 0) this.#proxy.set(null);
+    if (allocs.size === 0 && !this.#flush.isActive) this.#proxy.set(null);
     else if (view) this.#proxy.set(meshProxySetup(allocs, view, credentials));
     this.#revision += 1;
     this.#changed.notify();

@@ -211,7 +211,7 @@ export class Backend {
     ];
     let attempts = 0;
     const dialer = new MeshDialer(Service, () => ({ ...this.#deps.mesh(), endpoints }), this.#deps.clock);
-    const socket = await dialer.dial(() => attempts++ === 0);
+    const { secure: socket } = await dialer.dial(() => attempts++ === 0);
     socket.allowHalfOpen = false;
     return socket;
   }

@@ -27,13 +27,18 @@ export interface MeshConnection {
   /** The connection to or from the local application. */
   readonly plain: Socket;
   readonly secure: Socket;
+  /** The TCP connection that carries `secure`, which Node can't reset itself. Undefined if the peer has already reset it. */
+  readonly transport: Socket | undefined;
 }
 
-/** Ends a plain TCP connection with a reset, so that the application can't take a cut-off stream for a complete one. */
-export function resetConnection(socket: Socket): void {
-  // libuv can't reset a socket that is shutting down.
-  if (socket.writableEnded) socket.destroy();
-  else if (!socket.destroyed) socket.resetAndDestroy();
+/**
+ * Ends a connection with a reset, so that its peer can't take a cut-off stream for a complete one. If the kernel already
+ * has the whole stream, the connection is closed normally, because a reset would discard what is not yet delivered.
+ */
+export function resetConnection(socket: Socket, transport: Socket = socket): void {
+  const isComplete = socket.writableEnded && socket.writableLength === 0;
+  if (!isComplete && !socket.destroyed && !transport.destroyed) transport.resetAndDestroy();
+  socket.destroy();
 }
 
 /** Tracks, limits and counts the connections of a mesh proxy. */
@@ -90,15 +95,19 @@ export class ConnectionTable {
   /** Copies bytes in both directions, with backpressure and half-closes, until both ends are done or one fails. */
   join(connection: MeshConnection): void {
     const { plain, secure } = connection;
-    const cut = (): void => this.cut(connection);
+    // No reset towards the peer: it would discard a response that the application sent before it closed with unread input.
+    const close = (): void => {
+      resetConnection(plain);
+      secure.destroy();
+    };
     if (plain.destroyed || secure.destroyed) {
-      cut();
+      close();
       return;
     }
     this.#countersOf(connection).Connections += 1;
     this.#open.set(connection, { read: 0, written: 0 });
     const onClose = (socket: Socket) => (): void => {
-      if (!socket.readableEnded || !socket.writableFinished) cut();
+      if (!socket.readableEnded || !socket.writableFinished) close();
       if (!plain.destroyed || !secure.destroyed) return;
       this.#countBytes(connection);
       this.#open.delete(connection);
@@ -113,9 +122,11 @@ export class ConnectionTable {
     secure.on('close', onClose(secure)).pipe(plain);
   }
 
-  cut({ plain, secure }: MeshConnection): void {
+  /** Aborts a connection. The applications at both ends see a reset. */
+  cut({ plain, secure, transport }: MeshConnection): void {
     resetConnection(plain);
-    secure.destroy();
+    if (transport) resetConnection(secure, transport);
+    else secure.destroy();
   }
 
   /** Counts a connection that was denied or failed. `peer` is '' if it is unknown. */

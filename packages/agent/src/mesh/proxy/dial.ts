@@ -3,6 +3,7 @@
 // both ends, then the application's bytes. Only between Serai's proxies, one byte first confirms the connection.
 
 import { constants } from 'node:crypto';
+import { connect as connectTcp, type Socket } from 'node:net';
 import {
   connect,
   createSecureContext,
@@ -78,6 +79,12 @@ export interface MeshDialSettings {
   readonly endpoints: readonly MeshEndpoint[];
 }
 
+/** An mTLS connection of the mesh, and the TCP connection that carries it. */
+export interface MeshSockets {
+  readonly secure: TLSSocket;
+  readonly transport: Socket;
+}
+
 const addressOf = ({ Address, Port }: MeshEndpoint): string =>
   `${Address.includes(':') ? `[${Address}]` : Address}:${Port}`;
 
@@ -100,7 +107,7 @@ export class MeshDialer {
    * Returns a verified connection that allows half-closing. The caller must listen for its errors.
    * @throws AppError `denied` if the intentions of all instances deny it, `unavailable` if no instance could be reached
    */
-  async dial(isWanted: () => boolean = () => true): Promise<TLSSocket> {
+  async dial(isWanted: () => boolean = () => true): Promise<MeshSockets> {
     const endMs = this.#clock.monotonicMs() + upstreamConnectTimeoutMs;
     const tried = new Set<string>();
     const denying = new Set<number>();
@@ -164,46 +171,53 @@ export class MeshDialer {
     endpoint: MeshEndpoint,
     { context, trustDomain }: MeshDialSettings,
     timeoutMs: number,
-  ): Promise<TLSSocket> {
-    const socket = connect({
+  ): Promise<MeshSockets> {
+    const transport = connectTcp({
       host: endpoint.Address,
       port: endpoint.Port,
-      secureContext: context,
-      ...(endpoint.Confirms && { servername: confirmServerName }),
-      // The chain is verified as usual. The identity is a URI, which is checked below before anything is sent.
-      checkServerIdentity: () => undefined,
+      allowHalfOpen: true,
+      noDelay: true,
     });
-    socket.allowHalfOpen = true;
     return new Promise((resolve, reject) => {
+      let outermost = transport;
       const fail = (error: Error): void => {
         timer.cancel();
-        socket.destroy();
+        outermost.destroy();
         reject(error);
       };
       const timer = this.#clock.after(timeoutMs, () =>
         fail(new AppError('timeout', 'the connection timed out')),
       );
-      const onEnd = (): void => fail(new Error('it closed the connection'));
-      const succeed = (): void => {
-        timer.cancel();
-        socket.off('end', onEnd).off('readable', onReadable);
-        resolve(socket);
-      };
-      const onReadable = (): void => {
-        const answer: number | undefined = socket.read(1)?.[0];
-        if (answer === meshConfirmations.connected) succeed();
-        else if (answer === meshConfirmations.denied)
-          fail(new AppError('denied', 'the destination denied the connection'));
-        else if (answer !== undefined) fail(new Error('its application does not accept connections'));
-      };
-      socket.on('error', fail).on('end', onEnd);
-      socket.once('secureConnect', () => {
-        const peer = meshPeerOf(socket, trustDomain);
-        socket.setNoDelay(true).setKeepAlive(true, meshKeepAliveMs);
-        if (!peer || meshKey(peer) !== this.#destination)
-          fail(new Error(`it is not certified as ${this.#destination}`));
-        else if (endpoint.Confirms) socket.on('readable', onReadable);
-        else succeed();
+      transport.on('error', fail).once('connect', () => {
+        const secure = connect({
+          socket: transport.setKeepAlive(true, meshKeepAliveMs),
+          secureContext: context,
+          ...(endpoint.Confirms && { servername: confirmServerName }),
+          // The chain is verified as usual. The identity is a URI, which is checked below before anything is sent.
+          checkServerIdentity: () => undefined,
+        });
+        outermost = secure;
+        const onEnd = (): void => fail(new Error('it closed the connection'));
+        const succeed = (): void => {
+          timer.cancel();
+          secure.off('end', onEnd).off('readable', onReadable);
+          resolve({ secure, transport });
+        };
+        const onReadable = (): void => {
+          const answer: number | undefined = secure.read(1)?.[0];
+          if (answer === meshConfirmations.connected) succeed();
+          else if (answer === meshConfirmations.denied)
+            fail(new AppError('denied', 'the destination denied the connection'));
+          else if (answer !== undefined) fail(new Error('its application does not accept connections'));
+        };
+        secure.on('error', fail).on('end', onEnd);
+        secure.once('secureConnect', () => {
+          const peer = meshPeerOf(secure, trustDomain);
+          if (!peer || meshKey(peer) !== this.#destination)
+            fail(new Error(`it is not certified as ${this.#destination}`));
+          else if (endpoint.Confirms) secure.on('readable', onReadable);
+          else succeed();
+        });
       });
     });
   }

@@ -62,8 +62,12 @@ export function inboundServer(context: ListenerContext, listener: Inbound): List
       return;
     }
     const [oldest] = pending.size >= maxPendingHandshakes ? pending.values() : [];
-    oldest?.done();
-    oldest?.socket.destroy();
+    if (oldest) {
+      const reason = `the service has reached its limit of ${maxPendingHandshakes} unfinished TLS handshakes`;
+      connections.refuse({ listener, peer: '' }, { kind: 'Failed', reason });
+      oldest.done();
+      oldest.socket.destroy();
+    }
     const timer = clock.after(meshHandshakeTimeoutMs, () => socket.destroy());
     const done = (): void => {
       timer.cancel();
@@ -74,9 +78,10 @@ export function inboundServer(context: ListenerContext, listener: Inbound): List
   });
   tls.on('tlsClientError', (_error, socket) => socket.destroy());
   tls.on('secureConnection', (socket) => {
-    pending.get(peerAddress(socket))?.done();
+    const accepted = pending.get(peerAddress(socket));
+    accepted?.done();
     socket.on('error', () => {}).disableRenegotiation();
-    void serve(context, listener, socket);
+    void serve(context, listener, { secure: socket, transport: accepted?.socket });
   });
   const update = (): void => {
     const { rootsPem, certificates } = context.config();
@@ -89,7 +94,11 @@ export function inboundServer(context: ListenerContext, listener: Inbound): List
   return { server, update };
 }
 
-async function serve(context: ListenerContext, listener: Inbound, secure: TLSSocket): Promise<void> {
+async function serve(
+  context: ListenerContext,
+  listener: Inbound,
+  { secure, transport }: { readonly secure: TLSSocket; readonly transport: Socket | undefined },
+): Promise<void> {
   const { connections, clock } = context;
   const { trustDomain, generation } = context.config();
   const source = meshPeerOf(secure, trustDomain);
@@ -115,7 +124,7 @@ async function serve(context: ListenerContext, listener: Inbound, secure: TLSSoc
   if (!isAllowed()) return refuse('Denied', 'denied by the intentions');
   try {
     const plain = await connectLocal(context, listener.local);
-    const connection = { listener, peer, plain, secure };
+    const connection = { listener, peer, plain, secure, transport };
     // The intentions may have changed meanwhile.
     if (!isAllowed()) return connections.cut(connection);
     if (confirms) secure.write(Buffer.of(meshConfirmations.connected));

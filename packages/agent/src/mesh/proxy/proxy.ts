@@ -18,8 +18,10 @@ import { upstreamServer } from './upstream.ts';
 
 /** Interval in milliseconds at which the mesh proxy reports its traffic to the agent. */
 const reportMs = 1_000;
-/** Time in milliseconds for which a removed listener's connections may deliver what its application has already sent. */
-const flushMs = 5_000;
+/** Time in milliseconds after which the mesh connections of a stopped allocation are closed, unless they still have data to deliver. */
+export const meshFlushMs = 5_000;
+/** Maximum time in milliseconds for a mesh connection to deliver what a stopped allocation has sent. Then it is reset. */
+export const maxMeshFlushMs = 300_000;
 const backlog = 4_096;
 
 /** What a mesh proxy reports: its traffic since the last report, and its open connections. */
@@ -86,7 +88,7 @@ export class MeshProxy implements KeptService<MeshProxyConfig> {
     for (const { server } of this.#listening.values()) server.close();
     while (connections.size > 0) await clock.sleep(reportMs / 10);
     // The other half of a connection may still be delivering.
-    for (let i = 0; i < 50 && [...connections.open].length > 0; i++) await clock.sleep(flushMs / 50);
+    for (let i = 0; i < 50 && [...connections.open].length > 0; i++) await clock.sleep(meshFlushMs / 50);
     this.#timer.cancel();
     connections.report(this.#host.report);
   }
@@ -117,28 +119,38 @@ export class MeshProxy implements KeptService<MeshProxyConfig> {
     return this.#tlsContexts.get(identity);
   }
 
-  /** Open sockets would keep the allocation's network namespace alive. */
+  /**
+   * Closes a listener, and its connections once they have delivered what the application sent. Open sockets would keep
+   * the allocation's network namespace alive.
+   */
   #remove(key: string, { server, listener, sockets }: Listening): void {
     const { connections, clock } = this.#context;
     this.#listening.delete(key);
     server.close();
-    const close = (): void => {
-      for (const connection of connections.open)
-        if (connection.listener === listener) connections.cut(connection);
+    const deadlineMs = clock.monotonicMs() + maxMeshFlushMs;
+    const closeUnlessSending = (wasSending: boolean): void => {
+      const own = [...connections.open].filter((connection) => connection.listener === listener);
+      const isSending = own.some(({ secure }) => secure.writableLength > 0);
+      // The write buffer is also empty for a moment between two reads, so one check does not prove the end.
+      if ((isSending || wasSending) && clock.monotonicMs() < deadlineMs) {
+        clock.after(meshFlushMs, () => closeUnlessSending(isSending), { unref: true });
+        return;
+      }
+      for (const connection of own) connections.cut(connection);
       for (const socket of sockets) socket.destroy();
     };
-    clock.after(flushMs, close, { unref: true });
+    clock.after(meshFlushMs, () => closeUnlessSending(false), { unref: true });
   }
 
   #closeRevoked(all: boolean): void {
     const { connections } = this.#context;
-    const active = new Set([...this.#listening.values()].map(({ listener }) => listener));
+    const active = new Set([...this.#listening.values()].map(({ listener }) => meshInstanceKey(listener)));
     for (const connection of connections.open) {
       const { listener, peer, secure } = connection;
-      // The connections of a removed listener are closed after they have been flushed.
+      // The connections of a stopped allocation are closed after they have been flushed.
       const sources =
         listener.kind === 'inbound' &&
-        active.has(listener) &&
+        active.has(meshInstanceKey(listener)) &&
         (this.#config.sources[meshInstanceKey(listener)] ?? {});
       if (all) connections.cut(connection);
       else if (sources && !secure.destroyed && !allowsSource(sources, splitMeshKey(peer))) {

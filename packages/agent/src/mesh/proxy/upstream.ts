@@ -62,7 +62,8 @@ export function upstreamServer(
       if (listener.kind === 'transparent') peer = virtualDestination(context.config(), listener, plain);
       const limit = connections.admit(listener, plain);
       if (limit !== undefined) throw new AppError('limit', limit);
-      connections.join({ listener, peer, plain, secure: await dialerFor(peer).dial(() => !plain.destroyed) });
+      const sockets = await dialerFor(peer).dial(() => !plain.destroyed);
+      connections.join({ listener, peer, plain, ...sockets });
     } catch (error) {
       const { code, message: reason } = AppError.from(error);
       connections.refuse({ listener, peer }, { kind: code === 'denied' ? 'Denied' : 'Failed', reason });

@@ -12,7 +12,7 @@ import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { fetchHttp, systemClock } from '#base';
-import type { MeshCredential } from '#mesh';
+import { type MeshCredential, meshFlushMs } from '#mesh';
 import { freePorts, until } from '#testing';
 import { ConnectionTable, maxAllocConnections } from '../../../src/mesh/proxy/connections.ts';
 import { maxPendingHandshakes } from '../../../src/mesh/proxy/inbound.ts';
@@ -32,8 +32,8 @@ async function echoes(socket: Socket): Promise<void> {
 }
 
 test('the mesh proxy', { timeout: 300_000 }, async (t) => {
-  const [app = 0, dead = 0, good = 0, broken = 0, impostor = 0, upstream = 0, ...more] = await freePorts(11);
-  const [http1 = 0, http2 = 0, exposed1 = 0, exposed2 = 0, flooded = 0] = more;
+  const [app = 0, dead = 0, good = 0, broken = 0, impostor = 0, upstream = 0, ...more] = await freePorts(14);
+  const [http1 = 0, http2 = 0, exposed1 = 0, exposed2 = 0, flooded = 0, slow = 0, sink = 0, batch = 0] = more;
   const [caller, callee] = [new TestMeshProxy(), new TestMeshProxy()];
   t.after(() => Promise.all([caller.close(), callee.close()]));
   const listen = (server: Server, port: number) => {
@@ -163,6 +163,7 @@ test('the mesh proxy', { timeout: 300_000 }, async (t) => {
     await Promise.race(silent.map(closed));
     assert.equal(String(await buffer(dial().end('ping'))), 'ping');
     for (const socket of silent) socket.destroy();
+    await until(() => /unfinished TLS handshakes/.test(callee.traffic.of('inbound', '', 'a/db').LastError));
   });
 
   await t.test(
@@ -176,7 +177,7 @@ test('the mesh proxy', { timeout: 300_000 }, async (t) => {
         assert.equal(String(await buffer(dial().end('ping'))), 'ping');
         await echoes(open);
       }
-      await Promise.all([closed(open.on('end', () => open.destroy())), serve(false)]);
+      await Promise.all([assert.rejects(buffer(open), { code: 'ECONNRESET' }), serve(false)]);
       await assert.rejects(buffer(dial()), { code: 'ECONNRESET' });
       await serve();
       const next = dial();
@@ -233,22 +234,29 @@ test('the mesh proxy', { timeout: 300_000 }, async (t) => {
 
   await t.test('only exposed paths are served without mTLS', async () => {
     await listen(
-      createHttpServer((request, response) => response.end(`saw ${request.url}`)),
+      createHttpServer((request, response) => {
+        // BusyBox's httpd sends a body in response to HEAD.
+        if (request.method === 'HEAD') request.socket.end('HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok');
+        else if (request.url === '/health?invalid') request.socket.end('ok\n');
+        else response.end(`saw ${request.url}`);
+      }),
       http1,
     );
-    const get = async (path: string): Promise<string> => {
+    const get = async (path: string, method = 'GET'): Promise<string> => {
       const { status, body } = await fetchHttp(
-        { target: { secure: false, host: '127.0.0.1', port: exposed1, path } },
+        { target: { secure: false, host: '127.0.0.1', port: exposed1, path }, method },
         { maxBytes: 1_000, error: () => new Error('too large') },
       );
       return status === 200 ? String(body) : String(status);
     };
-    assert.deepEqual(await Promise.all(['/health?full', '/', '/health/../admin', '/healthz'].map(get)), [
+    const paths = ['/health?full', '/', '/health/../admin', '/healthz'];
+    assert.deepEqual(await Promise.all(paths.map((path) => get(path))), [
       'saw /health?full',
       '404',
       '404',
       '404',
     ]);
+    assert.deepEqual([await get('/health', 'HEAD'), await get('/health?invalid')], ['', '502']);
     const grpc = createHttp2Server((request, response) => {
       response.addTrailers({ 'grpc-status': '0' });
       request.pipe(response);
@@ -260,6 +268,28 @@ test('the mesh proxy', { timeout: 300_000 }, async (t) => {
     const [[trailers], body] = await Promise.all([once(stream, 'trailers'), buffer(stream)]);
     assert.deepEqual([String(body), trailers['grpc-status']], ['ping', '0']);
     assert.equal((await once(session.request({ ':path': '/admin' }), 'response'))[0][':status'], 404);
+  });
+
+  await t.test("a slow receiver gets the rest of a stopped allocation's data, or else a reset", async () => {
+    const receiver = createServer({ allowHalfOpen: true, pauseOnConnect: true });
+    await listen(receiver, sink);
+    await callee.apply(ca, [{ identity: 'a/sink', inbound: { listen: at(slow), local: at(sink) } }], {
+      Sources: { 'a/sink': { 'a/batch': true } },
+    });
+    const sidecars = [{ identity: 'a/batch', upstreams: [{ destination: 'a/sink', listen: at(batch) }] }];
+    await caller.apply(ca, sidecars, { Endpoints: { 'a/sink': [endpointAt(slow)] } });
+    // More than the kernel's buffers hold, so that part of it waits at the calling proxy.
+    const sent = Buffer.alloc(64 << 20);
+    const send = async (): Promise<Socket> => {
+      dial(batch).end(sent);
+      return (await once(receiver, 'connection'))[0];
+    };
+    const [delivered, cut] = [await send(), await send()];
+    await caller.apply(ca, [], {});
+    await systemClock.sleep(meshFlushMs + 500);
+    assert.equal((await buffer(delivered)).length, sent.length);
+    await caller.apply(ca, [], { Trust: { ...ca.trust, Generation: 1 } });
+    await assert.rejects(buffer(cut), { code: 'ECONNRESET' });
   });
 
   await t.test('a port that is in use is a problem of that allocation alone', async () => {

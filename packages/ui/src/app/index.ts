@@ -9,7 +9,9 @@ export { GuardedButton } from './guarded-button.tsx';
 export {
   apiSocketUrl,
   apiUrl,
+  confirmLeaving,
   encodePathSegment,
+  guardLeaving,
   linkTo,
   navigate,
   region,

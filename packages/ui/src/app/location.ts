@@ -85,19 +85,33 @@ export function useLocation(): UiLocation {
   useEffect(() => {
     const look = (): void => set(currentLocation());
     moved.addEventListener('move', look);
-    addEventListener('popstate', look);
-    // Navigation may have happened before the listeners were added.
+    // Navigation may have happened before the listener was added.
     if (currentLocation().path !== now.path) look();
-    return () => {
-      moved.removeEventListener('move', look);
-      removeEventListener('popstate', look);
-    };
+    return () => moved.removeEventListener('move', look);
   }, []);
   return now;
 }
 
+/** The page that asks before it is left, if any. */
+let guard: { readonly question: string; readonly url: URL } | undefined;
+
+/** Whether the page's work may be interrupted. Asks the user if `guardLeaving` is in effect. */
+export const confirmLeaving = (): boolean => guard === undefined || confirm(guard.question);
+
+const mayOpen = (href: string): boolean =>
+  new URL(href, location.href).pathname === guard?.url.pathname || confirmLeaving();
+
+/** Asks `question` before any navigation to another page, including Back and Forward. Returns a cleanup function. */
+export function guardLeaving(question: string): () => void {
+  guard = { question, url: new URL(location.href) };
+  return () => {
+    guard = undefined;
+  };
+}
+
 /** Navigates without a page load. With `replace`, no history entry is added. */
 export function navigate(href: string, { replace = false, state = null as unknown } = {}): void {
+  if (!mayOpen(href)) return;
   if (replace) history.replaceState(state, '', href);
   else {
     history.pushState(state, '', href);
@@ -121,8 +135,13 @@ export function setQuery(
   navigate(location.pathname + (text === '' ? '' : `?${text}`), { replace: true, ...options });
 }
 
-/** Intercepts clicks on links within the UI and navigates without a page load. */
+/** Handles Back, Forward and clicks on links within the UI without a page load. */
 export function interceptLinks(): void {
+  addEventListener('popstate', () => {
+    // Back and Forward can't be canceled, so they are undone.
+    if (mayOpen(location.href)) moved.dispatchEvent(new Event('move'));
+    else history.pushState(null, '', guard?.url);
+  });
   document.addEventListener('click', (event) => {
     if (event.defaultPrevented || event.button !== 0) return;
     if (event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return;

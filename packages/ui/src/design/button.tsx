@@ -23,6 +23,8 @@ interface ButtonProps extends ButtonStyle {
   readonly disabledReason?: string | undefined;
   readonly busy?: boolean;
   readonly pressed?: boolean;
+  /** Accepts rapid clicks, as a Next button must. Other buttons ignore the second click of a double click. */
+  readonly repeatable?: boolean;
   readonly onClick?: () => void;
 }
 
@@ -43,8 +45,7 @@ export function Button(props: ButtonProps): JSX.Element {
       aria-pressed={pressed}
       aria-busy={busy}
       onClick={(event) => {
-        // The second click of a double click must not repeat an action.
-        const isRepeat = event.detail > 1 && (props.kind === 'main' || props.kind === 'danger');
+        const isRepeat = event.detail > 1 && !props.repeatable;
         if (stopped || isRepeat) event.preventDefault();
         else onClick?.();
       }}

@@ -199,8 +199,15 @@ export function Pager({ first, previous, next, children }: PagerProps): JSX.Elem
       )}
       {(previous ?? next) && (
         <>
-          <Button small icon="left" label={strings.previous} busy={false} {...onlyWith(previous)} />
-          <Button small icon="right" label={strings.next} {...onlyWith(next)} />
+          <Button
+            small
+            repeatable
+            icon="left"
+            label={strings.previous}
+            busy={false}
+            {...onlyWith(previous)}
+          />
+          <Button small repeatable icon="right" label={strings.next} {...onlyWith(next)} />
         </>
       )}
     </nav>

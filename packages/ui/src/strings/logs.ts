@@ -74,6 +74,10 @@ export const terminalStrings = {
   interrupted: (reason: string): string => `The connection was lost: ${reason}`,
   mayHaveRun: 'The command may have run, and may still be running.',
   runAction: (name: string): string => `Run ${name}`,
+  stopAction: (name: string, task: string): string =>
+    `Action ${name} is still running in task ${task}. Stop it and continue?`,
+  stopCommand: (task: string): string =>
+    `The terminal in task ${task} is still open. Close it and stop what runs in it?`,
   openFailed: 'Failed to open the terminal',
   noShell: 'This image may have no shell. Enter the path of a binary in the image as the command.',
   notRunning: 'No task is running.',

@@ -4,7 +4,7 @@
 import type { Allocation } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { type PageProps, setQuery, usePermissions } from '../../app/index.ts';
+import { confirmLeaving, type PageProps, setQuery, usePermissions } from '../../app/index.ts';
 import { Button, EmptyState, Field, Notice, Select } from '../../design/index.ts';
 import { terminalStrings as strings } from '../../strings/logs.ts';
 import { Terminal } from '../../widgets/terminal/index.ts';
@@ -82,6 +82,9 @@ function InTask({
   const [run, setRun] = useState<Run | undefined>(
     isRunning && opensShell ? { number: 0, task: chosen, command: '' } : undefined,
   );
+  const start = (what: Pick<Run, 'command' | 'action'>): void => {
+    if (confirmLeaving()) setRun({ ...what, number: (run?.number ?? 0) + 1, task: chosen });
+  };
   const permission = `alloc-exec on namespace ${JSON.stringify(alloc.Namespace)}`;
   const denied = usePermissions([permission]).deniedReason(permission);
   if (denied !== undefined) return <Notice tone="warn" title={denied} />;
@@ -93,7 +96,7 @@ function InTask({
         class="terminal-tools"
         onSubmit={(event) => {
           event.preventDefault();
-          if (isRunning) setRun({ number: (run?.number ?? 0) + 1, task: chosen, command: typed });
+          if (isRunning) start({ command: typed });
         }}
       >
         {states.length > 1 && (
@@ -110,11 +113,7 @@ function InTask({
         </Button>
       </form>
       {isRunning && (
-        <TaskActions
-          alloc={alloc}
-          task={chosen}
-          onRun={(action) => setRun({ number: (run?.number ?? 0) + 1, task: chosen, command: '', action })}
-        />
+        <TaskActions alloc={alloc} task={chosen} onRun={(action) => start({ command: '', action })} />
       )}
       {!isRunning && <Notice tone="off" title={strings.taskNotRunning(chosen)} />}
       {run && run.task !== chosen && <Notice tone="warn" title={strings.otherTask(run.task, chosen)} />}

@@ -84,7 +84,7 @@ export function EditVariable({ form, draft, onSaved }: EditProps): JSX.Element {
       <Pairs pairs={pairs} onChange={(next) => draft.set({ ...form, pairs: next })} />
       {failure !== '' && <Notice tone="bad" title={failure} />}
       <div class="actions">
-        <Button icon="plus" onClick={() => draft.set({ ...form, pairs: [...pairs, ['', '']] })}>
+        <Button repeatable icon="plus" onClick={() => draft.set({ ...form, pairs: [...pairs, ['', '']] })}>
           {strings.add}
         </Button>
         <Button type="submit" kind="main" busy={busy} disabledReason={problemOf(form)}>

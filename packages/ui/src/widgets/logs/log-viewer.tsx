@@ -172,8 +172,8 @@ function Finder(props: {
             options={modes}
             onChange={(lines) => setQuery({ lines: lines === 'mark' ? '' : lines })}
           />
-          <Button kind="quiet" icon="up" label={strings.previous} onClick={() => onMove(-1)} />
-          <Button kind="quiet" icon="down" label={strings.next} onClick={() => onMove(1)} />
+          <Button kind="quiet" repeatable icon="up" label={strings.previous} onClick={() => onMove(-1)} />
+          <Button kind="quiet" repeatable icon="down" label={strings.next} onClick={() => onMove(1)} />
         </>
       )}
     </form>

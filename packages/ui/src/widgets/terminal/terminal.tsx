@@ -5,8 +5,8 @@ import { routes } from '@serai/api';
 import { FitAddon } from '@xterm/addon-fit';
 import { Terminal as Screen } from '@xterm/xterm';
 import type { JSX } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
-import { apiSocketUrl } from '../../app/index.ts';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { apiSocketUrl, guardLeaving } from '../../app/index.ts';
 import { Button, Notice } from '../../design/index.ts';
 import { terminalStrings as strings } from '../../strings/logs.ts';
 import { withStyleSheets } from '../style-sheets.ts';
@@ -39,9 +39,15 @@ export function Terminal(props: TerminalProps): JSX.Element {
   const container = useRef<HTMLDivElement>(null);
   const [attempt, setAttempt] = useState(0);
   const [end, setEnd] = useState<End | undefined>(undefined);
+  const [hasInput, setHasInput] = useState(false);
+  // Closing the session kills its process. Only a shell that nobody typed into has nothing to lose.
+  const isBusy = !end && (action !== undefined || command !== '' || hasInput);
+  const question = action ? strings.stopAction(action.name, task) : strings.stopCommand(task);
+  useLayoutEffect(() => (isBusy ? guardLeaving(question) : undefined), [isBusy, question]);
   useEffect(() => {
     if (!container.current) return;
     setEnd(undefined);
+    setHasInput(false);
     const query = { namespace, task, tty: 'true' };
     const address = action
       ? apiSocketUrl(routes.jobs.action.path.replace(':id', encodeURIComponent(action.job)), {
@@ -54,7 +60,7 @@ export function Terminal(props: TerminalProps): JSX.Element {
           ...query,
           command: JSON.stringify(splitCommand(command)),
         });
-    return connect(container.current, address, setEnd);
+    return connect(container.current, address, { onKey: () => setHasInput(true), onEnd: setEnd });
   }, [allocation, namespace, task, command, action?.job, action?.group, action?.name, attempt]);
   return (
     <>
@@ -71,7 +77,11 @@ export function Terminal(props: TerminalProps): JSX.Element {
 }
 
 /** Opens the terminal and its exec session. Returns a cleanup function. */
-function connect(container: HTMLElement, address: string, onEnd: (end: End) => void): () => void {
+function connect(
+  container: HTMLElement,
+  address: string,
+  { onKey, onEnd }: { readonly onKey: () => void; readonly onEnd: (end: End) => void },
+): () => void {
   const { screen, fit } = open(container);
   const colors = new TrueColorDownsampler();
   let began = false;
@@ -85,6 +95,7 @@ function connect(container: HTMLElement, address: string, onEnd: (end: End) => v
     onEnd: (end) => onEnd({ ...end, began }),
   });
   screen.onData((text) => session.type(text));
+  screen.onKey(onKey);
   screen.onResize((size) => session.resize(size));
   const measure = new ResizeObserver(() => fit.fit());
   measure.observe(container);

@@ -107,7 +107,11 @@ export const allocationChecks: readonly UiCheck[] = [
       await page.keyboard.press('Shift+Tab');
       await page.locator('button:focus').getByText('Open').waitFor();
 
-      await visit(page, `allocations/${id}`);
+      // Leaving a shell that was typed into needs a confirmation.
+      await Promise.all([
+        page.waitForEvent('dialog').then((dialog) => dialog.accept()),
+        page.getByRole('navigation', { name: 'Allocation' }).getByRole('link', { name: 'Overview' }).click(),
+      ]);
       await page.getByRole('button', { name: 'Stop and replace' }).click();
       await page.getByRole('dialog').getByRole('button', { name: 'Stop and replace' }).click();
       await page.getByText('Replaced by').waitFor();

@@ -50,9 +50,9 @@ export function Page({ query }: PageProps): JSX.Element {
         marks={<span class="tag">{formatMonth(month)}</span>}
         actions={
           <>
-            <Button icon="left" label={strings.previousMonth} onClick={step(-1)} />
+            <Button repeatable icon="left" label={strings.previousMonth} onClick={step(-1)} />
             <Button onClick={() => setQuery({ month: '' })}>{strings.thisMonth}</Button>
-            <Button icon="right" label={strings.nextMonth} onClick={step(1)} />
+            <Button repeatable icon="right" label={strings.nextMonth} onClick={step(1)} />
           </>
         }
       >

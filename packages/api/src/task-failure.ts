@@ -43,3 +43,10 @@ export function rootCauseEvent({ Events: events }: Pick<TaskState, 'Events'>): T
 export function isRequestedRestart({ Type, RestartReason, Details }: TaskEvent): boolean {
   return Type === 'Restarting' && RestartReason === '' && Details?.['start_delay'] === '0';
 }
+
+/** Counts a task's restarts after failures. If some were requested, only those in its remaining events are known. */
+export function crashRestarts({ Restarts, Events }: TaskState): number {
+  const known = (Events ?? []).filter(({ Type }) => Type === 'Restarting');
+  const requested = known.filter(isRequestedRestart).length;
+  return requested > 0 ? known.length - requested : Restarts;
+}

@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { changeTone, taskState } from './state.ts';
+import { make, TaskEvent, TaskState } from '@serai/api';
+import { allocationState, changeTone, taskState } from './state.ts';
 
 test('a task of a lost or disconnected allocation is not shown as running', () => {
   const task = { State: 'running', Failed: false };
@@ -15,4 +16,19 @@ test('a task of a lost or disconnected allocation is not shown as running', () =
 test('a failure or deletion has no success mark', () => {
   assert.equal(changeTone({ Kind: 'deployment', Operation: 'deployment.fail' }), 'bad');
   assert.equal(changeTone({ Kind: 'policy', Operation: 'policy.delete' }), 'off');
+});
+
+test('an allocation is not shown as crashing during a requested restart', () => {
+  const toneAfter = (restart: Partial<TaskEvent>): string => {
+    const Events = [make(TaskEvent, { Type: 'Restarting', ...restart })];
+    const TaskStates = { task: make(TaskState, { State: 'pending', Restarts: 1, Events }) };
+    return allocationState({
+      ClientStatus: 'pending',
+      DesiredStatus: 'run',
+      DeploymentStatus: null,
+      TaskStates,
+    }).tone;
+  };
+  assert.equal(toneAfter({ RestartReason: 'Restart within policy' }), 'bad');
+  assert.equal(toneAfter({ Details: { start_delay: '0' } }), 'busy');
 });

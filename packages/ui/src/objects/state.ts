@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // Maps Nomad's statuses to a label and a tone, consistently for all pages.
 
-import type { AllocListStub, Change, JobOverview, NodeListStub, TaskState } from '@serai/api';
+import {
+  type AllocListStub,
+  type Change,
+  crashRestarts,
+  type JobOverview,
+  type NodeListStub,
+  type TaskState,
+} from '@serai/api';
 import type { BarSegment, Tone } from '../design/index.ts';
 import { allocationStrings, jobStateStrings, stateStrings as strings } from '../strings/objects.ts';
 
@@ -75,7 +82,7 @@ export function allocationState(
   if (desired !== 'run' && (status === 'running' || status === 'pending'))
     return { tone: 'busy', label: strings.stopping };
   const tasks = Object.values(alloc.TaskStates ?? {});
-  if (status === 'pending' && tasks.some(({ Restarts }) => Restarts > 0))
+  if (status === 'pending' && tasks.some((task) => crashRestarts(task) > 0))
     return { tone: 'bad', label: strings.crashing };
   if (status === 'running' && alloc.DeploymentStatus?.Healthy === false)
     return { tone: 'warn', label: strings.unhealthy };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Attention issues for one job. They are cached until its rows change, so nothing here reads the clock.
 
-import { type Allocation, isRequestedRestart, type Job, type TaskState } from '@serai/api';
+import { type Allocation, crashRestarts, isRequestedRestart, type Job } from '@serai/api';
 import { shellQuote } from '#base';
 import { isSystemLike } from '#model';
 import { dependencyWaitMessage, isOrdinaryWait } from '#scheduler';
@@ -83,13 +83,6 @@ function unplacedIssue({ state, job, live }: JobView): Issue | undefined {
     count,
     detail: (source) => source.placement(Namespace, ID, group),
   };
-}
-
-/** Counts a task's restarts after failures. If some were requested, only those in its remaining events are known. */
-function crashRestarts({ Restarts, Events }: TaskState): number {
-  const known = (Events ?? []).filter(({ Type }) => Type === 'Restarting');
-  const requested = known.filter(isRequestedRestart).length;
-  return requested > 0 ? known.length - requested : Restarts;
 }
 
 /** Whether a later version of the job became healthy, which ends the crashes of this one. */

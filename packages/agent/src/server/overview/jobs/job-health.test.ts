@@ -2,9 +2,20 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { Job_LaunchTimes, Job_Overview, type JobOverview, make, PeriodicConfig, Resources } from '@serai/api';
+import {
+  Job_LaunchTimes,
+  Job_Overview,
+  type JobOverview,
+  make,
+  PeriodicConfig,
+  Resources,
+  TaskEvent,
+  TaskState,
+} from '@serai/api';
 import { must } from '#base';
-import { mockBatchJob, mockJob, mockTask, mockTaskGroup, TestCluster } from '#testing';
+import type { StateReader } from '#state';
+import { mockAlloc, mockBatchJob, mockJob, mockTask, mockTaskGroup, TestCluster } from '#testing';
+import { jobHealth, jobOverviewAt } from './job-health.ts';
 
 async function overview(cluster: TestCluster, ID: string, Parent = ''): Promise<JobOverview> {
   const { Page } = await cluster.call(Job_Overview, { Namespace: '*', Parent });
@@ -50,6 +61,26 @@ describe('the health of a job', () => {
     await cluster.advance(5_000);
     assert.equal((await overview(cluster, 'web')).State, 'failing');
     assert.match((await overview(cluster, 'import')).State, /failed|starting/);
+  });
+
+  test('counts restarts after failures as crashes, but not requested ones', () => {
+    const job = service('web', 1);
+    const stateAfter = (restart: Partial<TaskEvent>): string => {
+      const event = make(TaskEvent, { Type: 'Restarting', ...restart });
+      const LastRestart = '2026-01-01T00:00:00Z';
+      const task = make(TaskState, { State: 'running', Restarts: 2, LastRestart, Events: [event, event] });
+      const state = {
+        allocsByJob: () => [mockAlloc({ Job: job, ClientStatus: 'running', TaskStates: { task } })],
+        evalsByJob: () => [],
+        jobSummary: () => undefined,
+        latestDeployment: () => undefined,
+        get: () => undefined,
+        servicesByAlloc: () => [],
+      };
+      return jobOverviewAt(jobHealth(state as unknown as StateReader, job), Date.parse(LastRestart)).State;
+    };
+    assert.equal(stateAfter({ RestartReason: 'Restart within policy' }), 'failing');
+    assert.equal(stateAfter({ Details: { start_delay: '0' } }), 'healthy');
   });
 
   test('periodic jobs are launched at the times of their time zone', async (t) => {

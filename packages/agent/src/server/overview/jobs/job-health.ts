@@ -3,6 +3,7 @@
 
 import {
   type Allocation,
+  crashRestarts,
   type Deployment,
   type Job,
   JobOverview,
@@ -119,14 +120,14 @@ const isGivenUp = ({ ClientStatus, DesiredStatus, NextAllocation }: Allocation):
 /** Whether a task of the allocation has failed and is not running again yet. */
 const awaitsRestart = ({ TaskStates }: Allocation): boolean =>
   Object.values(TaskStates ?? {}).some(
-    (task) => task.State === 'pending' && task.Restarts > 0 && rootCauseEvent(task) !== undefined,
+    (task) => task.State === 'pending' && crashRestarts(task) > 0 && rootCauseEvent(task) !== undefined,
   );
 
 const crashedMs = (alloc: Allocation): number =>
   alloc.ClientStatus === 'pending' || awaitsRestart(alloc) ? Number.POSITIVE_INFINITY : lastRestartMs(alloc);
 
 function lastRestartMs({ TaskStates }: Allocation): number {
-  const often = Object.values(TaskStates ?? {}).filter(({ Restarts }) => Restarts >= manyRestarts);
+  const often = Object.values(TaskStates ?? {}).filter((task) => crashRestarts(task) >= manyRestarts);
   return Math.max(0, ...often.map(({ LastRestart }) => Date.parse(LastRestart) || 0));
 }
 

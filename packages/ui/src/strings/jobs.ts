@@ -90,6 +90,9 @@ export const jobOverviewStrings = {
   taskFailed: (task: string, allocation: string) => `Task ${task} of allocation ${allocation} failed`,
   taskWaiting: (task: string, allocation: string) =>
     `Task ${task} of allocation ${allocation} is waiting for a template`,
+  noNodes: 'No node can run this job',
+  noNodesHint:
+    'A system job runs on every ready, eligible node that matches its datacenters, node pool, constraints and drivers. It starts as soon as there is one.',
   lastLaunch: 'Latest launch',
   terminal: 'Terminal',
   details: {

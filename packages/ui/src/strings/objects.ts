@@ -136,6 +136,8 @@ export const actionStrings = {
   restartTimeout: (id: string): string =>
     `Allocation ${id} did not become healthy again, so the remaining ones were not restarted. Check its logs.`,
   restartCanceled: 'The restart was canceled.',
+  restartIncomplete: (name: string, skipped: number): string =>
+    `The restart of ${name} was canceled. ${pluralize(skipped, 'allocation')} ${skipped === 1 ? 'was' : 'were'} not restarted.`,
   restarted: (name: string): string => `${name} was restarted`,
   noneRunning: 'No running allocations',
   revert: 'Roll back',

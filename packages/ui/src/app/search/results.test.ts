@@ -28,3 +28,12 @@ test('a find leads to the page of its object, jobs first', () => {
   assert.equal(task.scope, 'prod / web / main');
   assert.deepEqual(fromPrefixMatch('evals', 'e1').target, { kind: 'eval', id: 'e1' });
 });
+
+test('variables with the same path in several namespaces are one result, which leads to all of them', () => {
+  const variable = (ID: string) => fromFuzzyMatch('vars', { ID, Scope: null });
+  const results = sortResults([variable('app/db'), variable('app/db'), variable('app/dbx')]);
+  assert.deepEqual(
+    results.map(({ title }) => title),
+    ['app/db', 'app/dbx'],
+  );
+});

@@ -36,10 +36,12 @@ const rankOf = ({ kind }: SearchResult): number =>
 
 /**
  * Sorts the results of the web UI's global search by kind. Allocations come late, because there are many and they are
- * named after their job.
+ * named after their job. Equal results, such as one variable path in two namespaces, are listed once.
  */
 export const sortResults = (results: readonly SearchResult[]): SearchResult[] =>
-  results.toSorted((a, b) => rankOf(a) - rankOf(b));
+  [...new Map(results.map((result) => [JSON.stringify(result), result])).values()].sort(
+    (a, b) => rankOf(a) - rankOf(b),
+  );
 
 /** Whether the text looks like a UUID or its prefix, as printed in logs and by the CLI. */
 export const looksLikeId = (text: string): boolean => /^[0-9a-f]{4,8}(-[0-9a-f-]*)?$/i.test(text);

@@ -5,7 +5,7 @@ import { type Job, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { ProblemNotice, useClusterActions } from '../../app/index.ts';
-import { ConfirmDialog } from '../../design/index.ts';
+import { ConfirmDialog, showToast } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { inNamespace } from '../../strings/design.ts';
 import { actionStrings as strings } from '../../strings/objects.ts';
@@ -34,18 +34,28 @@ export function RestartJob({
   const running = (allocs.value ?? []).filter(
     ({ ClientStatus, DesiredStatus }) => ClientStatus === 'running' && DesiredStatus === 'run',
   );
+  const name = inNamespace(job.ID, job.Namespace);
+  // An allocation that is restarting is briefly not running.
+  const count = step?.all ?? running.length;
   const run = async (): Promise<void> => {
     // A second attempt continues with the allocations that the first one did not reach.
     const all = running.filter(({ ID }) => !restarted.has(ID));
-    for (const [i, alloc] of all.entries()) {
-      setStep({ done: i, all: all.length });
-      await restartAllocation(alloc, () => unmounted.current);
-      restarted.add(alloc.ID);
+    let skipped = all.length;
+    try {
+      for (const [i, alloc] of all.entries()) {
+        setStep({ done: i, all: all.length });
+        if (!unmounted.current) skipped -= 1;
+        await restartAllocation(alloc, () => unmounted.current);
+        restarted.add(alloc.ID);
+      }
+    } finally {
+      // The closed dialog can't report anything.
+      if (unmounted.current && skipped > 0) showToast('warn', strings.restartIncomplete(name, skipped));
     }
   };
   return (
     <ConfirmDialog
-      title={strings.restartTitle(inNamespace(job.ID, job.Namespace))}
+      title={strings.restartTitle(name)}
       action={strings.restart}
       loading={allocs.first || allocs.error !== undefined}
       revision={job.JobModifyIndex}
@@ -54,9 +64,9 @@ export function RestartJob({
     >
       {allocs.error !== undefined && <ProblemNotice error={allocs.error} retry={allocs.retry} />}
       {allocs.value !== undefined && (
-        <p>{running.length === 0 ? strings.noneRunning : strings.restartImpact(running.length)}</p>
+        <p>{count === 0 ? strings.noneRunning : strings.restartImpact(count)}</p>
       )}
-      {running.length > 1 && <p class="muted">{strings.keepOpen}</p>}
+      {count > 1 && <p class="muted">{strings.keepOpen}</p>}
       {step && <p role="status">{strings.restartProgress(step.done, step.all)}</p>}
     </ConfirmDialog>
   );

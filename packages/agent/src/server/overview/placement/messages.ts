@@ -101,6 +101,7 @@ export function describePlacementFix(way: PlacementRemedy, named: boolean): stri
         : `enable or fix driver ${text} ${it}`;
     default:
       if (isVaultConstraintText(text)) return vaultConstraintAdvice;
+      if (text === missingVolumes) return `provide a compatible host volume: the group fits ${it}`;
       return `without \`${text}\` it fits ${it}`;
   }
 }

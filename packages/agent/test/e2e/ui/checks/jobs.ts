@@ -2,7 +2,7 @@
 // Browser checks of the job pages.
 
 import assert from 'node:assert/strict';
-import type { Page, Route } from 'playwright-core';
+import type { Dialog, Page, Route } from 'playwright-core';
 import { eventually, waitTimeoutMs } from '../../stage/program.ts';
 import {
   assertAccessible,
@@ -47,6 +47,37 @@ const press = (page: Page, name: string): Promise<void> =>
 /** Clicks a button in the open dialog. */
 const confirm = (page: Page, name: string): Promise<void> =>
   page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
+
+/** Runs the action `sum`, which waits for a line of input, and tries every way to repeat or interrupt it. */
+async function assertActionRunsOnce(page: Page): Promise<void> {
+  const questions: string[] = [];
+  const decline = (dialog: Dialog): void => {
+    questions.push(dialog.message());
+    void dialog.dismiss();
+  };
+  page.on('dialog', decline);
+  try {
+    await page.getByRole('button', { name: 'Run sum' }).dblclick({ delay: 100 });
+    await page.getByText('total 42').first().waitFor();
+    assert.deepEqual(questions, [], 'the second click is ignored');
+    const url = page.url();
+    await press(page, 'Open');
+    await page.getByRole('link', { name: 'Logs', exact: true }).click();
+    await Promise.all([page.waitForEvent('dialog'), page.evaluate('history.back()')]);
+    await page.waitForURL(url);
+    assert.deepEqual(
+      questions,
+      Array(3).fill('Action sum is still running in task t. Stop it and continue?'),
+    );
+    await page.locator('.xterm-helper-textarea').press('Enter');
+    await page.getByText('runs 1').first().waitFor();
+    await page.getByText('The command exited.').waitFor();
+    await page.getByRole('link', { name: 'Logs', exact: true }).click();
+    await page.waitForURL(/\/logs$/);
+  } finally {
+    page.off('dialog', decline);
+  }
+}
 
 /** Browser checks of the job pages' content, accessibility and actions. */
 export const jobChecks: readonly UiCheck[] = [
@@ -151,6 +182,30 @@ export const jobChecks: readonly UiCheck[] = [
       await page.getByText('2 allocations will restart in place').waitFor();
       await confirm(page, 'Restart');
       await page.getByText('shop/checkout was restarted').waitFor({ timeout: waitTimeoutMs });
+      await press(page, 'Restart');
+      await page.getByText('2 allocations will restart in place').waitFor();
+      await confirm(page, 'Restart');
+      await page.getByText('0 of 2 restarted').waitFor();
+      await page.keyboard.press('Escape');
+      await page
+        .getByText(/restart of shop\/checkout .* was canceled. 1 allocation was not restarted/)
+        .waitFor();
+    },
+  },
+  {
+    name: 'a system job that matches no node says so',
+    run: async (stage) => {
+      const text = (jobs['metrics'] ?? '').replace(
+        'job "metrics" {',
+        'job "astray" {\n datacenters = ["none"]',
+      );
+      await submit(stage.agent, text, stage.admin);
+      await using opened = await open(stage, 'jobs/astray@default');
+      await opened.page.getByText('No node can run this job').waitFor();
+      await fetch(`http://${stage.agent.address}:4646/v1/job/astray?purge=true`, {
+        method: 'DELETE',
+        headers: { 'x-nomad-token': stage.admin },
+      });
     },
   },
   {
@@ -158,7 +213,8 @@ export const jobChecks: readonly UiCheck[] = [
     beside: true,
     run: async (stage) => {
       const update = 'update {\n canary = 1\n min_healthy_time = "100ms"\n}';
-      const action = 'action "sum" {\n command = "/bin/sh"\n args = ["-c", "echo total $((40 + 2))"]\n}';
+      const action =
+        'action "sum" {\n command = "/bin/sh"\n args = ["-c", "echo >> $NOMAD_TASK_DIR/runs; echo total $((40 + 2)); read line; echo runs $(wc -l < $NOMAD_TASK_DIR/runs)"]\n}';
       const text = (seconds: number): string =>
         `job "canary" {\n group "a" {\n ${update}\n task "t" {\n ${action}\n driver = "raw_exec"\n config {\n command = "/bin/sleep"\n args = ["${seconds}"]\n }\n }\n }\n}`;
       await submit(stage.agent, text(600), stage.admin);
@@ -189,8 +245,7 @@ export const jobChecks: readonly UiCheck[] = [
         async () => (await targets.count()) === 1 || undefined,
       );
       await targets.click();
-      await press(page, 'Run sum');
-      await page.getByText('total 42').first().waitFor();
+      await assertActionRunsOnce(page);
     },
   },
   {

@@ -36,6 +36,11 @@ export function Overview({ job, overview }: JobTabProps): JSX.Element {
       {overview && <StackedBar parts={jobSegments(overview)} />}
       <JobIssues job={job} />
       {overview && overview.Waiting > 0 && <PlacementFailures job={job} />}
+      {job.Type === 'system' && overview?.State === 'waiting' && overview.Waiting === 0 && (
+        <Notice tone="warn" title={strings.noNodes}>
+          {strings.noNodesHint}
+        </Notice>
+      )}
       {!hasLaunches && <DeploymentPanel job={job} />}
       <Groups job={job} />
       <TaskActions job={job} />

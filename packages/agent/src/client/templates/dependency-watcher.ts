@@ -35,8 +35,11 @@ export interface DependencyWatcherDependencies {
   readonly log: Logger;
   /** Aborted when the client stops. */
   readonly stopping: AbortSignal;
-  /** Called when a dependency has a new value or error. */
-  readonly onChange: (key: string) => void;
+  /**
+   * Called when a dependency has a new value or error. If the value replaces a secret, `validForMs` is the time for
+   * which the old one still works.
+   */
+  readonly onChange: (key: string, validForMs?: number) => void;
 }
 
 interface Watched {
@@ -45,6 +48,7 @@ interface Watched {
   index: number;
   known: StoredValue | undefined;
   isUsable: SourceReading['isUsable'];
+  validForMs: SourceReading['validForMs'];
   error: AppError | undefined;
   failures: number;
 }
@@ -139,6 +143,7 @@ export class DependencyWatcher {
       index: 0,
       known: undefined,
       isUsable: undefined,
+      validForMs: undefined,
       error: undefined,
       failures: 0,
     };
@@ -165,9 +170,11 @@ export class DependencyWatcher {
           if (signal.aborted) return;
           const isCurrent = reading.index >= watched.index;
           const hadFailed = watched.error !== undefined;
+          // After an agent restart, the lifetime of the secret that the task holds is unknown.
+          const validForMs = reading.validForMs && (watched.validForMs?.() ?? 0);
           if (isCurrent) this.#store(watched, reading);
           this.#clearError(watched);
-          if (isCurrent || hadFailed) this.#deps.onChange(key);
+          if (isCurrent || hadFailed) this.#deps.onChange(key, validForMs);
         }
       } catch (error) {
         if (signal.aborted) return;
@@ -178,13 +185,14 @@ export class DependencyWatcher {
   }
 
   /** @throws AppError if the value exceeds a memory limit; the previous value then stays in use. */
-  #store(watched: Watched, { index, value, isUsable }: SourceReading): void {
+  #store(watched: Watched, { index, value, isUsable, validForMs }: SourceReading): void {
     const exists = value !== null && value !== undefined;
     const bytes = exists ? serialize(value) : watched.known?.bytes;
     this.#deps.budget.hold(watched, bytes?.length ?? 0);
     watched.index = index;
     watched.known = { bytes, exists };
     watched.isUsable = isUsable;
+    watched.validForMs = validForMs;
   }
 
   #clearError(watched: Watched): void {

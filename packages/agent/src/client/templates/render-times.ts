@@ -2,7 +2,23 @@
 // Debounces template rendering: a template renders after a quiet period without changes, or at the latest after a
 // maximum wait. No I/O.
 
+import type { Task } from '@serai/api';
 import type { WaitSettings } from './settings.ts';
+
+/** Estimated time in milliseconds to render a template and start its task again. */
+const restartMs = 5_000;
+/** Minimum delay in milliseconds for a replaced secret, so that secrets that are replaced together cause one restart. */
+const leastSecretDelayMs = 1_000;
+/** Maximum delay in milliseconds for the replacement of a secret that may have ended: the default `wait` plus `splay`. */
+const endedSecretDelayMs = 10_000;
+const nsPerMs = 1e6;
+
+/** Returns how long `wait` and `splay` together may delay the replacement of a secret that works for `validForMs`. */
+export function secretDelayMs(task: Pick<Task, 'KillTimeout' | 'ShutdownDelay'>, validForMs: number): number {
+  if (validForMs === 0) return endedSecretDelayMs;
+  const stopMs = (task.KillTimeout + task.ShutdownDelay) / nsPerMs;
+  return Math.max(leastSecretDelayMs, validForMs - stopMs - restartMs);
+}
 
 interface Pending {
   changes: number;
@@ -20,10 +36,14 @@ export class RenderTimes {
     this.#waits = waits;
   }
 
-  /** Returns the due templates and the next due time. `dirty` maps each template to its number of data changes. */
+  /**
+   * Returns the due templates and the next due time. `dirty` maps each template to its number of data changes, and
+   * `deadlines` to a time at which it is due regardless of `wait`.
+   */
   due(
     dirty: ReadonlyMap<string, number>,
     nowMs: number,
+    deadlines: ReadonlyMap<string, number> = new Map(),
   ): { readonly names: ReadonlySet<string>; readonly nextMs: number | undefined } {
     const names = new Set<string>();
     let nextMs: number | undefined;
@@ -33,7 +53,7 @@ export class RenderTimes {
       const known = this.#pending.get(name);
       const pending = known ?? { changes, quietMs: nowMs + minMs, latestMs: nowMs + Math.max(minMs, maxMs) };
       if (known && known.changes !== changes) Object.assign(known, { changes, quietMs: nowMs + minMs });
-      const atMs = Math.min(pending.quietMs, pending.latestMs);
+      const atMs = Math.min(pending.quietMs, pending.latestMs, deadlines.get(name) ?? Infinity);
       if (atMs <= nowMs) {
         names.add(name);
         // Later changes start a new wait. Otherwise constantly changing data would notify the task at every change.

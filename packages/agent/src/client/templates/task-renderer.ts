@@ -48,6 +48,10 @@ interface Entry {
   bytes: Buffer | undefined;
   /** The output has changed since `takeChanged` was last called. */
   isChanged: boolean;
+  /** Monotonic time by which the task must be notified of a replaced secret that is not rendered yet, or Infinity. */
+  deadlineMs: number;
+  /** The earliest deadline of the secrets in the changed output, or Infinity. */
+  outputDeadlineMs: number;
   hasFailed: boolean;
   /** Consecutive renderings that ended with missing data. */
   incomplete: number;
@@ -78,7 +82,9 @@ export class TaskRenderer {
     deps: {
       readonly budget: TaskBudget;
       readonly clock: Clock;
-      readonly watcher: (onChange: (key: string) => void) => DependencyWatcher;
+      readonly watcher: (onChange: (key: string, validForMs?: number) => void) => DependencyWatcher;
+      /** Returns how long the replacement of a secret with this remaining lifetime may be delayed. */
+      readonly secretDelayMs: (validForMs: number) => number;
     },
   ) {
     this.#entries = templates.map((of) => ({
@@ -90,12 +96,17 @@ export class TaskRenderer {
       deleted: [],
       bytes: undefined,
       isChanged: false,
+      deadlineMs: Infinity,
+      outputDeadlineMs: Infinity,
       hasFailed: false,
       incomplete: 0,
     }));
     this.#budget = deps.budget;
     this.#clock = deps.clock;
-    this.#watcher = deps.watcher((key) => this.#noteChange(key));
+    this.#watcher = deps.watcher((key, validForMs) => {
+      const delayMs = validForMs === undefined ? Infinity : deps.secretDelayMs(validForMs);
+      this.#markChanged((entry) => entry.used.has(key), deps.clock.monotonicMs() + delayMs);
+    });
   }
 
   /** Resolves at the next change of any dependency. */
@@ -148,6 +159,12 @@ export class TaskRenderer {
     return new Map(ready.map(({ of, changes }) => [of.name, changes]));
   }
 
+  /** Returns the templates that can be rendered now, each with the deadline of its replaced secrets, or Infinity. */
+  deadlines(): ReadonlyMap<string, number> {
+    const ready = this.#entries.filter((entry) => this.#canRender(entry));
+    return new Map(ready.map(({ of, deadlineMs }) => [of.name, deadlineMs]));
+  }
+
   /** The error of a dependency that has failed permanently. */
   get failure(): WatchFailure | undefined {
     return this.#watcher.failure;
@@ -190,17 +207,20 @@ export class TaskRenderer {
     }
   }
 
-  /** Returns the names of the templates whose output has changed since the last call. */
-  takeChanged(): ReadonlySet<string> {
+  /** Returns the templates whose output has changed since the last call, each with its deadline, or Infinity. */
+  takeChanged(): ReadonlyMap<string, number> {
     const changed = this.#entries.filter(({ isChanged }) => isChanged);
-    for (const entry of changed) entry.isChanged = false;
-    return new Set(changed.map(({ of }) => of.name));
+    const deadlines = new Map(changed.map(({ of, outputDeadlineMs }) => [of.name, outputDeadlineMs]));
+    for (const entry of changed) Object.assign(entry, { isChanged: false, outputDeadlineMs: Infinity });
+    return deadlines;
   }
 
   async #renew(entry: Entry, signal: AbortSignal): Promise<void> {
     // A template that computes a new dependency each time, from the clock for example, would otherwise spin.
     if (entry.incomplete > maxUnpacedRenderings) await this.#clock.sleep(pacingMs, signal);
     entry.isDirty = false;
+    const { deadlineMs } = entry;
+    entry.deadlineMs = Infinity;
     const data = new Map<string, StoredValue>();
     for (const key of entry.used.keys()) {
       const value = this.#watcher.recall(key);
@@ -213,6 +233,10 @@ export class TaskRenderer {
       entry.hasFailed = true;
       if (signal.aborted || isTransient(error)) entry.isDirty = true;
       throw error;
+    } finally {
+      if (entry.hasFailed || entry.missing.length > 0)
+        entry.deadlineMs = Math.min(entry.deadlineMs, deadlineMs);
+      else if (entry.isChanged) entry.outputDeadlineMs = Math.min(entry.outputDeadlineMs, deadlineMs);
     }
     // Data that changed during the rendering, or that another template had fetched already.
     if ([...entry.used.keys()].some((key) => this.#watcher.recall(key) !== data.get(key)))
@@ -275,14 +299,11 @@ export class TaskRenderer {
     this.#watcher.watch(wanted);
   }
 
-  #noteChange(key: string): void {
-    this.#markChanged((entry) => entry.used.has(key));
-  }
-
-  #markChanged(isAffected: (entry: Entry) => boolean): void {
+  #markChanged(isAffected: (entry: Entry) => boolean, deadlineMs = Infinity): void {
     for (const entry of this.#entries.filter(isAffected)) {
       entry.isDirty = true;
       entry.changes += 1;
+      entry.deadlineMs = Math.min(entry.deadlineMs, deadlineMs);
     }
     this.#changed.notify();
   }

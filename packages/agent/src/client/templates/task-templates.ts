@@ -21,7 +21,7 @@ import { type FileTarget, TaskFiles } from './files/task-files.ts';
 import { keptServices } from './kept-services.ts';
 import { forTemplate, type NamespaceBudgets, TaskBudget } from './memory-budget.ts';
 import { NotifiedDigests } from './notified-digests.ts';
-import { RenderTimes } from './render-times.ts';
+import { RenderTimes, secretDelayMs } from './render-times.ts';
 import { type TemplateSettings, waitOf } from './settings.ts';
 import { isTransient, type Rendering, TaskRenderer } from './task-renderer.ts';
 import type { TaskSources } from './task-sources.ts';
@@ -99,6 +99,7 @@ export class TaskTemplates {
     this.#renderer = new TaskRenderer(templates, {
       budget,
       clock: deps.clock,
+      secretDelayMs: (validForMs) => secretDelayMs(context.task, validForMs),
       watcher: (onChange) =>
         new DependencyWatcher({
           sources: sourcesOf(deps.sources, { context, setup, files: parts.files }),
@@ -250,7 +251,7 @@ export class TaskTemplates {
     }
     const reportMs = this.#report(context);
     const nowMs = clock.monotonicMs();
-    const { names, nextMs } = this.#times.due(this.#renderer.dirty(), nowMs);
+    const { names, nextMs } = this.#times.due(this.#renderer.dirty(), nowMs, this.#renderer.deadlines());
     const wakeMs = Math.min(nextMs ?? Infinity, reportMs ?? Infinity, this.#unwritten?.retryMs ?? Infinity);
     if (names.size === 0 && wakeMs > nowMs) {
       await this.#changedWithin(wakeMs === Infinity ? undefined : wakeMs - nowMs, signal);
@@ -270,7 +271,7 @@ export class TaskTemplates {
         this.#unwritten?.files.includes(file),
     );
     try {
-      await this.#apply(files, context, run);
+      await this.#apply(files, Math.min(...changed.values()), context, run);
       this.#unwritten = undefined;
     } catch (error) {
       context.signal.throwIfAborted();
@@ -300,7 +301,11 @@ export class TaskTemplates {
       render: this.#renderError,
       write: this.#unwritten?.error,
     });
-    const { message, nextMs } = this.#status.observe(problem, this.#deps.clock.monotonicMs());
+    // Whether the data is still missing is known only after the next rendering.
+    const isUndecided = !problem && this.#renderer.isCatchingUp;
+    const { message, nextMs } = isUndecided
+      ? {}
+      : this.#status.observe(problem, this.#deps.clock.monotonicMs());
     if (message !== undefined && problem)
       log.warn('a template could not be rendered again', { reason: problem.reason });
     if (message !== undefined) emit(taskEvents.template(message));
@@ -362,8 +367,13 @@ export class TaskTemplates {
     }
   }
 
-  /** Writes the changed files, then notifies the process. */
-  async #apply(files: readonly TaskFile[], context: TaskContext, run: TaskRun): Promise<void> {
+  /** Writes the changed files, then notifies the process, by `deadlineMs` at the latest. */
+  async #apply(
+    files: readonly TaskFile[],
+    deadlineMs: number,
+    context: TaskContext,
+    run: TaskRun,
+  ): Promise<void> {
     const digests: Record<string, string> = {};
     const changed: Template[] = [];
     for (const file of files) {
@@ -384,8 +394,8 @@ export class TaskTemplates {
     }
     if (changed.length === 0) return;
     const { restart, signals, scripts, splayMs } = planChange(changed);
-    const { clock, random } = this.#deps;
-    if (splayMs > 0) await clock.sleep(splayMs * random.float(), context.signal);
+    const { clock } = this.#deps;
+    if (splayMs > 0) await this.#splay(Math.min(splayMs, deadlineMs - clock.monotonicMs()), context);
     context.signal.throwIfAborted();
     const kept = keptServices(files, (name) => this.#renderer.dependenciesOf(name));
     if (restart) run.process.restart('Template with change_mode restart re-rendered', { kept });
@@ -395,6 +405,19 @@ export class TaskTemplates {
     await runChangeScripts(scripts, context, run, clock);
     // A restart records its own digests in `prepare`.
     if (!restart) await this.#notified.record(digests);
+  }
+
+  /** Waits for a random part of `maxMs`, but not beyond the deadline of a secret that is replaced meanwhile. */
+  async #splay(maxMs: number, context: TaskContext): Promise<void> {
+    const { clock, random } = this.#deps;
+    const splayEndMs = clock.monotonicMs() + maxMs * random.float();
+    for (;;) {
+      const reportMs = this.#report(context) ?? Infinity;
+      const endMs = Math.min(splayEndMs, ...this.#renderer.deadlines().values());
+      const nowMs = clock.monotonicMs();
+      if (nowMs >= endMs) return;
+      await this.#changedWithin(Math.min(endMs, reportMs) - nowMs, context.signal);
+    }
   }
 
   async #signal(signal: string, { log }: TaskContext, run: TaskRun): Promise<void> {

@@ -25,6 +25,11 @@ export interface SourceReading {
   readonly value: unknown;
   /** Returns false once the value is known to have expired or been revoked. A task is not started with such a value. */
   readonly isUsable?: () => boolean;
+  /**
+   * Set for a secret that stops working. Called when its replacement arrives, it returns the remaining lifetime in
+   * milliseconds, which limits the template's `wait` and `splay`. It returns 0 if the secret may have ended already.
+   */
+  readonly validForMs?: () => number;
 }
 
 /**

@@ -204,3 +204,12 @@ test("an agent restart does not postpone the replacement of a lease that can't b
   await clock.advance(25 * second);
   assert.equal(engine.issued.length, 2);
 });
+
+test('a reading reports how long its secret remains valid', async (t) => {
+  const { clock, readings, agent, replaceToken } = scene(t, { kind: 'lease', ttlSeconds: 600 });
+  agent();
+  await clock.advance(100 * second);
+  assert.equal(readings[0]?.validForMs?.(), 500 * second);
+  replaceToken();
+  assert.equal(readings[0]?.validForMs?.(), 0);
+});

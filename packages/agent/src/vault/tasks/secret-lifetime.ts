@@ -25,7 +25,8 @@ export interface SecretRefreshInputs {
   readonly countdownAgeMs: number;
 }
 
-const isStaticRole = (data: VaultResponse['data']): boolean =>
+/** Whether a Vault response outside a KV engine holds the password of a static role, which Vault rotates. */
+export const isStaticRole = (data: VaultResponse['data']): boolean =>
   'ttl' in data && ('rotation_period' in data || 'rotation_schedule' in data);
 
 /**

@@ -8,7 +8,13 @@ import type { VaultCaller } from '../vault-client.ts';
 import { stringOrEmpty, stringsOrEmpty, type VaultRequest, type VaultResponse } from '../vault-client.ts';
 import { isCertificateRevoked, type LeaseAccess, leaseStatus } from './lease-status.ts';
 import type { VaultLeaseRecord, VaultLeaseStore } from './lease-store.ts';
-import { leastSecretReadMs, secretLeaseOf, secretRefreshMs, secretVersionOf } from './secret-lifetime.ts';
+import {
+  isStaticRole,
+  leastSecretReadMs,
+  secretLeaseOf,
+  secretRefreshMs,
+  secretVersionOf,
+} from './secret-lifetime.ts';
 import { doubledDataPath, lookUpVaultMount, secretApiPath, type VaultMount } from './secret-path.ts';
 import { leaseEndMs, nextLeaseStep, type VaultLease } from './token-lifetime.ts';
 
@@ -117,7 +123,9 @@ export class VaultSource implements TemplateSource {
       held = isKeyValue ? undefined : hold(record, access);
       if (!held) {
         const text = secretVersionOf(answer, isKeyValue);
-        if (text !== seen.text) yield { index: ++this.#index, value: valueFor(of, answer) };
+        // A static role's old password stops working before Vault reveals the new one.
+        const rotated = !isKeyValue && isStaticRole(answer.data) ? { validForMs: () => 0 } : {};
+        if (text !== seen.text) yield { index: ++this.#index, value: valueFor(of, answer), ...rotated };
         seen.text = text;
         const ttl = Number(answer.data['ttl']);
         if (ttl > seen.ttl) seen.countdownSinceMs = record.sinceMs;
@@ -132,9 +140,12 @@ export class VaultSource implements TemplateSource {
     const current = held;
     this.#held.set(access.signal, current);
     seen.text = '';
-    const isUsable = (): boolean =>
-      current.lease !== undefined && !current.replaced?.aborted && clock.nowMs() < leaseEndMs(current.lease);
-    yield { index: ++this.#index, value: valueFor(of, current.record.answer), isUsable };
+    const validForMs = (): number =>
+      current.lease && !current.replaced?.aborted
+        ? Math.max(0, leaseEndMs(current.lease) - clock.nowMs())
+        : 0;
+    const isUsable = (): boolean => validForMs() > 0;
+    yield { index: ++this.#index, value: valueFor(of, current.record.answer), isUsable, validForMs };
     await this.#keep(current, of.path, access);
     await leases.forget(key);
   }

@@ -46,6 +46,8 @@ class FakeVault implements TemplateSource {
   failure: AppError | undefined;
   readonly expired = new Set<string>();
   readonly deleted = new Set<string>();
+  /** Remaining lifetime in milliseconds, by value. */
+  readonly validForMs = new Map<string, number>();
   hasLeases = true;
 
   set(path: string, value: string): void {
@@ -67,6 +69,7 @@ class FakeVault implements TemplateSource {
         yield {
           index: this.#index,
           value: this.deleted.has(value) ? null : { LeaseID: '', Data: { value } },
+          ...(this.validForMs.has(value) && { validForMs: () => this.validForMs.get(value) ?? 0 }),
           ...(this.hasLeases && { isUsable: () => !this.expired.has(value) }),
         };
       await next;

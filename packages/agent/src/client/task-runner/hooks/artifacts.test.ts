@@ -36,7 +36,8 @@ const pretend: Get = async ({ source, fileName }, { directory }) => {
   else symlinkSync(link, path);
 };
 
-async function scene(t: TestContext, get: Get = pretend, inspect = true) {
+/** With `containerUser`, the task runs in a container as that user. */
+async function scene(t: TestContext, get: Get = pretend, inspect = true, containerUser?: string) {
   const root = await mkdtemp(join(tmpdir(), 'serai-artifacts-'));
   t.after(() => rm(root, { recursive: true, force: true, maxRetries: 10 }));
   const allocDir = new AllocDir({
@@ -61,7 +62,7 @@ async function scene(t: TestContext, get: Get = pretend, inspect = true) {
     const context = {
       allocDir,
       paths: allocDir.taskPaths('web'),
-      driver: new FakeDriver(),
+      driver: containerUser === undefined ? new FakeDriver() : { capabilities: { fsIsolation: 'image' } },
       node: make(Node, { Meta: { up: '../../../..' } }),
       region: 'global',
       alloc: { Namespace: 'default' },
@@ -69,6 +70,7 @@ async function scene(t: TestContext, get: Get = pretend, inspect = true) {
       emit: (event: TaskEventDraft) => events.push(event),
       task: mockTask({
         Name: 'web',
+        User: containerUser ?? '',
         Artifacts: artifacts.map((artifact) => decode(TaskArtifact, { ...defaults, ...artifact })),
       }),
     };
@@ -76,7 +78,10 @@ async function scene(t: TestContext, get: Get = pretend, inspect = true) {
     await hook.prestart?.(context as unknown as TaskContext, {
       ...emptyTaskSetup,
       env: { VERSION: '7' },
-      user: { uid: 65_534, gid: 65_534, name: 'nobody', groups: [], home: '/' },
+      user:
+        containerUser === undefined
+          ? { uid: 65_534, gid: 65_534, name: 'nobody', groups: [], home: '/' }
+          : null,
     });
   };
   const read = (path: string): string => readFileSync(join(allocDir.path, path), 'utf8');
@@ -118,6 +123,27 @@ test("files are the agent's, and the task user's with chown", async (t) => {
     ['a', undefined],
     ['b', 65_534],
   ]);
+});
+
+test("chown uses a container's user, and an event reports when that is unknown", async (t) => {
+  for (const [user, owner] of [
+    ['1234:55', { uid: 1234, gid: 55 }],
+    ['54321', { uid: 54_321, gid: 0 }],
+    ['root:55', { uid: 0, gid: 55 }],
+    ['only-in-the-image', undefined],
+    ['', undefined],
+  ] as const) {
+    const owners: unknown[] = [];
+    const get: Get = async (order, place) => {
+      owners.push(place.owner);
+      await pretend(order, place);
+    };
+    const { start, events } = await scene(t, get, true, user);
+    await start({ GetterSource: 'https://x.test/a', Chown: true });
+    const expected = process.getuid?.() === 0 ? owner : undefined;
+    assert.deepEqual(owners, [expected], user);
+    assert.equal(JSON.stringify(events).includes('chown has no effect'), expected === undefined, user);
+  }
 });
 
 test('a failure is told with the source, without its secrets; what came is kept for the next try', async (t) => {

@@ -7,8 +7,9 @@ import { join, posix } from 'node:path';
 import type { TaskArtifact } from '@serai/api';
 import { decode, list, str } from '@serai/api';
 import { fetchResultName, redactedSource } from '#artifact';
-import { AppError, type Clock, KeyedSemaphore, SafeDir, writeFileAtomic } from '#base';
+import { AppError, type Clock, KeyedSemaphore, SafeDir, type SafeOwner, writeFileAtomic } from '#base';
 import type { TaskSetup } from '#drivers';
+import { containerOwner } from '../../artifacts/container-owner.ts';
 import { installArtifact } from '../../artifacts/install.ts';
 import { followProgress } from '../../artifacts/progress.ts';
 import type { TaskDownloads } from '../../artifacts/task-downloads.ts';
@@ -50,7 +51,7 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactHookDependencies): T
   const download = async (
     planned: PlannedDownload,
     context: TaskContext,
-    owner: TaskSetup['user'],
+    owner: SafeOwner | undefined,
   ): Promise<void> => {
     if (!artifacts) throw new AppError('unsupported', 'this client cannot download artifacts');
     const { artifact, stagingDir } = planned;
@@ -74,7 +75,7 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactHookDependencies): T
           },
           {
             directory,
-            owner: owner ?? undefined,
+            owner,
             signal: context.signal,
             onProgress: progress.update,
           },
@@ -97,7 +98,8 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactHookDependencies): T
       const dir = new SafeDir(context.allocDir.path);
       const { Name: task } = context.task;
       const secrets = { path: `${task}/secrets`, location: context.allocDir.secretsDir(task) };
-      const ownerOf = ({ Chown }: TaskArtifact): TaskSetup['user'] => (Chown ? setup.user : null);
+      const user = await taskOwner(missing, context, setup);
+      const ownerOf = ({ Chown }: TaskArtifact): SafeOwner | undefined => (Chown ? user : undefined);
       const results = await Promise.allSettled(
         missing.map((each) => download(each, context, ownerOf(each.artifact))),
       );
@@ -106,7 +108,7 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactHookDependencies): T
         for (const [index, { artifact, key, stagingDir, to }] of missing.entries()) {
           const result = results[index];
           if (result?.status === 'rejected') throw failed(artifact, result.reason);
-          const owner = ownerOf(artifact) ?? undefined;
+          const owner = ownerOf(artifact);
           const inspect = artifacts?.inspect ?? true;
           const secret = await installArtifact(dir, {
             from: `${stagingDir}/${workName}/${fetchResultName}`,
@@ -131,6 +133,25 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactHookDependencies): T
     },
   };
 };
+
+/** Returns the owner for `chown = true`, or undefined for the agent's user. Emits an event if it can't be applied. */
+async function taskOwner(
+  downloads: readonly PlannedDownload[],
+  context: TaskContext,
+  setup: TaskSetup,
+): Promise<SafeOwner | undefined> {
+  if (!downloads.some(({ artifact }) => artifact.Chown)) return undefined;
+  if (context.driver.capabilities.fsIsolation !== 'image') return setup.user ?? undefined;
+  const isRoot = process.getuid?.() === 0;
+  const owner = isRoot
+    ? await containerOwner(taskEnv(setup.env, context).replace(context.task.User))
+    : undefined;
+  const reason = isRoot
+    ? `the node does not know the container's user. Set the task's user to numeric IDs, such as "1000:1000"`
+    : 'the agent does not run as root';
+  if (!owner) context.emit(taskEvents.downloading(`chown has no effect: ${reason}`));
+  return owner;
+}
 
 function planDownload(
   given: TaskArtifact,

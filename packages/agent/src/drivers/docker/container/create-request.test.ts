@@ -245,3 +245,18 @@ test('mounts propagate to the host only where the operator has allowed access to
   assert.deepEqual(modes({ volumes: { enabled: true } }), ['rshared', 'rshared', 'shared']);
   assert.deepEqual(modes({ allow_caps: ['sys_admin'] }), ['rshared', 'rshared', 'shared']);
 });
+
+test("a job's own resolv.conf and hosts file replace the generated ones", () => {
+  for (const target of ['/etc/resolv.conf', '/etc/hosts']) {
+    const generated = { source: '/generated', target, readOnly: true, propagation: 'private' } as const;
+    const sources = (config: Config, mounts: TaskStart['mounts'] = [generated]): string[] =>
+      containerMounts(parseDockerTaskConfig({ image: 'app:1', ...config }), {
+        task: { ...task, mounts },
+        plugin: parsePluginConfig({}),
+      }).binds.flatMap((bind) => (bind.target === target ? [bind.source] : []));
+    assert.deepEqual(sources({}), ['/generated']);
+    assert.deepEqual(sources({ volumes: [`local/a:${target}:ro`] }), ['/d/a/web/local/a']);
+    assert.deepEqual(sources({ mount: [{ type: 'bind', source: 'local/a', target }] }), ['/d/a/web/local/a']);
+    assert.deepEqual(sources({}, [generated, { ...generated, source: '/volume' }]), ['/volume']);
+  }
+});

@@ -88,9 +88,18 @@ export function containerMounts(config: DockerTaskConfig, context: MountContext)
     if (mount.type === 'bind') binds.push(bindOf(mount, context));
     else others.push(mount.type === 'tmpfs' ? tmpfsOf(mount) : namedVolume(mount, context));
   }
-  if (mayMountOnHost(context)) return { binds, others, unshared: [] };
-  const shared = binds.filter(({ options }) => options.some((option) => option.endsWith('shared')));
-  return { binds: binds.map(withoutSharing), others, unshared: shared.map(({ target }) => target) };
+  const kept = withoutReplacedFiles(binds);
+  if (mayMountOnHost(context)) return { binds: kept, others, unshared: [] };
+  const shared = kept.filter(({ options }) => options.some((option) => option.endsWith('shared')));
+  return { binds: kept.map(withoutSharing), others, unshared: shared.map(({ target }) => target) };
+}
+
+/** Drops the generated network files that the job mounts itself. The client's mounts of them come first. */
+function withoutReplacedFiles(binds: readonly BindMount[]): readonly BindMount[] {
+  const replaced = ['/etc/hosts', '/etc/resolv.conf'].flatMap((file) =>
+    binds.filter(({ target }) => normalize(target) === file).slice(0, -1),
+  );
+  return binds.filter((bind) => !replaced.includes(bind));
 }
 
 /** Whether the operator lets tasks change the host's mounts, by a setting that amounts to root access. */

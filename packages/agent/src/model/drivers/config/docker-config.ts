@@ -19,6 +19,7 @@ import {
   stringMapField,
   type TaskConfigSchema,
 } from './config-schema.ts';
+import { dockerMountProblems } from './docker-mounts.ts';
 import {
   cpusetError,
   dnsServerError,
@@ -157,7 +158,7 @@ export function parseDockerTaskConfig(config: Readonly<Record<string, unknown>>)
 }
 
 function combinations(config: DockerTaskConfig): ConfigProblem[] {
-  const problems: ConfigProblem[] = [];
+  const problems = dockerMountProblems(config);
   if (config.image.trim() === '')
     problems.push({
       path: ['image'],

@@ -82,8 +82,12 @@ const ulimitNames: ReadonlySet<string> = new Set(
 /** Returns the error message for an entry of a Docker task's `ulimit` that is not like `nofile = "2048:4096"`. */
 export function ulimitError(value: string, name: string): string | undefined {
   if (!ulimitNames.has(name)) return `"ulimit" has no limit ${quoted(name)}; use a name like "nofile"`;
-  if (/^(-1|\d{1,15})(:(-1|\d{1,15}))?$/.test(value)) return undefined;
-  return `"ulimit" ${name} must be a number, or two like "2048:4096", not ${quoted(value)}`;
+  if (!/^(-1|\d{1,15})(:(-1|\d{1,15}))?$/.test(value))
+    return `"ulimit" ${name} must be a number, or two like "2048:4096", not ${quoted(value)}`;
+  const [soft = 0, hard = soft] = value
+    .split(':')
+    .map((limit) => (limit === '-1' ? Infinity : Number(limit)));
+  return soft > hard ? `"ulimit" ${name} has a soft limit above its hard limit: ${quoted(value)}` : undefined;
 }
 
 /** Splits Docker's `name:address` of `extra_hosts`. An IPv6 address contains colons too. Both are '' if it is invalid. */

@@ -2,14 +2,12 @@
 // Manages one task's templates over its lifetime: renders files and environment variables for each start, and notifies
 // the running process of changes.
 
-import { posix } from 'node:path';
 import type { Template } from '@serai/api';
 import type { Semaphore } from '#base';
 import { AppError, type Clock, type Random } from '#base';
 import type { TaskSetup } from '#drivers';
-import { bytesOfText, type TemplateEvaluator, type TemplateSource, textOfBytes } from '#template';
+import { bytesOfText, type TemplateEvaluator, textOfBytes } from '#template';
 import { nodeVariables, taskEnv } from '../task/env-builder.ts';
-import { isMountedAlone } from '../task/mounted-file.ts';
 import { taskEvents } from '../task/task-events.ts';
 import type { TaskContext, TaskRun } from '../task-runner/task-hook.ts';
 import { planChange } from './change-plan.ts';
@@ -23,6 +21,7 @@ import { forTemplate, type NamespaceBudgets, TaskBudget } from './memory-budget.
 import { NotifiedDigests } from './notified-digests.ts';
 import { RenderTimes, secretDelayMs } from './render-times.ts';
 import { type TemplateSettings, waitOf } from './settings.ts';
+import { sourcesOf, targetOf } from './task-inputs.ts';
 import { isTransient, type Rendering, TaskRenderer } from './task-renderer.ts';
 import type { TaskSources } from './task-sources.ts';
 import { templateOutageGraceMs, UpdateStatus, updateProblem } from './update-status.ts';
@@ -446,42 +445,4 @@ export class TaskTemplates {
   #bytes({ name }: TaskFile): Buffer {
     return this.#renderer.bytesOf(name) ?? Buffer.alloc(0);
   }
-}
-
-interface TaskInputs {
-  readonly context: TaskContext;
-  readonly setup: TaskSetup;
-  readonly files: TaskFiles;
-}
-
-function sourcesOf(
-  factories: TaskSources,
-  { context, setup, files }: TaskInputs,
-): Readonly<Record<string, TemplateSource>> {
-  const made = Object.entries(factories).map(([name, make]) => [name, make(context, setup)] as const);
-  return { ...Object.fromEntries(made), local: files };
-}
-
-function targetOf(of: Template, { context, setup, files }: TaskInputs): FileTarget | undefined {
-  if (of.DestPath === '') return undefined;
-  const path = files.destination(of.DestPath);
-  const mode = Number.parseInt(of.Perms, 8);
-  const [uid, gid] = [of.Uid ?? -1, of.Gid ?? -1];
-  const isOwned = uid >= 0 || gid >= 0;
-  const agent = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
-  // The task could not read an owner-only file unless it owns it.
-  const owner = isOwned
-    ? { uid: uid >= 0 ? uid : agent.uid, gid: gid >= 0 ? gid : agent.gid }
-    : (mode & 0o004) === 0 && setup.user
-      ? { uid: setup.user.uid, gid: setup.user.gid }
-      : undefined;
-  const inTask = posix.relative(context.task.Name, path);
-  return {
-    path,
-    mode,
-    owner,
-    isOwnerRequired: isOwned,
-    directoryOwner: setup.user ?? undefined,
-    inPlace: isMountedAlone(context, inTask, taskEnv(setup.env, context).replace),
-  };
 }

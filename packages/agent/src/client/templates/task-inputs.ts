@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: MPL-2.0
+// Derives the data sources and the output files of templates from their task.
+
+import { posix } from 'node:path';
+import type { Template } from '@serai/api';
+import type { TaskSetup } from '#drivers';
+import type { TemplateSource } from '#template';
+import { taskEnv } from '../task/env-builder.ts';
+import { isMountedAlone } from '../task/mounted-file.ts';
+import type { TaskContext } from '../task-runner/task-hook.ts';
+import type { FileTarget, TaskFiles } from './files/task-files.ts';
+import type { TaskSources } from './task-sources.ts';
+
+interface TaskInputs {
+  readonly context: TaskContext;
+  readonly setup: TaskSetup;
+  readonly files: TaskFiles;
+}
+
+/** Returns the data sources of a task's templates, by name. */
+export function sourcesOf(
+  factories: TaskSources,
+  { context, setup, files }: TaskInputs,
+): Readonly<Record<string, TemplateSource>> {
+  const made = Object.entries(factories).map(([name, make]) => [name, make(context, setup)] as const);
+  return { ...Object.fromEntries(made), local: files };
+}
+
+/** Returns the path, mode and owner of a template's file, or undefined if it has no destination. */
+export function targetOf(of: Template, { context, setup, files }: TaskInputs): FileTarget | undefined {
+  if (of.DestPath === '') return undefined;
+  const path = files.destination(of.DestPath);
+  const mode = Number.parseInt(of.Perms, 8);
+  const [uid, gid] = [of.Uid ?? -1, of.Gid ?? -1];
+  const isOwned = uid >= 0 || gid >= 0;
+  const agent = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
+  // The task could not read an owner-only file unless it owns it.
+  const owner = isOwned
+    ? { uid: uid >= 0 ? uid : agent.uid, gid: gid >= 0 ? gid : agent.gid }
+    : (mode & 0o004) === 0 && setup.user
+      ? { uid: setup.user.uid, gid: setup.user.gid }
+      : undefined;
+  const inTask = posix.relative(context.task.Name, path);
+  return {
+    path,
+    mode,
+    owner,
+    isOwnerRequired: isOwned,
+    directoryOwner: setup.user ?? undefined,
+    inPlace: isMountedAlone(context, inTask, taskEnv(setup.env, context).replace),
+  };
+}

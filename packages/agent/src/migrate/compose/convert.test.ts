@@ -123,7 +123,7 @@ services:
   a:
     image: a
     command: [serve, --requirepass, hunter1, "--url=pg://u:hunter2@db", "echo $\${HOME}", "PASSWORD=$$(cat /x)"]
-    environment: { ROOT_PASSWORD: hunter3 }
+    environment: { ROOT_PASSWORD: hunter3, SESSION: eyJhbGciOiJIUzI1NiJ9.e30.hunter6 }
     healthcheck: { test: "ping -phunter3" }
     labels: { widget.token: hunter4 }
     logging: { driver: splunk, options: { splunk-token: hunter5 } }

@@ -314,7 +314,7 @@ function namedVolume(
   const source =
     scalarString(declared['name'] ?? mappingOf(declared['external'])['name']) ??
     (isExternal(declared) ? name : `${project}_${name}`);
-  remark(`${name} is the Docker volume ${source}, with the data that it has on this machine`);
+  remark(`${name} is the Docker volume ${source}, which keeps its data if it exists on this machine`);
   const options = stringMap(declared['driver_opts']);
   const hasSecret = Object.entries(options).some(([key, value]) =>
     containsCredential(`${key}=${value}`.replaceAll('$', 'S')),

@@ -24,6 +24,7 @@ interface ListedContainer {
 /** A container that Docker Compose has created for a service. */
 export interface ComposeContainer {
   readonly id: string;
+  readonly project: string;
   readonly service: string;
   readonly isRunning: boolean;
   readonly anonymousVolumes: readonly AnonymousVolume[];
@@ -97,6 +98,15 @@ export class LocalComposeProject {
       .map(({ Id }) => Id.slice(0, 12));
   }
 
+  /** Returns the running containers of all other Compose projects. */
+  async otherProjects(): Promise<ComposeContainer[]> {
+    const listed = await this.#engine.call<readonly ListedContainer[]>('GET', '/containers/json', {
+      what: 'listing the containers of other Compose projects',
+      query: { filters: JSON.stringify({ label: [projectLabel] }) },
+    });
+    return listed.filter(({ Id }) => !this.containers.some(({ id }) => id === Id)).map(containerOf);
+  }
+
   /** Stops or starts containers, as `docker compose stop` and `start` do. Nothing is removed. */
   async change(action: 'stop' | 'start', containers: readonly ComposeContainer[]): Promise<void> {
     // The order of the list is newest first, and Compose creates a service after those that it depends on.
@@ -118,6 +128,7 @@ function containerOf({ Id, State, Labels, Mounts }: ListedContainer): ComposeCon
     .filter(({ source }) => !anonymousVolumes.some(({ name }) => name === source));
   return {
     id: Id,
+    project: Labels?.[projectLabel] ?? '',
     service,
     isRunning: ['running', 'restarting', 'paused'].includes(State),
     anonymousVolumes,

@@ -7,7 +7,7 @@ import { attribute, block, type HclNode } from './hcl.ts';
 const secretName =
   /PASS(WORD|WD|PHRASE)|(^|_)(PASS|PWD?|SALT)$|SECRET|TOKEN|PRIVATE|CREDENTIAL|KEY(_BASE)?$/i;
 const credential =
-  /PRIVATE KEY|:\/\/[^\s/:@]*:[^\s/@$][^\s/@]*@|(pass(word|wd)?|secret|token|(api|private|access)[_-]?key)["']?[ \t]{0,40}[:=][ \t]{0,40}["']?[^\s$"']|(requirepass|--password)[ \t]["']?[^\s$"']|\$(apr1|2[aby])\$/i;
+  /PRIVATE KEY|:\/\/[^\s/:@]*:[^\s/@$][^\s/@]*@|(pass(word|wd)?|secret|token|(api|private|access)[_-]?key)["']?[ \t]{0,40}[:=][ \t]{0,40}["']?[^\s$"']|(requirepass|--password)[ \t]["']?[^\s$"']|\$(apr1|2[aby])\$|\beyJ[\w-]{8,200}\.[\w-]/i;
 
 /** Whether text from a Compose project appears to contain a password, token or private key. */
 export const containsCredential = (text: string): boolean => credential.test(text);

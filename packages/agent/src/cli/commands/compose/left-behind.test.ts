@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { leftBehindByMigration } from './left-behind.ts';
+import { leftBehindByMigration, sameServiceOnSameData } from './left-behind.ts';
 
 test('a migration names the volumes, paths and running services that the job lacks', () => {
   const tasks = [{ Name: 'db', Config: { mount: [{ source: 'app_dev' }], volumes: ['/srv/conf:/conf:z'] } }];
@@ -19,4 +19,17 @@ test('a migration names the volumes, paths and running services that the job lac
   ]);
   assert.deepEqual(check('worker', true), ['worker is running, but is not in the job']);
   assert.deepEqual(check('worker', false, 'app_queue'), []);
+});
+
+test('the same service on the same data in another project is found, but not other users of a path', () => {
+  const tasks = [{ Name: 'db', Config: { volumes: ['/srv/data:/data'] } }];
+  const find = (service: string, source: string): unknown =>
+    sameServiceOnSameData(
+      [{ project: 'prod', service, writableMounts: [{ source, target: '/data' }] }],
+      tasks,
+      (path) => path.replace('/link/', '/srv/'),
+    );
+  assert.deepEqual(find('db', '/link/data'), { project: 'prod', service: 'db', source: '/link/data' });
+  assert.equal(find('db', '/srv/other'), undefined);
+  assert.equal(find('backup', '/srv/data'), undefined);
 });

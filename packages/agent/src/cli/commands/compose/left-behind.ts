@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Compares the containers that `compose up -migrate` replaces with the job. Pure.
+// Compares the containers of Docker Compose with the job that `compose up` submits. Pure.
 
 import type { Task } from '@serai/api';
 import type { ComposeContainer } from '#migrate';
@@ -29,4 +29,24 @@ export function leftBehindByMigration(
       .map(({ source, target }) => `${service} has ${source} at ${target}, which the job does not mount`);
   });
   return [...new Set(found)];
+}
+
+/**
+ * Finds a container of another Compose project that has the name of one of a job's tasks and writes to the same volume or
+ * path. It is most likely the same stack, started with `docker compose -p`.
+ */
+export function sameServiceOnSameData(
+  containers: readonly Pick<ComposeContainer, 'project' | 'service' | 'writableMounts'>[],
+  tasks: readonly Pick<Task, 'Name' | 'Config'>[],
+  canonical: (source: string) => string,
+): { readonly project: string; readonly service: string; readonly source: string } | undefined {
+  for (const { project, service, writableMounts } of containers) {
+    const mounted = tasks
+      .filter(({ Name }) => Name === service)
+      .flatMap(mountSources)
+      .map(canonical);
+    const shared = writableMounts.find(({ source }) => mounted.includes(canonical(source)));
+    if (shared) return { project, service, source: shared.source };
+  }
+  return undefined;
 }

@@ -2,7 +2,7 @@
 
 import { existsSync, realpathSync } from 'node:fs';
 import { type HostVolumeStub, type Job, routes } from '@serai/api';
-import { AppError, UsageError } from '#base';
+import { AppError, counted, UsageError } from '#base';
 import type { AnonymousVolume, ConvertedStack, LocalComposeProject } from '#migrate';
 import type { Command, CommandContext } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
@@ -13,7 +13,7 @@ import { monitorExit } from '../../monitor/evaluation-monitor.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 import { failedGroups } from '../../sections/placement-failures.ts';
 import { type ComposeJob, composeJobOf } from './converted-job.ts';
-import { leftBehindByMigration } from './left-behind.ts';
+import { leftBehindByMigration, sameServiceOnSameData } from './left-behind.ts';
 import {
   composeConversionFlags,
   composeConversionOptions,
@@ -88,6 +88,7 @@ Exits with 2, before any secret or job is written, if no node can run the job, a
     for (const remark of stack.remarks) context.ui.output(`note  ${remark}`);
     checkExisting(stack, { context, flags, existing });
     if (flags.bool('migrate')) checkMigration(converted.job, existing);
+    if (stack.usesLocalData && !flags.has('project-name')) await checkOtherProjects(converted.job, existing);
     const storeSecrets = await prepareComposeSecrets(api, context, stack);
     if (!(await prepareCluster(api, context, { stack, converted, existing })))
       return monitorExit.placementFailure;
@@ -183,10 +184,21 @@ function checkExisting(
     );
 }
 
+const canonical = (source: string): string =>
+  source.startsWith('/') && existsSync(source) ? realpathSync(source) : source;
+
+/** Throws if Docker Compose runs the stack under another project name, on data that the job would use too. */
+async function checkOtherProjects(job: Job, { local }: Existing): Promise<void> {
+  const found = sameServiceOnSameData((await local?.otherProjects()) ?? [], tasksOf(job), canonical);
+  if (found)
+    throw new AppError(
+      'conflict',
+      `Docker Compose is running ${found.service} on the same data (${found.source}) in the project "${found.project}": take it over with -project-name=${found.project} -migrate, or run both with -project-name=${job.ID}`,
+    );
+}
+
 /** Throws if the containers were started from other files, variables or profiles than the job was converted from. */
 function checkMigration(job: Job, { local }: Existing): void {
-  const canonical = (source: string): string =>
-    source.startsWith('/') && existsSync(source) ? realpathSync(source) : source;
   const leftBehind = leftBehindByMigration(local?.containers ?? [], tasksOf(job), canonical);
   if (leftBehind.length > 0)
     throw new AppError(
@@ -263,7 +275,7 @@ async function migrate(
   const { ui } = context;
   const running = local.containers.filter(({ isRunning }) => isRunning);
   ui.output(
-    `==> Stopping ${running.length} containers of Docker Compose. To go back: serai compose down -rollback`,
+    `==> Stopping ${counted(running.length, 'container')} of Docker Compose. To go back: serai compose down -rollback`,
   );
   let code: number = monitorExit.error;
   try {

@@ -189,6 +189,8 @@ export const Node = struct('Node', {
   LastDrain: ptr(DrainMetadata),
   /** The most allocations that the node runs at once. Absent or 0 means no limit. */
   NodeMaxAllocs: opt(int),
+  /** Whether `serai import nomad` copied the node from a Nomad cluster. Only servers set it. Not in Nomad. */
+  Imported: opt(bool),
   LastMissedHeartbeatIndex: uint,
   LastAllocUpdateIndex: uint,
   CreateIndex: uint,

@@ -99,7 +99,7 @@ function putSettings(tx: Tx, of: ImportedObjects, prepared: PreparedRows): void 
 
 /** The node's secret is not exported, so its first registration sets it. */
 function importedNode(node: Node): Node {
-  const own = { ...node, SecretID: '' };
+  const own = { ...node, SecretID: '', Imported: true };
   return { ...own, ComputedClass: computeNodeClass(own) };
 }
 

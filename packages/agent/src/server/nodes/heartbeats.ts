@@ -106,11 +106,15 @@ export class Heartbeats {
     this.#timers.clear();
   }
 
-  /** Records a heartbeat and returns the next TTL in milliseconds, between one and two times the base. */
-  reset(nodeId: string): number {
+  /**
+   * Records a heartbeat and returns the next TTL in milliseconds, between one and two times the base. A node whose agent
+   * `awaitsReplacement` may stay silent for the failover TTL.
+   */
+  reset(nodeId: string, { awaitsReplacement = false } = {}): number {
+    const { graceMs, failoverTtlMs } = this.#options;
     const base = this.#baseTtlMs(this.#timers.size);
     const ttlMs = base + this.#random.float() * base;
-    if (this.#enabled) this.#arm(nodeId, ttlMs + this.#options.graceMs, 0);
+    if (this.#enabled) this.#arm(nodeId, Math.max(ttlMs + graceMs, awaitsReplacement ? failoverTtlMs : 0), 0);
     return ttlMs;
   }
 

@@ -72,11 +72,17 @@ async function register(
   );
   if (!args.Forwarded) rpc.bindNode(given.ID);
   // Registering proves that the node is alive, whatever its status. Its next heartbeat updates the status.
-  const ttlMs = context.heartbeats.reset(given.ID);
+  const ttlMs = resetHeartbeat(context, given.ID);
   // A client of Nomad 1.11 authenticates with what it gets here, in place of the identity from its old servers.
   const credential = isNomadNode(given) &&
     looksLikeToken(args.AuthToken) && { SignedIdentity: given.SecretID };
   return { ...nodeResponse(context, { index, ttlMs, evals }), NodeModifyIndex: index, ...credential };
+}
+
+/** An imported client that still runs Nomad gets more time, so that its tasks survive while an operator replaces its agent. */
+function resetHeartbeat({ store, heartbeats }: NodeContext, nodeId: string): number {
+  const node = store.snapshot().node(nodeId);
+  return heartbeats.reset(nodeId, { awaitsReplacement: node?.Imported === true && isNomadNode(node) });
 }
 
 function withDefaults(given: Node): Node {
@@ -92,8 +98,10 @@ function withDefaults(given: Node): Node {
 /** Stores a registering node in a cluster state transaction, and returns the evaluations that this created. */
 export function registerNode(tx: Tx, given: Node, stamp: Stamp): Evaluation[] {
   const existing = tx.node(given.ID);
+  const { Imported: _, ...reported } = given;
   const node: Node = {
-    ...given,
+    ...reported,
+    ...(existing?.Imported && { Imported: true }),
     // A known node keeps the status that its heartbeats gave it.
     Status: existing?.Status ?? given.Status,
     StatusDescription: existing?.StatusDescription ?? given.StatusDescription,
@@ -128,7 +136,7 @@ async function updateStatus(
       ? { index: 0, evals: [] }
       : await changeStatus(context, nodeId, wanted);
   const stored = context.store.snapshot().node(nodeId);
-  const ttlMs = stored === undefined || stored.Status === 'down' ? 0 : context.heartbeats.reset(nodeId);
+  const ttlMs = stored === undefined || stored.Status === 'down' ? 0 : resetHeartbeat(context, nodeId);
   const SignedIdentity = renewedNodeIdentity(context, args);
   return {
     ...nodeResponse(context, { ...changed, ttlMs }),

@@ -321,3 +321,21 @@ test('the dry run reports what submitting each job again would', async (t) => {
     [],
   );
 });
+
+test('an imported client may be silent for five minutes, until its agent is replaced', async (t) => {
+  const cluster = await imported(t);
+  const node = [...cluster.state.nodes()].find(({ Name }) => Name === 'n2') ?? assert.fail();
+  const { Imported: _, ...reported } = { ...node, SecretID: n2.secret };
+  const replaced = { ...reported, Attributes: { ...node.Attributes, 'serai.version': '0.3.0' } };
+  const statusAfterSilence = async (Node: typeof node, silentMs: number): Promise<string | undefined> => {
+    await cluster.call(Node_Register, { Node });
+    await cluster.call(Node_UpdateStatus, { NodeID: Node.ID, Status: 'ready', AuthToken: Node.SecretID });
+    await cluster.advance(silentMs);
+    return cluster.state.node(Node.ID)?.Status;
+  };
+  assert.equal(await statusAfterSilence(reported, 280_000), 'ready');
+  assert.equal(await statusAfterSilence(replaced, 40_000), 'down');
+  // A client cannot claim the longer time for itself.
+  const ID = '11111111-1111-4111-8111-111111111111';
+  assert.equal(await statusAfterSilence({ ...reported, ID, Name: 'other', Imported: true }, 40_000), 'down');
+});

@@ -48,7 +48,9 @@ export async function undoClientImport(context: CommandContext, options: UndoOpt
     clock: systemClock,
     cleanUp: () => stopOrphanedTasks({ dataDir, clock: systemClock, log: nullLogger }),
   });
-  ui.output('\nThe tasks were returned to Nomad. Start Nomad now: until then, they are unmanaged.');
+  ui.output(
+    '\nThe tasks were returned to Nomad. Start Nomad now, before the servers mark this node down and replace them.',
+  );
   return 0;
 }
 

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { systemClock, UsageError } from '#base';
+import { counted, systemClock, UsageError } from '#base';
 import type { MigratingTask } from '#migrate';
 import { agentBuildContext } from '../../agent/run-agent.ts';
 import type { Command } from '../../command.ts';
@@ -16,6 +16,9 @@ export const command: Command = {
 Migrates the running tasks of this machine's Nomad client and starts an agent for them, with the same node ID, configuration
 files and data directory. Stop the Nomad agent first; its tasks keep their processes and containers. If a task cannot be
 migrated, it is listed and nothing is changed, unless -restart allows restarting it.
+
+Run -check while Nomad is still running. If no agent runs for too long, the servers mark the node down and replace its tasks: after
+5 minutes for a client that "serai import nomad" migrated, and otherwise after as little as 10 seconds.
 
 To roll back, stop the agent, run the same command with -undo, and start Nomad. The tasks keep running.
 
@@ -56,7 +59,7 @@ Options are those of "serai agent".`,
     const directories = { dataDir, stateDir, allocRoot: client.allocDir || join(dataDir, 'alloc') };
     const { agentOptions, offlineDrivers } = await import('#agent');
     const drivers = offlineDrivers(agentOptions(config, agentBuildContext), dataDir, systemClock);
-    const migration = await NomadClientMigration.inspect(directories, drivers);
+    const migration = await NomadClientMigration.inspect(directories, drivers, { checkOnly });
     const sidecars = migration.running.filter(({ isSidecar }) => isSidecar).length;
     if (sidecars > 0 && (!config.catalog.enabled || (config.usesConsul && !config.catalog.replaceConsul)))
       throw new UsageError(
@@ -72,17 +75,17 @@ Options are those of "serai agent".`,
     }
     if (checkOnly) {
       context.ui.output(
-        '\nNothing was changed. Run without -check to migrate the tasks; -undo rolls that back.',
+        '\nNothing was changed. To migrate the tasks, stop Nomad and run this command without -check; -undo rolls that back.',
       );
       return 0;
     }
     await startAdopter(context, stateDir, migration);
     await migration.commit(context.clock.nowMs());
     context.ui.output(
-      `\n${migration.running.length - blocked.length - sidecars} tasks were migrated. To roll back, stop this agent and run this command with -undo.`,
+      `\nMigrated ${counted(migration.running.length - blocked.length - sidecars, 'task')}. To roll back, stop this agent and run this command with -undo.`,
     );
     if (!flags.bool('prepare')) return await agentCommand.run(context, flags, []);
-    context.ui.output('Start the agent now: until then, the tasks are unmanaged.');
+    context.ui.output('Start the agent now, before the servers mark this node down and replace its tasks.');
     return 0;
   },
 };
@@ -105,7 +108,7 @@ export function blockedTasksAdvice(
   count: number,
 ): string {
   const allocs = [...new Set(blocked.map(({ allocId }) => allocId.slice(0, 8)))];
-  return `Nothing was changed: ${blocked.length} of ${count} tasks cannot be migrated. Start Nomad again, and move them to other nodes:
+  return `Nothing was changed: ${blocked.length} of ${count} tasks cannot be migrated. With Nomad running, move them to other nodes:
 
   serai node eligibility -disable -self
 ${allocs.map((id) => `  serai alloc stop ${id}`).join('\n')}

@@ -79,15 +79,16 @@ export class NomadClientMigration {
     this.volumes = found.volumes;
   }
 
-  /** Reads Nomad's state and changes nothing. @throws AppError if there is none, or Nomad is still running */
+  /** Reads Nomad's state and changes nothing. @throws AppError if there is none, or Nomad is running and this is no dry run */
   static async inspect(
     directories: ClientDirectories,
     drivers: DriverRegistry,
+    { checkOnly }: { readonly checkOnly: boolean },
   ): Promise<NomadClientMigration> {
     const path = join(directories.stateDir, nomadDatabaseName);
     if (!existsSync(path))
       throw new AppError('not-found', `no Nomad client has run here: there is no ${path}`);
-    const allocs = await readNomadState(path);
+    const allocs = await readNomadState(path, { mayBeInUse: checkOnly });
     const problems = new Map<string, string | undefined>();
     const driverProblem = async (driver: string): Promise<string | undefined> => {
       if (!drivers.names.includes(driver)) return `there is no driver "${driver}"`;

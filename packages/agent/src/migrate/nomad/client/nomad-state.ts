@@ -71,11 +71,12 @@ export interface NomadAlloc {
 }
 
 /**
- * Reads the allocations in a Nomad client's database.
+ * Reads the allocations in a Nomad client's database. With `mayBeInUse` its agent may be running, so the result is only
+ * good for a dry run.
  * @throws AppError if its agent is still running or the file is unreadable
  */
-export async function readNomadState(path: string): Promise<NomadAlloc[]> {
-  await checkUnused(path);
+export async function readNomadState(path: string, { mayBeInUse = false } = {}): Promise<NomadAlloc[]> {
+  if (!mayBeInUse) await checkUnused(path);
   await using file = await open(path, 'r');
   const database = await BoltFile.open(file);
   const allocs: NomadAlloc[] = [];
@@ -164,6 +165,6 @@ async function checkUnused(path: string): Promise<void> {
   const pid = lock.trim().split(/\s+/)[4] ?? '';
   throw new AppError(
     'conflict',
-    `the Nomad agent on this machine is still running (pid ${pid}): stop it, for example with "systemctl stop nomad"; its tasks keep running`,
+    `the Nomad agent on this machine is still running (pid ${pid}): stop it, for example with "systemctl stop nomad". Its tasks keep running unless it has drain_on_shutdown. -check works while it runs`,
   );
 }

@@ -16,7 +16,8 @@ export { NomadClientRollback, type RollbackTask } from './nomad/client/client-ro
 export { preflightFindings } from './nomad/cluster/checks.ts';
 export { clientConfigs } from './nomad/cluster/client-config.ts';
 export { writeClientConfigs } from './nomad/cluster/client-config-files.ts';
-export { ClusterMigration, rollBackClusterMigration } from './nomad/cluster/cluster-migration.ts';
+export { ClusterMigration } from './nomad/cluster/cluster-migration.ts';
+export { rollBackClusterMigration } from './nomad/cluster/cluster-rollback.ts';
 export {
   checkClientReachability,
   openMigrationSource,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { resolve } from 'node:path';
-import { ApiClient } from '@serai/api';
-import { UsageError } from '#base';
+import { ApiClient, ApiError } from '@serai/api';
+import { AppError, UsageError } from '#base';
 import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { nodeTransport } from '../../connection/api.ts';
@@ -90,7 +90,7 @@ async function migrate(
   const { clock, signal, cwd, env } = context;
   const say = (line: string): void => context.ui.output(line);
   const journal = await migration.MigrationJournal.open(resolve(cwd, flags.text('journal')), at.old.address);
-  const own = await migration.openMigrationTarget(clientOf(at.own, context));
+  const own = await migration.openMigrationTarget(clientOf(at.own, context)).catch(deniedByTarget);
   const rootKeys = flags.has('keystore')
     ? await migration.readKeystore(resolve(cwd, flags.text('keystore')))
     : [];
@@ -128,6 +128,15 @@ async function migrate(
   ];
   const options = { findings, reach, checkOnly: flags.bool('check'), waitMs, snapshotPath: `${stem}.snap` };
   return (await new migration.ClusterMigration(options, dependencies).runOrRollBack()) ? 0 : 1;
+}
+
+/** The usual hint for a denied request names -token, which applies to the old cluster here. */
+function deniedByTarget(error: unknown): never {
+  if (!(error instanceof ApiError) || error.status !== 403) throw error;
+  throw new AppError(
+    'denied',
+    'the new servers denied the request: pass one of their management tokens with -to-token',
+  );
 }
 
 /** Returns connection settings from flag values, skipping the empty ones. */

@@ -6,7 +6,7 @@ import { nullLogger, systemClock } from '#base';
 import { DriverRegistry } from '#drivers';
 import { Supervisor } from '#supervisor';
 import { preflightFindings, type TargetSettings } from './checks.ts';
-import type { NomadInventory } from './inventory.ts';
+import type { NomadInventory, NomadNode } from './inventory.ts';
 import { builtInDrivers } from './job-checks.ts';
 
 const own: TargetSettings = {
@@ -48,6 +48,20 @@ function found(
 test('a cluster that can be taken over has nothing to mend', () => {
   assert.equal(found('stop', {}), '');
   assert.equal(found('note', {}), '');
+});
+
+test('clients that drain when their agent stops are named', () => {
+  const reach = [true, false].map((drainsOnShutdown, index) => ({
+    node: { name: `c${index}` } as NomadNode,
+    problem: undefined,
+    drainsOnShutdown,
+  }));
+  const findings = preflightFindings(old, own, reach, {
+    byHand: false,
+    hasRootKeys: true,
+    withConsul: false,
+  });
+  assert.match(JSON.stringify(findings), /clients with drain_on_shutdown \(c0\)/);
 });
 
 test('what would go wrong stops it, and says what to do', () => {

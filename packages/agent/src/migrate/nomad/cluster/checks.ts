@@ -22,6 +22,8 @@ export interface ClientReachability {
   readonly node: NomadNode;
   /** Why it cannot; undefined if it can. */
   readonly problem: string | undefined;
+  /** Whether stopping its agent drains the node. */
+  readonly drainsOnShutdown?: boolean;
 }
 
 /** The operator's choices that affect the preflight checks of a migration. */
@@ -143,6 +145,13 @@ function clientFindings(
         : stop(`client ${node.name} would be left behind: ${problem}. ${how}`),
     );
   }
+  const draining = reach.flatMap(({ node, drainsOnShutdown }) => (drainsOnShutdown ? [node.name] : []));
+  if (draining.length > 0)
+    found.push(
+      note(
+        `clients with drain_on_shutdown (${shortList(draining)}): stopping or restarting the agent stops its tasks. To keep them, remove the block, kill only the agent's process with SIGKILL, and start it again`,
+      ),
+    );
   const reachableCount = reach.filter(({ problem }) => problem === undefined).length;
   if (reachableCount > 0)
     found.push(ok(`${counted(reachableCount, 'client')} can be pointed at the new servers`));

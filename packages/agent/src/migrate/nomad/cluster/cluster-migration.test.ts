@@ -7,16 +7,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { AppError, systemClock } from '#base';
-import {
-  ClusterMigration,
-  type ClusterMigrationDependencies,
-  type MigrationSource,
-  type MigrationTarget,
-  rollBackClusterMigration,
-} from './cluster-migration.ts';
+import { ClusterMigration } from './cluster-migration.ts';
+import { rollBackClusterMigration } from './cluster-rollback.ts';
 import type { PreflightFinding } from './finding.ts';
 import type { NomadInventory, NomadNode } from './inventory.ts';
 import { MigrationJournal } from './journal.ts';
+import type {
+  AllocOutcome,
+  ClusterMigrationDependencies,
+  MigrationSource,
+  MigrationTarget,
+} from './migration-dependencies.ts';
 
 const nodes = ['a', 'b'].map(
   (id): NomadNode => ({
@@ -40,6 +41,15 @@ class Clusters {
   servers = new Map(nodes.map(({ id }) => [id, oldServers as readonly string[]]));
   own = 'empty';
   changes = 0;
+  /** The objects that the old cluster exports, each with its kind. */
+  objects: readonly (readonly [string, object])[] = [];
+  /** The allocations on the new servers after the import. */
+  outcomes: Readonly<Record<string, AllocOutcome>> = { 1: 'running' };
+  replaced: string[] = [];
+  /** The state of the new servers in each snapshot that was saved. */
+  saved: string[] = [];
+  output = '';
+  onSwitch = (): void => {};
   /** The clients that get one more response from the new servers after they were switched back. */
   lateResponses = new Set<string>();
   /** What the old servers and the clients report after the clients were switched back. */
@@ -74,7 +84,8 @@ class Clusters {
         if (this.lateResponses.delete(id)) this.servers.set(id, newServers);
         return this.back.heartbeatAgeMs;
       },
-      bundle: async () => [],
+      bundle: async () => this.objects.map((each) => Buffer.from(JSON.stringify(each))),
+      replaceAlloc: async (node, id) => void this.replaced.push(`${node.id}/${id}`),
       servers: async ({ id }) => this.servers.get(id) ?? [],
       setServers: ({ id }, servers) => this.#change({ servers: new Map([...this.servers, [id, servers]]) }),
     };
@@ -88,11 +99,11 @@ class Clusters {
         if (!trial) await this.#change({ own: 'imported' });
         return { counts: {}, remarks: [] };
       },
-      save: () => this.#change({}),
+      save: () => this.#change({ saved: [...this.saved, this.own] }),
       restore: () => this.#change({ own: 'empty' }),
       knows: async () => this.own === 'imported',
-      reach: async () => {},
-      running: async () => new Set(this.own === 'imported' ? ['1'] : []),
+      reach: async () => this.onSwitch(),
+      allocations: async () => new Map(this.own === 'imported' ? Object.entries(this.outcomes) : []),
     };
   }
 
@@ -118,7 +129,9 @@ function scene(t: TestContext): {
     journal: await MigrationJournal.open(join(directory, 'journal.json'), 'http://old'),
     clock: systemClock,
     signal: new AbortController().signal,
-    say: () => {},
+    say: (line) => {
+      clusters.output += `${line}\n`;
+    },
   });
   const run = async ({
     findings = [],
@@ -224,4 +237,62 @@ test('a client that a late heartbeat response points at the new servers is switc
   clusters.lateResponses.add('b');
   await back(60_000);
   assert.deepEqual([...clusters.servers.values()], [oldServers, oldServers]);
+});
+
+const variable = (ModifyIndex: number) =>
+  ['variable', { Namespace: 'dev', Path: 'app', ModifyIndex }] as const;
+
+test('a migration is not resumed if the old cluster has changed since it was copied', async (t) => {
+  // Killed as the import completes, and at the first client.
+  for (const change of [3, 4]) {
+    const { clusters, run, back } = scene(t);
+    clusters.objects = [variable(1), ['token', { AccessorID: 'leaked', ModifyIndex: 2 }]];
+    clusters.killedAt = { change, isDone: true };
+    await assert.rejects(run(), /killed/);
+    const child = { Namespace: 'dev', ID: 'cron/periodic-1', ParentID: 'cron', JobModifyIndex: 5 };
+    clusters.objects = [variable(3), ['policy', { Name: 'ops', ModifyIndex: 4 }], ['job', child]];
+    assert.equal(await run(), false);
+    assert.deepEqual(clusters.output.match(/(?<=STOP ).+(?= on the old cluster)/g), [
+      'ACL policy ops was created',
+      'ACL token leaked was deleted',
+      'variable dev/app was changed',
+    ]);
+    assert.deepEqual(clusters.servers.get('b'), oldServers);
+    await back();
+    assert.equal(await run(), true);
+  }
+});
+
+test('changes to the old cluster while the clients switch are reported', async (t) => {
+  const { clusters, run } = scene(t);
+  clusters.onSwitch = () => {
+    clusters.objects = [variable(1)];
+  };
+  assert.equal(await run(), true);
+  assert.match(clusters.output, /NOW {2}variable dev\/app was created on the old cluster/);
+});
+
+test('a rollback replaces the allocations that were stopped, but not those that finished', async (t) => {
+  const cases = [
+    ['running', [], /^(?!.*allocation 1)/s],
+    ['stopped', ['a/1'], /allocation 1 on a stopped after the import, and is replaced/],
+    ['finished', [], /allocation 1 on a has finished/],
+  ] as const;
+  for (const [outcome, replaced, message] of cases) {
+    const { clusters, run, back } = scene(t);
+    await run();
+    clusters.outcomes = { 1: outcome, 2: 'running' };
+    await back();
+    assert.deepEqual(clusters.replaced, replaced);
+    assert.match(clusters.output, message);
+    assert.match(clusters.output, /allocation 2 started after the import, and stops/);
+  }
+});
+
+test('a rollback saves the state of the new servers before it discards it', async (t) => {
+  const { clusters, run, back } = scene(t);
+  await run();
+  await back();
+  assert.deepEqual(clusters.saved, ['empty', 'imported']);
+  assert.match(clusters.output, /not copied back: .+-undone-\d+\.snap has them/);
 });

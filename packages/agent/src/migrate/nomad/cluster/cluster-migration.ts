@@ -1,55 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // The steps that move a live Nomad cluster to Serai servers. Each skips what is already done.
 
-import { AppError, type Clock } from '#base';
+import { AppError } from '#base';
 import { pollUntil } from '../../poll.ts';
-import type { ClientReachability, TargetSettings } from './checks.ts';
-import type { PreflightFinding } from './finding.ts';
-import type { NomadInventory, NomadNode } from './inventory.ts';
-import type { MigrationJournal } from './journal.ts';
-import { inParallel, type Json } from './nomad-api.ts';
-
-/** The operations that a cluster migration needs from the old Nomad cluster. */
-export interface MigrationSource {
-  readonly facts: NomadInventory;
-  /** Sets the scheduler configuration, which freezes or unfreezes the cluster. */
-  schedule(config: Json): Promise<void>;
-  bundle(): Promise<readonly Uint8Array[]>;
-  servers(node: NomadNode): Promise<readonly string[]>;
-  setServers(node: NomadNode, servers: readonly string[]): Promise<void>;
-  /** Whether the old servers consider a client ready now. */
-  isReady(node: NomadNode): Promise<boolean>;
-  /** The time in milliseconds since a client's last successful heartbeat, by its own account. */
-  heartbeatAgeMs(node: NomadNode): Promise<number>;
-}
-
-/** The operations that a cluster migration needs from the new Serai servers. */
-export interface MigrationTarget {
-  readonly facts: TargetSettings;
-  import(
-    lines: readonly Uint8Array[],
-    options: { readonly trial: boolean },
-  ): Promise<{
-    readonly counts: Readonly<Record<string, number>>;
-    readonly remarks: readonly string[];
-  }>;
-  save(path: string): Promise<void>;
-  restore(path: string): Promise<void>;
-  knows(node: NomadNode): Promise<boolean>;
-  /** Resolves if the node's agent responds through these servers. */
-  reach(node: NomadNode): Promise<void>;
-  running(): Promise<ReadonlySet<string>>;
-}
-
-/** The two clusters, the journal and the progress output of a cluster migration. */
-export interface ClusterMigrationDependencies {
-  readonly old: MigrationSource;
-  readonly own: MigrationTarget;
-  readonly journal: MigrationJournal;
-  readonly clock: Clock;
-  readonly signal: AbortSignal;
-  readonly say: (line: string) => void;
-}
+import type { ClientReachability } from './checks.ts';
+import { rollBackClusterMigration } from './cluster-rollback.ts';
+import { type PreflightFinding, stop } from './finding.ts';
+import { type ClusterMigrationDependencies, quoted, usesNewServers } from './migration-dependencies.ts';
+import { changesBetween, revisionsOf } from './revisions.ts';
 
 /** The preflight results and settings of a cluster migration. */
 interface ClusterMigrationOptions {
@@ -117,6 +75,9 @@ export class ClusterMigration {
     const { journal, say } = this.#deps;
     const found = [...this.#options.findings];
     if (journal.progress.imported === undefined) found.push(...(await this.#trial()));
+    else if (await this.#isImported())
+      for (const change of await this.#changesSinceCopy())
+        found.push(stop(`${change} on the old cluster after it was copied: run -undo, and migrate again`));
     for (const { level, text } of found) say(`  ${signs[level]} ${text}`);
     const stops = found.filter(({ level }) => level === 'stop').length;
     if (stops === 0) return true;
@@ -137,6 +98,20 @@ export class ClusterMigration {
     }
   }
 
+  /** The import may have completed just as the command was interrupted. */
+  async #isImported(): Promise<boolean> {
+    const { old, own, journal } = this.#deps;
+    const { imported } = journal.progress;
+    const [node] = old.facts.nodes;
+    return imported === 'done' || (imported === 'begun' && node !== undefined && (await own.knows(node)));
+  }
+
+  async #changesSinceCopy(): Promise<string[]> {
+    const { old, journal } = this.#deps;
+    const { copied } = journal.progress;
+    return copied ? changesBetween(copied, revisionsOf(await old.bundle())) : [];
+  }
+
   async #freeze(): Promise<void> {
     this.#title('Freeze the old cluster', 'tasks keep running; -undo unfreezes it');
     const { old, journal, say } = this.#deps;
@@ -147,17 +122,17 @@ export class ClusterMigration {
       PauseEvalBroker: true,
     });
     say('  ok   job registration and scheduling are paused');
+    say(
+      '  note Nomad still accepts variables, ACLs and requests with a management token: do not change them now',
+    );
   }
 
   async #import(): Promise<void> {
     this.#title('Import the state into the new servers', '-undo restores their previous state');
     const { old, own, journal, say } = this.#deps;
     const { progress } = journal;
-    const [node] = old.facts.nodes;
-    // The import may have completed just as the command was interrupted.
-    const isDone = progress.imported === 'begun' && node !== undefined && (await own.knows(node));
-    if (progress.imported === 'done' || isDone) {
-      if (isDone) await journal.note({ imported: 'done' });
+    if (await this.#isImported()) {
+      await journal.note({ imported: 'done' });
       say('  ok   already done');
       return;
     }
@@ -166,8 +141,9 @@ export class ClusterMigration {
       await own.save(snapshotPath);
       await journal.note({ snapshot: snapshotPath });
     }
-    await journal.note({ imported: 'begun' });
-    const { counts } = await own.import(await old.bundle(), { trial: false });
+    const lines = await old.bundle();
+    await journal.note({ imported: 'begun', copied: revisionsOf(lines) });
+    const { counts } = await own.import(lines, { trial: false });
     await journal.note({ imported: 'done' });
     const summaries = Object.entries(counts).map(([kind, count]) => `${count} ${wordOf(kind, count)}`);
     say(`  ok   ${summaries.join(', ')}`);
@@ -206,11 +182,13 @@ export class ClusterMigration {
   async #verify(): Promise<void> {
     this.#title('Verify that all allocations are still running', 'as the new servers see it');
     const { old, own, say } = this.#deps;
-    const running = await own.running();
+    const outcomes = await own.allocations();
     const before = [...old.facts.running.values()].flat();
-    const missing = before.filter((id) => !running.has(id));
+    const missing = before.filter((id) => outcomes.get(id) !== 'running');
     say(`  ok   ${before.length - missing.length} of ${before.length}`);
     for (const id of missing) say(`  note ${id} is not running: see "serai alloc status ${id.slice(0, 8)}"`);
+    for (const change of await this.#changesSinceCopy())
+      say(`  NOW  ${change} on the old cluster after it was copied: repeat that on the new servers`);
   }
 
   #rest(): void {
@@ -222,6 +200,7 @@ export class ClusterMigration {
         '  Stop the old servers now: until then, a client can take five minutes to notice changes on the new ones.',
         `  Set client { servers = [${servers}] } on each client, or a restarted agent will look for the old servers.`,
         '  Replace the clients one machine at a time: "serai import client" migrates their running tasks.',
+        '  Until a client is replaced, it is marked down only after failover_heartbeat_ttl (5 minutes by default).',
         `  Remove ${journal.path} and the snapshot next to it once you no longer need to roll back.`,
       ].join('\n'),
     );
@@ -232,8 +211,6 @@ export class ClusterMigration {
     this.#deps.say(`${this.#step === 1 ? '' : '\n'}${this.#step}/${steps} ${text} (${note})`);
   }
 }
-
-const quoted = (addresses: readonly string[]): string => addresses.map((each) => `"${each}"`).join(', ');
 
 const words: Readonly<Record<string, string>> = {
   alloc: 'allocation',
@@ -266,82 +243,4 @@ function wordOf(kind: string, count: number): string {
   const word = words[kind] ?? kind;
   if (count === 1) return word;
   return /[^e]y$/.test(word) ? `${word.slice(0, -1)}ies` : `${word}s`;
-}
-
-/** Rolls back the steps of a cluster migration that its journal records. */
-export async function rollBackClusterMigration(
-  dependencies: ClusterMigrationDependencies,
-  { waitMs }: Pick<ClusterMigrationOptions, 'waitMs'>,
-): Promise<void> {
-  const { old, own, journal, say } = dependencies;
-  const { clients, scheduler, snapshot, imported } = journal.progress;
-  if (!journal.hasBegun) {
-    say('There is nothing to roll back.');
-    return;
-  }
-  const moved = old.facts.nodes.filter(({ id }) => clients[id] !== undefined);
-  for (const node of moved) {
-    await old.setServers(node, clients[node.id] ?? old.facts.rpc);
-    say(`  ok   client ${node.name} uses the old servers again`);
-  }
-  if (imported === 'done')
-    for (const { id, name } of old.facts.nodes)
-      if (clients[id] === undefined)
-        say(
-          `  NOW  ${name}, if you have pointed it at the new servers: set client { servers = [${quoted(old.facts.rpc)}] } and restart its agent`,
-        );
-  if (imported === 'done') await untilClientsAreBack(dependencies, waitMs);
-  if (scheduler !== undefined) {
-    await old.schedule({
-      ...scheduler,
-      RejectJobRegistration: false,
-      PauseEvalBroker: false,
-      ...flagsOf(scheduler),
-    });
-    say('  ok   the old cluster accepts changes again');
-  }
-  if (snapshot !== undefined && imported !== undefined) {
-    await own.restore(snapshot);
-    say('  ok   the new servers have their previous state');
-  }
-  await journal.remove();
-  if (moved.length > 0)
-    say(
-      '\nRestart the agents of these clients; their tasks keep running. Until then they ignore updates from the old servers, whose indexes are lower.',
-    );
-}
-
-async function usesNewServers({ old, own }: ClusterMigrationDependencies, node: NomadNode): Promise<boolean> {
-  return (await old.servers(node)).some((address) => own.facts.rpc.includes(address));
-}
-
-/** Unfreezing the old cluster while a client is down there, or about to miss its heartbeat, would replace its tasks. */
-async function untilClientsAreBack(dependencies: ClusterMigrationDependencies, forMs: number): Promise<void> {
-  const { old, journal, clock, signal } = dependencies;
-  const { clients } = journal.progress;
-  const switchedMs = clock.monotonicMs();
-  const nodes = old.facts.nodes.filter(({ id }) => old.facts.running.has(id) || clients[id] !== undefined);
-  await inParallel(nodes, async (node) => {
-    const before = clients[node.id];
-    let sinceMs = switchedMs;
-    const what = `the old cluster stays frozen; repeat -undo when client ${node.name} is back`;
-    await pollUntil(what, { clock, signal, forMs }, async () => {
-      const waitedMs = clock.monotonicMs() - sinceMs;
-      if (before && (await old.heartbeatAgeMs(node)) > waitedMs) return 'it has sent no heartbeat yet';
-      if (!before || !(await usesNewServers(dependencies, node)))
-        return (await old.isReady(node)) || 'the old servers do not consider it ready';
-      // That heartbeat was under way to the new servers, and its response pointed the client at them again.
-      await old.setServers(node, before);
-      sinceMs = clock.monotonicMs();
-      return 'it still uses the new servers';
-    });
-  });
-}
-
-/** Returns the freeze flags that were already set before the migration. */
-function flagsOf({ RejectJobRegistration, PauseEvalBroker }: Json): Json {
-  return {
-    ...(RejectJobRegistration === true ? { RejectJobRegistration } : {}),
-    ...(PauseEvalBroker === true ? { PauseEvalBroker } : {}),
-  };
 }

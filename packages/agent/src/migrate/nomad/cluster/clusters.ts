@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // The source and target clusters of a migration, implemented over their HTTP APIs.
 
-import { type ApiClient, ApiError, parseDuration, routes } from '@serai/api';
+import { type Allocation, type ApiClient, ApiError, parseDuration, routes } from '@serai/api';
 import { AppError } from '#base';
 import { openSnapshotFile, saveSnapshotFile } from '#storage';
 import { type ExportOptions, exportCluster } from './bundle.ts';
 import { type ClientReachability, nodeUrl } from './checks.ts';
-import type { MigrationSource, MigrationTarget } from './cluster-migration.ts';
 import { type NomadInventory, type NomadNode, readInventory } from './inventory.ts';
-import { inParallel, type Json, memberOf, NomadApi, stringOf } from './nomad-api.ts';
+import type { AllocOutcome, MigrationSource, MigrationTarget } from './migration-dependencies.ts';
+import { inParallel, type Json, memberOf, NomadApi, stringOf, urlSegment } from './nomad-api.ts';
 
 /** Timeout in milliseconds for a client agent's response during a migration from Nomad. After it, the request fails. */
 const agentTimeoutMs = 10_000;
@@ -43,6 +43,15 @@ export async function openMigrationSource(
     setServers: async (node, servers) => {
       const query = servers.map((each) => `address=${encodeURIComponent(each)}`).join('&');
       await (await agentOf(node)).put(`agent/servers?${query}`);
+    },
+    replaceAlloc: async (node, id) => {
+      const alloc = await api.find<Json>(`allocation/${id}`);
+      const query = `namespace=${urlSegment(stringOf(alloc?.['Namespace']))}`;
+      // The client reports the allocation as stopped only if it receives it as one that it does not know.
+      await (await agentOf(node)).put(`client/allocation/${id}/gc?${query}`);
+      // Nomad 1.11 replaces a stopped batch allocation only on request.
+      const isBatch = memberOf(alloc?.['Job'], 'Type') === 'batch';
+      await api.put(`allocation/${id}/stop?${query}${isBatch ? '&reschedule=true' : ''}`);
     },
     isReady: async ({ id }) => (await api.find<Json>(`node/${id}`))?.['Status'] === 'ready',
     heartbeatAgeMs: async (node) => {
@@ -86,18 +95,21 @@ export async function checkClientReachability({
   readonly ClientReachability[]
 > {
   const there = facts.nodes.filter(({ status }) => status !== 'down');
-  return await inParallel(there, async (node) => ({ node, problem: await problemOf(agentOf(node)) }));
+  return await inParallel(there, async (node) => ({ node, ...(await inspectAgent(agentOf(node))) }));
 }
 
-async function problemOf(agent: Promise<NomadApi>): Promise<string | undefined> {
+async function inspectAgent(agent: Promise<NomadApi>): Promise<Omit<ClientReachability, 'node'>> {
   try {
     const self = await (await agent).find<Json>('agent/self');
+    const config = memberOf(self, 'config');
+    const leaves = memberOf(config, 'LeaveOnInt') === true || memberOf(config, 'LeaveOnTerm') === true;
+    const drainsOnShutdown = leaves && Boolean(memberOf(memberOf(config, 'Client'), 'Drain'));
     // Such a client always uses the server in its own process.
-    if (memberOf(memberOf(self, 'stats'), 'nomad') !== undefined)
-      return 'its agent is a server, too: after the import restart it with server { enabled = false }';
-    return undefined;
+    const isServer = memberOf(memberOf(self, 'stats'), 'nomad') !== undefined;
+    const problem = 'its agent is a server, too: after the import restart it with server { enabled = false }';
+    return { problem: isServer ? problem : undefined, drainsOnShutdown };
   } catch (error) {
-    return `its agent does not respond: ${AppError.from(error).message}`;
+    return { problem: `its agent does not respond: ${AppError.from(error).message}` };
   }
 }
 
@@ -130,13 +142,20 @@ export async function openMigrationTarget(client: ApiClient): Promise<MigrationT
       const signal = AbortSignal.timeout(agentTimeoutMs);
       await client.value(routes.client.stats, { query: { node_id: node.id }, signal });
     },
-    running: async () => {
+    allocations: async () => {
       const stubs = await client.value(routes.allocations.list, { options: { namespace: '*' } });
-      return new Set(
-        (stubs ?? []).filter(({ ClientStatus }) => ClientStatus === 'running').map(({ ID }) => ID),
-      );
+      return new Map((stubs ?? []).map((stub) => [stub.ID, outcomeOf(stub)]));
     },
   };
+}
+
+function outcomeOf({
+  DesiredStatus,
+  ClientStatus,
+}: Pick<Allocation, 'DesiredStatus' | 'ClientStatus'>): AllocOutcome {
+  if (DesiredStatus !== 'run' || ClientStatus === 'failed' || ClientStatus === 'lost') return 'stopped';
+  if (ClientStatus === 'complete') return 'finished';
+  return ClientStatus === 'running' ? 'running' : 'pending';
 }
 
 /** Joins lines into chunks of about 256 KiB, since each chunk becomes one frame. */

@@ -2,9 +2,10 @@
 // Records a cluster migration's progress in a file, so that it can be resumed or rolled back.
 
 import { readFile, rm } from 'node:fs/promises';
-import { any, decode, list, map, str, struct } from '@serai/api';
+import { any, decode, int, list, map, str, struct } from '@serai/api';
 import { AppError, writeFileAtomic } from '#base';
 import type { Json } from './nomad-api.ts';
+import type { Revisions } from './revisions.ts';
 
 /** The completed steps of a cluster migration, with what is needed to roll them back. */
 interface MigrationProgress {
@@ -15,6 +16,8 @@ interface MigrationProgress {
   /** The path of the new servers' snapshot from before the import. */
   readonly snapshot?: string;
   readonly imported?: 'begun' | 'done';
+  /** The revisions of the objects that were copied. */
+  readonly copied?: Revisions;
   /** The previous servers of each switched client, by node ID. */
   readonly clients: Readonly<Record<string, readonly string[]>>;
 }
@@ -24,17 +27,19 @@ const StoredProgress = struct('Progress', {
   scheduler: map(any),
   snapshot: str,
   imported: str,
+  copied: map(int),
   clients: map(list(str)),
 });
 
 function parseProgress(json: string): MigrationProgress {
-  const { from, scheduler, snapshot, imported, clients } = decode(StoredProgress, JSON.parse(json));
+  const { from, scheduler, snapshot, imported, copied, clients } = decode(StoredProgress, JSON.parse(json));
   if (imported !== '' && imported !== 'begun' && imported !== 'done') throw new Error('unknown import state');
   return {
     from,
     ...(scheduler === null ? {} : { scheduler }),
     ...(snapshot === '' ? {} : { snapshot }),
     ...(imported === '' ? {} : { imported }),
+    ...(copied === null ? {} : { copied }),
     clients: Object.fromEntries(Object.entries(clients ?? {}).map(([id, servers]) => [id, servers ?? []])),
   };
 }

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: MPL-2.0
+// Rolls back the migration of a Nomad cluster.
+
+import { AppError } from '#base';
+import { pollUntil } from '../../poll.ts';
+import type { NomadNode } from './inventory.ts';
+import {
+  type AllocOutcome,
+  type ClusterMigrationDependencies,
+  quoted,
+  usesNewServers,
+} from './migration-dependencies.ts';
+import { inParallel, type Json } from './nomad-api.ts';
+
+/** Rolls back the steps of a cluster migration that its journal records. */
+export async function rollBackClusterMigration(
+  dependencies: ClusterMigrationDependencies,
+  { waitMs }: { readonly waitMs: number },
+): Promise<void> {
+  const { old, own, journal, say, clock } = dependencies;
+  const { clients, scheduler, snapshot, imported } = journal.progress;
+  if (!journal.hasBegun) {
+    say('There is nothing to roll back.');
+    return;
+  }
+  const moved = old.facts.nodes.filter(({ id }) => clients[id] !== undefined);
+  for (const node of moved) {
+    await old.setServers(node, clients[node.id] ?? old.facts.rpc);
+    say(`  ok   client ${node.name} uses the old servers again`);
+  }
+  if (imported === 'done')
+    for (const { id, name } of old.facts.nodes)
+      if (clients[id] === undefined)
+        say(
+          `  NOW  ${name}, if you have pointed it at the new servers: set client { servers = [${quoted(old.facts.rpc)}] } and restart its agent`,
+        );
+  if (imported === 'done') await untilClientsAreBack(dependencies, waitMs);
+  if (scheduler !== undefined) {
+    await old.schedule({
+      ...scheduler,
+      RejectJobRegistration: false,
+      PauseEvalBroker: false,
+      ...flagsOf(scheduler),
+    });
+    say('  ok   the old cluster accepts changes again');
+  }
+  if (snapshot !== undefined && imported !== undefined) {
+    if (imported === 'done') {
+      await reconcileAllocs(dependencies);
+      const backup = `${snapshot.replace(/\.snap$/, '')}-undone-${Math.floor(clock.nowMs() / 1000)}.snap`;
+      await own.save(backup);
+      say(`  note changes on the new servers since the import are not copied back: ${backup} has them`);
+    }
+    await own.restore(snapshot);
+    say('  ok   the new servers have their previous state');
+  }
+  await journal.remove();
+  if (moved.length > 0)
+    say(
+      '\nRestart the agents of these clients; the tasks from before the import keep running. Until then they ignore updates from the old servers, whose indexes are lower.',
+    );
+}
+
+/**
+ * Handles the allocations that started or ended under the new servers. A Nomad client never reports an allocation that it
+ * has stopped to the old servers, which would list it as running forever.
+ */
+async function reconcileAllocs({ old, own, say }: ClusterMigrationDependencies): Promise<void> {
+  const outcomes = await own.allocations();
+  const before = new Set([...old.facts.running.values()].flat());
+  for (const [id, outcome] of outcomes)
+    if (outcome === 'running' && !before.has(id))
+      say(`  note allocation ${id.slice(0, 8)} started after the import, and stops when its client restarts`);
+  const reconcile = async (node: NomadNode, id: string, outcome: AllocOutcome | undefined): Promise<void> => {
+    const what = `allocation ${id.slice(0, 8)} on ${node.name}`;
+    if (outcome === 'finished')
+      say(`  NOW  ${what} has finished, but Nomad lists it as running: stop its job, or it may run again`);
+    if (outcome !== 'stopped') return;
+    try {
+      await old.replaceAlloc(node, id);
+      say(`  note ${what} stopped after the import, and is replaced once the clients have restarted`);
+    } catch (error) {
+      say(
+        `  NOW  ${what} was told to stop after the import (${AppError.from(error).message}): if its tasks are gone after its client restarts, run "nomad alloc stop ${id.slice(0, 8)}"`,
+      );
+    }
+  };
+  await inParallel(old.facts.nodes, async (node) => {
+    for (const id of old.facts.running.get(node.id) ?? []) await reconcile(node, id, outcomes.get(id));
+  });
+}
+
+/** Unfreezing the old cluster while a client is down there, or about to miss its heartbeat, would replace its tasks. */
+async function untilClientsAreBack(dependencies: ClusterMigrationDependencies, forMs: number): Promise<void> {
+  const { old, journal, clock, signal } = dependencies;
+  const { clients } = journal.progress;
+  const switchedMs = clock.monotonicMs();
+  const nodes = old.facts.nodes.filter(({ id }) => old.facts.running.has(id) || clients[id] !== undefined);
+  await inParallel(nodes, async (node) => {
+    const before = clients[node.id];
+    let sinceMs = switchedMs;
+    const what = `the old cluster stays frozen; repeat -undo when client ${node.name} is back`;
+    await pollUntil(what, { clock, signal, forMs }, async () => {
+      const waitedMs = clock.monotonicMs() - sinceMs;
+      if (before && (await old.heartbeatAgeMs(node)) > waitedMs) return 'it has sent no heartbeat yet';
+      if (!before || !(await usesNewServers(dependencies, node)))
+        return (await old.isReady(node)) || 'the old servers do not consider it ready';
+      // That heartbeat was under way to the new servers, and its response pointed the client at them again.
+      await old.setServers(node, before);
+      sinceMs = clock.monotonicMs();
+      return 'it still uses the new servers';
+    });
+  });
+}
+
+/** Returns the freeze flags that were already set before the migration. */
+function flagsOf({ RejectJobRegistration, PauseEvalBroker }: Json): Json {
+  return {
+    ...(RejectJobRegistration === true ? { RejectJobRegistration } : {}),
+    ...(PauseEvalBroker === true ? { PauseEvalBroker } : {}),
+  };
+}

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: MPL-2.0
+// What the steps of a cluster migration and its rollback need from the two clusters.
+
+import type { Clock } from '#base';
+import type { TargetSettings } from './checks.ts';
+import type { NomadInventory, NomadNode } from './inventory.ts';
+import type { MigrationJournal } from './journal.ts';
+import type { Json } from './nomad-api.ts';
+
+/** The operations that a cluster migration needs from the old Nomad cluster. */
+export interface MigrationSource {
+  readonly facts: NomadInventory;
+  /** Sets the scheduler configuration, which freezes or unfreezes the cluster. */
+  schedule(config: Json): Promise<void>;
+  bundle(): Promise<readonly Uint8Array[]>;
+  servers(node: NomadNode): Promise<readonly string[]>;
+  setServers(node: NomadNode, servers: readonly string[]): Promise<void>;
+  /** Whether the old servers consider a client ready now. */
+  isReady(node: NomadNode): Promise<boolean>;
+  /** The time in milliseconds since a client's last successful heartbeat, by its own account. */
+  heartbeatAgeMs(node: NomadNode): Promise<number>;
+  /** Replaces an allocation that its client has stopped under the new servers. Rejects if it is still running there. */
+  replaceAlloc(node: NomadNode, allocId: string): Promise<void>;
+}
+
+/** The state of an allocation on the new servers. `finished` ran to completion; `stopped` failed, was lost or was told to stop. */
+export type AllocOutcome = 'pending' | 'running' | 'finished' | 'stopped';
+
+/** The operations that a cluster migration needs from the new Serai servers. */
+export interface MigrationTarget {
+  readonly facts: TargetSettings;
+  import(
+    lines: readonly Uint8Array[],
+    options: { readonly trial: boolean },
+  ): Promise<{
+    readonly counts: Readonly<Record<string, number>>;
+    readonly remarks: readonly string[];
+  }>;
+  save(path: string): Promise<void>;
+  restore(path: string): Promise<void>;
+  knows(node: NomadNode): Promise<boolean>;
+  /** Resolves if the node's agent responds through these servers. */
+  reach(node: NomadNode): Promise<void>;
+  /** Returns the state of each allocation, by ID. */
+  allocations(): Promise<ReadonlyMap<string, AllocOutcome>>;
+}
+
+/** The two clusters, the journal and the progress output of a cluster migration. */
+export interface ClusterMigrationDependencies {
+  readonly old: MigrationSource;
+  readonly own: MigrationTarget;
+  readonly journal: MigrationJournal;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  readonly say: (line: string) => void;
+}
+
+/** Whether a client's server list names one of the new servers. */
+export async function usesNewServers(
+  { old, own }: ClusterMigrationDependencies,
+  node: NomadNode,
+): Promise<boolean> {
+  return (await old.servers(node)).some((address) => own.facts.rpc.includes(address));
+}
+
+/** Formats addresses as the items of an HCL list. */
+export const quoted = (addresses: readonly string[]): string =>
+  addresses.map((each) => `"${each}"`).join(', ');

@@ -24,7 +24,7 @@ export interface AgentRequest {
 export function authorizeAgentRequest(context: GuardDependencies, request: AgentRequest): Principal {
   const { token, right, operation, namespace, remoteAddress } = request;
   if (right === '') {
-    const caller = identify(context, token);
+    const caller = context.denials.countingFailure(() => context.authorizer.resolve(token));
     // Node secrets are not user credentials and are denied below.
     if (caller.kind !== 'node') return caller;
   }
@@ -39,14 +39,4 @@ export function authorizeAgentRequest(context: GuardDependencies, request: Agent
   const guard = new AccessGuard({ method, token, namespace, rpc, fromServer: false }, context);
   guard.enter();
   return guard.caller;
-}
-
-/** Returns a token's principal, and counts an unknown or expired token as a denial. */
-function identify({ authorizer, denials }: GuardDependencies, token: string): Principal {
-  try {
-    return authorizer.resolve(token);
-  } catch (error) {
-    denials.count();
-    throw error;
-  }
 }

@@ -39,7 +39,7 @@ export class DenialLog {
     const { clock, random } = this.#deps;
     const id = Buffer.from(random.bytes(idBytes)).toString('hex');
     const denial = { id, at: clock.nowIso(), ...refused };
-    this.count();
+    this.#count();
     this.#entries.set(id, denial);
     if (this.#entries.size > maxDenials) {
       const oldest = this.#entries.keys().next().value;
@@ -48,8 +48,17 @@ export class DenialLog {
     return denial;
   }
 
-  /** Counts a denial without remembering it, such as that of an unknown token. */
-  count(): void {
+  /** Runs `authenticate`, and counts its failure, as for an unknown or expired token, without remembering it. */
+  countingFailure<T>(authenticate: () => T): T {
+    try {
+      return authenticate();
+    } catch (error) {
+      this.#count();
+      throw error;
+    }
+  }
+
+  #count(): void {
     const second = this.#expireCounts();
     this.#counts.set(second, (this.#counts.get(second) ?? 0) + 1);
   }

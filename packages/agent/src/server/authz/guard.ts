@@ -113,7 +113,7 @@ export class AccessGuard {
       if (!isOpen && rpc.origin === 'network' && !fromServer) this.demand({ on: 'management' });
       return;
     }
-    const { acl, kind, namespace: own } = this.#identify();
+    const { acl, kind, namespace: own } = this.#deps.denials.countingFailure(() => this.caller);
     if (access.tasks && own === namespace) return;
     if (kind === 'node' && access.ownNode) return;
     if (kind === 'node' && !access.callers.includes('client')) throw this.#deny({ on: 'management' });
@@ -250,16 +250,6 @@ export class AccessGuard {
 
   #remember(ask: () => void): void {
     if (this.#checks.length < maxRemembered) this.#checks.push(ask);
-  }
-
-  /** Returns the caller, and counts an unknown or expired token as a denial. */
-  #identify(): Principal {
-    try {
-      return this.caller;
-    } catch (error) {
-      this.#deps.denials.count();
-      throw error;
-    }
   }
 
   #missingHere(): Action {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { AppError } from '#base';
-
 /** The fields of a catalog service, or of its definition, that say whether it is a Connect proxy. */
 interface MaybeConnectProxy {
   readonly Kind?: string | undefined;
@@ -14,11 +12,9 @@ export function proxyDestination({ Kind, Proxy: proxy }: MaybeConnectProxy): str
   return Kind === 'connect-proxy' && typeof name === 'string' && name !== '' ? name : undefined;
 }
 
-/** Rejects a Connect proxy without a destination. @throws AppError `invalid` with Consul's message */
-export function requireProxyDestination(service: MaybeConnectProxy): void {
-  if (service.Kind === 'connect-proxy' && proxyDestination(service) === undefined)
-    throw new AppError(
-      'invalid',
-      'Proxy.DestinationServiceName must be non-empty for Connect proxy services',
-    );
+/** Returns Consul's error message for a Connect proxy without a destination, or undefined for any other service. */
+export function proxyProblem(service: MaybeConnectProxy): string | undefined {
+  return service.Kind === 'connect-proxy' && proxyDestination(service) === undefined
+    ? 'Proxy.DestinationServiceName must be non-empty for Connect proxy services'
+    : undefined;
 }

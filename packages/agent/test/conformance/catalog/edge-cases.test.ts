@@ -142,3 +142,25 @@ test('a server reports its leader, and a missing role is not mistaken for a deni
   for (const path of [`policy/${id}`, `token/${id}`])
     assert.match(await get(`acl/${path}`), /^403 .*ACL not found$/);
 });
+
+test('a Connect proxy needs a destination that its token may write', async (t) => {
+  const { get, put } = await stage(t);
+  const SecretID = '11111111-1111-4111-8111-111111111111';
+  await put('acl/policy', { Name: 'foo', Rules: 'service_prefix "foo" { policy = "write" }' });
+  await put('acl/token', { SecretID, Policies: [{ Name: 'foo' }] });
+  const register = (proxy: object) =>
+    get('agent/service/register', {
+      method: 'PUT',
+      headers: { 'X-Consul-Token': SecretID },
+      body: JSON.stringify({ Name: 'foo-proxy', Kind: 'connect-proxy', Port: 1, Proxy: proxy }),
+    });
+  assert.match(await register({ DestinationServiceName: 'ext' }), /^403/);
+  assert.match(await register({ destination_service_name: 'ext' }), /^403/);
+  assert.equal(await register({ destination_service_name: 'foo' }), '200');
+  assert.match(await register({}), /^400 .*must be non-empty/);
+  const Service = { Service: 'p', Kind: 'connect-proxy', Port: 1 };
+  assert.match(
+    await put('catalog/register', { Node: 'n', Address: '192.0.2.1', Service }),
+    /^500 .*must be non-empty/,
+  );
+});

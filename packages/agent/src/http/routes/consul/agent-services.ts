@@ -13,7 +13,7 @@ import {
   requirePermission,
   ServiceDefinition,
 } from '#consul';
-import { proxyDestination, requireProxyDestination } from '#model';
+import { proxyDestination, proxyProblem } from '#model';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody } from './body.ts';
@@ -123,7 +123,8 @@ async function register(call: Call): Promise<Outcome> {
   const authorizer = await authorizerOf(call);
   const known = local.service(definition.ID || definition.Name);
   const proxy = { Kind: definition.Kind, Proxy: normalizeProxy(definition.Proxy) };
-  requireProxyDestination(proxy);
+  const problem = proxyProblem(proxy);
+  if (problem) throw new AppError('invalid', problem);
   for (const name of [definition.Name, known?.Service, proxyDestination(proxy)])
     if (name) requirePermission(authorizer, 'service:write', name);
   const replaceChecks = ['', 'true', '1'].includes(call.search.get('replace-existing-checks') ?? 'no');

@@ -27,7 +27,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { normalizeProxy, serviceMetaProblem } from '#consul';
-import { requireProxyDestination } from '#model';
+import { proxyProblem } from '#model';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody } from './body.ts';
@@ -177,6 +177,8 @@ function registrationProblem(
     return `check node ${JSON.stringify(foreign.Node)} does not match node ${JSON.stringify(node)}`;
   if (!service) return undefined;
   if (['0.0.0.0', '::', '[::]'].includes(service.Address)) return 'Invalid service address';
+  const ofProxy = proxyProblem(service);
+  if (ofProxy) return ofProxy;
   const problem = serviceMetaProblem(service.Meta);
   return (
     problem &&
@@ -197,7 +199,6 @@ async function register(call: Call): Promise<Outcome> {
     checkFrom(check, name),
   );
   const Service = body.Service && serviceFrom(body.Service);
-  if (Service) requireProxyDestination(Service);
   const problem = registrationProblem(name, Service, Checks);
   if (problem) throw new AppError('invalid', problem, { status: 500 });
   const args = { ...writeArgs(call, body.Datacenter), Node, SkipNodeUpdate, Service, Checks };

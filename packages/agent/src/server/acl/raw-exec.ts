@@ -7,6 +7,7 @@ import { allowsDriver, allowsPool, isDriverUsable } from '#model';
 import { abbreviateNames, disableRawExecCommand, type RawExecExposure } from '#posture';
 import { aclRoleByName, isTokenExpired, rolesOf, type StateReader } from '#state';
 import { AclCache } from '../authz/acl-cache.ts';
+import { versionsInUse } from '../core/versions-in-use.ts';
 
 type Reach = Omit<RawExecExposure, 'submitters'>;
 
@@ -36,7 +37,7 @@ function namespacesWithRemainingJobs(state: StateReader, reaching: readonly Reac
   const reported = new Set(reaching.map(({ namespace }) => namespace));
   const remaining = state
     .jobs()
-    .filter((job) => !reported.has(job.Namespace) && !job.Stop && job.Status !== 'dead' && usesRawExec(job));
+    .filter((job) => !reported.has(job.Namespace) && versionsInUse(state, job).some(usesRawExec));
   return [...Map.groupBy(remaining, ({ Namespace }) => Namespace)].map(([namespace, jobs]) => ({
     namespace,
     nodes,

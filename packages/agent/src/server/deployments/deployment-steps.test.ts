@@ -9,6 +9,9 @@ import {
   type Evaluation,
   type Job,
   make,
+  Namespace,
+  NamespaceCapabilities,
+  SentinelPolicy,
   zeroTime,
 } from '@serai/api';
 import { seededRandom } from '#base';
@@ -212,6 +215,40 @@ describe('a deployment that fails', () => {
     assert.equal(of.state.snapshot.job('default', 'web')?.Version, 1);
     assert.equal(of.evals().length, 1);
   });
+
+  test('does not go back to a version that its namespace no longer allows', () => {
+    const of = world({ stable: [0], groups: reverting });
+    const Capabilities = make(NamespaceCapabilities, { EnabledTaskDrivers: ['qemu'] });
+    of.state.write((tx) => tx.put('namespaces', make(Namespace, { Name: 'default', Capabilities })));
+    assert.equal(fail(of), undefined);
+    assert.equal(of.state.snapshot.job('default', 'web')?.Version, 1);
+    assert.match(
+      of.deployment().StatusDescription,
+      /version 0, which is no longer allowed: used task driver/,
+    );
+  });
+
+  for (const [EnforcementLevel, isNewer, revertedTo] of [
+    ['hard-mandatory', true, undefined],
+    ['hard-mandatory', false, undefined],
+    ['soft-mandatory', true, undefined],
+    ['soft-mandatory', false, 0],
+    ['advisory', true, 0],
+  ] as const) {
+    const policy = `${isNewer ? 'a newer' : 'an older'} ${EnforcementLevel} policy`;
+    test(`${revertedTo === 0 ? 'goes' : 'does not go'} back to a version that fails ${policy}`, () => {
+      const of = world({ stable: [0], groups: reverting });
+      const row = { Name: 'never', Policy: 'main = rule { false }', EnforcementLevel };
+      of.state.write((tx) =>
+        tx.put('sentinelPolicies', make(SentinelPolicy, { ...row, ModifyIndex: isNewer ? tx.index : 0 })),
+      );
+      assert.equal(fail(of), revertedTo);
+      assert.equal(
+        /Sentinel policy never rejects it$/.test(of.deployment().StatusDescription),
+        revertedTo !== 0,
+      );
+    });
+  }
 
   test('goes back to the newest stable version, which becomes a new one with its source', () => {
     const of = world({

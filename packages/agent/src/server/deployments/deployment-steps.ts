@@ -14,6 +14,7 @@ import {
   upsertEvals,
   upsertJob,
 } from '#state';
+import { rerunErrors } from '../admission/rerun.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 
@@ -123,7 +124,7 @@ interface DeploymentFailure {
 
 /**
  * Marks a deployment as failed. With `auto_revert`, it rolls the job back to the newest stable version, unless that has the
- * same specification and would fail in a loop. Returns the version that it rolled back to.
+ * same specification and would fail in a loop, or is no longer allowed. Returns the version that it rolled back to.
  */
 export function failDeployment(
   tx: Tx,
@@ -133,7 +134,7 @@ export function failDeployment(
   const { deployment } = failure;
   const { stamp } = options;
   const job = jobOf(tx, deployment);
-  const back = rollbackTarget(tx, { job, deployment });
+  const back = rollbackTarget(tx, { job, deployment, nowMs: stamp.nowMs });
   updateDeploymentStatus(tx, {
     update: {
       DeploymentID: deployment.ID,
@@ -170,9 +171,9 @@ export function failDeployment(
 
 function rollbackTarget(
   state: StateReader,
-  of: { readonly job: Job | undefined; readonly deployment: Deployment },
+  of: { readonly job: Job | undefined; readonly deployment: Deployment; readonly nowMs: number },
 ): { readonly to?: Job; readonly text: string } {
-  const { job, deployment } = of;
+  const { job, deployment, nowMs } = of;
   const wanted = Object.values(deployment.TaskGroups ?? {}).some((group) => group.AutoRevert);
   if (!wanted || !job) return { text: '' };
   const stable = state
@@ -182,6 +183,13 @@ function rollbackTarget(
   if (!jobSpecChanged(stable, job)) {
     return {
       text: ` - not rolling back to stable job version ${stable.Version} as current job has same specification`,
+    };
+  }
+  const errors = rerunErrors(state, { job: stable, accessorId: job.NomadTokenID, nowMs });
+  if (errors.length > 0) {
+    const reasons = errors.join('; ');
+    return {
+      text: ` - not rolling back to stable job version ${stable.Version}, which is no longer allowed: ${reasons}`,
     };
   }
   return { to: stable, text: ` - rolling back to job version ${stable.Version}` };

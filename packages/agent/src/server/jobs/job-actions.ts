@@ -7,6 +7,7 @@ import { isParameterized, isPeriodic } from '#model';
 import { type StateReader, setStable, upsertEvals, upsertJob } from '#state';
 import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
+import { rerunErrors } from '../admission/rerun.ts';
 import { lookUpVaultTokens } from '../admission/vault-token-lookup.ts';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
@@ -20,7 +21,7 @@ import { forceReschedule, jobNeedsEvaluation, jobRegisterResponse } from './job-
 /** Returns the RPC endpoints that evaluate a job, revert it and mark a version as stable. */
 export function jobActionEndpoints(context: JobContext): readonly Endpoint[] {
   return [
-    endpoint(Job_Evaluate, (args) => evaluate(context, args)),
+    endpoint(Job_Evaluate, (args, { guard }) => evaluate(context, args, guard)),
     endpoint(Job_Revert, (args, { guard }) => revert(context, args, guard)),
     endpoint(Job_Stable, (args) => markStable(context, args)),
   ];
@@ -32,6 +33,7 @@ const missing = (text: string): AppError => new AppError('not-found', text, { st
 async function evaluate(
   context: JobContext,
   args: Args<typeof Job_Evaluate>,
+  guard: AccessGuard,
 ): Promise<Reply<typeof Job_Evaluate>> {
   const namespace = namespaceOf(args);
   if (args.JobID === '') throw refused('missing job ID for evaluation');
@@ -42,6 +44,11 @@ async function evaluate(
     if (!job) throw missing('job not found');
     if (isPeriodic(job)) throw refused("can't evaluate periodic job");
     if (isParameterized(job)) throw refused("can't evaluate parameterized job");
+    if (job.Status === 'dead' && !job.Stop) {
+      const errors = rerunErrors(tx, { job, accessorId: guard.caller.id, nowMs: at.nowMs });
+      if (errors.length > 0)
+        throw refused(`the job has ended and is no longer allowed: ${errors.join('; ')}`);
+    }
     if (args.EvalOptions.ForceReschedule) forceReschedule(tx, job, at);
     const evaluation = jobEvaluation(job, { triggeredBy: 'job-register' }, at);
     upsertEvals(tx, [evaluation]);

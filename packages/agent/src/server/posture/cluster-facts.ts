@@ -6,6 +6,7 @@ import { meshBypasses } from '#mesh';
 import { checkJobInNamespace } from '#model';
 import type { ClusterFacts } from '#posture';
 import { clusterMetadata, type StateReader } from '#state';
+import { versionsInUse } from '../core/versions-in-use.ts';
 
 type OfState = Omit<ClusterFacts, 'agents' | 'silent' | 'region' | 'nowMs'>;
 
@@ -54,8 +55,13 @@ function deniedJobs(state: StateReader): NonNullable<ClusterFacts['deniedJobs']>
   const namespaces = new Map([...state.list('namespaces')].map((namespace) => [namespace.Name, namespace]));
   return [...state.list('jobs')].flatMap((job) => {
     const namespace = namespaces.get(job.Namespace);
-    if (!namespace || job.Stop || job.Status === 'dead') return [];
-    const reason = checkJobInNamespace(job, namespace).join('; ');
+    if (!namespace?.Capabilities && !namespace?.NodePoolConfiguration) return [];
+    const errors = versionsInUse(state, job).flatMap((version) =>
+      checkJobInNamespace(version, namespace).map((error) =>
+        version === job ? error : `version ${version.Version}, which is still in use: ${error}`,
+      ),
+    );
+    const reason = errors.join('; ');
     return reason === '' ? [] : [{ job: job.ID, namespace: job.Namespace, reason }];
   });
 }

@@ -3,8 +3,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CatalogACL_Bootstrap, DriverInfo, make } from '@serai/api';
-import { aclCluster, mockJob, mockNode, mockTask, mockTaskGroup } from '#testing';
+import { CatalogACL_Bootstrap, Deployment, DriverInfo, make } from '@serai/api';
+import { aclCluster, mockAlloc, mockJob, mockNode, mockTask, mockTaskGroup } from '#testing';
 import { rawExecExposures } from '../acl/raw-exec.ts';
 import { bootstrapToken } from '../consul/acl/token-writes.ts';
 import { catalogFacts } from './catalog-facts.ts';
@@ -48,7 +48,7 @@ test('raw_exec is reported for exactly the namespaces in which a tenant can reac
   assert.deepEqual(exposed(), ['default', 'open', 'pool-all']);
 
   const TaskGroups = [mockTaskGroup({ Tasks: [mockTask({ Driver: 'raw_exec' })] })];
-  const earlier = mockJob({ Namespace: 'disabled', ID: 'earlier', Status: 'running', TaskGroups });
+  const earlier = mockJob({ Namespace: 'disabled', ID: 'earlier', Status: 'dead', TaskGroups });
   await context.writes.write('setup', (tx) => tx.put('jobs', earlier));
   const remaining = rawExecExposures(cluster.state, context.clock.nowMs()).at(-1);
   assert.deepEqual([remaining?.namespace, remaining?.remainingJobs], ['disabled', ['earlier']]);
@@ -81,7 +81,7 @@ test('nobody can bootstrap the catalog before the region has its first token', a
   await assert.rejects(cluster.rpc.call(CatalogACL_Bootstrap, args), /requires a management token/);
 });
 
-test('a job that its namespace no longer allows is reported until it ends', async (t) => {
+test('a job that its namespace no longer allows is reported until it is stopped', async (t) => {
   const { cluster, root, value } = await aclCluster(t);
   const { writes } = cluster.server.context;
   const job = mockJob({ ID: 'earlier', Status: 'running' });
@@ -91,6 +91,32 @@ test('a job that its namespace no longer allows is reported until it ends', asyn
   const Capabilities = { EnabledTaskDrivers: ['qemu'] };
   await value(root, 'PUT /v1/namespace/default', { Name: 'default', Capabilities });
   assert.deepEqual(denied(), ['earlier']);
+  await writes.write('setup', (tx) => tx.put('jobs', { ...job, Status: 'dead' }));
+  assert.deepEqual(denied(), ['earlier']);
+  await assert.rejects(
+    value(root, 'PUT /v1/job/earlier/evaluate', { JobID: 'earlier', EvalOptions: { ForceReschedule: true } }),
+    /the job has ended and is no longer allowed: used task driver/,
+  );
   await writes.write('setup', (tx) => tx.put('jobs', { ...job, Stop: true }));
   assert.deepEqual(denied(), []);
+});
+
+test('a denied version is reported while a deployment has not replaced it', async (t) => {
+  const { cluster, root, value } = await aclCluster(t);
+  const { writes } = cluster.server.context;
+  const withDriver = (Driver: string, Version: number) =>
+    mockJob({ ID: 'web', Version, TaskGroups: [mockTaskGroup({ Tasks: [mockTask({ Driver })] })] });
+  const alloc = mockAlloc({ JobID: 'web', Job: withDriver('raw_exec', 0), DesiredStatus: 'run' });
+  const deployment = { ID: 'd', Namespace: 'default', JobID: 'web', JobVersion: 1, Status: 'paused' };
+  await writes.write('setup', (tx) => {
+    tx.put('jobs', withDriver('exec', 1));
+    tx.put('allocs', alloc);
+    tx.put('deployments', make(Deployment, deployment));
+  });
+  const Capabilities = { DisabledTaskDrivers: ['raw_exec'] };
+  await value(root, 'PUT /v1/namespace/default', { Name: 'default', Capabilities });
+  const reasons = () => auditInputFromState(cluster.state).deniedJobs?.map(({ reason }) => reason);
+  assert.match(String(reasons()), /^version 0, which is still in use: used task driver "raw_exec"/);
+  await writes.write('setup', (tx) => tx.put('allocs', { ...alloc, DesiredStatus: 'stop' }));
+  assert.deepEqual(reasons(), []);
 });

@@ -120,7 +120,8 @@ test('too deep, too long, without an end: an error', () => {
 });
 
 test('a width that nobody means is bounded', () => {
-  assert.equal(run('{{printf "%999999999d" 1 | len}}'), '10000');
+  assert.equal(run('{{printf "%10000d" 1 | len}}'), '10000');
+  assert.throws(() => run('{{printf "%999999999d" 1}}'), /width or precision must not exceed 10000/);
 });
 
 test('a template can be run over many values', () => {

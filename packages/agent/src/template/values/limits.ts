@@ -30,7 +30,7 @@ export const maxTemplateMatched = 1024 * 1024;
  * Maximum number of lists and maps in a list whose items a template compares with each other. More fail the rendering.
  */
 export const maxTemplateCompared = 1_000;
-/** Maximum field width and precision of a template's `printf`. Higher values are clamped. */
+/** Maximum field width and precision of a template's `printf`. Higher values fail the rendering. */
 export const maxPrintWidth = 10_000;
 
 /**

@@ -89,10 +89,15 @@ function one(match: RegExpExecArray, args: Arguments): string {
     sharp: flags.includes('#'),
     space: flags.includes(' '),
     zero: flags.includes('0') && !flags.includes('-'),
-    width: given === undefined ? undefined : Math.min(Math.abs(given), maxPrintWidth),
-    precision: digits === undefined ? undefined : Math.min(Math.max(0, digits), maxPrintWidth),
+    width: given === undefined ? undefined : checkedWidth(Math.abs(given)),
+    precision: digits === undefined ? undefined : checkedWidth(Math.max(0, digits)),
   };
   return formatted(value.value, verb, spec);
+}
+
+function checkedWidth(width: number): number {
+  if (width > maxPrintWidth) throw new Error(`a width or precision must not exceed ${maxPrintWidth}`);
+  return width;
 }
 
 function number(text: string | undefined, args: Arguments): number | undefined {

@@ -125,7 +125,14 @@ test('printf with any format and any values', () => {
       (format, values) => {
         const args = values.map((_, i) => `(index . ${i})`).join(' ');
         const text = `{{printf ${JSON.stringify(format.join(' '))} ${args}}}`;
-        assert.equal(typeof GoTemplate.parse('f', text).run(toTemplateValue(values)), 'string');
+        try {
+          assert.equal(typeof GoTemplate.parse('f', text).run(toTemplateValue(values)), 'string');
+        } catch (error) {
+          // The only failure is a `*` that takes a number beyond the limit.
+          assert.match(String(error), /width or precision must not exceed/);
+          assert.ok(format.join('').includes('*'));
+          assert.ok(values.some((each) => typeof each === 'number' && !(Math.abs(each) <= 10_000)));
+        }
       },
     ),
     { numRuns: repetitions({ quick: 700, full: 2000 }) },

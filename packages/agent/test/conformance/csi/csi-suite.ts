@@ -173,7 +173,9 @@ export function csiSuite(plugin: PluginUnderTest): void {
       await a.running.stop('SIGKILL');
       const moved = await eventually('the job is elsewhere', waitTimeoutMs, async () =>
         (await server.allocs('web')).find((each) => each.ID !== id && each.ClientStatus === 'running'),
-      );
+      ).catch(async (error: Error) => {
+        throw new Error(`${error.message}\n${await describeCluster(server, b)}`);
+      });
       await seen(moved.ID, 'first\nfirst\n');
       // Back again, the lost node lets go of what it had.
       a = await stage.agent(first);
@@ -226,6 +228,20 @@ export function csiSuite(plugin: PluginUnderTest): void {
     for (const { running } of [server, a, ...others])
       assert.ok(!`${running.stdout}${running.stderr}`.includes(secret), 'the secret is in a log');
   });
+}
+
+/** Returns what explains why the job does not run: the state of the cluster and the end of the agents' logs. */
+async function describeCluster(server: TestAgent, client: TestAgent): Promise<string> {
+  const [newest] = await server.allocs('web');
+  const commands = [
+    'node status',
+    'job status -evals web',
+    `alloc status -short ${newest?.ID}`,
+    'volume status db',
+  ];
+  const outputs = await Promise.all(commands.map(async (line) => (await server.serai(line)).stdout));
+  const logs = [server, client].map(({ running }) => `${running.stdout}${running.stderr}`.slice(-2_000));
+  return [...outputs, JSON.stringify(newest?.TaskStates), ...logs].join('\n');
 }
 
 async function snapshots(server: TestAgent): Promise<void> {

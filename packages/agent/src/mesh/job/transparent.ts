@@ -9,6 +9,7 @@ export const meshVirtualNetwork = '240.0.0.0/5';
 /** Maximum number of entries in one `exclude_*` list of a `transparent_proxy` block. A job with more is rejected. */
 const maxTransparentExclusions = 128;
 const defaultOutboundPort = 15_001;
+const dnsPort = 53;
 
 type TransparentProxy = NonNullable<ConsulProxy['TransparentProxy']>;
 
@@ -70,6 +71,23 @@ const directlyCheckedPorts = ({ Services }: TaskGroup): string[] =>
 const isNumberIn = (text: string, least: number, most: number): boolean =>
   /^\d{1,10}$/.test(text) && Number(text) >= least && Number(text) <= most;
 
+/** Warns about the parts of a group that don't get the node's DNS proxy, which resolves virtual names. */
+function warnOfUnresolvedNames(group: TaskGroup, warn: (text: string) => void): void {
+  const otherwise = 'DNS servers that forward to the catalog';
+  if (group.Networks?.[0]?.Mode.startsWith('cni/'))
+    warn(`names in virtual.consul resolve only in bridge mode, or through ${otherwise}`);
+  const dns = groupNetworkPorts(group).find(({ Value, To }) => Value === dnsPort || To === dnsPort);
+  if (dns)
+    warn(
+      `port ${JSON.stringify(dns.Label)} uses port ${dnsPort}, so the group gets no DNS proxy: names in virtual.consul resolve only through ${otherwise}`,
+    );
+  for (const { Name, Driver } of group.Tasks ?? [])
+    if (Driver === 'raw_exec' || Driver === 'qemu')
+      warn(
+        `task ${JSON.stringify(Name)} uses ${Driver}, so it gets no DNS proxy: names in virtual.consul resolve only through ${otherwise}`,
+      );
+}
+
 /** Reports the errors of a service's `transparent_proxy` block, and warns about its options that have no effect. */
 export function checkTransparentProxy(place: {
   readonly group: TaskGroup;
@@ -94,10 +112,7 @@ export function checkTransparentProxy(place: {
     error(
       "transparent_proxy needs the node's DNS proxy: remove the network's dns servers, or set no_dns = true",
     );
-  if (!block.NoDNS && network?.Mode.startsWith('cni/'))
-    warn(
-      'names in virtual.consul resolve only in bridge mode, or through DNS servers that forward to the catalog',
-    );
+  if (!block.NoDNS) warnOfUnresolvedNames(group, warn);
   const labels = new Set(groupNetworkPorts(group).map(({ Label }) => Label));
   for (const port of inbound.filter((each) => !labels.has(each) && !isNumberIn(each, 1, 65_535)))
     error(

@@ -198,3 +198,38 @@ test('meta that a dispatch can set is rejected in names, instead of being replac
     assert.deepEqual(checkMeshJob(jobWith(service, { Meta: { to: 'own' } }, job('to'))).errors, []);
   }
 });
+
+test('a transparent proxy warns about tasks that get no DNS proxy, unless no_dns is set', () => {
+  const cases: readonly (readonly [object, RegExp])[] = [
+    [{ Networks: [{ Mode: 'bridge', ReservedPorts: [{ Label: 'dns', Value: 53 }] }] }, /"dns" uses port 53/],
+    [
+      { Networks: [{ Mode: 'bridge', ReservedPorts: [{ Label: 'dns', Value: 5353, To: 53 }] }] },
+      /"dns" uses port 53/,
+    ],
+    [{ Networks: [{ Mode: 'cni/mine' }] }, /only in bridge mode/],
+    [{ Tasks: [{ Name: 't', Driver: 'raw_exec' }] }, /task "t" uses raw_exec/],
+  ];
+  for (const [group, expected] of cases) {
+    const warnings = (NoDNS: boolean) =>
+      checkMeshJob(jobWith(proxy({ TransparentProxy: { NoDNS } }), group)).warnings;
+    assert.match(warnings(false).join(), expected);
+    assert.deepEqual(warnings(true), []);
+  }
+});
+
+test('a local_bind_address that the allocation is unlikely to have causes a warning', () => {
+  const warnings = (LocalBindAddress: string) =>
+    checkMeshJob(jobWith(upstream({ LocalBindAddress }))).warnings;
+  for (const address of ['192.0.2.1', '2001:db8::1'])
+    assert.match(warnings(address).join(), /fails to start unless/);
+  assert.deepEqual(['', '127.0.0.2', '::1', '0.0.0.0', '::'].flatMap(warnings), []);
+});
+
+test('two upstreams with one destination cause one warning, which names the port in the variables', () => {
+  const Upstreams = [1, 2].map((LocalBindPort) => ({ DestinationName: 'my-db', LocalBindPort }));
+  const job = jobWith(proxy({ Upstreams }));
+  assert.equal(upstreamEnv(must(job.TaskGroups?.[0], 'group'), 'a')['NOMAD_UPSTREAM_PORT_my_db'], '2');
+  assert.deepEqual(checkMeshJob(job).warnings, [
+    'group "g" has several upstreams for a/my-db; NOMAD_UPSTREAM_ADDR_my_db is the address of the last one, on port 2',
+  ]);
+});

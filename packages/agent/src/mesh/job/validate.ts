@@ -81,13 +81,20 @@ export function checkMeshJob(job: Job): Findings {
   return { errors: [...new Set(found.errors)], warnings: [...new Set(found.warnings)] };
 }
 
-/** Returns a warning for each upstream that loses its `NOMAD_UPSTREAM_*` variables to one with another destination. */
+/** Returns a warning for each upstream that loses its `NOMAD_UPSTREAM_*` variables to another one. */
 function sharedVariables(group: TaskGroup, namespace: string): string[] {
   const keyOf = (upstream: ConsulUpstream): string => meshKey(upstreamIdentity(upstream, namespace));
   const warnings = new Map<ConsulUpstream, string>();
   for (const [name, [first, ...others]] of upstreamsByVariable(group, namespace))
     for (const other of others) {
-      if (!first || keyOf(other) === keyOf(first)) continue;
+      if (!first) continue;
+      if (keyOf(other) === keyOf(first)) {
+        warnings.set(
+          other,
+          `group ${quote(group.Name)} has several upstreams for ${keyOf(first)}; NOMAD_UPSTREAM_ADDR_${name} is the address of the last one, on port ${first.LocalBindPort}`,
+        );
+        continue;
+      }
       const prefix = other.DestinationNamespace;
       const instead =
         prefix !== '' && !name.startsWith(`${prefix.replaceAll('-', '_')}_`)
@@ -188,6 +195,9 @@ function warnOfConfig(
     );
 }
 
+/** Whether a `local_bind_address` is a loopback address, which the default is. */
+const isLoopbackBind = (address: string): boolean => /^(127\.|::1$|$)/.test(address);
+
 function checkUpstream({ job, error, warn }: Place, upstream: ConsulUpstream): void {
   const { DestinationName: name, DestinationNamespace: namespace, LocalBindAddress: address } = upstream;
   const what = `upstream ${quote(name)}`;
@@ -205,6 +215,10 @@ function checkUpstream({ job, error, warn }: Place, upstream: ConsulUpstream): v
     if (isUsed) error(`${what}: ${field} is not supported`);
   if (address !== '' && isIP(address) === 0)
     error(`${what}: local_bind_address ${quote(address)} is not an IP address`);
+  else if (!isLoopbackBind(address) && !['0.0.0.0', '::'].includes(address))
+    warn(
+      `${what}: the allocation fails to start unless its own network has the local_bind_address ${address}; use a loopback address, or 0.0.0.0`,
+    );
   if (upstream.LocalBindPort > 65_535) error(`${what}: local_bind_port must be at most 65535`);
   if (upstream.Datacenter !== '' || !['', 'none'].includes(upstream.MeshGateway.Mode))
     warn(
@@ -288,8 +302,7 @@ export function meshBypasses(job: Job): MeshBypass[] {
         // Whoever reaches an upstream's listener calls its destination with this service's identity.
         const listeners = upstreamsOf(service)
           .filter(
-            ({ LocalBindPort, LocalBindAddress }) =>
-              LocalBindPort > 0 && !/^(127\.|::1$|$)/.test(LocalBindAddress),
+            ({ LocalBindPort, LocalBindAddress }) => LocalBindPort > 0 && !isLoopbackBind(LocalBindAddress),
           )
           .map(({ LocalBindPort }) => String(LocalBindPort));
         const isLocal = ({ Label, To, Value }: Port): boolean =>

@@ -125,12 +125,12 @@ export function explainMeshEdge(
       Fix: `serai mesh allow ${shellQuote(Source)} ${shellQuote(Destination)}`,
     });
   else Problems.push(...versionProblems(input, ruleSets, { source, destination }));
-  if (sees(source.namespace) && callers.length === 0)
+  if (sees(source.namespace) && callers.length === 0 && !runsOutsideJobs(state, source, traffic))
     Problems.push({
       Problem: `No running job has the mesh service ${Source}.`,
       Fix: 'Check the name and namespace, unless it runs outside jobs.',
     });
-  else if (sees(source.namespace) && !Declared && needsUpstream) {
+  else if (sees(source.namespace) && callers.length > 0 && !Declared && needsUpstream) {
     const namespace =
       source.namespace === destination.namespace
         ? ''
@@ -159,6 +159,12 @@ export function explainMeshEdge(
         : `the intentions of namespace "${destination.namespace}" decide`,
     Problems,
   };
+}
+
+/** Whether a caller that no job declares is registered in the catalog, or has connected without a sidecar. */
+function runsOutsideJobs(state: StateReader, source: MeshIdentity, traffic: readonly MeshTraffic[]): boolean {
+  if (meshInstances(state, source).total > 0) return true;
+  return traffic.length > 0 && traffic.every(({ Direction }) => Direction === 'inbound');
 }
 
 /** Whether the transparent proxies of a service's namespace reach it without an upstream, or will once its job runs. */

@@ -11,8 +11,11 @@ import {
   ACLPolicy,
   ACLToken,
   Alloc_SignIdentities,
+  Catalog_Register,
   CatalogACL_Apply,
+  CatalogNode,
   CatalogPolicy,
+  CatalogService,
   CatalogToken,
   ConsulConnect,
   decode,
@@ -25,11 +28,13 @@ import {
   Mesh_InitializeCA,
   Mesh_ListIntentions,
   Mesh_ReadIntentions,
+  Mesh_Report,
   Mesh_SignAlloc,
   Mesh_SignService,
   Mesh_UpdateCA,
   Mesh_WriteIntentions,
   MeshIntention,
+  MeshTraffic,
   make,
   Namespace,
   Namespace_DeleteNamespaces,
@@ -202,6 +207,39 @@ test('mesh identities and intentions belong to namespaces', async (t) => {
     assert.doesNotMatch(await problems('red/stopped'), /has no upstream/);
     assert.match(await problems('blue/stopped'), /has no upstream/);
   });
+
+  await t.test(
+    'a caller outside jobs is not reported as missing once it is registered or has connected',
+    async () => {
+      const sourceProblems = async (Source: string): Promise<string> =>
+        ((await call(Mesh_Explain, { Source, Destination: 'red/api' })).Explanation.Problems ?? [])
+          .map(({ Problem }) => Problem)
+          .filter((problem) => problem.includes(Source))
+          .join();
+      await call(Catalog_Register, {
+        Node: make(CatalogNode, { Node: 'outside', Address: '192.0.2.1' }),
+        Service: make(CatalogService, {
+          Kind: 'connect-proxy',
+          ID: 'proxy',
+          Service: 'proxy',
+          Port: 7003,
+          Proxy: { DestinationServiceName: 'registered' },
+        }),
+      });
+      const Traffic = [
+        ['default/connected', 'inbound'],
+        ['default/stopped', 'inbound'],
+        ['default/stopped', 'outbound'],
+      ].map(([Source = '', Direction = '']) =>
+        make(MeshTraffic, { Source, Direction, Destination: 'red/api', Connections: 1 }),
+      );
+      await call(Mesh_Report, { NodeID: node.ID, AuthToken: node.SecretID, Allocations: 1, Traffic });
+      for (const source of ['default/registered', 'default/connected'])
+        assert.equal(await sourceProblems(source), '');
+      for (const source of ['default/stopped', 'default/mistyped'])
+        assert.match(await sourceProblems(source), /No running job/);
+    },
+  );
 
   await t.test("only the destination's namespace decides who may call it", async () => {
     assert.deepEqual(

@@ -64,6 +64,16 @@ const setter = (Action: 'allow' | 'deny', effect: string): Command => ({
       client.value(routes.mesh.putIntention, { body }),
     );
     context.ui.output(`${Action === 'allow' ? 'Allowed' : 'Denied'}: ${ends(stored).join(' => ')}`);
+    if (stored.SourceNS !== '*' && stored.SourceNS !== stored.DestinationNS)
+      // A token without access to that namespace gets a 403, whether or not it exists.
+      await client
+        .value(routes.namespaces.get, { params: { name: stored.SourceNS } })
+        .catch((error: unknown) => {
+          if (error instanceof ApiError && error.status === 404)
+            context.ui.warn(
+              `Namespace "${stored.SourceNS}" does not exist. The intention has no effect until it is created.`,
+            );
+        });
     if (!ends(stored).join().includes('*')) return 0;
     // The intention is stored, even if the token may not list the others.
     const all = await client

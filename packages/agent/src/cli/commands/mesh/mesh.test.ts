@@ -94,6 +94,13 @@ test('mesh commands and jobs', async (t) => {
     assert.match((await run('mesh allow dev/* api')).err, /dev\/web => default\/api stays denied/);
   });
 
+  await t.test('an intention from a namespace that does not exist is stored with a warning', async () => {
+    const { code, out, err } = await run('mesh deny dve/web api');
+    assert.equal(code, 0);
+    assert.match(out, /Denied: dve\/web => default\/api/);
+    assert.match(err, /Namespace "dve" does not exist/);
+  });
+
   await t.test('status shows why unknown callers failed', async () => {
     const LastError = 'the allocation has reached its limit of 4096 mesh connections';
     const Edges = [make(MeshEdge, { Destination: 'default/api', Failed: 1, LastError })];

@@ -155,6 +155,20 @@ test('an unknown or denied driver fails the task, whatever the servers placed', 
   assert.equal(bench.tasks.started.length, 0);
 });
 
+test('a client that restarts with a driver denied destroys the tasks of that driver', async (t) => {
+  const options: Record<string, string> = {};
+  const bench = await ClientHarness.create(t, { options });
+  const alloc = fakeAlloc([fakeTask('web')]);
+  bench.server.put(alloc);
+  await bench.untilStatus(alloc.ID, 'running');
+  await bench.restart(() => {
+    options['driver.denylist'] = 'fake';
+  });
+  await bench.untilStatus(alloc.ID, 'failed');
+  assert.equal(bench.driver.destroyed.length, 1);
+  assert.equal(bench.tasks.started.length, 1);
+});
+
 test('a stop during the restart delay ends the task without another start', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([

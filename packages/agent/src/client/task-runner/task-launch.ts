@@ -115,7 +115,8 @@ export class TaskLaunch {
    * @throws AppError if neither exists
    */
   async recover(driverName: string, knownSetup: TaskSetup | undefined): Promise<boolean> {
-    const { taskName, allocDir, process } = this.#deps;
+    const { taskName, allocDir, process, driverAllowed } = this.#deps;
+    if (!driverAllowed(driverName)) await this.#killDenied(driverName);
     const driver = findDriver(this.#deps, driverName);
     const setup = knownSetup ?? (await this.#oldSetup(driver));
     const context = this.#context(driver);
@@ -147,6 +148,19 @@ export class TaskLaunch {
     const { driver = this.#preparedFor } = this.#deps.process;
     const context = driver && this.#context(driver);
     if (context) await this.#hooks.stop(context);
+  }
+
+  /** Kills the recorded process of a driver that is now denied. `reap` does not find containers. */
+  async #killDenied(driverName: string): Promise<void> {
+    const { taskName, allocDir, process, drivers, log } = this.#deps;
+    const of = { paths: allocDir.taskPaths(taskName), setup: undefined };
+    try {
+      await process.recover(drivers.get(driverName), of);
+      await process.clear();
+    } catch (error) {
+      if (AppError.from(error).code !== 'not-found')
+        log.warn('task of a denied driver could not be killed', { error });
+    }
   }
 
   /** Reconstructs the setup for a record that lacks it. Returns undefined if that is not possible. */

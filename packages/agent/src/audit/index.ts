@@ -7,7 +7,7 @@ export * from './audit-log.ts';
 export * from './auditor.ts';
 export * from './call.ts';
 export { type ChainHead, readPublicKey } from './chain.ts';
-export { loadHead, publicKeyFile } from './chain-files.ts';
+export { keyFile, loadHead, publicKeyFile } from './chain-files.ts';
 export { failedOutcome } from './failure.ts';
 export type { AuditFilter } from './filter.ts';
 export { operationName } from './operation.ts';

@@ -359,3 +359,8 @@ test('job-host-processes names the namespaces that a task shares with the host',
     "it shares the host's PID namespace and IPC namespace; remove pid_mode and ipc_mode",
   );
 });
+
+test('a token or signing key that others can read is reported', () => {
+  assert.deepEqual(found(files('secret', 0o644)), ['file-keys']);
+  assert.deepEqual(found(files('secret', 0o600)), []);
+});

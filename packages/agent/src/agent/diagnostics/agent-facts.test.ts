@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { basename, join, relative } from 'node:path';
 import { test } from 'node:test';
 import { AgentTlsStatus, make } from '@serai/api';
 import { seededRandom } from '#base';
@@ -50,5 +50,29 @@ test('a configuration directory is hidden from tasks, and its current files are 
   assert.deepEqual(
     Files?.map(({ Kind, Path }) => `${basename(Path)}: ${Kind}`),
     ['a.hcl: configuration', 'b.json: configuration with secrets', 'registry: configuration with secrets'],
+  );
+});
+
+test('every file and directory with credentials in the data directory is audited', async (t) => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'serai-data-'));
+  t.after(() => rmSync(dataDir, { recursive: true }));
+  for (const name of ['audit', 'catalog', 'resolvers', 'elsewhere']) mkdirSync(join(dataDir, name));
+  for (const name of ['operator-token', 'audit/signing-key.pem']) writeFileSync(join(dataDir, name), 'x');
+  const from = { version: { serai: '0', nomad: '0' }, random: seededRandom(1), cpus: 1 };
+  const options = agentOptions(
+    testConfig(`client { state_dir = "${dataDir}/elsewhere" }`, { dataDir }),
+    from,
+  );
+  const agent = { options, pending: 'invalid', nodeId: '', clock: new VirtualClock() } as const;
+  const { Files } = await agentFacts(agent, make(AgentTlsStatus, {}));
+  assert.deepEqual(
+    Files?.map(({ Kind, Path }) => `${relative(dataDir, Path)}: ${Kind}`),
+    [
+      'operator-token: secret',
+      'audit/signing-key.pem: secret',
+      'catalog: state',
+      'resolvers: state',
+      'elsewhere: state',
+    ],
   );
 });

@@ -4,6 +4,7 @@
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { AgentFacts, type AgentTlsStatus, make, type PostureFile, type PostureTask } from '@serai/api';
+import { keyFile as auditKeyFile } from '#audit';
 import type { Clock } from '#base';
 import { configFilesOf, containsSecrets, diskFiles, joinHostPort } from '#config';
 import { parseDockerPlugin, parsePodmanPlugin, pluginCredentialFiles } from '#drivers';
@@ -183,12 +184,15 @@ async function configurationFiles({
 
 /** Returns the mode and owner of the agent's sensitive files that exist. */
 async function filesOf(options: AgentOptions): Promise<PostureFile[]> {
-  const { tls, dataDir, audit } = options;
+  const { tls, dataDir, audit, client } = options;
+  const stateDirs = new Set(['server', 'client', 'catalog', 'resolvers'].map((name) => join(dataDir, name)));
+  if (client) stateDirs.add(client.stateDir);
   const files: readonly SensitiveFile[] = [
     ...(await configurationFiles(options)),
     ['tls key', tls.keyFile],
-    ['state', join(dataDir, 'server')],
-    ['state', join(dataDir, 'client')],
+    ['secret', join(dataDir, 'operator-token')],
+    ['secret', join(dataDir, 'audit', auditKeyFile)],
+    ...[...stateDirs].map((path) => ['state', path] as const),
     ...(audit?.sinks ?? []).flatMap(({ path }) => (path === '' ? [] : [['audit log', path] as const])),
   ];
   const found = await Promise.all(

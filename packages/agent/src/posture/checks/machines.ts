@@ -172,15 +172,15 @@ export const machineChecks: readonly SecurityCheck[] = [
   {
     id: 'file-keys',
     severity: 'high',
-    title: 'Only the agent can read its private key',
-    why: 'any local user can impersonate the agent',
-    find: ofFiles(['tls key'], 0o077, 'others may read the key'),
+    title: 'Only the agent can read its private keys and the operator token',
+    why: 'any local user can impersonate the agent or the operator, or forge the audit log',
+    find: ofFiles(['tls key', 'secret'], 0o077, 'others may read it'),
   },
   {
     id: 'file-state',
     severity: 'high',
     title: 'Only the agent can read its state',
-    why: 'it holds jobs, hashes and sealed secrets',
+    why: 'it holds jobs, tokens and sealed secrets',
     find: ofFiles(['state'], 0o077, 'others may read it'),
   },
   {

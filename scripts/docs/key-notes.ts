@@ -324,7 +324,7 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'client.cgroup_parent':
     'Parent cgroup of tasks, relative to the root of each hierarchy. Default: `serai.slice`.',
   'client.template.function_denylist':
-    'Functions that templates may not call. An empty list allows all implemented functions. `plugin` and `writeToFile` are not implemented.',
+    'Functions that templates may not call, by name or by a pattern such as `sprig_*`. An empty list allows all implemented functions. `plugin` and `writeToFile` are not implemented.',
   'client.template.disable_file_sandbox':
     'Let templates read any file on the host, not only those in their task and group directories.',
   'client.template.block_query_wait': "Maximum wait time of a template's blocking queries.",

@@ -23,7 +23,7 @@ export interface RetrySettings {
 
 /** The settings for rendering all task templates on a client, from the `template` block of the agent configuration. */
 export interface TemplateSettings {
-  /** Functions that templates may not call. */
+  /** Functions that templates may not call, by name or by a pattern such as `sprig_*`. */
   readonly denied: readonly string[];
   /** Confines file access to the task's directory and the shared directory. */
   readonly sandbox: boolean;

@@ -2,7 +2,7 @@
 // Renders a task's template in consul-template's language from the data fetched so far. Rendering is deterministic and
 // has no side effects.
 
-import { AppError } from '#base';
+import { AppError, Glob } from '#base';
 import { builtinFunctions } from '../go/builtin.ts';
 import { GoTemplate } from '../go/go-template.ts';
 import { type Delimiters, defaultDelimiters } from '../go/lexer.ts';
@@ -131,6 +131,13 @@ export const taskTemplateFunctionNames: ReadonlySet<string> = new Set(
   Object.keys({ ...fixedFunctions, ...ownFunctions(nothingKnown, new DependencyTracker(() => undefined)) }),
 );
 
+/** Returns the functions that an entry of the denylist names. `*` matches any characters, as in `sprig_*`. */
+function matchingFunctions(pattern: string): string[] {
+  if (!pattern.includes('*')) return taskTemplateFunctionNames.has(pattern) ? [pattern] : [];
+  const glob = new Glob(pattern);
+  return [...taskTemplateFunctionNames].filter((name) => glob.matches(name));
+}
+
 /** A parsed `template` block of a task, with consul-template's and sprig's functions. */
 export class TaskTemplate {
   readonly #template: GoTemplate;
@@ -158,8 +165,7 @@ export class TaskTemplate {
   *render(input: RenderInput): Generator<void, RenderedTemplate> {
     const tracker = new DependencyTracker(input.recall);
     const functions = ownFunctions(input, tracker);
-    for (const name of this.#options.denied)
-      if (taskTemplateFunctionNames.has(name)) functions[name] = denied;
+    for (const name of this.#options.denied.flatMap(matchingFunctions)) functions[name] = denied;
     const missingKey = this.#options.strict ? 'error' : 'zero';
     let text = '';
     try {

@@ -7,10 +7,10 @@ import { renderRequest } from './render-request.ts';
 
 const seed = Buffer.alloc(32, 7);
 
-function render(text: string): string {
+function render(text: string, denied: readonly string[] = []): string {
   const request = {
     source: Buffer.from(text),
-    options: { name: 't', left: '', right: '', strict: false, denied: [] },
+    options: { name: 't', left: '', right: '', strict: false, denied },
     namespace: 'default',
     region: 'global',
     env: { SECRET: 'canary' },
@@ -79,4 +79,11 @@ test('random functions derive their bytes from the seed as earlier releases did'
 test('trimming removes U+0085 and keeps a byte order mark, as in Go', () => {
   for (const call of ['trimSpace', 'sprig_trim', 'split "," | join ","'])
     assert.equal(render(`[{{ " \\u0085a\\ufeff\\n" | ${call} }}]`), '[a\ufeff]', call);
+});
+
+test('the function denylist takes names and glob patterns', () => {
+  const denied = ['sprig_*', 'env', 'unknown'];
+  for (const text of ['{{ sprig_upper "x" }}', '{{ sprig_env "SECRET" }}', '{{ env "SECRET" }}'])
+    assert.throws(() => render(text, denied), /function is disabled/, text);
+  assert.equal(render('{{ toUpper "x" }}', denied), 'X');
 });

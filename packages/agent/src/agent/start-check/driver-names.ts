@@ -37,8 +37,9 @@ export function checkDriverNames({ drivers, client }: Pick<AgentOptions, 'driver
     const meant = knownOptions.includes(key) ? undefined : closestMatch(key, knownOptions);
     return meant === undefined ? [] : [`client.options "${key}" has no effect; did you mean "${meant}"?`];
   });
-  for (const name of (client.options['driver.denylist'] ?? '').split(','))
-    rejectMisspelled(name.trim(), 'client.options "driver.denylist"');
+  for (const key of ['driver.denylist', 'user.checked_drivers'])
+    for (const name of (client.options[key] ?? '').split(','))
+      rejectMisspelled(name.trim(), `client.options "${key}"`);
   const unknown = Object.keys(drivers.plugins).filter(
     (name) => !driverNames.includes(name) && !devicePlugins.includes(name),
   );

@@ -16,6 +16,7 @@ test('a typo that would leave a driver on is an error; plugins of Nomad are a wa
     ['plugin "raw-exec" { config { enabled = false } }', /did you mean "raw_exec"/, /^$/],
     ['plugin "exec" { config { enabeld = false } }', /enabeld/, /^$/],
     ['client { options = { "driver.denylist" = "java, dokcer" } }', /did you mean "docker"/, /^$/],
+    ['client { options = { "user.checked_drivers" = "Exec,java" } }', /did you mean "exec"/, /^$/],
     ['client { options = { "driver.deny_list" = "docker" } }', /^$/, /did you mean "driver\.denylist"/],
     ['client { options = { "user.allowlist" = "app", "disk_pressure.evict" = "false" } }', /^$/, /^$/],
     ['client { options = { "user.allow_list" = "app" } }', /^$/, /did you mean "user\.allowlist"/],

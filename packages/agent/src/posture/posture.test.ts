@@ -234,6 +234,7 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'vault-role': { identityVaults: [{ name: 'default', address: 'https://vault.example.com' }] },
   'catalog-default-token': agents({ CatalogDefaultGrants: ['key:read'] }),
   'catalog-plaintext': agents({ CatalogPlaintext: ['0.0.0.0:8500'] }),
+  'catalog-script-checks': agents({ CatalogScriptChecks: true }),
   'task-denied': runningTask({ Denied: true }),
   'task-host-access': runningTask({ Denied: false }),
   'job-denied': { deniedJobs: [{ job: 'web', namespace: 'a', reason: 'node pool "all" is not allowed' }] },
@@ -363,4 +364,20 @@ test('job-host-processes names the namespaces that a task shares with the host',
 test('a token or signing key that others can read is reported', () => {
   assert.deepEqual(found(files('secret', 0o644)), ['file-keys']);
   assert.deepEqual(found(files('secret', 0o600)), []);
+});
+
+test('repeated wildcards match every namespace and variable', () => {
+  const rules =
+    'namespace "**" {\n policy = "write"\n variables {\n path "**" { capabilities = ["read"] }\n }\n}';
+  const checks = found(withPolicy('all', rules));
+  assert.ok(checks.includes('policy-every-namespace') && checks.includes('policy-every-variable'));
+});
+
+test('a policy that an interpolated bind name can match is in use', () => {
+  const isUnused = (name: string): boolean =>
+    found({
+      ...binding({ BindType: 'policy', BindName: `team-\${value.team}` }),
+      policies: [dev, policy(name, 'node { policy = "read" }')],
+    }).includes('policy-unused');
+  assert.deepEqual([isUnused('team-a'), isUnused('other')], [false, true]);
 });

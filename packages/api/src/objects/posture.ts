@@ -69,6 +69,8 @@ export const AgentFacts = struct('AgentFacts', {
   CatalogDefaultGrants: list(str),
   /** The addresses other than loopback on which the catalog serves HTTP without TLS. */
   CatalogPlaintext: list(str),
+  /** Script checks can be registered through the catalog's API. */
+  CatalogScriptChecks: bool,
   Tasks: list(PostureTask),
   TokenMaxTTL: duration,
   TokenSecretsReadable: bool,

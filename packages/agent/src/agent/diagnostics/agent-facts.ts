@@ -80,6 +80,7 @@ export async function agentFacts(
     CatalogPlaintext: (options.catalog?.http ?? [])
       .filter(isOffLoopback)
       .map(({ host, port }) => joinHostPort(host, port)),
+    CatalogScriptChecks: options.catalog?.scripts === true,
     Tasks: [...tasks],
     TokenMaxTTL: (server?.acl.maxTokenTtlMs ?? 0) * 1e6,
     TokenSecretsReadable: server?.acl.readableSecrets === true,

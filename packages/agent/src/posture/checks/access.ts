@@ -25,6 +25,7 @@ function ofPolicies(
 }
 
 const apply = ({ Name }: Policy): string => `serai acl policy apply ${Name} <narrower policy file>`;
+const matchesAll = (pattern = ''): boolean => /^\*+$/.test(pattern);
 const writing = [
   'submit-job',
   'register-job',
@@ -39,7 +40,14 @@ const usedPolicies = ({ tokens, roles, bindingRules, policies }: ClusterFacts): 
   new Set([
     ...tokens.flatMap(({ Policies }) => Policies ?? []),
     ...roles.flatMap(({ Policies }) => (Policies ?? []).map(({ Name }) => Name)),
-    ...bindingRules.filter(({ BindType }) => BindType === 'policy').map(({ BindName }) => BindName),
+    ...bindingRules
+      .filter(({ BindType }) => BindType === 'policy')
+      .flatMap(({ BindName }) => {
+        // A bind name that interpolates a claim can match any name with the same prefix.
+        const [prefix = '', claim] = BindName.split('${');
+        if (claim === undefined) return [BindName];
+        return policies.map(({ Name }) => Name).filter((name) => name.startsWith(prefix));
+      }),
     ...policies.filter(({ JobACL }) => JobACL !== null).map(({ Name }) => Name),
     'anonymous',
   ]);
@@ -155,7 +163,7 @@ export const accessChecks: readonly SecurityCheck[] = [
     find: ofPolicies(
       (rule) =>
         rule.on === 'namespace' &&
-        rule.name === '*' &&
+        matchesAll(rule.name) &&
         (rule.grants.has('submit-job') || rule.grants.has('register-job')),
       (block, policy) => ({ what: `${block} lets jobs run in all namespaces`, fix: apply(policy) }),
     ),
@@ -166,7 +174,8 @@ export const accessChecks: readonly SecurityCheck[] = [
     title: 'No policy reads all secrets',
     why: 'one stolen token reveals every secret',
     find: ofPolicies(
-      (rule) => rule.on === 'variable' && rule.name === '*' && rule.path === '*' && rule.grants.has('read'),
+      (rule) =>
+        rule.on === 'variable' && matchesAll(rule.name) && matchesAll(rule.path) && rule.grants.has('read'),
       (block, policy) => ({ what: `${block} reads the variables of all namespaces`, fix: apply(policy) }),
     ),
   },

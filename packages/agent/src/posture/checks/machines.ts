@@ -368,6 +368,19 @@ export const machineChecks: readonly SecurityCheck[] = [
     ),
   },
   {
+    id: 'catalog-script-checks',
+    severity: 'medium',
+    title: "The catalog's API does not accept script checks",
+    why: "anyone who may register a service can run commands as the agent's user",
+    find: agentCheck(
+      ({ CatalogScriptChecks }) => CatalogScriptChecks,
+      () => ({
+        what: 'catalog.enable_script_checks is on',
+        fix: 'replace it with enable_local_script_checks, and define script checks in the configuration',
+      }),
+    ),
+  },
+  {
     id: 'artifacts-confined',
     severity: 'medium',
     title: 'Artifact downloads are sandboxed',

@@ -50,9 +50,17 @@ export class TreeWriter {
         throw leadsOut(name, entry.target);
       return await symlink(entry.target, path);
     }
+    if (entry.target.split('/').includes('..')) throw leadsOut(name, entry.target);
     const original = join(this.#root, safeEntryPath(entry.target));
+    const found = await lstat(original).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ENOENT' && error.code !== 'ENOTDIR') throw error;
+    });
     // A hard link to a symbolic link would resolve from another directory.
-    if (!(await lstat(original)).isFile()) throw leadsOut(name, entry.target);
+    if (!found?.isFile())
+      throw new AppError(
+        'invalid',
+        `the archive has a hard link ${JSON.stringify(name)} to ${JSON.stringify(entry.target)}, which is not a regular file earlier in the archive`,
+      );
     await link(original, path);
   }
 

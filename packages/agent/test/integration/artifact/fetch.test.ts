@@ -163,12 +163,18 @@ test('no name and no link of an archive leads out of it', async (t) => {
     [link('a/b/up', '../..'), link('a/b/up/l', '../..')],
     [link('a/up', '..'), link('a/up/l', '..'), [{ name: 'l/out' }, 'x']],
     [link('hard', '../out', 'link')],
-    [link('d/l', '../x'), link('h', 'd/l', 'link')],
   ];
   const site = await openSite(t);
   for (const [index, items] of hostile.entries()) {
     site.pages.set('/a.tar', await tar(...items));
     await assert.rejects(get(t, `${site.url}/a.tar`), /points outside it/, `archive ${index}`);
+  }
+  for (const target of ['d/l', 'd', 'missing', '/etc/passwd']) {
+    site.pages.set('/a.tar', await tar(link('d/l', '../x'), link('h', target, 'link')));
+    const message = new RegExp(
+      `hard link "h" to "${target}", which is not a regular file earlier in the archive$`,
+    );
+    await assert.rejects(get(t, `${site.url}/a.tar`), message);
   }
   site.pages.set('/a.tar', await tar([{ name: '/abs', mode: 0o6755 }, 'x'], link('same', 'abs', 'link')));
   const content = await get(t, `${site.url}/a.tar`);

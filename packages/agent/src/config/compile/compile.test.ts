@@ -371,6 +371,15 @@ test('an emptied deny list denies nothing, one that is left out what it always d
   assert.deepEqual(denied(''), ['plugin', 'writeToFile']);
 });
 
+test('only a server warns that its catalog is open', () => {
+  const text = 'acl { enabled = true }\ncatalog {\n enabled = true\n acl { enabled = false }\n}\n';
+  const warns = (server: boolean): boolean =>
+    compile(text, { ...base, server }).warnings.some((each) =>
+      formatHeadline(each).includes('Anyone who can'),
+    );
+  assert.deepEqual([warns(true), warns(false)], [true, false]);
+});
+
 test('old keys to join still work', () => {
   const { join } = good(
     'server {\n retry_join = ["a"]\n retry_interval = "7s"\n}\nclient {\n server_join {\n  retry_join = ["b"]\n  retry_max = 3\n }\n}\n',

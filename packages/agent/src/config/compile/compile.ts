@@ -181,10 +181,14 @@ function gossipKeyOf(settings: AgentSettings, problems: ConfigProblems): Secret 
 }
 
 /** Returns the `catalog` block, with `catalog.acl.enabled` defaulting to `acl.enabled`. */
-function catalogOf({ acl, catalog }: AgentSettings, problems: ConfigProblems): AgentSettings['catalog'] {
+function catalogOf(
+  { acl, catalog, server }: AgentSettings,
+  problems: ConfigProblems,
+): AgentSettings['catalog'] {
   if (!problems.isSet('catalog.acl.enabled'))
     return { ...catalog, acl: { ...catalog.acl, enabled: acl.enabled } };
-  if (catalog.enabled && acl.enabled && !catalog.acl.enabled)
+  // A client enforces its servers' catalog ACLs, whatever its own setting is.
+  if (server.enabled && catalog.enabled && acl.enabled && !catalog.acl.enabled)
     problems.warning(
       'catalog.acl.enabled',
       'Anyone who can reach the catalog may change it, although ACLs are enabled: remove catalog.acl.enabled = false.',

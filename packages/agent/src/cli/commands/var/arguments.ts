@@ -23,6 +23,8 @@ export async function variableFromArgs(
   const ownPath = isFile(first) ? '' : first;
   const file = isFile(first) ? first : isFile(second) ? second : undefined;
   const pairs = args.slice((ownPath === '' ? 0 : 1) + (file === undefined ? 0 : 1));
+  if (pairs.filter((pair) => /^[^=]+=@?-$/.test(pair)).length + Number(file === '-' || file === '@-') > 1)
+    throw new UsageError('only one argument can be read from standard input');
   const variable = file === undefined ? make(Variable, {}) : await fromFile(context, file, format);
   const Path = ownPath || variable.Path;
   if (Path === '') throw new UsageError('the file contains no path: specify one before the file');
@@ -38,11 +40,18 @@ async function fromFile(context: Reading, file: string, format: string): Promise
   return parseVariable({ source, filename: path === '-' ? 'stdin' : path, json, warn }, systemRandom);
 }
 
-/** Parses an item: `key=value`, `key=@file`, or `key=\@text` for a value that starts with "@". */
+/** Parses an item: `key=value`, `key=@file`, or `key=-` for standard input. `\@text` and `\-` are literal values. */
 async function itemOf(context: Reading, pair: string): Promise<readonly [string, string]> {
   const at = pair.indexOf('=');
   if (at < 1) throw new UsageError(`${JSON.stringify(pair)} is not a valid item: use key=value`);
   const [key, value] = [pair.slice(0, at), pair.slice(at + 1)];
   if (value.startsWith('@')) return [key, await readDocument(context, value.slice(1), 'value')];
-  return [key, value.startsWith('\\@') ? value.slice(1) : value];
+  if (value !== '-') return [key, value.startsWith('\\@') || value === '\\-' ? value.slice(1) : value];
+  const input = await readDocument(context, '-', 'value');
+  // Usually the command that should have supplied the value has failed.
+  if (input === '')
+    throw new UsageError(
+      `standard input has no value for ${JSON.stringify(key)}; for a literal "-", write '\\-'`,
+    );
+  return [key, input];
 }

@@ -18,7 +18,8 @@ export const command: Command = {
   help: `
 Creates or replaces a variable with all of its items. Items come from an HCL or JSON file ("-" for standard input),
 from key=value arguments, or from both, in which case the arguments take precedence. A value of "@file" is read from
-that file.
+that file, and a value of "-" from standard input, including any final newline. To use such a value literally, put a
+backslash before it.
 
 A file written by "var get -out json" contains the modify index, so it is stored only if the variable has not changed
 since. -force skips this check.`,

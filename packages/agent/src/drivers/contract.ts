@@ -61,6 +61,8 @@ export interface TaskPaths {
 export interface TaskSetup {
   /** The complete environment. Nothing is inherited from the agent. */
   readonly env: Readonly<Record<string, string>>;
+  /** The environment that templates are rendered with, if it differs from `env` because they add variables. */
+  readonly envBeforeTemplates?: Readonly<Record<string, string>>;
   /** The values of `${secret.<name>.<key>}` references. They are not part of the environment. */
   readonly secrets?: Readonly<Record<string, string>>;
   /** The user to run as. Null for the agent's user, or for a user of the image (`TaskStart.userName`). */

@@ -84,6 +84,7 @@ export interface StoredRecord {
 const StoredAllocSetup = struct('setup', { networkStatus: ptr(AllocNetworkStatus) });
 const StoredTaskSetup = struct('setup', {
   env: map(str),
+  envBeforeTemplates: map(str),
   user: ptr(struct('user', { name: str, uid: int, gid: int, groups: list(int), home: str })),
   mounts: list(struct('mount', { source: str, target: str, readOnly: bool, propagation: str })),
   devices: list(str),
@@ -150,9 +151,10 @@ function decodeTask(raw: Record<string, unknown>): TaskRecord {
 }
 
 function decodeTaskSetup(raw: unknown): TaskSetup {
-  const { env, user, mounts, devices, network } = decode(StoredTaskSetup, raw);
+  const { env, envBeforeTemplates, user, mounts, devices, network } = decode(StoredTaskSetup, raw);
   return {
     env: env ?? {},
+    ...(envBeforeTemplates ? { envBeforeTemplates } : {}),
     user: user && { ...user, groups: user.groups ?? [] },
     mounts: (mounts ?? []).map(({ propagation, ...mount }) => ({
       ...mount,

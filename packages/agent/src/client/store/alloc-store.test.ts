@@ -17,6 +17,7 @@ import { AllocStore } from './alloc-store.ts';
 const setup = {
   ...emptyTaskSetup,
   env: { NOMAD_TOKEN: 'eyJ', EMPTY: '' },
+  envBeforeTemplates: { NOMAD_TOKEN: 'eyJ' },
   user: { name: 'web', uid: 1000, gid: 1000, groups: [1000], home: '/' },
 };
 

@@ -161,6 +161,8 @@ export async function scene(t: TestContext, options: Options) {
       stopping: stopping.signal,
     });
   const first = hook();
+  let added: Partial<TaskSetup> = {};
+  const startedWith = (): TaskSetup => ({ ...setup, ...added, env: { ...setup.env, ...added.env } });
   const path = (name: string): string => join(allocDir.path, 'web', name);
   return {
     root,
@@ -174,12 +176,17 @@ export async function scene(t: TestContext, options: Options) {
     script,
     path,
     read: (name: string): Promise<string> => readFile(path(name), 'utf8'),
-    prestart: async () => (await first.prestart?.(context, setup))?.env ?? {},
+    prestart: async () => {
+      added = (await first.prestart?.(context, setup)) ?? {};
+      return added.env ?? {};
+    },
     run: (renewed = new RenewedVariables()) =>
-      void first.whileRunning?.(context, { setup, recovered: false, process, renewed }).catch(() => {}),
+      void first
+        .whileRunning?.(context, { setup: startedWith(), recovered: false, process, renewed })
+        .catch(() => {}),
     recover: () =>
       void hook()
-        .whileRunning?.(context, { setup, recovered: true, process })
+        .whileRunning?.(context, { setup: startedWith(), recovered: true, process })
         .catch(() => {}),
     until: (condition: () => boolean) => advanceUntil(clock, condition),
     /** Long enough for everything that might still come. */

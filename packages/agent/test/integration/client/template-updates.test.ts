@@ -369,3 +369,17 @@ test('after an agent restart, a template without data does not hold up the other
   assert.equal(await read('local/b'), 'two');
   assert.match(events.join(), /^not rendered again.*Missing: vault\.read\(gone\)$/);
 });
+
+test('after an agent restart, templates still do not see the variables of env templates', async (t) => {
+  const { told, prestart, recover, read, pass } = await scene(t, {
+    setup: { env: { PATH: '/bin' } },
+    templates: [
+      { EmbeddedTmpl: 'PATH={{ env "PATH" }}:/local\nA=1', DestPath: 'local/env', Envvars: true },
+      { EmbeddedTmpl: '{{ envOrDefault "A" "unset" }}', DestPath: 'local/a' },
+    ],
+  });
+  assert.deepEqual(await prestart(), { PATH: '/bin:/local', A: '1' });
+  recover();
+  await pass(10_000);
+  assert.deepEqual([told, await read('local/a')], [[], 'unset']);
+});

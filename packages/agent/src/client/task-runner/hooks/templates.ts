@@ -40,7 +40,8 @@ export const templatesHook = (given: TemplateDependencies): TaskHook => {
       if (context.task.RestartPolicy?.RenderTemplates) close(key);
       try {
         const templates = await templatesOf(context, setup);
-        return { env: await templates.prepare(context, setup) };
+        const env = await templates.prepare(context, setup);
+        return Object.keys(env).length === 0 ? {} : { env, envBeforeTemplates: setup.env };
       } catch (error) {
         close(key);
         throw error;
@@ -48,12 +49,14 @@ export const templatesHook = (given: TemplateDependencies): TaskHook => {
     },
     whileRunning: async (context, run) => {
       if (!context.task.Templates?.length) return;
-      const templates = await templatesOf(context, run.setup).catch((error: unknown) => {
+      // After an agent restart, templates must not see their own variables, or their output would change.
+      const setup = { ...run.setup, env: run.setup.envBeforeTemplates ?? run.setup.env };
+      const templates = await templatesOf(context, setup).catch((error: unknown) => {
         const reason = `templates are not updated until the task restarts: ${AppError.from(error).message}`;
         if (!context.signal.aborted) context.emit(taskEvents.template(reason));
         throw error;
       });
-      await templates.keep(context, run);
+      await templates.keep(context, { ...run, setup });
     },
     stop: async (context) => close(keyOf(context)),
   };

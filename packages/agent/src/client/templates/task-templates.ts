@@ -162,6 +162,9 @@ export class TaskTemplates {
       };
       const result = await evaluator.render(request, { namespace, job, signal });
       context.redact(result.secrets);
+      // Invalid output must fail here: in `prepare`, the running task would already have been stopped for it.
+      if (of.Envvars && result.missing.length === 0 && result.bytes.length <= maxTemplateEnvBytes)
+        parseEnvText(textOfBytes(result.bytes), name);
       return result;
     };
     return { name, render, once: of.Once ?? false };

@@ -383,3 +383,21 @@ test('after an agent restart, templates still do not see the variables of env te
   await pass(10_000);
   assert.deepEqual([told, await read('local/a')], [[], 'unset']);
 });
+
+test('new data that makes an env template invalid does not restart the task', async (t) => {
+  const { vault, told, events, prestart, run, read, until, pass } = await scene(t, {
+    templates: [{ EmbeddedTmpl: `A=${password}`, DestPath: 'local/env', Envvars: true }],
+  });
+  vault.set('db', 'one');
+  await prestart();
+  run();
+  vault.set('db', "canary's");
+  await until(() => events.length > 0 || told.length > 0);
+  await pass(10_000);
+  assert.deepEqual([told, await read('local/env')], [[], 'A=one']);
+  assert.match(events.join(), /^not rendered again.*line 1 .* without a closing quote/);
+  assert.doesNotMatch(events.join(), /canary/);
+  vault.set('db', 'two');
+  await until(() => told.length > 0);
+  assert.deepEqual(await prestart(), { A: 'two' });
+});

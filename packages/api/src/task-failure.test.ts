@@ -29,3 +29,12 @@ test('the root cause of a failure is not the restart decision or the exit that f
 test('a task that was stopped because another one failed has no cause of its own', () => {
   assert.equal(causeOf(started, { Type: 'Sibling Task Failed' }, { Type: 'Killing' }, killed), undefined);
 });
+
+test('a failed hook is a cause only if it kept the task from starting', () => {
+  const hook = { Type: 'Task hook failed' };
+  assert.equal(causeOf(started, hook), undefined);
+  assert.equal(causeOf(hook, hook), undefined);
+  assert.equal(causeOf(started, hook, { Type: 'Killing' }, killed), undefined);
+  assert.equal(causeOf(hook, givenUp), hook.Type);
+  assert.equal(causeOf(hook, { Type: 'Restarting' }), hook.Type);
+});

@@ -22,7 +22,7 @@ export function rootCauseEvent({ Events: events }: Pick<TaskState, 'Events'>): T
   // Only the latest events are kept, so the request for the oldest restart may be gone.
   const first = events?.find(({ Type }) => ['Started', 'Restarting'].includes(Type));
   let isStopping = first !== undefined && isRequestedRestart(first);
-  for (const event of events ?? []) {
+  for (const event of (events ?? []).filter((_, i, all) => !isHarmlessHookFailure(all, i))) {
     const { Type: type } = event;
     if (type === 'Started') isStopping = false;
     else if (type === 'Killing' || type === 'Restart Signaled') {
@@ -37,6 +37,13 @@ export function rootCauseEvent({ Events: events }: Pick<TaskState, 'Events'>): T
     } else if (type === 'Not Restarting' && event.FailsTask) cause ??= event;
   }
   return cause;
+}
+
+/** Whether an event is a failed hook that did not fail the task, such as a `change_script` or a `pre_stop` command. */
+function isHarmlessHookFailure(events: readonly TaskEvent[], index: number): boolean {
+  const [event, next] = [events[index], events[index + 1]];
+  const endedAttempt = next?.Type === 'Restarting' || next?.Type === 'Not Restarting';
+  return event?.Type === 'Task hook failed' && !event.FailsTask && !endedAttempt;
 }
 
 /** Whether a task event records a restart that a user or a template requested. One after a failure has a reason. */

@@ -2,7 +2,12 @@
 // The client for Vault and OpenBao, which share an API. Errors name the path and status, never a token or a value.
 
 import { AppError, type Clock, type Random, Secret } from '#base';
-import { type RawHttpResponse, type VaultServer, VaultTransport } from './vault-transport.ts';
+import {
+  type RawHttpResponse,
+  type VaultServer,
+  VaultTransport,
+  vaultResponseTimeoutMs,
+} from './vault-transport.ts';
 
 /** A request to Vault. */
 export interface VaultRequest {
@@ -57,6 +62,8 @@ export interface VaultDependencies {
 const defaultRetryDelaysMs = [1_000, 1_000];
 /** Maximum jitter, as a fraction of the retry delay. */
 const retryJitter = 0.5;
+/** Tolerance in milliseconds for a timer that fires early. */
+const timerSlackMs = 100;
 
 /** The interface for making requests to Vault. */
 export interface VaultCaller {
@@ -102,7 +109,10 @@ export class VaultClient implements VaultCaller {
     const { clock, random, retryDelaysMs = defaultRetryDelaysMs } = this.#deps;
     for (const pauseMs of retryDelaysMs) {
       await this.#turn(call.signal);
+      const timeoutAtMs = clock.monotonicMs() + vaultResponseTimeoutMs - timerSlackMs;
       const answer = await this.#once(call).catch((error: unknown) => {
+        // Retrying after a timeout would hide a hanging Vault from the caller for minutes.
+        if (clock.monotonicMs() >= timeoutAtMs) throw error;
         if (call.signal?.aborted || AppError.from(error).code !== 'unavailable') throw error;
         return undefined;
       });

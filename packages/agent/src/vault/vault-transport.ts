@@ -40,7 +40,7 @@ interface HttpCall {
 /**
  * Timeout in milliseconds for a response from Vault, the same as in Vault's own client. After it, the request fails.
  */
-const vaultResponseTimeoutMs = 60_000;
+export const vaultResponseTimeoutMs = 60_000;
 /**
  * Maximum size in bytes of a response from Vault, far more than secrets and certificates need. Larger ones fail the
  * request.

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { AppError, seededRandom } from '#base';
+import { VirtualClock } from '#testing';
+import { VaultClient } from './vault-client.ts';
+import { type VaultServer, VaultTransport, vaultResponseTimeoutMs } from './vault-transport.ts';
+
+test('a request that fails quickly is retried twice, and one that times out is not', async (t) => {
+  const clock = new VirtualClock();
+  const server = {
+    address: 'http://127.0.0.1:8200',
+    tls: { serverName: '', skipVerify: false },
+  } as VaultServer;
+  const client = new VaultClient(server, { clock, random: seededRandom(1) });
+  const attemptsIfFailingAfter = async (ms: number): Promise<number> => {
+    const { mock } = t.mock.method(VaultTransport.prototype, 'send', async () => {
+      await clock.sleep(ms);
+      throw new AppError('unavailable', 'Vault is unreachable');
+    });
+    const failed = assert.rejects(client.call({ path: 'secret/a' }), /unreachable/);
+    await clock.advance(4 * vaultResponseTimeoutMs);
+    await failed;
+    return mock.callCount();
+  };
+  assert.equal(await attemptsIfFailingAfter(10), 3);
+  assert.equal(await attemptsIfFailingAfter(vaultResponseTimeoutMs), 1);
+});

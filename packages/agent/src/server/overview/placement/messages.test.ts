@@ -6,10 +6,11 @@ import { make, Node } from '@serai/api';
 import { missingVolumes } from '#scheduler';
 import { describePlacementFix } from './messages.ts';
 
-test('a missing host volume is not described as a constraint to remove', () => {
+test('a missing or unusable host volume is not described as a constraint to remove', () => {
   const node = make(Node, { Name: 'm1' });
-  assert.equal(
-    describePlacementFix({ kind: 'constraint', text: missingVolumes, nodes: 1, node }, true),
-    'provide a compatible host volume: the group fits on m1',
-  );
+  for (const text of [missingVolumes, 'volume data belongs to another namespace', 'volume data has a writer'])
+    assert.equal(
+      describePlacementFix({ kind: 'constraint', text, nodes: 1, node }, true),
+      'provide a compatible host volume: the group fits on m1',
+    );
 });

@@ -60,6 +60,9 @@ function shortageText({ name, needed, most }: Shortage): string {
   return `needs ${amountText(name, needed)}, but no node has more than ${sizeText(name, most)} free`;
 }
 
+/** Whether a node was excluded because it has the host volume, but the group can't use it. */
+const isVolumeText = (text: string): boolean => text.startsWith('volume ');
+
 function obstacleText(kind: PlacementRemedy['kind'], text: string, count: number): string {
   const nodes = nodesText(count);
   const [is, has] = count === 1 ? ['is', 'has'] : ['are', 'have'];
@@ -75,6 +78,7 @@ function obstacleText(kind: PlacementRemedy['kind'], text: string, count: number
     default:
       if (isVaultConstraintText(text)) return `${nodes} ${has} no connection to Vault`;
       if (text === missingVolumes) return `${nodes} ${has} no compatible host volume`;
+      if (isVolumeText(text)) return `${nodes}: ${text}`;
       return `${nodes} ${is} ruled out by \`${text}\``;
   }
 }
@@ -101,7 +105,8 @@ export function describePlacementFix(way: PlacementRemedy, named: boolean): stri
         : `enable or fix driver ${text} ${it}`;
     default:
       if (isVaultConstraintText(text)) return vaultConstraintAdvice;
-      if (text === missingVolumes) return `provide a compatible host volume: the group fits ${it}`;
+      if (text === missingVolumes || isVolumeText(text))
+        return `provide a compatible host volume: the group fits ${it}`;
       return `without \`${text}\` it fits ${it}`;
   }
 }

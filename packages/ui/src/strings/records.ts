@@ -21,8 +21,9 @@ export const recordStrings = {
   commaHint: 'Separate names with commas.',
   notWhole: 'enter a whole number',
   meta: 'Metadata',
-  metaHint: 'One per line: name=value',
+  metaHint: 'One per line: name=value. Quote a name or value as in JSON to include = or a line break (\\n).',
   notPair: 'write each line as name=value',
+  notQuoted: (text: string): string => `${text} starts with a quote, but is not a valid JSON string`,
   none: 'none',
 } as const;
 

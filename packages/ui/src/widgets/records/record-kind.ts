@@ -72,20 +72,32 @@ export const metaField = <
   lines: 2,
   get: ({ Meta }) =>
     Object.entries(Meta ?? {})
-      .map((pair) => pair.join('='))
+      .map(([name, value]) => `${quoteIf(name, /^$|^["\s]|[=\r\n]|\s$/)}=${quoteIf(value, /^"|[\r\n]/)}`)
       .join('\n'),
   set: (record, text) => {
-    const pairs = text
-      .split('\n')
-      .filter((line) => line.trim() !== '')
-      .map((line) => {
-        const at = line.indexOf('=');
-        if (at < 1) throw new Error(strings.notPair);
-        return [line.slice(0, at).trim(), line.slice(at + 1)];
-      });
-    return { ...record, Meta: Object.fromEntries(pairs) };
+    const lines = text.split('\n').filter((line) => line.trim() !== '');
+    return { ...record, Meta: Object.fromEntries(lines.map(parseMetaLine)) };
   },
 });
+
+/** Quotes text that would otherwise be read back as something else. */
+const quoteIf = (text: string, ambiguous: RegExp): string =>
+  ambiguous.test(text) ? JSON.stringify(text) : text;
+
+function parseMetaLine(line: string): [name: string, value: string] {
+  const [, name, value] = /^("(?:[^"\\]|\\.)*"\s*|[^"=][^=]*)=(.*)$/s.exec(line.trimStart()) ?? [];
+  if (name === undefined || value === undefined) throw new Error(strings.notPair);
+  return [unquote(name.trim()), unquote(value)];
+}
+
+function unquote(text: string): string {
+  if (!text.startsWith('"')) return text;
+  try {
+    return String(JSON.parse(text));
+  } catch (error) {
+    throw new Error(strings.notQuoted(text), { cause: error });
+  }
+}
 
 /** Parses the comma-separated names of a form field. */
 export const commaList = (text: string): string[] =>

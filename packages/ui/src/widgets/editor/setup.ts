@@ -77,5 +77,11 @@ export const baseExtensions: Extension = [
   highlightSelectionMatches(),
   keymap.of([...defaultKeymap, ...historyKeymap, ...searchKeymap]),
   marks,
-  EditorView.contentAttributes.of({ spellcheck: 'false', autocapitalize: 'off', autocorrect: 'off' }),
+  // Editable content is focusable anyway, but accessibility checkers only recognize that by its tabindex.
+  EditorView.contentAttributes.of({
+    tabindex: '0',
+    spellcheck: 'false',
+    autocapitalize: 'off',
+    autocorrect: 'off',
+  }),
 ];

@@ -20,10 +20,14 @@ export async function change<T>(live: LiveCache, run: () => Promise<T>, done: st
     live.refresh();
     return result;
   } catch (error) {
-    throw new Error((await wasSignedOut(error)) ? problemStrings.signedOut : problemMessage(error), {
-      cause: error,
-    });
+    throw new Error(await failureMessage(error), { cause: error });
   }
+}
+
+async function failureMessage(error: unknown): Promise<string> {
+  // After a network error, it is unknown whether the agent received the request.
+  if (error instanceof TypeError) return `${problemStrings.offline}. ${problemStrings.unconfirmedHint}`;
+  return (await wasSignedOut(error)) ? problemStrings.signedOut : problemMessage(error);
 }
 
 /** Whether a request was denied for lack of a session, rather than of a permission. */

@@ -74,7 +74,8 @@ export function ProblemNotice({ error, retry, whole }: ProblemProps): JSX.Elemen
       {designStrings.retry}
     </Button>
   );
-  const text = [hint, detail].filter((each) => each !== '').join(' ');
+  const retrying = retry && error instanceof TypeError ? strings.retrying : '';
+  const text = [hint, detail, retrying].filter((each) => each !== '').join(' ');
   if (whole)
     return (
       <EmptyState title={title} actions={actions}>

@@ -4,7 +4,10 @@
 /** UI strings for failed API requests: what happened and what to do. */
 export const problemStrings = {
   offline: 'The agent is not responding',
-  offlineHint: 'It may be restarting, or the network may be down. Retrying automatically.',
+  offlineHint: 'It may be restarting, or the network may be down.',
+  unconfirmedHint:
+    'This change is not retried. When the agent is back, check whether it was made, and if not, try again.',
+  retrying: 'Retrying automatically.',
   denied: 'Permission denied',
   deniedHint: 'Your token lacks a required permission.',
   deniedExplain: (id: string): string =>

@@ -4,10 +4,11 @@
 import assert from 'node:assert/strict';
 import { MeshEdge, MeshGraph, type MeshIntention, make } from '@serai/api';
 import { put } from '../access.ts';
-import { signedInContext, type UiCheck, visit } from '../fixture.ts';
-import { api, press, read, sees } from './tenants.ts';
+import { phone } from '../browser.ts';
+import { assertAccessible, replaceText, signedInContext, type UiCheck, visit } from '../fixture.ts';
+import { api, fill, press, read, sees } from './tenants.ts';
 
-/** Browser checks that the overview's headline and the mesh's Allow dialog follow changes in the cluster. */
+/** Browser checks of pages whose cluster state, connection or content changes while they are open. */
 export const changingStateChecks: readonly UiCheck[] = [
   {
     name: 'the overview does not claim health while a job starts, and reports its first crash',
@@ -89,6 +90,32 @@ export const changingStateChecks: readonly UiCheck[] = [
       await press(dialog, 'Allow');
       await sees(page, 'default/web may now connect to default/api');
       assert.deepEqual(await actions(), ['allow']);
+      await context.close();
+    },
+  },
+  {
+    name: 'a change that gets no response does not claim to be retried',
+    run: async (stage) => {
+      const context = await signedInContext(stage, stage.admin);
+      const page = await context.newPage();
+      await page.route(/\/v1\/namespace\/unsaved/, (route) => route.abort());
+      await page.goto('/ui/tenancy');
+      await press(page, 'New namespace');
+      await fill(page, 'Name', 'unsaved');
+      await press(page.getByRole('dialog'), 'Save');
+      await sees(page, 'This change is not retried');
+      assert.equal(await page.getByRole('dialog').getByText('Retrying').count(), 0);
+      await context.close();
+    },
+  },
+  {
+    name: 'the job editor stays accessible when a long line makes it scroll on a phone',
+    run: async (stage) => {
+      const context = await signedInContext(stage, stage.admin, { view: phone });
+      const page = await context.newPage();
+      await page.goto('/ui/jobs/run');
+      await replaceText(page.getByRole('textbox', { name: 'Job file' }), `# ${'long '.repeat(40)}`);
+      await assertAccessible(page, 'the job editor on a phone');
       await context.close();
     },
   },

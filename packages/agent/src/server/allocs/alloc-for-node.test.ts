@@ -3,14 +3,14 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Alloc_GetAlloc, Alloc_GetAllocs, type Allocation } from '@serai/api';
+import { Alloc_GetAlloc, Alloc_GetAllocs, type Allocation, make, Vault } from '@serai/api';
 import { snappyDecode } from '#base';
-import { mockAlloc, mockJob, mockNode, TestCluster } from '#testing';
+import { mockAlloc, mockJob, mockNode, mockTask, mockTaskGroup, TestCluster } from '#testing';
 import { verifyWorkload } from '../keyring/workload-identities.ts';
 
 const secret = (digit: string): string => `${digit}0000000-0000-4000-8000-000000000000`;
 
-async function stage(t: Parameters<typeof TestCluster.start>[0]) {
+async function stage(t: Parameters<typeof TestCluster.start>[0], fields: Parameters<typeof mockJob>[0] = {}) {
   const cluster = await TestCluster.start(t);
   const nomad = mockNode({ ID: 'n1', SecretID: secret('1') });
   const own = mockNode({
@@ -18,7 +18,12 @@ async function stage(t: Parameters<typeof TestCluster.start>[0]) {
     SecretID: secret('2'),
     Attributes: { ...nomad.Attributes, 'serai.version': '0.2.0' },
   });
-  const job = mockJob({ ID: 'web', Dispatched: true, Payload: Buffer.from('hello').toString('base64') });
+  const job = mockJob({
+    ID: 'web',
+    Dispatched: true,
+    Payload: Buffer.from('hello').toString('base64'),
+    ...fields,
+  });
   const history = [{ Field: 0, Value: 'lost', Time: '2026-01-01T00:00:00Z' }];
   const allocs = [nomad, own].map(({ ID }) =>
     mockAlloc({ ID: `a-${ID}`, NodeID: ID, Job: job, JobID: job.ID, AllocStates: history }),
@@ -66,4 +71,19 @@ test('our own clients sign in by themselves and get payloads as they are', async
   const { Job, AllocStates } = await ask(secret('2'), 'a-n2');
   assert.equal(Buffer.from(Job?.Payload ?? '', 'base64').toString(), 'hello');
   assert.equal(AllocStates, null);
+});
+
+test('a client of Nomad gets the name of the default Vault and Consul cluster', async (t) => {
+  const Tasks = [
+    mockTask({ Name: 'a', Vault: make(Vault, {}), Consul: { Namespace: '' } }),
+    mockTask({ Name: 'b', Vault: make(Vault, { Cluster: 'other' }) }),
+    mockTask({ Name: 'c' }),
+  ];
+  const { ask } = await stage(t, { TaskGroups: [mockTaskGroup({ Tasks })] });
+  const tasks = (await ask(secret('1'), 'a-n1')).Job?.TaskGroups?.[0]?.Tasks ?? [];
+  assert.deepEqual(
+    tasks.map((task) => task.Vault?.Cluster),
+    ['default', 'other', undefined],
+  );
+  assert.equal(tasks[0]?.Consul?.Cluster, 'default');
 });

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Prepares allocations for clients. Nomad clients expect identities and payloads in a different form.
+// Prepares allocations for clients. Nomad clients expect identities, payloads and cluster names in a different form.
 
-import type { Allocation, Node } from '@serai/api';
+import type { Allocation, Node, Task } from '@serai/api';
 import { snappyEncode } from '#base';
 import { findTaskGroup, isNomadNode } from '#model';
 import { signStableIdentity } from '../keyring/workload-identities.ts';
@@ -28,7 +28,7 @@ export function allocForNode(
   if (alloc.NodeID !== node?.ID) return shown;
   // Serai clients need neither the scores (half of the bytes) nor the history, which had another form up to 0.2.0.
   if (!isNomadNode(node)) return { ...shown, Metrics: null, AllocStates: null };
-  return { ...shown, ...signed(context, alloc), Job: withPackedPayload(alloc.Job) };
+  return { ...shown, ...signed(context, alloc), Job: withClusterNames(withPackedPayload(alloc.Job)) };
 }
 
 /** Signs an identity for every task, because Nomad gives a task without one the node's secret. */
@@ -47,4 +47,23 @@ function signed(
 function withPackedPayload(job: Allocation['Job']): Allocation['Job'] {
   if (!job?.Payload) return job;
   return { ...job, Payload: snappyEncode(Buffer.from(job.Payload, 'base64')).toString('base64') };
+}
+
+/** Names the default Vault and Consul cluster, because Nomad clients find a task's identity by it, as in `vault_default`. */
+function withClusterNames(job: Allocation['Job']): Allocation['Job'] {
+  if (!job?.TaskGroups) return job;
+  const named = <T extends { readonly Cluster?: string }>(block: T): T => ({
+    ...block,
+    Cluster: block.Cluster || 'default',
+  });
+  const own = <T extends Pick<Task, 'Services' | 'Consul'>>(owner: T): T => ({
+    ...owner,
+    Services: owner.Services?.map(named) ?? null,
+    ...(owner.Consul && { Consul: named(owner.Consul) }),
+  });
+  const TaskGroups = job.TaskGroups.map((group) => ({
+    ...own(group),
+    Tasks: group.Tasks?.map((task) => ({ ...own(task), Vault: task.Vault && named(task.Vault) })) ?? null,
+  }));
+  return { ...job, TaskGroups };
 }

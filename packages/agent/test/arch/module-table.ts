@@ -101,6 +101,7 @@ export const layers: Readonly<Record<string, Imports>> = {
       'ingress',
       'network',
       'client',
+      'vault',
       'storage',
       'bootstrap',
       '@serai/api',

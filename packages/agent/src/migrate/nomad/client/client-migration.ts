@@ -23,9 +23,11 @@ import {
   type NomadAlloc,
   type NomadTask,
   type NomadVolume,
+  readNomadNodeMeta,
   readNomadState,
   readNomadVolumes,
 } from './nomad-state.ts';
+import { adoptVaultToken } from './vault-token.ts';
 
 /** The directories of the Nomad client that is being migrated to Serai. */
 export interface ClientDirectories {
@@ -159,6 +161,10 @@ export class NomadClientMigration {
     if (volumes.length > 0)
       await writeFileAtomic(join(stateDir, 'host-volumes.json'), JSON.stringify(volumes));
     const database = join(stateDir, nomadDatabaseName);
+    await writeFileAtomic(
+      join(stateDir, 'node-meta.json'),
+      JSON.stringify(await readNomadNodeMeta(database)),
+    );
     await rename(database, `${database}.nomad`);
   }
 
@@ -214,6 +220,8 @@ export class NomadClientMigration {
       killNomadProcess(findNomadHelper(task.loggerPid));
       killNomadProcess(findNomadHelper(task.driver?.ReattachConfig?.Pid ?? 0));
     }
+    if (taskDefinition(of, task.name).task?.Vault)
+      await adoptVaultToken({ ...this.#directories, allocId, task: task.name }, nowMs);
     const id = `${allocId}/${task.name}/${systemRandom.uuid().slice(0, 8)}`;
     const joined = this.#networks.get(allocId);
     const network = joined

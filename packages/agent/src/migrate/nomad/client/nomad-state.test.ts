@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { readNomadState } from './nomad-state.ts';
+import { readNomadNodeMeta, readNomadState } from './nomad-state.ts';
 
 test('tasks are found with their process, their executor and their environment', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-takeover-'));
@@ -15,6 +15,7 @@ test('tasks are found with their process, their executor and their environment',
   const path = join(directory, 'state.db');
   const recorded = new URL('../../../../test/fixtures/nomad/client-state.db.gz', import.meta.url);
   writeFileSync(path, gunzipSync(readFileSync(recorded)));
+  assert.deepEqual(await readNomadNodeMeta(path), {});
   const allocs = await readNomadState(path);
   assert.deepEqual(allocs.map(({ alloc }) => alloc.JobID).sort(), ['id', 'web']);
   for (const { alloc, tasks, deploymentStatus } of allocs) {
@@ -30,4 +31,13 @@ test('tasks are found with their process, their executor and their environment',
     assert.equal(deploymentStatus?.Healthy, true);
     assert.equal(alloc.Job?.TaskGroups?.[0]?.Tasks?.[0]?.Driver, 'raw_exec');
   }
+});
+
+test('the dynamic metadata of a Nomad 1.11.3 client is found, with the keys that were unset', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'serai-takeover-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, 'state.db');
+  const recorded = new URL('../../../../test/fixtures/nomad/client-state-meta.db.gz', import.meta.url);
+  writeFileSync(path, gunzipSync(readFileSync(recorded)));
+  assert.deepEqual(await readNomadNodeMeta(path), { role: 'db', rack: null });
 });

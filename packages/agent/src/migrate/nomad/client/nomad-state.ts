@@ -113,6 +113,15 @@ export async function readNomadVolumes(path: string): Promise<NomadVolume[]> {
   return volumes;
 }
 
+/** Reads the metadata that `node meta apply` has set on a Nomad client. A null value removes a configured key. */
+export async function readNomadNodeMeta(path: string): Promise<Readonly<Record<string, string | null>>> {
+  await using file = await open(path, 'r');
+  const database = await BoltFile.open(file);
+  for await (const { key, value } of database.entries('nodemeta'))
+    if (key.toString('latin1') === 'meta') return decodeMsgpack(map(ptr(str)), value) ?? {};
+  return {};
+}
+
 async function readAlloc(database: BoltFile, id: string): Promise<NomadAlloc> {
   const values = new Map<string, Buffer>();
   const tasks: string[] = [];

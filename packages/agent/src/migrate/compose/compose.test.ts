@@ -407,6 +407,32 @@ test('files of variables as people write them', () => {
   assert.throws(() => parseEnvFile('A=1\n= 2', '.env'), /\.env:2: /);
 });
 
+test('single quotes in a file of variables are escaped as in Compose 5.5', () => {
+  const text = [
+    String.raw`A='Let\'s go!'`,
+    String.raw`B='a\\'`,
+    String.raw`C='a\\\'b'`,
+    String.raw`D='a\"b\n'`,
+  ];
+  assert.deepEqual(parseEnvFile(text.join('\n'), '.env'), {
+    A: "Let's go!",
+    B: String.raw`a\\`,
+    C: String.raw`a\\'b`,
+    D: String.raw`a\"b\n`,
+  });
+});
+
+test('backslashes in a command mean what they do in Compose 5.5', () => {
+  assert.deepEqual(commandWords(String.raw`"a\.b" "a\tb" a\nb "a\rb" 'a\tb' "a\\n"`), [
+    'a.b',
+    'a\tb',
+    'a\nb',
+    'arb',
+    'a\\tb',
+    'a\\n',
+  ]);
+});
+
 test('commands are split as by a shell, ports in every form', () => {
   assert.deepEqual(['a b && c', "a 2>/x '|'", "a '|' \\& b>c"].map(commandWords), [
     ['a', 'b'],

@@ -69,15 +69,19 @@ export function parseEnvFile(
     if (end < 0) throw new AppError('invalid', `${name}: the value of ${key} has no closing ${quote}`);
     const inner = [...quoted.slice(0, -1), quoted.at(-1)?.slice(0, end)].join('\n');
     const unescaped = inner.replace(/\\([nrt\\"$])/g, (_, char: string) => escapes[char] ?? char);
-    set(key, quote === "'" ? inner : interpolate(unescaped, scope));
+    set(key, quote === "'" ? singleQuoted(inner) : interpolate(unescaped, scope));
   }
   return values;
 }
 
-/** Returns the index of the closing quote, or -1. In double quotes, a backslash escapes it. */
+/** In single quotes, a backslash is literal unless it escapes the quote. */
+const singleQuoted = (text: string): string =>
+  text.replace(/\\./gs, (pair) => (pair[1] === "'" ? "'" : pair));
+
+/** Returns the index of the closing quote, or -1. A backslash escapes it. */
 function endOf(text: string, quote: string): number {
   for (let at = 0; at < text.length; at++) {
-    if (quote === '"' && text[at] === '\\') at += 1;
+    if (text[at] === '\\') at += 1;
     else if (text[at] === quote) return at;
   }
   return -1;

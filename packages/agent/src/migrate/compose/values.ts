@@ -45,6 +45,9 @@ export function stringMap(value: unknown): Record<string, string> {
   return Object.fromEntries(Object.entries(keyValuePairs(value)).map(([key, item]) => [key, item ?? '']));
 }
 
+/** Unlike a shell, Compose knows these escapes, and drops any other backslash in double quotes too. */
+const commandEscapes: Readonly<Record<string, string>> = { n: '\n', t: '\t' };
+
 /** Reads a Compose command: a list, or a string that is split into words. As in Compose, it ends at a shell operator. */
 export function commandWords(value: unknown): string[] {
   if (typeof value !== 'string') return stringList(value);
@@ -53,16 +56,16 @@ export function commandWords(value: unknown): string[] {
   let quote = '';
   for (let at = 0; at < value.length; at++) {
     const char = value[at] ?? '';
-    if (quote !== '') {
+    if (char === '\\' && quote !== "'") {
+      const next = value[++at] ?? '';
+      word = (word ?? '') + (commandEscapes[next] ?? next);
+    } else if (quote !== '') {
       if (char === quote) quote = '';
-      else if (char === '\\' && quote === '"' && /["\\$`]/.test(value[at + 1] ?? ''))
-        word = (word ?? '') + value[++at];
       else word = (word ?? '') + char;
     } else if (char === '"' || char === "'") {
       quote = char;
       word ??= '';
-    } else if (char === '\\') word = (word ?? '') + (value[++at] ?? '');
-    else if (/[;&|<>]/.test(char)) {
+    } else if (/[;&|<>]/.test(char)) {
       // The 2 of `2>file` belongs to the operator.
       if (char === '>' && /^\d/.test(word ?? '')) word = undefined;
       break;

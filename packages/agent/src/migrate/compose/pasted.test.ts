@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { convertCompose } from './convert.ts';
 import { convertPastedCompose, maxPastedComposeSize } from './pasted.ts';
 
 const convert = (service: string, more: { env?: string; hostname?: string; top?: string } = {}) =>
@@ -49,4 +50,11 @@ test('the notes say what a node needs for the volumes of a pasted Compose file',
   const { notes } = convert('volumes: ["data:/data"]', { top: 'volumes: {data: {}}' });
   assert.match(notes.join('\n'), /host name node1, which must allow them with plugin "docker"/);
   assert.doesNotMatch(convert('').notes.join('\n'), /must allow/);
+});
+
+test('the CLI accepts more uses of nested anchors than a pasted file may have', () => {
+  const uses = (anchor: string): string => `[${Array.from({ length: 40 }, () => `*${anchor}`).join(', ')}]`;
+  const top = `x-a: &a 1\nx-b: &b ${uses('a')}\nx-c: ${uses('b')}\n`;
+  assert.equal(convertCompose({ text: `${top}services: { a: { image: a } }`, name: 'shop' }).job, 'shop');
+  assert.throws(() => convert('', { top }), /alias count/);
 });

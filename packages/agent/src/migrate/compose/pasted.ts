@@ -5,6 +5,7 @@
 import { AppError } from '#base';
 import { convertCompose } from './convert.ts';
 import { parseEnvFile } from './env-file.ts';
+import { parseComposeYaml } from './yaml-file.ts';
 
 /** Maximum size in characters of a Compose file, and of its variables, in the web UI. Larger files need `import compose`. */
 export const maxPastedComposeSize = 32 * 1024;
@@ -12,6 +13,8 @@ export const maxPastedComposeSize = 32 * 1024;
 const maxPastedComposeExpansion = 128 * 1024;
 /** Maximum number of services in a Compose file in the web UI. */
 const maxPastedComposeServices = 50;
+/** Maximum expansion of YAML aliases in such a file. It is lower than in the CLI, because it takes the agent's time. */
+const maxPastedComposeAliases = 1_000;
 
 /** A Compose file without its directory, with what the directory and machine would otherwise supply. */
 interface PastedCompose {
@@ -47,6 +50,7 @@ export function convertPastedCompose({ text, name, env, hostname }: PastedCompos
       'invalid',
       `the input exceeds ${maxPastedComposeSize} characters, or a name 253: ${useCli}`,
     );
+  if (text.includes('*')) parseComposeYaml(text, 'compose.yaml', maxPastedComposeAliases);
   const values = parseEnvFile(env, '.env');
   const stack = convertCompose({
     text,

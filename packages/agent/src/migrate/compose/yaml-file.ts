@@ -10,10 +10,14 @@ import { isYamlMapping, type YamlMapping } from './values.ts';
  * Maximum expansion of YAML aliases in a Compose file (the parser's `maxAliasCount`). Files that expand further are
  * rejected.
  */
-const maxAliasCount = 1_000;
+const maxComposeAliases = 10_000;
 
 /** Parses a Compose file without interpolating it. @throws AppError `invalid` with the location */
-export function parseComposeYaml(text: string, filename: string): YamlMapping {
+export function parseComposeYaml(
+  text: string,
+  filename: string,
+  maxAliasCount = maxComposeAliases,
+): YamlMapping {
   const lineCounter = new LineCounter();
   const source = text.replace(/^\uFEFF/, '');
   const document = parseDocument(source, { merge: true, lineCounter, logLevel: 'error' });

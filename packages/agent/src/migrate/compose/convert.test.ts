@@ -264,3 +264,9 @@ test('text copied from a web page is rejected with its cause', () => {
   assert.throws(() => convert(text.replace(': ', ':\u00a0')), /line 1 has a no-break space/);
   assert.throws(() => convert(text.replace('shop', 'магазин')), /has no letter from a to z/);
 });
+
+test('a note says that other ports leave localhost once a port needs a host network', () => {
+  const notes = (ports: string): string => convert(`services: { a: { image: a, ports: [${ports}] } }`).notes;
+  assert.match(notes('"127.0.0.1:5432:5432", "8080:80"'), /not on localhost/);
+  assert.doesNotMatch(notes('"127.0.0.1:5432:5432"') + notes('"8080:80"'), /not on localhost/);
+});

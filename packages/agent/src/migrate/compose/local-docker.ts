@@ -107,6 +107,18 @@ export class LocalComposeProject {
     return listed.filter(({ Id }) => !this.containers.some(({ id }) => id === Id)).map(containerOf);
   }
 
+  /** Returns the paths that an image declares with VOLUME, or undefined if the daemon can't inspect it. */
+  async imageVolumes(image: string): Promise<string[] | undefined> {
+    const inspected = await this.#engine
+      .call<{ readonly Config?: { readonly Volumes?: object | null } | null }>(
+        'GET',
+        `/images/${encodeURIComponent(image)}/json`,
+        { what: `inspecting the image ${image}` },
+      )
+      .catch(() => undefined);
+    return inspected && Object.keys(inspected.Config?.Volumes ?? {});
+  }
+
   /** Stops or starts containers, as `docker compose stop` and `start` do. Nothing is removed. */
   async change(action: 'stop' | 'start', containers: readonly ComposeContainer[]): Promise<void> {
     // The order of the list is newest first, and Compose creates a service after those that it depends on.

@@ -33,6 +33,9 @@ import {
 /** Maximum number of services in a Compose project. Larger projects are rejected. */
 const maxServices = 200;
 
+const isOnAllAddresses = ({ address }: { readonly address: string }): boolean =>
+  ['', '0.0.0.0', '::'].includes(address);
+
 /** How to convert a Compose file. */
 export interface StackOptions extends ComposeVolumeOptions {
   readonly job: string;
@@ -117,6 +120,10 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
   });
   if (services.some(({ ports, network }) => ports.length > 0 && network === 'bridge'))
     remarks.push('each published port accepts both TCP and UDP');
+  if (context.hostNetworks.size > 0 && services.some(({ ports }) => ports.some(isOnAllAddresses)))
+    remarks.push(
+      "on a node with a host_network, a port without an address is published only on the node's default address, not on localhost",
+    );
   for (const name of source.leftOut)
     remarks.push(`${name}: left out, since it belongs to another profile (-profile)`);
   const unread = [...tracked.unread(), ...source.otherKeys.map((key) => [key])];

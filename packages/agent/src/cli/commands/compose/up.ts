@@ -13,6 +13,7 @@ import { monitorExit } from '../../monitor/evaluation-monitor.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 import { failedGroups } from '../../sections/placement-failures.ts';
 import { type ComposeJob, composeJobOf } from './converted-job.ts';
+import { imageVolumeNotes } from './image-volumes.ts';
 import { leftBehindByMigration, sameServiceOnSameData } from './left-behind.ts';
 import {
   composeConversionFlags,
@@ -85,7 +86,11 @@ Exits with 2, before any secret or job is written, if no node can run the job, a
       anonymousVolumes: volumes === 'docker' ? anonymousVolumesOf(existing) : [],
     });
     const converted = composeJobOf(stack, context.cwd);
-    for (const remark of stack.remarks) context.ui.output(`note  ${remark}`);
+    const lost = await imageVolumeNotes(
+      tasksOf(converted.job),
+      async (image) => await existing.local?.imageVolumes(image),
+    );
+    for (const remark of [...stack.remarks, ...lost]) context.ui.output(`note  ${remark}`);
     checkExisting(stack, { context, flags, existing });
     if (flags.bool('migrate')) checkMigration(converted.job, existing);
     if (stack.usesLocalData && !flags.has('project-name')) await checkOtherProjects(converted.job, existing);

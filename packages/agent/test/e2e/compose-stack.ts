@@ -76,6 +76,7 @@ test('an imported stack of five services runs, and they find each other', async 
   const secret = machine.file('password.txt', 's3cret');
   machine.file('.env', 'CACHE_TOKEN=warm');
   const told = await machine.ok(`import compose ${machine.file('five.yaml', compose)}`);
+  assert.match(told, /if the image declares a VOLUME that the file does not list, its data is deleted/);
   assert.match(told, /volumes \{ enabled = true \} in the config of plugin "docker", for db, worker/);
   assert.match(told, /host_network "loopback" \{ cidr = "127.0.0.1\/32" \}/);
   assert.doesNotMatch(told + readFileSync(join(machine.directory, 'five.nomad.hcl'), 'utf8'), /warm|s3cret/);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Validates the job converted from a Compose project, and lists the node settings that it needs.
 
-import type { Input, Job, JobSpec } from '@serai/api';
+import type { Input, Job, JobSpec, Task } from '@serai/api';
 import { AppError, systemRandom } from '#base';
 import { formatHcl, localFiles, parseJob } from '#jobspec';
 import type { ConvertedStack } from '#migrate';
@@ -38,6 +38,10 @@ export function composeJobOf(stack: ConvertedStack, directory: string): ComposeJ
     requirements: needs.length > 0 ? `The node's configuration must allow:${needs.join('')}` : '',
   };
 }
+
+/** Returns the tasks of all of a job's groups. */
+export const tasksOf = (job: Job | undefined): readonly Task[] =>
+  (job?.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
 
 /** The attributes of a node that allows nothing optional. */
 const strictNode = {

@@ -12,7 +12,7 @@ import type { Flags } from '../../flags.ts';
 import { monitorExit } from '../../monitor/evaluation-monitor.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 import { failedGroups } from '../../sections/placement-failures.ts';
-import { type ComposeJob, composeJobOf } from './converted-job.ts';
+import { type ComposeJob, composeJobOf, tasksOf } from './converted-job.ts';
 import { imageVolumeNotes } from './image-volumes.ts';
 import { leftBehindByMigration, sameServiceOnSameData } from './left-behind.ts';
 import {
@@ -103,9 +103,6 @@ Exits with 2, before any secret or job is written, if no node can run the job, a
     return await migrate(api, context, { local: existing.local, job: stack.job, run });
   },
 };
-
-const tasksOf = (job: Job | undefined): NonNullable<NonNullable<Job['TaskGroups']>[number]['Tasks']> =>
-  (job?.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
 
 /** Returns the Docker volumes that a job's tasks mount by name. */
 function dockerVolumesOf(job: Job | undefined): AnonymousVolume[] {

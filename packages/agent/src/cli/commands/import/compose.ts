@@ -6,7 +6,8 @@ import { dirname, join, resolve } from 'node:path';
 import { AppError, shellQuote, UsageError } from '#base';
 import type { Command, CommandContext } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
-import { composeJobOf } from '../compose/converted-job.ts';
+import { composeJobOf, tasksOf } from '../compose/converted-job.ts';
+import { imageVolumeNotes } from '../compose/image-volumes.ts';
 import { composeConversionFlags, composeConversionOptions, readComposeProject } from '../compose/project.ts';
 
 /** The `serai import compose` command. */
@@ -46,7 +47,7 @@ use "serai compose up".`,
     const { job } = composeNames({ ...source, variables, name: flags.text('name') });
     const secretsFile = join(dirname(flags.text('out')), `${job}.secrets.json`);
     const stack = convertCompose({ ...source, ...composeConversionOptions(flags), name: job, secretsFile });
-    const { hcl, requirements } = composeJobOf(stack, context.cwd);
+    const { hcl, requirements, job: parsed } = composeJobOf(stack, context.cwd);
     const secretsPath = resolve(context.cwd, secretsFile);
     if (stack.secrets !== undefined && !flags.bool('force'))
       await refuseOtherSecrets(secretsPath, stack.secrets);
@@ -58,7 +59,9 @@ use "serai compose up".`,
     }
     const say = (line: string): void =>
       out === undefined ? context.ui.error(line) : context.ui.output(line);
-    for (const remark of stack.remarks) say(`note  ${remark}`);
+    // This command does not contact Docker, so it knows no image.
+    const imageVolumes = await imageVolumeNotes(tasksOf(parsed), async () => undefined);
+    for (const remark of [...stack.remarks, ...imageVolumes]) say(`note  ${remark}`);
     if (stack.secrets !== undefined)
       say(`note  ${secretsFile} holds secret values: delete it after "serai var put"`);
     if (stack.usesLocalData) say('note  stop the Compose stack first, without removing its volumes');

@@ -76,7 +76,7 @@ const hints: readonly { readonly reason: ApiReason; readonly status?: number; re
   {
     reason: 'tls-required',
     status: 400,
-    hint: 'This port requires TLS. To use the CLI on a machine that has joined, run "serai context invite -policy=<policy> <name>" where you ran "serai up", and the "serai context join" command that it prints here. Otherwise use https:// in -address or NOMAD_ADDR, and pass -ca-cert, -client-cert and -client-key (or NOMAD_CACERT, NOMAD_CLIENT_CERT, NOMAD_CLIENT_KEY). If the cluster uses the built-in CA (tls.auto), run "serai context create -config=<its configuration>" on a server to set all of this up.',
+    hint: 'This port requires TLS. To use the CLI on a machine that has joined, run "serai context invite -policy=<policy> <name>" where you ran "serai up", and the "serai context join" command that it prints here. On a server, "serai up" shows how to do without that machine. Otherwise use https:// in -address or NOMAD_ADDR, and pass -ca-cert, -client-cert and -client-key (or NOMAD_CACERT, NOMAD_CLIENT_CERT, NOMAD_CLIENT_KEY). If the cluster uses the built-in CA (tls.auto), run "serai context create -config=<its configuration>" on a server to set all of this up.',
   },
   {
     reason: 'already-bootstrapped',

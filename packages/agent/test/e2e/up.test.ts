@@ -341,6 +341,27 @@ test('another machine’s agent joins with a token, once', async (t) => {
   );
 });
 
+test('a joined server explains how to replace a lost management token, and a used reset file does no harm', {
+  skip: withoutEtcd,
+}, async (t) => {
+  const [user, joiner] = [new Newcomer(t), new Newcomer(t)];
+  await user.ok(['up', '-no-client', ...user.place]);
+  const token =
+    /serai-1-server-\S+/.exec((await user.ok('join-token create -role server')).stdout)?.[0] ?? '';
+  const { stderr } = await joiner.ok([
+    ...['join', '-server', '-no-client', ...joiner.place, '-name=two'],
+    `${token}@${user.address}`,
+  ]);
+  const [, index] = /"echo (\d+) > \S+\/server\/acl-bootstrap-reset" on each server/.exec(stderr) ?? [];
+  assert.ok(index, stderr);
+  for (const { data } of [user, joiner]) writeFileSync(join(data, 'server/acl-bootstrap-reset'), index);
+  await joiner.ok(`up -data-dir=${joiner.data}`);
+  assert.match((await joiner.ok('acl token self')).stdout, /Type += management/);
+
+  await user.ok(`up -data-dir=${user.data}`);
+  await user.ok('acl token self');
+});
+
 test('a second server joins, and leaves again: the first goes on alone, and back to files', {
   skip: withoutEtcd,
 }, async (t) => {

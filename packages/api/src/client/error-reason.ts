@@ -6,7 +6,7 @@ import { ApiError } from './api-error.ts';
 
 const reasonTexts = {
   'acl-disabled': /ACL support disabled/,
-  'already-bootstrapped': /ACL bootstrap already done/,
+  'already-bootstrapped': /ACL bootstrap already done|Invalid bootstrap reset index/,
   'secret-in-use': /belongs to a token already/,
   'token-not-found': /ACL token not found/,
   'token-insufficient': /permission denied|token expired/i,

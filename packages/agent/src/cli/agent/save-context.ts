@@ -79,12 +79,16 @@ function tokenNeeded(
   { resetIndex, again }: { readonly resetIndex: string; readonly again: string },
 ): string {
   const need = `==> Commands on this machine need a token of the cluster. To save one: NOMAD_TOKEN=<token> ${again}`;
-  if (!existsSync(operatorTokenFile)) return need;
+  const reset = `echo ${resetIndex || '<reset index>'} > ${dataDir}/server/acl-bootstrap-reset`;
+  // Only the leader reads the file, and without a token there is no way to ask which server that is.
+  if (!existsSync(operatorTokenFile))
+    return `${need}
+    If no management token is left, run "${reset}" on each server, then "${again}" here.`;
   return `${need}
     The cluster does not know the one in ${operatorTokenFile}: it was deleted, or a snapshot of another cluster was restored.
     When no management token is left, make a new one:
       rm ${operatorTokenFile}
-      echo ${resetIndex || '<reset index>'} > ${dataDir}/server/acl-bootstrap-reset
+      ${reset}
       ${again}`;
 }
 

@@ -34,6 +34,18 @@ const expectedPages = {
   'startup order': 'guides/dependencies',
   podman: 'guides/docker',
   'docker compose': 'guides/compose',
+  'how do I view the logs': ['guides/task-logs', 'guides/jobs'],
+  'private registry': 'guides/docker',
+  'firewall ports': 'guides/operating',
+  'system requirements': 'guides/installing',
+  SSO: 'guides/acl',
+  'lost token': 'guides/acl',
+  'ssl certificate': 'guides/ingress',
+  'shell in container': 'guides/jobs',
+  'job stuck pending': 'guides/troubleshooting',
+  'no cluster leader': 'guides/troubleshooting',
+  'out of memory': 'guides/troubleshooting',
+  'crash loop': 'guides/troubleshooting',
 };
 
 const chunks = new URL('dist/assets/chunks/', import.meta.url);

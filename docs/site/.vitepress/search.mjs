@@ -4,6 +4,9 @@
 /** MiniSearch's query options. */
 export const searchOptions = {
   combineWith: 'AND',
+  // All terms must match, so drop the filler words of queries such as "how do I view the logs".
+  processTerm: (term) =>
+    /^(a|an|the|my|i|s|how|do|does|can|is|to|into|view)$/i.test(term) ? null : term.toLowerCase(),
   prefix: true,
   // In a short word, one changed letter makes a different term: "mtls" and "tls".
   fuzzy: (term) => (term.length > 5 ? 0.2 : false),

@@ -26,8 +26,17 @@ ${eachTask('string(task.config.privileged else false) matches "(?i)^(false|f|0|)
   },
   'image-digests': {
     description: 'Images must be pinned by digest, so that they cannot be replaced',
-    text: `# name@sha256:… is one image for ever, a tag is not
-${eachTask('task.config.image is not defined or task.config.image matches "@sha256:[0-9a-f]{64}$"')}`,
+    text: `# the job can supply any archive, whatever digest it names; a variable could expand to Podman's "oci-archive:"
+is_pulled = func(task) {
+  if task.driver is not "podman" {
+    return (task.config.load else "") is ""
+  }
+  return task.config.image not matches "(oci|docker)-archive:|^[^/]*\\\\$\\\\{"
+}
+
+# name@sha256:… is one image for ever, a tag is not
+${eachTask(`task.config.image is not defined or
+        (task.config.image matches "@sha256:[0-9a-f]{64}$" and is_pulled(task))`)}`,
   },
   'image-registries': {
     description: 'Images must come from the listed registries',
@@ -37,7 +46,7 @@ param registries default ["docker.io"]
 
 # a name without a registry is one of docker.io
 registry_of = func(image) {
-  parts = strings.split(image, "/")
+  parts = strings.split(strings.trim_prefix(image, "docker://"), "/")
   # a variable is only resolved on the node, and could name any registry
   if parts[0] contains "\${" {
     return "unknown"

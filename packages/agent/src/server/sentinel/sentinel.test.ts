@@ -164,6 +164,7 @@ test('the policies that come with the program: what they refuse, and what not', 
   const task = (fields: Parameters<typeof mockTask>[0], group = {}): Job =>
     mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Count: 1, Tasks: [mockTask(fields)], ...group })] });
   const image = (name: string): Job => docker({ image: name });
+  const podman = (name: string): Job => task({ Driver: 'podman', Config: { image: name } });
   const volume = (fields: Partial<VolumeRequest>) =>
     make(VolumeRequest, { Type: 'host', Source: 'data', ...fields });
   const digest = `web@sha256:${'0'.repeat(64)}`;
@@ -177,8 +178,15 @@ test('the policies that come with the program: what they refuse, and what not', 
       [docker({}), docker({ privileged: false }), task({})],
     ],
     'image-digests': [
-      [image('web:1'), image('web${env["@sha256:"]}')],
-      [image(digest), task({})],
+      [
+        image('web:1'),
+        image('web${env["@sha256:"]}'),
+        docker({ image: digest, load: 'web.tar' }),
+        podman(`oci-archive:local/${digest}`),
+        podman(` docker-archive:local/${digest}`),
+        podman(`\${NOMAD_META_i}/${digest}`),
+      ],
+      [image(digest), image(`\${NOMAD_META_i}/${digest}`), podman(`docker://${digest}`), task({})],
     ],
     'image-registries': [
       [
@@ -187,8 +195,9 @@ test('the policies that come with the program: what they refuse, and what not', 
         image('${NOMAD_META_i}'),
         image('web:${NOMAD_META_i}'),
         docker({ image: 'web:1', load: 'web.tar' }),
+        podman('docker://ghcr.io/a/web:1'),
       ],
-      [image('web:1'), image('a/web:${NOMAD_META_i}'), image('a/web'), task({})],
+      [podman('docker://a/web:1'), image('web:1'), image('a/web:${NOMAD_META_i}'), image('a/web'), task({})],
     ],
     'no-plain-secrets': [
       [task({ Env: { DB_PASSWORD: 'x' } }), task({ Env: { apiKey: 'x' } })],

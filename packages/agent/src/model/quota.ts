@@ -58,7 +58,7 @@ export function allocQuotaUsage(alloc: CountedAlloc): QuotaUsage {
 const maxUncountedDelayMs = 30_000;
 
 /** Whether a stopped allocation's job can keep its tasks running, with a shutdown delay or a poststop task. */
-function mayLinger(alloc: CountedAlloc): boolean {
+export function mayLinger(alloc: CountedAlloc): boolean {
   if (alloc.ClientStatus !== 'running' && alloc.ClientStatus !== 'pending') return false;
   const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
   const tasks = group?.Tasks ?? [];

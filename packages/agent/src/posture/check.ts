@@ -66,6 +66,8 @@ export interface ClusterFacts {
   >[];
   /** The unfinished jobs that the current rules of their namespace would reject. */
   readonly deniedJobs?: readonly Readonly<Record<'job' | 'namespace' | 'reason', string>>[];
+  /** The stopped allocations that a shutdown delay or a poststop task keeps running. */
+  readonly lingeringAllocs?: readonly LingeringAlloc[];
   /** The unfinished allocations on a node outside their job's node pool. */
   readonly misplacedAllocs?: readonly Readonly<
     Record<'id' | 'job' | 'namespace' | 'jobPool' | 'node' | 'nodePool', string>
@@ -84,6 +86,16 @@ export interface CatalogFacts {
   readonly openBootstrap?: { readonly accessorId: string | undefined } | undefined;
   /** Other catalog tokens that may write ACLs or read the gossip key. */
   readonly privilegedTokens: readonly { readonly accessorId: string; readonly description: string }[];
+}
+
+/** A stopped allocation whose job can keep its tasks running indefinitely, even after a purge. */
+export interface LingeringAlloc {
+  readonly id: string;
+  readonly job: string;
+  readonly namespace: string;
+  /** Why its namespace does not allow it, or '' if it does. */
+  readonly denial: string;
+  readonly usesRawExec: boolean;
 }
 
 /** A namespace in which someone without a management token can run raw_exec tasks. */

@@ -3,8 +3,8 @@
 
 import { parsePolicy } from '#acl';
 import { meshBypasses } from '#mesh';
-import { checkJobInNamespace } from '#model';
-import type { ClusterFacts } from '#posture';
+import { checkJobInNamespace, findTaskGroup, mayLinger } from '#model';
+import type { ClusterFacts, LingeringAlloc } from '#posture';
 import { clusterMetadata, type StateReader } from '#state';
 import { versionsInUse } from '../core/versions-in-use.ts';
 
@@ -35,6 +35,7 @@ export function auditInputFromState(state: StateReader): OfState {
         meshBypasses(job).map((found) => ({ ...found, job: job.ID, namespace: job.Namespace })),
       ),
     deniedJobs: deniedJobs(state),
+    lingeringAllocs: lingeringAllocs(state),
     sentinelPolicies: [...state.list('sentinelPolicies')],
     cas: [...state.list('pkiAuthorities')].map(({ ID, NotAfter, State }) => ({
       name: ID,
@@ -63,6 +64,22 @@ function deniedJobs(state: StateReader): NonNullable<ClusterFacts['deniedJobs']>
     );
     const reason = errors.join('; ');
     return reason === '' ? [] : [{ job: job.ID, namespace: job.Namespace, reason }];
+  });
+}
+
+/** These are found through their own index, because their job and even their namespace may be gone. */
+function lingeringAllocs(state: StateReader): LingeringAlloc[] {
+  const namespaces = new Map([...state.list('namespaces')].map((namespace) => [namespace.Name, namespace]));
+  return [...state.allocOutlines.eachInIndex('stopping', 'yes')].flatMap((alloc) => {
+    const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
+    if (!alloc.Job || !group || !mayLinger(alloc)) return [];
+    const namespace = namespaces.get(alloc.Namespace);
+    const errors = namespace
+      ? checkJobInNamespace({ ...alloc.Job, TaskGroups: [group] }, namespace)
+      : ['the namespace was deleted'];
+    const usesRawExec = (group.Tasks ?? []).some(({ Driver }) => Driver === 'raw_exec');
+    const { ID: id, JobID: job } = alloc;
+    return [{ id, job, namespace: alloc.Namespace, denial: errors.join('; '), usesRawExec }];
   });
 }
 

@@ -3,7 +3,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CatalogACL_Bootstrap, Deployment, DriverInfo, make } from '@serai/api';
+import { CatalogACL_Bootstrap, Deployment, DriverInfo, make, TaskLifecycleConfig } from '@serai/api';
+import { postureReport } from '#posture';
 import { aclCluster, mockAlloc, mockJob, mockNode, mockTask, mockTaskGroup } from '#testing';
 import { rawExecExposures } from '../acl/raw-exec.ts';
 import { bootstrapToken } from '../consul/acl/token-writes.ts';
@@ -119,4 +120,45 @@ test('a denied version is reported while a deployment has not replaced it', asyn
   assert.match(String(reasons()), /^version 0, which is still in use: used task driver "raw_exec"/);
   await writes.write('setup', (tx) => tx.put('allocs', { ...alloc, DesiredStatus: 'stop' }));
   assert.deepEqual(reasons(), []);
+});
+
+test('a stopped allocation that its namespace does not allow is reported until its tasks have ended', async (t) => {
+  const { cluster, root, value } = await aclCluster(t);
+  const { writes } = cluster.server.context;
+  // No job is stored, as after a purge.
+  const stopped = (ID: string, task: Parameters<typeof mockTask>[0], Namespace = 'default') => {
+    const group = mockTaskGroup({ Tasks: [mockTask({ Driver: 'raw_exec', ...task })] });
+    const Job = mockJob({ ID, Namespace, TaskGroups: [group] });
+    const status = { DesiredStatus: 'stop', ClientStatus: 'running' } as const;
+    return mockAlloc({ ID, Namespace, JobID: ID, Job, TaskGroup: group.Name, ...status });
+  };
+  const allocs = [
+    stopped('delay', { ShutdownDelay: 3_600e9 }),
+    stopped('gone', { Driver: 'exec', ShutdownDelay: 3_600e9 }, 'deleted'),
+    stopped('poststop', { Lifecycle: make(TaskLifecycleConfig, { Hook: 'poststop' }) }),
+    stopped('prompt', {}),
+  ];
+  const denied = () => {
+    const facts = {
+      ...auditInputFromState(cluster.state),
+      region: 'global',
+      nowMs: 0,
+      agents: [],
+      silent: [],
+    };
+    return (postureReport(facts).Findings ?? []).filter(({ Check }) => Check === 'job-denied');
+  };
+  const found = () =>
+    denied()
+      .map(({ Severity, Where }) => `${Severity} ${Where.split(' ')[1]}`)
+      .sort();
+  for (const alloc of allocs) await writes.write('setup', (tx) => tx.put('allocs', alloc));
+  assert.deepEqual(found(), ['medium gone']);
+  const Capabilities = { DisabledTaskDrivers: ['raw_exec'] };
+  await value(root, 'PUT /v1/namespace/default', { Name: 'default', Capabilities });
+  assert.deepEqual(found(), ['high delay', 'high poststop', 'medium gone']);
+  assert.match(denied()[0]?.Fix ?? '', /^serai alloc stop -no-shutdown-delay .* alloc signal -s SIGKILL /);
+  for (const alloc of allocs)
+    await writes.write('setup', (tx) => tx.put('allocs', { ...alloc, ClientStatus: 'complete' }));
+  assert.deepEqual(found(), []);
 });

@@ -180,6 +180,9 @@ const tableDefinitions = {
       /** value `yes` for those that are queued for a rolling restart or restarting */
       restarting: (alloc: AllocOutline) =>
         isAllocRestartQueued(alloc) || isAllocRestarting(alloc) ? 'yes' : undefined,
+      /** value `yes` for those that were stopped, but whose tasks still run */
+      stopping: ({ DesiredStatus, ClientStatus }: AllocOutline) =>
+        DesiredStatus !== 'run' && ['running', 'pending'].includes(ClientStatus) ? 'yes' : undefined,
     },
   },
   services: {

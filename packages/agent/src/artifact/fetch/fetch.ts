@@ -101,28 +101,35 @@ class Work {
       }
     }
     const prefix = `${bucket.key.replace(/\/$/, '')}/`;
-    await mkdir(this.#content);
-    const writer = new TreeWriter(this.#content, this.#budget);
+    const name = redactedSource(this.#source.url.href);
+    const into = join(this.scratch, 'objects');
+    await mkdir(into);
+    const writer = new TreeWriter(into, this.#budget);
     let found = 0;
     for await (const key of bucket.list(prefix)) {
       // Some stores list directories as objects.
       if (key.endsWith('/')) continue;
+      if (this.#source.checksum)
+        throw new AppError(
+          'invalid',
+          `${name} is a directory, which has no checksum: remove the checksum, or download an archive`,
+        );
       this.#budget.add('files', 1);
       const path = await writer.prepare(safeEntryPath(key.slice(prefix.length)));
       await this.#get(await bucket.request(key), path, gzipName.test(key));
       found += 1;
     }
-    const name = redactedSource(this.#source.url.href);
     if (found === 0 && mode === 'dir')
       throw new AppError(
         'invalid',
         `there is no directory ${name}: mode = "dir" is for archives and directories; for one file use "file" or "any"`,
       );
     if (found === 0) throw new AppError('unavailable', `there is neither an object nor a directory ${name}`);
+    await this.#takeDirectory(into);
   }
 
   async download(from: HttpDownloadRequest): Promise<void> {
-    const { archive, checksum, fileName } = this.#source;
+    const { archive, checksum, fileName, subdirectory } = this.#source;
     const { mode } = this.#request;
     if (mode === 'dir' && !archive)
       throw new AppError(
@@ -131,6 +138,12 @@ class Work {
       );
     const file = join(this.scratch, 'download');
     await this.#get(from, file, archive?.compression === 'gz' || gzipName.test(fileName));
+    // Checked after the request, because an S3 key that is not an object can be a directory.
+    if (!archive && subdirectory !== '')
+      throw new AppError(
+        'invalid',
+        `${redactedSource(from.url.href)} is one file: "//${subdirectory}" is for archives and directories`,
+      );
     if (checksum) await this.#verify(file, checksum);
     const name = this.#request.fileName || fileName;
     if (!archive) return await this.#takeFile(file, name);

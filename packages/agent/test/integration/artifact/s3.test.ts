@@ -90,6 +90,25 @@ test('objects and folders of a store are read with signed requests', async (t) =
   await assert.rejects(get(t, `s3::${site.url}/key`, keys), /s3::https:\/\/<host>\/<bucket>\/<key>/);
 });
 
+test('a directory rejects a checksum, and "//" selects a part of it', async (t) => {
+  const site = await openSite(t, {
+    '*': (request, response) => {
+      const url = new URL(request.url ?? '', 'http://store.test');
+      if (url.pathname === '/bucket/') response.end(listing(url.searchParams));
+      else response.writeHead(url.pathname === '/bucket/dir' ? 404 : 200).end('data');
+    },
+  });
+  const directory = `s3::${site.url}/bucket/dir`;
+  const checksum = `sha256:${createHash('sha256').update('data').digest('hex')}`;
+  for (const source of [directory, `${directory}/`])
+    await assert.rejects(get(t, source, { checksum }), /is a directory, which has no checksum/);
+  assert.deepEqual(await get(t, `${directory}/deep/b`, { checksum }), ['b']);
+  assert.deepEqual(await get(t, `${directory}//deep`, {}), ['b']);
+  assert.deepEqual(await get(t, `${directory}//de*`, {}), ['b']);
+  await assert.rejects(get(t, `${directory}//other`, {}), /"\/\/other" of .* does not exist/);
+  await assert.rejects(get(t, `${directory}/deep/b//x`, {}), /is one file: "\/\/x" is for archives/);
+});
+
 test("the node's keys go only to Amazon S3 and the operator's endpoint, and are never mixed with the job's", () => {
   const env = {
     AWS_ACCESS_KEY_ID: 'node-id',

@@ -93,7 +93,7 @@ function commandOf(
   const words = environment.conceal(commandWords(service['command']));
   const isCleared = (key: string): boolean =>
     service[key] !== undefined && service[key] !== null && commandWords(service[key]).join('') === '';
-  // The driver cannot clear the image's entrypoint, but the command can replace it.
+  // The command replaces the image's entrypoint, which also works on clients that ignore `entrypoint = []`.
   if (isCleared('entrypoint') && words.length > 0) return [...attribute('entrypoint', words)];
   for (const key of ['entrypoint', 'command'].filter(isCleared))
     remark(`the empty "${key}" is left out: the image's own applies`);

@@ -80,6 +80,17 @@ test('limits: cpu is a share unless it is to be hard, memory may have a soft and
   assert.equal(requestOf({ cpu_hard_limit: true, cpu_cfs_period: 10_000 }).host['CpuQuota'], 2_500);
 });
 
+test("an empty entrypoint clears the image's, and a missing one keeps it", () => {
+  assert.deepEqual(requestOf({ entrypoint: [], command: 'run' })['Entrypoint'], []);
+  assert.deepEqual(requestOf({ entrypoint: ['/init'] })['Entrypoint'], ['/init']);
+  for (const config of [{}, { entrypoint: null }]) assert.equal('Entrypoint' in requestOf(config), false);
+});
+
+test('extra hosts are sent as name:address, whichever separator the job uses', () => {
+  const { host } = requestOf({ extra_hosts: ['a=10.0.0.1', 'b:fd00::1', 'c=[fd00::2]', 'd:host-gateway'] });
+  assert.deepEqual(host['ExtraHosts'], ['a:10.0.0.1', 'b:fd00::1', 'c:fd00::2', 'd:host-gateway']);
+});
+
 test('ports and resolver come from the network block; the older port_map tells the task as well', () => {
   const bound = [{ HostIp: '10.0.0.1', HostPort: '25000' }];
   const { host } = requestOf({ ports: ['http'] });

@@ -42,7 +42,7 @@ export function containerCreateRequest(input: CreateInput): Readonly<Record<stri
   return {
     Image: input.image,
     ...(command.length > 0 ? { Cmd: command } : {}),
-    ...(config.entrypoint.length > 0 ? { Entrypoint: config.entrypoint } : {}),
+    ...(config.entrypoint === null ? {} : { Entrypoint: config.entrypoint }),
     Env: Object.entries({ ...task.env, ...network.env }).map(([name, value]) => `${name}=${value}`),
     User: task.userName,
     WorkingDir: config.work_dir,

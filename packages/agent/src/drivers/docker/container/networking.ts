@@ -2,7 +2,7 @@
 // Builds a container's network settings: the group's network, the host's, none, or a Docker network. Pure.
 
 import { AppError } from '#base';
-import { type DockerTaskConfig, groupNetworkProblems, throwConfigProblems } from '#model';
+import { type DockerTaskConfig, groupNetworkProblems, splitExtraHost, throwConfigProblems } from '#model';
 import type { TaskStart } from '../../contract.ts';
 import { containerPorts, type PortBindings } from './ports.ts';
 
@@ -29,7 +29,9 @@ export function containerNetworking(config: DockerTaskConfig, task: TaskStart): 
     DnsSearch: config.dns_search_domains.length > 0 ? config.dns_search_domains : (task.dns?.Searches ?? []),
     DnsOptions: config.dns_options.length > 0 ? config.dns_options : (task.dns?.Options ?? []),
   };
-  const host = { NetworkMode: mode, ExtraHosts: config.extra_hosts };
+  // Docker's CLI also takes `name=address`, but its API takes only `name:address`.
+  const extraHosts = config.extra_hosts.map(splitExtraHost).map(({ name, address }) => `${name}:${address}`);
+  const host = { NetworkMode: mode, ExtraHosts: extraHosts };
   if (mode.startsWith('container:'))
     return { container: {}, host: { NetworkMode: mode }, networkingConfig: {}, env: {} };
   if (shares || mode === 'none')

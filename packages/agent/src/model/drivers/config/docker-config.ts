@@ -6,6 +6,7 @@ import {
   blockField,
   blockListField,
   boolField,
+  type ConfigField,
   type ConfigOf,
   type ConfigProblem,
   checkedField,
@@ -71,11 +72,14 @@ const deviceFields = {
   cgroup_permissions: stringField('rwm'),
 };
 
+/** An empty list clears the image's entrypoint. Null, the default, keeps it. */
+const entrypointField: ConfigField<readonly string[] | null> = { ...stringListField(), fallback: null };
+
 const fields = {
   image: checkedField(stringField(), (image) => (image.trim() === '' ? undefined : dockerImageError(image))),
   command: stringField(),
   args: stringListField(),
-  entrypoint: stringListField(),
+  entrypoint: entrypointField,
   ports: stringListField(),
   port_map: checkedField(stringMapField(), portMapError),
   auth: blockField(`"auth" in ${configLabel}`, {

@@ -86,10 +86,11 @@ const pathField = (key: string): ConfigField<string> =>
       : `"${key}" must be an absolute path, not ${quoted(path)}`,
   );
 
-/** Older versions of Nomad's plugin take one string. */
-const entrypointField: ConfigField<readonly string[]> = {
-  ...stringListField(),
-  read: (value) => stringListField().read(typeof value === 'string' ? [value].filter(Boolean) : value),
+/** Older versions of Nomad's plugin take one string, which is empty if it is not set. */
+const entrypointField: ConfigField<readonly string[] | null> = {
+  ...dockerTaskSchema.fields.entrypoint,
+  read: (value) =>
+    value === '' ? null : stringListField().read(typeof value === 'string' ? [value] : value),
 };
 
 const fields = {

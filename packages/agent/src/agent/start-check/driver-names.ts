@@ -34,6 +34,9 @@ export function checkDriverNames({ drivers, client }: Pick<AgentOptions, 'driver
   if (!client) return [];
   // A warning, because the map also carries options of other plugins.
   const misspelledKeys = Object.keys(client.options).flatMap((key) => {
+    // Nomad still maps these deprecated options to plugin settings.
+    const plugin = /^(docker)\.|^driver\.(raw_exec)\./.exec(key)?.slice(1).find(Boolean);
+    if (plugin) return [`client.options "${key}" has no effect; use plugin "${plugin}" { config { … } }`];
     const meant = knownOptions.includes(key) ? undefined : closestMatch(key, knownOptions);
     return meant === undefined ? [] : [`client.options "${key}" has no effect; did you mean "${meant}"?`];
   });

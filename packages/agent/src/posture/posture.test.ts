@@ -381,3 +381,32 @@ test('a policy that an interpolated bind name can match is in use', () => {
     }).includes('policy-unused');
   assert.deepEqual([isUnused('team-a'), isUnused('other')], [false, true]);
 });
+
+test('every capability of the anonymous policy is reported', () => {
+  for (const [block, capability, check] of [
+    ['namespace "a"', 'read-logs', 'anonymous-reads'],
+    ['namespace "a"', 'host-volume-read', 'anonymous-reads'],
+    ['namespace "a"', 'alloc-lifecycle', 'anonymous-writes'],
+    ['namespace "a"', 'host-volume-delete', 'anonymous-writes'],
+    ['host_volume "a"', 'mount-readwrite', 'anonymous-writes'],
+    ['operator', 'snapshot-save', 'anonymous-writes'],
+  ]) {
+    const rules = `${block} { capabilities = ["${capability}"] }`;
+    assert.deepEqual(found(withPolicy('anonymous', rules)), [check], rules);
+  }
+});
+
+test('an anonymous policy that only denies is not reported', () => {
+  for (const rules of [
+    'namespace "a" { policy = "deny" }',
+    'namespace "a" { capabilities = ["deny"] }',
+    'node { policy = "deny" }',
+  ])
+    assert.deepEqual(found(withPolicy('anonymous', rules)), [], rules);
+  for (const rules of [
+    'namespace "a" { policy = "read" }',
+    'node { policy = "read" }',
+    'plugin { policy = "list" }',
+  ])
+    assert.deepEqual(found(withPolicy('anonymous', rules)), ['anonymous-reads'], rules);
+});

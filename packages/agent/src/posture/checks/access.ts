@@ -26,16 +26,9 @@ function ofPolicies(
 
 const apply = ({ Name }: Policy): string => `serai acl policy apply ${Name} <narrower policy file>`;
 const matchesAll = (pattern = ''): boolean => /^\*+$/.test(pattern);
-const writing = [
-  'submit-job',
-  'register-job',
-  'revert-job',
-  'deregister-job',
-  'purge-job',
-  'alloc-exec',
-  'dispatch-job',
-  'scale-job',
-];
+/** Whether a capability changes nothing. Any other counts as a write, so that new ones are reported by default. */
+const onlyReads = (capability: string): boolean =>
+  /(^|-)(read|list|readonly)(-|$)/.test(capability) || ['parse-job', 'plan-job'].includes(capability);
 const usedPolicies = ({ tokens, roles, bindingRules, policies }: ClusterFacts): ReadonlySet<string> =>
   new Set([
     ...tokens.flatMap(({ Policies }) => Policies ?? []),
@@ -70,8 +63,9 @@ export const accessChecks: readonly SecurityCheck[] = [
     title: 'Anonymous requests cannot write',
     why: 'anyone on the network can make these changes',
     find: ofPolicies(
-      (rule, { Name }) => Name === 'anonymous' && ['write', ...writing].some((word) => rule.grants.has(word)),
-      (block, policy) => ({ what: `without a token, ${block} may be changed`, fix: apply(policy) }),
+      // `snapshot-save` is reported here too, because a snapshot holds the data of all namespaces.
+      (rule, { Name }) => Name === 'anonymous' && ![...rule.grants].every(onlyReads),
+      (block, policy) => ({ what: `without a token, ${block} allows privileged calls`, fix: apply(policy) }),
     ),
   },
   {
@@ -80,8 +74,7 @@ export const accessChecks: readonly SecurityCheck[] = [
     title: 'Anonymous requests cannot read',
     why: 'job files reveal what runs where',
     find: ofPolicies(
-      (rule, { Name }) =>
-        Name === 'anonymous' && ['read', 'read-job', 'list-jobs'].some((word) => rule.grants.has(word)),
+      (rule, { Name }) => Name === 'anonymous' && [...rule.grants].some(onlyReads),
       (block, policy) => ({ what: `without a token, ${block} may be read`, fix: apply(policy) }),
     ),
   },

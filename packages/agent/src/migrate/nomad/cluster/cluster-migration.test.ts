@@ -45,6 +45,8 @@ class Clusters {
   objects: readonly (readonly [string, object])[] = [];
   /** The allocations on the new servers after the import. */
   outcomes: Readonly<Record<string, AllocOutcome>> = { 1: 'running' };
+  /** The job version of allocation 1 on the new servers. */
+  jobVersion = 0;
   replaced: string[] = [];
   /** The state of the new servers in each snapshot that was saved. */
   saved: string[] = [];
@@ -86,6 +88,7 @@ class Clusters {
       },
       bundle: async () => this.objects.map((each) => Buffer.from(JSON.stringify(each))),
       replaceAlloc: async (node, id) => void this.replaced.push(`${node.id}/${id}`),
+      jobVersions: async () => new Map([['1', 0]]),
       servers: async ({ id }) => this.servers.get(id) ?? [],
       setServers: ({ id }, servers) => this.#change({ servers: new Map([...this.servers, [id, servers]]) }),
     };
@@ -103,6 +106,7 @@ class Clusters {
       restore: () => this.#change({ own: 'empty' }),
       knows: async () => this.own === 'imported',
       reach: async () => this.onSwitch(),
+      jobVersions: async () => new Map([['1', this.jobVersion]]),
       allocations: async () => new Map(this.own === 'imported' ? Object.entries(this.outcomes) : []),
     };
   }
@@ -295,4 +299,23 @@ test('a rollback saves the state of the new servers before it discards it', asyn
   await back();
   assert.deepEqual(clusters.saved, ['empty', 'imported']);
   assert.match(clusters.output, /not copied back: .+-undone-\d+\.snap has them/);
+});
+
+test('a rollback changes nothing until the allocations that were updated in place are stopped', async (t) => {
+  const { clusters, run, back } = scene(t);
+  await run();
+  clusters.jobVersion = 1;
+  await assert.rejects(back(), /nothing was rolled back: .+"serai alloc stop".+\n {2}1$/);
+  assert.equal(clusters.changes, changesOfAll);
+  clusters.outcomes = { 1: 'stopped' };
+  await back();
+  assert.deepEqual(clusters.replaced, ['a/1']);
+});
+
+test('a rollback reports the allocations that the new servers have garbage collected', async (t) => {
+  const { clusters, run, back } = scene(t);
+  await run();
+  clusters.outcomes = {};
+  await back();
+  assert.match(clusters.output, /NOW {2}allocation 1 on a was garbage collected/);
 });

@@ -23,6 +23,7 @@ export async function rollBackClusterMigration(
     say('There is nothing to roll back.');
     return;
   }
+  if (imported === 'done') await refuseUpdatedAllocs(dependencies);
   const moved = old.facts.nodes.filter(({ id }) => clients[id] !== undefined);
   for (const node of moved) {
     await old.setServers(node, clients[node.id] ?? old.facts.rpc);
@@ -62,6 +63,26 @@ export async function rollBackClusterMigration(
 }
 
 /**
+ * A Nomad client keeps the copy of an allocation that has the highest index, even across restarts. After an in-place update
+ * by the new servers, the old ones could never stop that allocation, nor verify its workload identity.
+ */
+async function refuseUpdatedAllocs({ old, own }: ClusterMigrationDependencies): Promise<void> {
+  const [before, now, outcomes] = await Promise.all([
+    old.jobVersions(),
+    own.jobVersions(),
+    own.allocations(),
+  ]);
+  const updated = [...before].flatMap(([id, version]) =>
+    outcomes.get(id) === 'running' && now.get(id) !== version ? [id] : [],
+  );
+  if (updated.length === 0) return;
+  throw new AppError(
+    'conflict',
+    `nothing was rolled back: the new servers have updated these allocations in place, so the old servers could no longer stop them or verify their identities. Stop each on the new servers with "serai alloc stop", wait until it is complete, and repeat -undo, which has Nomad replace them:\n  ${updated.join('\n  ')}`,
+  );
+}
+
+/**
  * Handles the allocations that started or ended under the new servers. A Nomad client never reports an allocation that it
  * has stopped to the old servers, which would list it as running forever.
  */
@@ -75,6 +96,10 @@ async function reconcileAllocs({ old, own, say }: ClusterMigrationDependencies):
     const what = `allocation ${id.slice(0, 8)} on ${node.name}`;
     if (outcome === 'finished')
       say(`  NOW  ${what} has finished, but Nomad lists it as running: stop its job, or it may run again`);
+    if (outcome === undefined)
+      say(
+        `  NOW  ${what} was garbage collected after the import, but Nomad lists it as running: stop its job if it has finished, or it may run again`,
+      );
     if (outcome !== 'stopped') return;
     try {
       await old.replaceAlloc(node, id);

@@ -53,6 +53,10 @@ export async function openMigrationSource(
       const isBatch = memberOf(alloc?.['Job'], 'Type') === 'batch';
       await api.put(`allocation/${id}/stop?${query}${isBatch ? '&reschedule=true' : ''}`);
     },
+    jobVersions: async () => {
+      const stubs = await api.list('allocations?namespace=*&task_states=false');
+      return new Map(stubs.map((stub) => [stringOf(stub['ID']), Number(stub['JobVersion'])]));
+    },
     isReady: async ({ id }) => (await api.find<Json>(`node/${id}`))?.['Status'] === 'ready',
     heartbeatAgeMs: async (node) => {
       const stats = memberOf(await (await agentOf(node)).find('agent/self'), 'stats');
@@ -145,6 +149,10 @@ export async function openMigrationTarget(client: ApiClient): Promise<MigrationT
     allocations: async () => {
       const stubs = await client.value(routes.allocations.list, { options: { namespace: '*' } });
       return new Map((stubs ?? []).map((stub) => [stub.ID, outcomeOf(stub)]));
+    },
+    jobVersions: async () => {
+      const stubs = await client.value(routes.allocations.list, { options: { namespace: '*' } });
+      return new Map((stubs ?? []).map((stub) => [stub.ID, stub.JobVersion]));
     },
   };
 }

@@ -21,6 +21,8 @@ export interface MigrationSource {
   heartbeatAgeMs(node: NomadNode): Promise<number>;
   /** Replaces an allocation that its client has stopped under the new servers. Rejects if it is still running there. */
   replaceAlloc(node: NomadNode, allocId: string): Promise<void>;
+  /** Returns the job version of each allocation, by ID. */
+  jobVersions(): Promise<ReadonlyMap<string, number>>;
 }
 
 /** The state of an allocation on the new servers. `finished` ran to completion; `stopped` failed, was lost or was told to stop. */
@@ -43,6 +45,8 @@ export interface MigrationTarget {
   reach(node: NomadNode): Promise<void>;
   /** Returns the state of each allocation, by ID. */
   allocations(): Promise<ReadonlyMap<string, AllocOutcome>>;
+  /** Returns the job version of each allocation, by ID. */
+  jobVersions(): Promise<ReadonlyMap<string, number>>;
 }
 
 /** The two clusters, the journal and the progress output of a cluster migration. */

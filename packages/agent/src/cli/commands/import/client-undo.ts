@@ -2,7 +2,7 @@
 // `import client -undo`: returns the tasks to the Nomad client.
 
 import { join } from 'node:path';
-import { nullLogger, systemClock } from '#base';
+import { nullLogger, shellQuote, systemClock } from '#base';
 import type { CompiledConfig } from '#config';
 import type { RollbackTask } from '#migrate';
 import { agentBuildContext } from '../../agent/run-agent.ts';
@@ -29,6 +29,10 @@ export async function undoClientImport(context: CommandContext, options: UndoOpt
   const directories = { dataDir, stateDir, allocRoot: config.client.allocDir || join(dataDir, 'alloc') };
   using rollback = await NomadClientRollback.inspect(directories);
   for (const task of rollback.running) ui.output(lineOf(task, restart));
+  for (const { allocId, namespace, job, task } of rollback.finished)
+    ui.output(
+      `  NOW  ${allocId.slice(0, 8)} ${job}/${task} has ended since the migration, and Nomad would run it again. To prevent that, before you start Nomad: serai job stop -purge -namespace=${namespace} ${shellQuote(job)} && serai system gc`,
+    );
   const own = rollback.running.filter(({ isNomads }) => !isNomads).length;
   if (own > 0 && !restart) {
     ui.output(

@@ -39,6 +39,14 @@ export interface RollbackTask {
   readonly stop: { readonly signal: string; readonly timeoutMs: number };
 }
 
+/** A batch task that has ended since the migration, but is running according to Nomad's database. */
+interface FinishedTask {
+  readonly allocId: string;
+  readonly namespace: string;
+  readonly job: string;
+  readonly task: string;
+}
+
 /** What a rollback needs to stop the tasks that Nomad does not know. */
 interface RollbackDependencies {
   readonly drivers: DriverRegistry;
@@ -53,11 +61,19 @@ interface RollbackDependencies {
  */
 export class NomadClientRollback implements Disposable {
   readonly running: readonly RollbackTask[];
+  /** Nomad runs these again, unless the servers have forgotten their allocations. */
+  readonly finished: readonly FinishedTask[];
   readonly #directories: ClientDirectories;
   readonly #lock: DirectoryLock;
 
-  private constructor(directories: ClientDirectories, running: readonly RollbackTask[], lock: DirectoryLock) {
-    this.running = running;
+  private constructor(
+    directories: ClientDirectories,
+    records: readonly AllocRecord[],
+    allocs: readonly NomadAlloc[],
+    lock: DirectoryLock,
+  ) {
+    this.running = rollbackTasks(records, allocs);
+    this.finished = finishedBatchTasks(allocs, this.running);
     this.#directories = directories;
     this.#lock = lock;
   }
@@ -73,7 +89,7 @@ export class NomadClientRollback implements Disposable {
     const allocs = await readNomadState(path);
     const lock = await DirectoryLock.acquire(nodeDisk, dataDir);
     const { records } = await new AllocStore({ stateDir }, { log: nullLogger }).load();
-    return new NomadClientRollback(directories, rollbackTasks(records, allocs), lock);
+    return new NomadClientRollback(directories, records, allocs, lock);
   }
 
   [Symbol.dispose](): void {
@@ -133,6 +149,21 @@ function rollbackTasks(
       const { ID: allocId, JobID: job } = alloc;
       return [{ allocId, job, task, driver: record.driver, pid, isNomads, record, stop }];
     }),
+  );
+}
+
+/** Lists the batch tasks that were running when Nomad stopped, and are not running now. */
+export function finishedBatchTasks(
+  allocs: readonly NomadAlloc[],
+  running: readonly Pick<RollbackTask, 'allocId' | 'task'>[],
+): readonly FinishedTask[] {
+  const live = new Set(running.map(({ allocId, task }) => `${allocId}/${task}`));
+  return allocs.flatMap(({ alloc: { ID, Namespace, JobID, Job }, tasks }) =>
+    Job?.Type === 'batch' || Job?.Type === 'sysbatch'
+      ? tasks
+          .filter(({ name, driver }) => driver !== null && !live.has(`${ID}/${name}`))
+          .map(({ name }) => ({ allocId: ID, namespace: Namespace, job: JobID, task: name }))
+      : [],
   );
 }
 

@@ -81,6 +81,34 @@ test('allocations stay as they are, and the same job again replaces nothing', as
   assert.deepEqual(Data?.Items, { password: 'x' });
 });
 
+test('the tags of job versions are kept', async (t) => {
+  const own = await TestCluster.start(t);
+  const version = (Version: number, Name: string) => ({
+    ...mockJob({ ID: 'web' }),
+    ...{ Version, CreateIndex: 1, VersionTag: { Name, Description: '', TaggedTime: 1 } },
+  });
+  await send(own, [
+    ['cluster', { Region: 'global', Index: 5_000 }],
+    ['job', version(1, 'latest')],
+    ['version', version(0, 'golden')],
+  ]);
+  assert.equal(own.job('web').VersionTag?.Name, 'latest');
+  const tags = [...own.state.list('jobVersions')].map(({ Tag }) => Tag?.Name);
+  assert.deepEqual(tags.sort(), ['golden', 'latest']);
+});
+
+test('an auth method whose client secret Nomad has redacted is reported', async (t) => {
+  const own = await TestCluster.start(t);
+  const method = (Name: string, OIDCClientSecret: string): Line => [
+    'authMethod',
+    { Name, Type: 'OIDC', Config: { OIDCClientSecret } },
+  ];
+  const cluster: Line = ['cluster', { Region: 'global', Index: 5_000 }];
+  const { Remarks } = await send(own, [cluster, method('sso', 'redacted'), method('older', 'x')], true);
+  assert.equal(Remarks?.length, 1);
+  assert.match(Remarks?.[0] ?? '', /client secret of auth method "sso"/);
+});
+
 test('an imported node says its secret once; nobody speaks for it after that', async (t) => {
   const { lines } = await oldCluster(t);
   const own = await TestCluster.start(t);

@@ -126,8 +126,8 @@ async function jobRemarks(context: ImportContext, tx: Tx, jobs: readonly Job[]):
   return remarks;
 }
 
-/** Returns warnings about policies, tokens and locks that will not work after the import. */
-function remarksOn({ policy, token, variable }: ImportedObjects): string[] {
+/** Returns warnings about policies, tokens, auth methods and locks that will not work after the import. */
+function remarksOn({ policy, token, authMethod, variable }: ImportedObjects): string[] {
   const unreadable = policy.flatMap(({ Name, Rules }) => {
     try {
       parsePolicy(Rules, { name: Name });
@@ -143,5 +143,12 @@ function remarksOn({ policy, token, variable }: ImportedObjects): string[] {
   const locks = variable.flatMap(({ Namespace, Path, Lock }) =>
     Lock ? [`the lock on variable ${Namespace}/${Path} is released: its holder must acquire it again`] : [],
   );
-  return [...unreadable, ...tokens, ...locks];
+  const logins = authMethod.flatMap(({ Name, Config }) =>
+    Config?.OIDCClientSecret === 'redacted'
+      ? [
+          `Nomad does not reveal the client secret of auth method "${Name}": logins with it fail until you set OIDCClientSecret again with "serai acl auth-method update -config"`,
+        ]
+      : [],
+  );
+  return [...unreadable, ...tokens, ...logins, ...locks];
 }

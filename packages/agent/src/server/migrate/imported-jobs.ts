@@ -21,6 +21,7 @@ const serverFields = [
   'StatusDescription',
   'Stable',
   'Version',
+  'VersionTag',
   'SubmitTime',
   'CreateIndex',
   'ModifyIndex',

@@ -104,7 +104,8 @@ function importedNode(node: Node): Node {
 }
 
 function putJobs(tx: Tx, of: ImportedObjects, { jobs, versions, nowIso }: PreparedRows): void {
-  for (const job of [...versions, ...jobs]) tx.put('jobVersions', jobVersionOf(job));
+  for (const job of [...versions, ...jobs])
+    tx.put('jobVersions', jobVersionOf(job, { tag: job.VersionTag ?? null }));
   for (const summary of of.summary) tx.put('jobSummaries', summary);
   for (const job of jobs) {
     tx.put('jobs', job);

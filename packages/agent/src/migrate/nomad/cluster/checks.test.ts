@@ -50,6 +50,10 @@ test('a cluster that can be taken over has nothing to mend', () => {
   assert.equal(found('note', {}), '');
 });
 
+test('the issuer of workload identities is named', () => {
+  assert.match(found('note', { oidcIssuer: 'https://a.test' }), /oidc_issuer = "https:\/\/a.test"/);
+});
+
 test('clients that drain when their agent stops are named', () => {
   const reach = [true, false].map((drainsOnShutdown, index) => ({
     node: { name: `c${index}` } as NomadNode,

@@ -102,6 +102,12 @@ function ownFindings(old: NomadInventory, own: TargetSettings): PreflightFinding
     found.push(
       note('the new servers have ACLs, the old cluster has none: from now on requests need a token'),
     );
+  if (old.oidcIssuer)
+    found.push(
+      note(
+        `the old servers set oidc_issuer = "${old.oidcIssuer}": make sure that the new ones do, too, or renewed workload identities lose their issuer`,
+      ),
+    );
   if (old.tls && own.rpcTls === 'off')
     found.push(
       stop('the old clients use TLS, the new servers do not: give them the tls block of the old servers'),

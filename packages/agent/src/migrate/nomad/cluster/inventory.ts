@@ -38,6 +38,8 @@ export interface NomadInventory {
   readonly tokenType: string;
   /** RPC uses TLS. */
   readonly tls: boolean;
+  /** The `iss` claim of workload identities, if the servers set one. */
+  readonly oidcIssuer?: string;
   readonly nodes: readonly NomadNode[];
   /** The full definition of every job. */
   readonly jobs: readonly Json[];
@@ -75,6 +77,7 @@ export async function readInventory(api: NomadApi): Promise<NomadInventory> {
     acls,
     tokenType: stringOf(token?.['Type']),
     tls: memberOf(memberOf(config, 'TLSConfig'), 'EnableRPC') === true,
+    oidcIssuer: stringOf(memberOf(memberOf(config, 'Server'), 'OIDCIssuer')),
     nodes: nodes.flatMap((node) => (node ? [nodeOf(node)] : [])),
     jobs: jobs.flatMap((job) => (job ? [job] : [])),
     running: runningOf(allocs),

@@ -7,7 +7,13 @@ export { type ComposeProject, composeNames, convertCompose } from './compose/con
 export { hostVolumePrefix } from './compose/files.ts';
 export { type ComposeContainer, LocalComposeProject } from './compose/local-docker.ts';
 export { convertPastedCompose } from './compose/pasted.ts';
-export { defaultComposeFiles, maxComposeBytes, projectFiles, readProjectEnv } from './compose/project.ts';
+export {
+  composeEnvFiles,
+  defaultComposeFiles,
+  maxComposeBytes,
+  projectFiles,
+  readProjectEnv,
+} from './compose/project.ts';
 export type { AnonymousVolume } from './compose/service-context.ts';
 export type { ConvertedStack } from './compose/stack.ts';
 export { runAdopter, startAdopter, stopAdopter } from './nomad/client/adopter-process.ts';

@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // The entry point of the Compose converter: from text to a job file. It does no I/O of its own.
 
+import { parseDuration } from '@serai/api';
 import { AppError } from '#base';
 import { type ComposeFile, type ComposeText, composeNameIn, readCompose } from './document.ts';
 import { composeJobName, composeProjectName } from './project.ts';
 import type { ComposeProjectFiles } from './service-context.ts';
 import { type ConvertedStack, convertStack, type StackOptions } from './stack.ts';
+import { scalarString } from './values.ts';
+
+/** The default `max_kill_timeout` of a client, in nanoseconds. */
+const defaultKillCapNs = 30e9;
 
 /** A Compose project to convert. Only `text` is required, as for a file that was pasted. */
 export interface ComposeProject extends Partial<Omit<StackOptions, 'job' | 'project' | 'files'>> {
@@ -69,7 +74,18 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
   const defaults = { hostname: '', secretsFile: `${job}.secrets.json`, allowEgress: false };
   const stack = convertStack(file, { ...defaults, ...source, job, project, files });
   const empty = [...missing].map((name) => `the variable ${name} has no value: it is empty`);
-  return { ...stack, remarks: [...empty, ...stack.remarks] };
+  return { ...stack, remarks: [...empty, ...stack.remarks, ...gracePeriodRemarks(file)] };
+}
+
+function gracePeriodRemarks({ services }: ComposeFile): string[] {
+  return Object.entries(services).flatMap(([name, service]) => {
+    const period = scalarString(service['stop_grace_period']) ?? '';
+    return (parseDuration(period) ?? 0) > defaultKillCapNs
+      ? [
+          `${name}: is killed 30s after its stop signal, unless the node sets max_kill_timeout = "${period}" or more in its client block`,
+        ]
+      : [];
+  });
 }
 
 function withoutFiles(values: Readonly<Record<string, string | undefined>>): ComposeProjectFiles {

@@ -51,12 +51,35 @@ export function defaultComposeFiles(directory: string, variables: Variables): st
   return [name, ...overrides.filter(exists).slice(0, 1)];
 }
 
-/** Returns a Compose project's variables: `env` over those in `envFile` or, without one, in its optional `.env`. */
-export function readProjectEnv(directory: string, envFile: string | undefined, env: Variables): Variables {
-  const path = envFile ?? resolve(directory, '.env');
+/**
+ * Returns a Compose project's variables: `env` over those in `envFiles`, of which later ones win, or without any over
+ * those in its optional `.env`.
+ */
+export function readProjectEnv(
+  directory: string,
+  envFiles: readonly string[] | undefined,
+  env: Variables,
+): Variables {
+  const dotEnv = resolve(directory, '.env');
+  const isDisabled = /^(1|t|true)$/i.test(env['COMPOSE_DISABLE_ENV_FILE'] ?? '');
   // A Python virtual environment is often a directory of this name.
-  if (envFile === undefined && !statSync(path, { throwIfNoEntry: false })?.isFile()) return env;
-  return { ...parseEnvFile(readText(path), path, env), ...env };
+  const hasDotEnv = !isDisabled && statSync(dotEnv, { throwIfNoEntry: false })?.isFile();
+  const texts: string[] = [];
+  let values = env;
+  for (const path of envFiles ?? (hasDotEnv ? [dotEnv] : [])) {
+    const text = readText(path);
+    // Parsed alone for the line numbers of errors, and together because a line sees the latest value before it.
+    parseEnvFile(text, path, values);
+    texts.push(text);
+    values = { ...parseEnvFile(texts.join('\n'), path, env), ...env };
+  }
+  return values;
+}
+
+/** Returns the env files that replace a Compose project's `.env`: those `given`, or else those in COMPOSE_ENV_FILES. */
+export function composeEnvFiles(cwd: string, given: readonly string[], env: Variables): string[] | undefined {
+  const names = (given.length > 0 ? given : (env['COMPOSE_ENV_FILES'] ?? '').split(',')).filter(Boolean);
+  return names.length > 0 ? names.map((name) => resolve(cwd, name)) : undefined;
 }
 
 function readText(path: string): string {

@@ -25,7 +25,11 @@ export const composeProjectFlags = {
     hint: 'name',
     help: 'Name of the project and its job. Default: the name in the file, or else its directory.',
   },
-  'env-file': { kind: 'text', hint: 'path', help: 'File to read instead of .env.' },
+  'env-file': {
+    kind: 'list',
+    hint: 'path',
+    help: 'File to read instead of .env. Later files override earlier ones. Default: COMPOSE_ENV_FILES.',
+  },
 } as const satisfies FlagSpecs;
 
 /** The flags that decide how a Compose project is converted to a job. */
@@ -49,12 +53,13 @@ export async function readComposeProject(
   flags: Flags,
   paths: readonly string[],
 ): Promise<ComposeProject> {
-  const { defaultComposeFiles, maxComposeBytes, projectFiles, readProjectEnv } = await import('#migrate');
+  const { composeEnvFiles, defaultComposeFiles, maxComposeBytes, projectFiles, readProjectEnv } =
+    await import('#migrate');
   const { cwd } = context;
-  const envFile = flags.text('env-file') ? resolve(cwd, flags.text('env-file')) : undefined;
+  const envFiles = composeEnvFiles(cwd, flags.list('env-file'), context.env);
   const given = flags.declares('project-name') ? flags.text('project-name') : '';
   const env = given ? { ...context.env, COMPOSE_PROJECT_NAME: given } : context.env;
-  const names = paths.length > 0 ? paths : defaultComposeFiles(cwd, readProjectEnv(cwd, envFile, env));
+  const names = paths.length > 0 ? paths : defaultComposeFiles(cwd, readProjectEnv(cwd, envFiles, env));
   const texts = [];
   for (const name of names)
     try {
@@ -65,7 +70,7 @@ export async function readComposeProject(
     }
   const [first = { text: '' }, ...overrides] = texts;
   const directory = dirname(resolve(cwd, names[0] ?? '-'));
-  const variables = readProjectEnv(directory, envFile, env);
+  const variables = readProjectEnv(directory, envFiles, env);
   const files = projectFiles(directory, variables);
   return { ...first, overrides, variables, files, directoryName: basename(directory) };
 }

@@ -46,6 +46,15 @@ const expectedPages = {
   'no cluster leader': 'guides/troubleshooting',
   'out of memory': 'guides/troubleshooting',
   'crash loop': 'guides/troubleshooting',
+  'memory limit': 'guides/jobs',
+  'resource limits': 'guides/jobs',
+  replicas: 'guides/jobs',
+  timezone: 'guides/jobs',
+  namespace: 'guides/namespaces',
+  'node pool': 'guides/namespaces',
+  RBAC: 'guides/acl',
+  'CI/CD': 'guides/acl',
+  'load balancer': 'guides/ingress',
 };
 
 const chunks = new URL('dist/assets/chunks/', import.meta.url);

@@ -97,7 +97,7 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'server.heartbeat_grace': "Time added to a client's heartbeat TTL before its node is marked down.",
   'server.min_heartbeat_ttl': 'Minimum heartbeat TTL of a client.',
   'server.max_heartbeats_per_second': 'Target for the maximum rate of heartbeats per second.',
-  'server.failover_heartbeat_ttl': 'Heartbeat TTL of all clients after the server starts or restarts.',
+  'server.failover_heartbeat_ttl': 'Heartbeat TTL of all clients after a server start or leader change.',
   'server.job_default_priority': 'Priority of jobs that do not specify one.',
   'server.job_max_priority': 'Maximum job priority.',
   'server.job_max_source_size': 'Maximum size of a stored job source. 0: sources are not stored.',

@@ -86,6 +86,8 @@ test('the guides lead to a cluster in which everybody may do what is meant, and 
   }
   assert.match((await agent.serai('job status')).stderr, /Permission denied/);
   assert.equal((await as(admin, 'job', 'stop', '-purge', 'hello')).code, 0);
+  // The agent checks this route's permission itself, without an RPC.
+  assert.match((await as(alpha, 'operator', 'gossip', 'keyring', 'list')).stderr, /Permission denied/);
 
   await eventually('the audit log has it all', waitTimeoutMs, () => {
     const text = readFileSync(log, 'utf8');
@@ -94,6 +96,11 @@ test('the guides lead to a cluster in which everybody may do what is meant, and 
     );
   });
   await agent.running.stop();
+  const keyring = readFileSync(log, 'utf8')
+    .split('\n')
+    .filter((line) => line.includes('/v1/agent/keyring/list'));
+  assert.ok(keyring.length > 0);
+  for (const line of keyring) assert.match(line, /"accessor_id":"[0-9a-f-]{36}","name":"alpha"/);
   const data = `-data-dir=${join(stage.directory, 'agent')}`;
   assert.equal((await agent.serai(['audit', 'verify', data, log])).code, 0);
   writeFileSync(log, readFileSync(log, 'utf8').replace('"permission denied"', '"conflict"'));

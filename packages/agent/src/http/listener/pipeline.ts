@@ -2,7 +2,7 @@
 // The request pipeline, always in this order: limit, authenticate, audit, decode, handle, respond.
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { formatDuration, type HttpMethod } from '@serai/api';
+import { formatDuration, type HttpMethod, type Route } from '@serai/api';
 import { AppError, Semaphore } from '#base';
 import type { PeerIdentity } from '#pki';
 import type { Credentials, HttpDependencies } from '../dependencies.ts';
@@ -159,7 +159,7 @@ export class Pipeline {
     try {
       if (exchange.browsers) requireToken(token, route);
       if (exchange.browsers || exchange.tasks) denyBootstrap(route);
-      audit.identity = await dependencies.authenticator.authenticate(credentials, route);
+      await this.#authenticate(credentials, route, audit);
       // The caller is anonymous: the region has no ACLs, or the token was not checked.
       if (exchange.tasks && audit.identity.accessorId === '') await this.#checkTask(token);
       this.#rates.ofToken(audit.identity, route.security.rate);
@@ -170,6 +170,19 @@ export class Pipeline {
       audit.succeeded(response.statusCode);
     } catch (error) {
       this.#recordFailure(request, audit, error);
+      throw error;
+    }
+  }
+
+  /** Stores the caller in the audit record, also if it lacks the permission for a route that the agent serves itself. */
+  async #authenticate(credentials: Credentials, route: Route, audit: RequestAudit): Promise<void> {
+    const { authenticator } = this.#parts.dependencies;
+    try {
+      audit.identity = await authenticator.authenticate(credentials, route);
+    } catch (error) {
+      const { here, ...security } = route.security;
+      if (here && credentials.token !== '' && AppError.from(error).code === 'denied')
+        audit.identity = await authenticator.authenticate(credentials, { ...route, security });
       throw error;
     }
   }

@@ -49,15 +49,22 @@ test('a configuration directory is hidden from tasks, and its current files are 
   const { Files } = await agentFacts(agent, make(AgentTlsStatus, {}));
   assert.deepEqual(
     Files?.map(({ Kind, Path }) => `${basename(Path)}: ${Kind}`),
-    ['a.hcl: configuration', 'b.json: configuration with secrets', 'registry: configuration with secrets'],
+    [
+      'a.hcl: configuration',
+      'b.json: configuration with secrets',
+      'registry: configuration with secrets',
+      `${basename(dir)}: configuration`,
+    ],
   );
 });
 
 test('every file and directory with credentials in the data directory is audited', async (t) => {
   const dataDir = mkdtempSync(join(tmpdir(), 'serai-data-'));
   t.after(() => rmSync(dataDir, { recursive: true }));
-  for (const name of ['audit', 'catalog', 'resolvers', 'elsewhere']) mkdirSync(join(dataDir, name));
-  for (const name of ['operator-token', 'audit/signing-key.pem']) writeFileSync(join(dataDir, name), 'x');
+  for (const name of ['audit', 'catalog', 'resolvers', 'elsewhere', 'host_volume_plugins'])
+    mkdirSync(join(dataDir, name));
+  for (const name of ['operator-token', 'audit/signing-key.pem', 'host_volume_plugins/lvm'])
+    writeFileSync(join(dataDir, name), 'x');
   const from = { version: { serai: '0', nomad: '0' }, random: seededRandom(1), cpus: 1 };
   const options = agentOptions(
     testConfig(`client { state_dir = "${dataDir}/elsewhere" }`, { dataDir }),
@@ -68,6 +75,8 @@ test('every file and directory with credentials in the data directory is audited
   assert.deepEqual(
     Files?.map(({ Kind, Path }) => `${relative(dataDir, Path)}: ${Kind}`),
     [
+      'host_volume_plugins: configuration',
+      'host_volume_plugins/lvm: configuration',
       'operator-token: secret',
       'audit/signing-key.pem: secret',
       'catalog: state',

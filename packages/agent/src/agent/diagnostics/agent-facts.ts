@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // The security-relevant settings that this agent is running with.
 
-import { readFile, realpath, stat } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { readdir, readFile, realpath, stat } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
 import { AgentFacts, type AgentTlsStatus, make, type PostureFile, type PostureTask } from '@serai/api';
 import { keyFile as auditKeyFile } from '#audit';
 import type { Clock } from '#base';
@@ -154,6 +154,8 @@ async function volumeFacts({
   return { Volumes: await Promise.all(volumes), DataDir: await real(dataDir) };
 }
 
+const stickyBit = 0o1000;
+
 type SensitiveFile = readonly [kind: string, path: string];
 
 /** Returns the configuration files, including those that were added to a directory since the agent started. */
@@ -183,6 +185,30 @@ async function configurationFiles({
   return files;
 }
 
+/** Returns the directories through which configuration files can be added or replaced. */
+async function configurationDirectories({
+  configFiles = [],
+  configDirectories = [],
+}: AgentOptions): Promise<string[]> {
+  const directories = new Set(configDirectories);
+  for (const path of configFiles) {
+    const [file, parent] = await Promise.all(
+      [path, dirname(path)].map((each) => stat(each).catch(() => undefined)),
+    );
+    // In a sticky directory such as /tmp, only its owner can replace a file.
+    if (file?.isFile() && parent && (parent.mode & stickyBit) === 0) directories.add(dirname(path));
+  }
+  return [...directories];
+}
+
+/** Returns the directory of the host volume plugins, which run as the agent, and the files in it. */
+async function volumePluginPaths({ client }: AgentOptions): Promise<string[]> {
+  if (!client) return [];
+  const directory = client.hostVolumePluginDir || join(dirname(client.allocDir), 'host_volume_plugins');
+  const names = await readdir(directory).catch(() => []);
+  return [directory, ...names.map((name) => join(directory, name))];
+}
+
 /** Returns the mode and owner of the agent's sensitive files that exist. */
 async function filesOf(options: AgentOptions): Promise<PostureFile[]> {
   const { tls, dataDir, audit, client } = options;
@@ -190,6 +216,9 @@ async function filesOf(options: AgentOptions): Promise<PostureFile[]> {
   if (client) stateDirs.add(client.stateDir);
   const files: readonly SensitiveFile[] = [
     ...(await configurationFiles(options)),
+    ...[...(await configurationDirectories(options)), ...(await volumePluginPaths(options)), tls.caFile].map(
+      (path) => ['configuration', path] as const,
+    ),
     ['tls key', tls.keyFile],
     ['secret', join(dataDir, 'operator-token')],
     ['secret', join(dataDir, 'audit', auditKeyFile)],

@@ -13,12 +13,23 @@ const isReported = (Path: string, ReadOnly: boolean): boolean => {
 
 test('sockets, credentials and the data directory are reported even if they are read-only', () => {
   const paths = '/ /run /etc /run/docker.sock /srv /srv/serai/server /var/lib/docker/containers /home/a/.ssh';
-  for (const path of paths.split(' ')) assert.ok(isReported(path, true), path);
+  const more = ['/proc', '/proc/1/root', '/root/.config/serai', '/home/a/.config', '/etc/ssh'];
+  for (const path of [...paths.split(' '), ...more]) assert.ok(isReported(path, true), path);
 });
 
 test('system directories are reported if they are writable, and dedicated ones never', () => {
-  assert.deepEqual([isReported('/usr', false), isReported('/usr', true)], [true, false]);
-  for (const path of ['/srv/serai-data', '/etc/ssl/certs', '/var/log', '/var/lib/postgresql'])
+  const system = '/usr /usr/bin /usr/local/bin /usr/lib /lib64 /opt/cni/bin /proc/sys /sys/fs/cgroup';
+  for (const path of [...system.split(' '), '/etc/cron.d', '/etc/sudoers.d', '/etc/systemd/system'])
+    assert.deepEqual([isReported(path, false), isReported(path, true)], [true, false], path);
+  for (const path of [
+    '/opt/mysql/data',
+    '/usr/share/nginx',
+    '/library',
+    '/srv/serai-data',
+    '/etc/ssl/certs',
+    '/var/log',
+    '/var/lib/postgresql',
+  ])
     assert.ok(!isReported(path, false), path);
 });
 

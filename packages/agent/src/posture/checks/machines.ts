@@ -208,14 +208,12 @@ export const machineChecks: readonly SecurityCheck[] = [
   {
     id: 'file-owner',
     severity: 'medium',
-    title: 'Keys and state belong to the agent',
+    title: 'Keys, state and configuration belong to the agent or root',
     why: 'their owner may read and replace them',
     find: ({ agents }) =>
       agents.flatMap(({ Name, UserID, Files }) =>
         (Files ?? [])
-          .filter(
-            (file) => !configurationKinds.includes(file.Kind) && file.UserID !== UserID && file.UserID !== 0,
-          )
+          .filter((file) => file.UserID !== UserID && file.UserID !== 0)
           .map((file) => ({
             where: `agent ${Name}`,
             what: `${file.Path} belongs to user ${file.UserID}`,

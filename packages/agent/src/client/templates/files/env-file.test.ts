@@ -29,6 +29,7 @@ test('what is no variable is refused with its line, and without its text', () =>
   for (const text of [
     'A=1\ncanary',
     'A=1\n1canary=x',
+    'A=1\nB=canary\udce9',
     'A=1\nB="canary',
     "A=1\nB='canary",
     'A=1\nB="\\xcanary"',

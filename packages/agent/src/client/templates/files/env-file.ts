@@ -37,6 +37,9 @@ export function parseEnvText(text: string, name: string): Readonly<Record<string
     const value = parseValue(line.slice(equals + 1).trim());
     if (value.problem !== undefined)
       throw fail(`${value.problem}; write {{ … | toJSON }} around values of any kind`);
+    // An environment variable could not hold the same bytes.
+    if (!value.text.isWellFormed())
+      throw fail('is not valid UTF-8; write binary values to a file, or use base64Encode');
     env.set(key, value.text);
   }
   return Object.fromEntries(env);

@@ -75,6 +75,8 @@ export class TaskTemplates {
   #renderError: AppError | undefined;
   /** Output that could not be written, and when to try again, in monotonic time. */
   #unwritten: { files: readonly TaskFile[]; error: AppError; retryMs: number } | undefined;
+  /** Monotonic time at which a queued rolling restart stops waiting for its turn, because the old secret expires. */
+  #turnDeadlineMs = Infinity;
 
   private constructor(parts: {
     readonly deps: TemplateDependencies;
@@ -173,6 +175,7 @@ export class TaskTemplates {
   /** Waits for all data, writes the files, and returns the variables for the next start. */
   async prepare(context: TaskContext, setup: TaskSetup): Promise<TaskSetup['env']> {
     this.#env = setup.env;
+    this.#turnDeadlineMs = Infinity;
     // A template may read the token that was issued for this start.
     this.#renderer.refresh();
     await this.#complete(context);
@@ -253,8 +256,18 @@ export class TaskTemplates {
     }
     const reportMs = this.#report(context);
     const nowMs = clock.monotonicMs();
+    if (nowMs >= this.#turnDeadlineMs) {
+      this.#turnDeadlineMs = Infinity;
+      run.process.restart('A secret expires before the turn in a rolling restart');
+      return;
+    }
     const { names, nextMs } = this.#times.due(this.#renderer.dirty(), nowMs, this.#renderer.deadlines());
-    const wakeMs = Math.min(nextMs ?? Infinity, reportMs ?? Infinity, this.#unwritten?.retryMs ?? Infinity);
+    const wakeMs = Math.min(
+      nextMs ?? Infinity,
+      reportMs ?? Infinity,
+      this.#unwritten?.retryMs ?? Infinity,
+      this.#turnDeadlineMs,
+    );
     if (names.size === 0 && wakeMs > nowMs) {
       await this.#changedWithin(wakeMs === Infinity ? undefined : wakeMs - nowMs, signal);
       return;
@@ -401,8 +414,10 @@ export class TaskTemplates {
     context.signal.throwIfAborted();
     const kept = keptServices(files, (name) => this.#renderer.dependenciesOf(name));
     if (restart) run.process.restart('Template with change_mode restart re-rendered', { kept });
-    else if (changed.some(({ ChangeMode }) => ChangeMode === 'rolling_restart'))
+    else if (changed.some(({ ChangeMode }) => ChangeMode === 'rolling_restart')) {
+      this.#turnDeadlineMs = Math.min(this.#turnDeadlineMs, deadlineMs);
       run.process.restartInTurn?.(context.signal, kept.listedServices);
+    }
     for (const signal of signals) await this.#signal(signal, context, run);
     await runChangeScripts(scripts, context, run, clock);
     // A restart records its own digests in `prepare`.

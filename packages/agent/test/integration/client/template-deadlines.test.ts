@@ -97,3 +97,27 @@ test('updates are not reported as resumed while data is still missing', async (t
   assert.equal(events.length, 1, events.join());
   assert.match(events.join(), /not rendered again.*Missing/);
 });
+
+test('a rolling restart waits for its turn as long as it takes, if no secret expires', async (t) => {
+  const { vault, told, run, pass } = await prepared(t, [
+    { ...secret, EmbeddedTmpl: other, ChangeMode: 'rolling_restart' },
+  ]);
+  run();
+  vault.set('other', '1');
+  await pass(120_000);
+  assert.deepEqual(told, ['queued']);
+});
+
+test('a rolling restart does not wait for its turn until the old secret has expired', async (t) => {
+  const { vault, told, run, pass } = await prepared(
+    t,
+    [{ ...secret, ChangeMode: 'rolling_restart' }],
+    60_000,
+  );
+  run();
+  vault.set('db', 'new');
+  await pass(30_000);
+  assert.deepEqual(told, ['queued']);
+  await pass(28_000);
+  assert.deepEqual(told, ['queued', 'restart']);
+});

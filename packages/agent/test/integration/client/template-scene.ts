@@ -143,6 +143,7 @@ export async function scene(t: TestContext, options: Options) {
   const script = { exitCode: 0 };
   const process: TaskRun['process'] = {
     restart: () => void told.push('restart'),
+    restartInTurn: () => void told.push('queued'),
     signal: async (signal) => void told.push(signal),
     exec: async ({ command }) => {
       told.push(command.join(' '));

@@ -13,7 +13,7 @@ const isReported = (Path: string, ReadOnly: boolean): boolean => {
 
 test('sockets, credentials and the data directory are reported even if they are read-only', () => {
   const paths = '/ /run /etc /run/docker.sock /srv /srv/serai/server /var/lib/docker/containers /home/a/.ssh';
-  const more = ['/proc', '/proc/1/root', '/root/.config/serai', '/home/a/.config', '/etc/ssh'];
+  const more = ['/proc', '/proc/1/root', '/home/a/.config/serai', '/home/a/.config', '/etc/ssh'];
   for (const path of [...paths.split(' '), ...more]) assert.ok(isReported(path, true), path);
 });
 

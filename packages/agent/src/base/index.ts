@@ -35,6 +35,7 @@ export * from './text/byte-size.ts';
 export * from './text/counted.ts';
 export * from './text/glob.ts';
 export * from './text/log-timestamp.ts';
+export * from './text/plain-secret.ts';
 export * from './text/regex-size.ts';
 export * from './text/shell-quote.ts';
 export * from './text/suggestion.ts';

@@ -278,6 +278,19 @@ test('every check finds its fault, and says where, why and what to do', () => {
   }
 });
 
+test('secrets in an env block are recognized by their name, or as the password of a URL', () => {
+  const isReported = (Env) => found(task({ Env })).includes('job-secrets');
+  for (const env of [{ DB_PASS: 'x' }, { MYSQL_PWD: 'x' }, { DATABASE_URL: 'postgres://u:pw@db/app' }])
+    assert.ok(isReported(env), JSON.stringify(env));
+  for (const env of [
+    { PWD: '/srv' },
+    { PROXY_PASS: 'http://web:80/a@b' },
+    { TOKEN_TTL: '3600' },
+    { DATABASE_URL: 'postgres://u:${NOMAD_META_pw}@db/app' },
+  ])
+    assert.ok(!isReported(env), JSON.stringify(env));
+});
+
 test('every agent that opens the catalog to requests without a token is reported', () => {
   const { Findings } = postureReport({
     ...serialized,
@@ -285,6 +298,7 @@ test('every agent that opens the catalog to requests without a token is reported
     agents: [
       agent(),
       agent({ Name: 'open', CatalogOpen: true }),
+      agent({ Name: 'outage', CatalogOpenWhenDown: true }),
       agent({ Name: 'client', Server: false, CatalogDefaultPrivileges: ['key:write'] }),
     ],
   });
@@ -292,6 +306,7 @@ test('every agent that opens the catalog to requests without a token is reported
     Findings?.filter(({ Check }) => Check === 'catalog-anonymous').map((each) => [each.Where, each.Severity]),
     [
       ['agent open', 'high'],
+      ['agent outage', 'high'],
       ['agent client', 'high'],
     ],
   );

@@ -63,6 +63,8 @@ export const AgentFacts = struct('AgentFacts', {
   ACL: bool,
   /** This server's catalog has ACLs disabled, or allows by default. */
   CatalogOpen: bool,
+  /** The agent's `down_policy` allows every catalog request while no server responds. */
+  CatalogOpenWhenDown: bool,
   /** Writes and sensitive reads of the agent's default catalog token: `key:write`, `keyring:read`, `management`. */
   CatalogDefaultPrivileges: list(str),
   /** Everything that the agent's default catalog token grants, including plain reads: `service:read`. */

@@ -75,6 +75,7 @@ export async function agentFacts(
     CatalogOpen:
       server?.catalog === true &&
       (server.catalogAcl?.enabled === false || server.catalogAcl?.allowByDefault === true),
+    CatalogOpenWhenDown: options.catalog?.downPolicy === 'allow',
     CatalogDefaultPrivileges: [...(defaultToken?.privileges ?? [])],
     CatalogDefaultGrants: [...(defaultToken?.grants ?? [])],
     CatalogPlaintext: (options.catalog?.http ?? [])

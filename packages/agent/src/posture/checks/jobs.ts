@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // Security checks of jobs and of the separation between teams.
 
+import { plainSecret } from '#base';
 import { driverOption, type SecurityCheck, stopJobCommand, type TaskInJob, taskCheck } from '../check.ts';
 
-const secretName = /(passw(or)?d|secret|token|api_?key|private_?key|credential)/i;
+const matches = (pattern: string, text: string): boolean => new RegExp(pattern, 'i').test(text);
 const isSecret = ([name, value]: readonly [string, string]): boolean =>
-  secretName.test(name) && !/_(file|path|url)$/i.test(name) && value !== '' && !value.startsWith('${');
+  matches(plainSecret.urlWithPassword, value) ||
+  (matches(plainSecret.name, name) &&
+    !matches(plainSecret.harmlessName, name) &&
+    value !== '' &&
+    !value.startsWith('${'));
 const builtin = (name: string): string => `serai sentinel apply -level hard-mandatory -builtin ${name}`;
 const hostNamespaces = (placed: TaskInJob): string[] =>
   ['pid', 'ipc'].filter((kind) => driverOption(placed, `${kind}_mode`) === 'host');

@@ -68,6 +68,14 @@ const openServers = agentCheck(
   }),
 );
 
+const openWhenDown = agentCheck(
+  ({ ACL, CatalogOpenWhenDown }) => ACL && CatalogOpenWhenDown,
+  () => ({
+    what: 'its catalog allows requests without a token while no server responds',
+    fix: 'remove catalog.acl.down_policy from its configuration, and restart the agent',
+  }),
+);
+
 function privilegedAnonymous({ catalog, region }: ClusterFacts): CheckFinding[] {
   if (!catalog?.anonymousPrivileges.length) return [];
   return [
@@ -155,7 +163,8 @@ export const tenantChecks: readonly SecurityCheck[] = [
     severity: 'high',
     title: 'Changing the catalog requires a token',
     why: "every local user and every task on the host's network can reach the catalog's port",
-    find: (facts) => [...openServers(facts), ...privilegedAnonymous(facts), ...privilegedDefaults(facts)],
+    find: (facts) =>
+      [openServers, openWhenDown, privilegedAnonymous, privilegedDefaults].flatMap((find) => find(facts)),
   },
   {
     id: 'catalog-default-token',

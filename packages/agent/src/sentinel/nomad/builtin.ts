@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Policies that ship with Serai. `sentinel apply -builtin` stores one as an ordinary policy that can be read and edited.
 
+import { plainSecret } from '#base';
+
 /** The description and source of a Sentinel policy that ships with Serai. */
 export interface BuiltinPolicy {
   readonly description: string;
@@ -64,10 +66,13 @@ ${eachTask(`task.config.image is not defined or
   'no-plain-secrets': {
     description: 'The env block of a job must not contain secrets',
     text: `# whoever may read the job reads them: use a template with a variable, or Vault
-secret_name = "(?i)(passw(or)?d|secret|token|api_?key|private_?key|credential)"
+secret_name = "(?i)${plainSecret.name}"
+harmless_name = "(?i)${plainSecret.harmlessName}"
+url_with_password = "${plainSecret.urlWithPassword}"
 
 ${eachTask(`all task.env as name, value {
-        name not matches secret_name or value is "" or value matches "^\\\\$\\\\{" or name matches "(?i)_(file|path|url)$"
+        value not matches url_with_password and
+        (name not matches secret_name or name matches harmless_name or value is "" or value matches "^\\\\$\\\\{")
       }`)}`,
   },
   'readonly-host-volumes': {

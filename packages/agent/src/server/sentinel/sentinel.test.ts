@@ -200,8 +200,17 @@ test('the policies that come with the program: what they refuse, and what not', 
       [podman('docker://a/web:1'), image('web:1'), image('a/web:${NOMAD_META_i}'), image('a/web'), task({})],
     ],
     'no-plain-secrets': [
-      [task({ Env: { DB_PASSWORD: 'x' } }), task({ Env: { apiKey: 'x' } })],
-      [task({ Env: { DB_PASSWORD: '', DB_PASSWORD_FILE: '/x', A: 'b', TOKEN: '${NOMAD_TOKEN}' } })],
+      [
+        task({ Env: { DB_PASSWORD: 'x' } }),
+        task({ Env: { apiKey: 'x' } }),
+        task({ Env: { DB_PASS: 'x' } }),
+        task({ Env: { DATABASE_URL: 'postgres://u:pw@db/app' } }),
+      ],
+      [
+        task({
+          Env: { DB_PASSWORD: '', DB_PASSWORD_FILE: '/x', A: 'b', TOKEN: '${NOMAD_TOKEN}', TOKEN_TTL: '60' },
+        }),
+      ],
     ],
     'readonly-host-volumes': [
       [task({}, { Volumes: { data: volume({}) } })],

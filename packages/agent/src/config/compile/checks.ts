@@ -110,7 +110,8 @@ function checkDirectories(settings: AgentSettings, problems: ConfigProblems, mod
 function checkBootstrap(settings: AgentSettings, problems: ConfigProblems, mode: CheckMode): void {
   const { bootstrapExpect, enabled } = settings.server;
   const path = 'server.bootstrap_expect';
-  if (bootstrapExpect > 0 && !enabled) problems.error(path, 'Bootstrap requires server mode to be enabled');
+  if (bootstrapExpect > 0 && !enabled)
+    problems.warning(path, 'it has no effect, because server mode is not enabled');
   if (mode.dev || !enabled) return;
   if (bootstrapExpect === 1) problems.warning(path, 'Bootstrap mode enabled! Potentially unsafe operation.');
   else if (bootstrapExpect > 0 && bootstrapExpect % 2 === 0) {

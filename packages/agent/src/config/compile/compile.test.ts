@@ -192,11 +192,6 @@ const refused: Readonly<Record<string, readonly [string, AgentFlags, RegExp]>> =
     { client: true },
     /Must specify the state, alloc dir, and plugin dir if data-dir is omitted/,
   ],
-  'bootstrap without a server': [
-    '',
-    { client: true, 'data-dir': '/d', 'bootstrap-expect': '1' },
-    /the option -bootstrap-expect:1,1-2: .*Bootstrap requires server mode/,
-  ],
   'a key that is no base64': [
     'server {\n encrypt = "???"\n}\n',
     base,
@@ -362,6 +357,13 @@ test('warnings do not stop anything', () => {
   const { warnings, config } = compile(text);
   assert.equal(warnings.length, 4);
   assert.deepEqual(config?.client.template.functionDenylist, ['x']);
+});
+
+test('a client accepts bootstrap_expect in a shared configuration, as in Nomad', () => {
+  const text = 'server {\n enabled = false\n bootstrap_expect = 3\n}\n';
+  const { warnings, config } = compile(text, { client: true, 'data-dir': '/d' });
+  assert.ok(config);
+  assert.match(warnings.map(formatHeadline).join(), /no effect, because server mode is not enabled/);
 });
 
 test('an emptied deny list denies nothing, one that is left out what it always does', () => {

@@ -107,6 +107,8 @@ test('jobs that use what is not here are named', () => {
     found('note', { jobs: [job('new', { Novelty: { On: true }, Unset: 0 })] }),
     /does not know \(TaskGroups\.Tasks\.Novelty\)/,
   );
+  const linked = { ...job('linked', {}), UI: { Links: [{ Label: 'a', Url: 'https://example.com' }] } };
+  assert.doesNotMatch(found('note', { jobs: [linked] }), /does not know/);
   assert.match(
     found('note', { jobs: [job('pod', { Driver: 'podman' }), job('plain', {})] }),
     /may have to restart \(default\/pod\)/,

@@ -220,8 +220,12 @@ function missingFrom(kept: unknown, sent: unknown, path: string): string[] {
   if (isEmpty(sent)) return [];
   if (kept === undefined) return [path];
   if (typeof sent !== 'object' || typeof kept !== 'object') return [];
+  // Field names match without regard to case: Nomad's API spells a link's `URL` as `Url`.
+  const keptValue = (key: string): unknown =>
+    memberOf(kept, key) ??
+    Object.entries(kept ?? {}).find(([name]) => name.toLowerCase() === key.toLowerCase())?.[1];
   return Object.entries(sent ?? {}).flatMap(([key, value]) =>
-    missingFrom(memberOf(kept, key), value, Array.isArray(sent) ? path : `${path}${path && '.'}${key}`),
+    missingFrom(keptValue(key), value, Array.isArray(sent) ? path : `${path}${path && '.'}${key}`),
   );
 }
 

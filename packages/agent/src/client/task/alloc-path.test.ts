@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { resolveAllocPath } from './alloc-path.ts';
+import { visiblePaths } from './visible-paths.ts';
 
 const inRoot = { allocDir: '/alloc', taskDir: '/local', secretsDir: '/secrets' };
 const onNode = { allocDir: '/a/id/alloc', taskDir: '/a/id/web/local', secretsDir: '/a/id/web/secrets' };
@@ -22,6 +23,20 @@ test('paths are taken as the task sees its directories', () => {
   for (const [path, expected] of cases) assert.equal(place(path), expected, path);
   assert.equal(place('/a/id/alloc/data', onNode), 'alloc/data');
   assert.equal(place('/a/id/web/local/x', onNode), 'web/local/x');
+});
+
+test('alloc/ is the shared directory only for a task in a chroot, as in Nomad', () => {
+  const chroot = visiblePaths({} as never, 'chroot');
+  for (const [path, expected] of [
+    ['alloc', 'alloc'],
+    ['./alloc/', 'alloc/'],
+    ['alloc/data/x', 'alloc/data/x'],
+    ['allocs/x', 'web/allocs/x'],
+    ['local/alloc/x', 'web/local/alloc/x'],
+  ] as const)
+    assert.equal(place(path, chroot), expected, path);
+  assert.equal(place('alloc/x', visiblePaths({} as never, 'image')), 'web/alloc/x');
+  assert.equal(place('alloc/x', onNode), 'web/alloc/x');
 });
 
 test('nothing leads to another task or out of the allocation', () => {

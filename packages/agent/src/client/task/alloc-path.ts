@@ -4,6 +4,7 @@
 import { posix } from 'node:path';
 import { AppError } from '#base';
 import type { VisiblePaths } from './env-builder.ts';
+import { followSharedMount } from './visible-paths.ts';
 
 /**
  * Converts an interpolated path to one relative to the allocation directory. Relative paths start at the task's root,
@@ -27,5 +28,5 @@ export function resolveAllocPath(
       'invalid',
       `${JSON.stringify(path)} is outside the task directory and the shared directory`,
     );
-  return place;
+  return followSharedMount(place, taskName, visible);
 }

@@ -21,6 +21,8 @@ export interface VisiblePaths {
   readonly secretsDir: string;
   /** True if the task runs in an image, which sets its own `PATH`. */
   readonly isImage?: boolean;
+  /** True if the task directory is the task's root, so that the shared directory is mounted at its `alloc/`. */
+  readonly isChroot?: boolean;
 }
 
 /** The node, allocation, job, task and directory paths from which a client builds a task's environment variables. */

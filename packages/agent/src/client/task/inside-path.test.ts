@@ -29,3 +29,10 @@ test('a path leads to the same place by every name that the task has for it', ()
     ] as const)
       assert.equal(insidePath({ path, taskName: 'web', allocPath, visible }), expected, path);
 });
+
+test('alloc/ is the shared directory only for a task in a chroot, as in Nomad', () => {
+  const input = { path: 'alloc/data/a', taskName: 'web', allocPath };
+  assert.equal(insidePath({ ...input, visible: { ...container, isChroot: true } }), 'alloc/data/a');
+  for (const visible of [host, container])
+    assert.equal(insidePath({ ...input, visible }), 'web/alloc/data/a');
+});

@@ -3,6 +3,7 @@
 
 import { posix } from 'node:path';
 import type { VisiblePaths } from './env-builder.ts';
+import { followSharedMount } from './visible-paths.ts';
 
 /**
  * A file path from a job, and the task and allocation directories that a client resolves it against and confines it to.
@@ -34,5 +35,7 @@ export function insidePath({ path, taskName, allocPath, visible }: InsidePathInp
   const inside = posix.normalize(
     from === undefined ? `${taskName}/${clean}` : posix.join(to ?? '', clean.slice(from.length)),
   );
-  return [`${taskName}/`, 'alloc/'].some((start) => inside.startsWith(start)) ? inside : undefined;
+  return [`${taskName}/`, 'alloc/'].some((start) => inside.startsWith(start))
+    ? followSharedMount(inside, taskName, visible)
+    : undefined;
 }

@@ -6,5 +6,20 @@ import type { VisiblePaths } from './env-builder.ts';
 export function visiblePaths(paths: TaskPaths, isolation: DriverCapabilities['fsIsolation']): VisiblePaths {
   return isolation === 'none'
     ? { allocDir: paths.sharedDir, taskDir: paths.localDir, secretsDir: paths.secretsDir }
-    : { allocDir: '/alloc', taskDir: '/local', secretsDir: '/secrets', isImage: isolation === 'image' };
+    : {
+        allocDir: '/alloc',
+        taskDir: '/local',
+        secretsDir: '/secrets',
+        isImage: isolation === 'image',
+        isChroot: isolation === 'chroot',
+      };
+}
+
+/**
+ * Maps `<task>/alloc/x` to `alloc/x` for a task in a chroot, where the shared directory's mount would hide the former.
+ * `path` is normalized and relative to the allocation directory.
+ */
+export function followSharedMount(path: string, taskName: string, visible: VisiblePaths): string {
+  const isBelowMount = visible.isChroot && `${path}/`.startsWith(`${taskName}/alloc/`);
+  return isBelowMount ? path.slice(taskName.length + 1) : path;
 }

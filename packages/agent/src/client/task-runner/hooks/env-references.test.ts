@@ -18,3 +18,10 @@ test("the job's env block can refer to tokens, but dispatch metadata cannot", as
     env: { AUTH: 'Bearer s3cret ${VAULT_TOKEN}', ADDR: 'unix:///a' },
   });
 });
+
+test("the job's env block takes precedence over tokens and the API address, as in Nomad", async () => {
+  const Env = { VAULT_TOKEN: 'own', NOMAD_TOKEN: 'own', NOMAD_TOKEN_aws: '', NOMAD_UNIX_ADDR: 'own' };
+  const context = { task: mockTask({ Env }), node: mockNode(), region: 'global' } as TaskContext;
+  const env = Object.fromEntries(Object.keys(Env).map((name) => [name, 'from a hook']));
+  assert.deepEqual(await envReferencesHook.prestart?.(context, { ...emptyTaskSetup, env }), { env: Env });
+});

@@ -2,11 +2,14 @@
 // Issues the workload identities that a task's job requests, as files in its secrets directory and as environment
 // variables.
 
+import { posix } from 'node:path';
 import type { Task, WorkloadIdentity } from '@serai/api';
 import type { TaskSetup } from '#drivers';
 import { defaultIdentityName, workloadIdentityName } from '#secrets';
+import { resolveAllocPath } from '../task/alloc-path.ts';
 import { taskEnv } from '../task/env-builder.ts';
 import { isMountedAlone } from '../task/mounted-file.ts';
+import { visiblePaths } from '../task/visible-paths.ts';
 import type { TaskContext } from '../task-runner/task-hook.ts';
 import type { IdentitySigner } from './identity-signer.ts';
 
@@ -36,7 +39,7 @@ export async function issueIdentities(
     const name = workloadIdentityName(identity);
     const token = signed.find((each) => each.name === name)?.token ?? '';
     if (identity.File) {
-      const path = replace(fileOf(identity));
+      const path = fileOf(identity, context, replace);
       const inPlace = isMountedAlone(context, path, replace);
       // Only the task's user may read it.
       await allocDir.writeSecret(task.Name, path, {
@@ -54,8 +57,16 @@ export async function issueIdentities(
 const variableOf = (name: string): string =>
   name === defaultIdentityName ? 'NOMAD_TOKEN' : `NOMAD_TOKEN_${name.replace(/[^A-Za-z0-9_]/g, '_')}`;
 
-function fileOf(identity: WorkloadIdentity): string {
+/** Returns the path of an identity's file, relative to the task directory. */
+function fileOf(
+  identity: WorkloadIdentity,
+  { task, paths, driver }: TaskContext,
+  replace: (text: string) => string,
+): string {
   const name = workloadIdentityName(identity);
-  if (identity.Filepath) return identity.Filepath;
-  return name === defaultIdentityName ? 'secrets/nomad_token' : `secrets/nomad_${name}.jwt`;
+  if (!identity.Filepath)
+    return name === defaultIdentityName ? 'secrets/nomad_token' : `secrets/nomad_${name}.jwt`;
+  const visible = visiblePaths(paths, driver.capabilities.fsIsolation);
+  const location = resolveAllocPath(replace(identity.Filepath), { taskName: task.Name, visible });
+  return posix.relative(`/${task.Name}`, `/${location}`);
 }

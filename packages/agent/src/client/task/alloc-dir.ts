@@ -267,12 +267,7 @@ export class AllocDir {
    * task's directory or the shared directory: `../../alloc/data/x`.
    */
   async writeLocalFile(taskName: string, path: string, data: Uint8Array): Promise<void> {
-    const inside = posix.normalize(`${taskName}/local/${path}`);
-    if (![`${taskName}/`, 'alloc/'].some((start) => inside.startsWith(start)))
-      throw new AppError(
-        'invalid',
-        `${JSON.stringify(path)} is outside the task directory and the shared directory`,
-      );
+    const inside = confine(taskName, path, 'local');
     const target = `${this.#options.allocId}/${inside}`;
     await this.#all.mkdir(posix.dirname(target), { recursive: true, mode: 0o755 });
     await this.#all.writeFile(target, data, { mode: 0o644 });
@@ -292,12 +287,14 @@ export class AllocDir {
       mode: isOpen ? 0o644 : 0o600,
       ...(owner ? { owner: { uid: owner.uid, gid: owner.gid } } : {}),
     };
-    const inside = posix.normalize(`${taskName}/${path}`);
+    const inside = confine(taskName, path, '.');
     const memoryDir = this.#sharedMemoryDir(taskName);
     const [dir, target] =
       memoryDir !== undefined && inside.startsWith(`${taskName}/secrets/`)
         ? ([new SafeDir(memoryDir), posix.relative(`${taskName}/secrets`, inside)] as const)
-        : ([this.#all, `${this.#options.allocId}/${taskName}/${path}`] as const);
+        : ([this.#all, `${this.#options.allocId}/${inside}`] as const);
+    if (posix.dirname(inside) !== `${taskName}/secrets`)
+      await dir.mkdir(posix.dirname(target), { recursive: true, mode: 0o755 });
     if (secret.inPlace) await dir.overwriteFile(target, data, options);
     else await dir.writeFile(target, data, options);
   }
@@ -366,4 +363,17 @@ export class AllocDir {
 function checkTaskName(name: string): void {
   if (name === '' || name.includes('/') || name.startsWith('.') || reservedTaskNames.includes(name))
     throw new AppError('invalid', `task name ${JSON.stringify(name)} can't be used as a directory name`);
+}
+
+/**
+ * Converts a path that starts at `base` in the task directory to one relative to the allocation directory.
+ * @throws AppError `invalid` if it is outside the task's and the shared directory
+ */
+function confine(taskName: string, path: string, base: string): string {
+  const inside = posix.normalize(`${taskName}/${base}/${path}`);
+  if ([`${taskName}/`, 'alloc/'].some((start) => inside.startsWith(start))) return inside;
+  throw new AppError(
+    'invalid',
+    `${JSON.stringify(path)} is outside the task directory and the shared directory`,
+  );
 }

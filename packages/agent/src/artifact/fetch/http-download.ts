@@ -109,7 +109,12 @@ async function open(request: HttpDownloadRequest): Promise<HttpStream> {
         'unavailable',
         `${redactedSource(request.url.href)} redirects more than ${maxRedirects} times`,
       );
-    const next = URL.parse(location, url.href);
+    // Node decodes headers as Latin-1, so each such character is one byte of the URL.
+    const escaped = location.replace(
+      /[\x80-\xff]/g,
+      (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`,
+    );
+    const next = URL.parse(escaped, url.href);
     if (!next || !/^https?:$/.test(next.protocol))
       throw new AppError(
         'invalid',

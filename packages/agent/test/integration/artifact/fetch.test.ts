@@ -303,6 +303,15 @@ test('the size of a repository includes names that are not UTF-8, and its entrie
   await assert.rejects(checkRepositorySize(folder, budget, 2), /more than 2 files and directories/);
 });
 
+test('a redirect to a name in unescaped UTF-8 keeps its bytes', async (t) => {
+  const location = Buffer.from('/café').toString('latin1');
+  const site = await openSite(t, {
+    '/file': (_, response) => void response.writeHead(302, { location }).end(),
+    '/caf%C3%A9': 'x',
+  });
+  await assert.doesNotReject(get(t, `${site.url}/file`));
+});
+
 test('a denied address is not contacted: directly, by name or after a redirect', async (t) => {
   let requests = 0;
   const closed = await openSite(t, { '*': (_, response) => void response.end(String(++requests)) });

@@ -28,7 +28,7 @@ const knownOptions = [...restrictions, ...otherOptions];
 
 /**
  * Returns warnings about unknown plugins and options; configurations written for Nomad may contain them.
- * @throws AppError `invalid` for a driver name that is close to a known one
+ * @throws AppError `invalid` for a driver name that is close to a known one, or a list with the wrong separator
  */
 export function checkDriverNames({ drivers, client }: Pick<AgentOptions, 'drivers' | 'client'>): string[] {
   if (!client) return [];
@@ -41,8 +41,12 @@ export function checkDriverNames({ drivers, client }: Pick<AgentOptions, 'driver
     return meant === undefined ? [] : [`client.options "${key}" has no effect; did you mean "${meant}"?`];
   });
   for (const key of ['driver.denylist', 'user.checked_drivers'])
-    for (const name of (client.options[key] ?? '').split(','))
+    for (const name of (client.options[key] ?? '').split(',')) {
+      rejectEmbedded(name.trim(), driverNames, `client.options "${key}"`);
       rejectMisspelled(name.trim(), `client.options "${key}"`);
+    }
+  for (const name of (client.options['user.denylist'] ?? '').split(','))
+    rejectEmbedded(name.trim(), ['root'], 'client.options "user.denylist"');
   const unknown = Object.keys(drivers.plugins).filter(
     (name) => !driverNames.includes(name) && !devicePlugins.includes(name),
   );
@@ -61,4 +65,11 @@ function rejectMisspelled(name: string, where: string): void {
   const meant = closestMatch(name, driverNames);
   if (meant !== undefined)
     throw new AppError('invalid', `${where}: there is no driver "${name}"; did you mean "${meant}"?`);
+}
+
+/** Rejects an entry such as "docker exec" or "nomad-driver-podman", which contains a known name but does not match it. */
+function rejectEmbedded(entry: string, known: readonly string[], where: string): void {
+  const words = entry.replace(/^nomad-driver-/, '').split(/[\s;]+/);
+  if (known.includes(entry) || !words.some((word) => known.includes(word))) return;
+  throw new AppError('invalid', `${where}: "${entry}" matches nothing; write "${words.join(',')}"`);
 }

@@ -351,7 +351,7 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'client.artifact.filesystem_isolation_extra_paths':
     "Additional files and directories that downloads can read. Nomad's `f:r:/path` format is also accepted.",
   'client.artifact.disable_artifact_inspection':
-    'Allow symbolic links in artifacts to point outside the allocation directory.',
+    'Allow symbolic links in Git artifacts to point outside the allocation directory. Archives with such links are always rejected.',
   'client.artifact.set_environment_variables':
     "Comma-separated names of the agent's environment variables to pass to downloads, such as proxy settings and credentials.",
   'client.common_plugin_dir':

@@ -15,6 +15,7 @@ import {
   Node,
   QuotaSpec,
   SentinelPolicy,
+  TaskArtifact,
   TlsCertificateDetails,
   TlsPortStatus,
 } from '@serai/api';
@@ -289,6 +290,33 @@ test('secrets in an env block are recognized by their name, or as the password o
     { DATABASE_URL: 'postgres://u:${NOMAD_META_pw}@db/app' },
   ])
     assert.ok(!isReported(env), JSON.stringify(env));
+});
+
+test('registry and artifact credentials are secrets, unless they are interpolated', () => {
+  const artifact = (fields: Partial<TaskArtifact>): Partial<ClusterFacts> =>
+    task({ Artifacts: [make(TaskArtifact, { GetterSource: 'https://host/app', ...fields })] });
+  for (const value of ['hunter2', '${secret.s.value}'])
+    for (const facts of [
+      config({ auth: [{ username: 'u', password: value }] }),
+      config({ auth: { password: value } }),
+      artifact({ GetterSource: `https://u:${value}@host/app` }),
+      artifact({ GetterOptions: { aws_access_key_secret: value } }),
+      artifact({ GetterOptions: { sshkey: value } }),
+      artifact({ GetterHeaders: { Authorization: `Bearer ${value}` } }),
+    ])
+      assert.equal(found(facts).includes('job-secrets'), value === 'hunter2');
+  assert.ok(!found(artifact({ GetterOptions: { checksum: 'md5:00' } })).includes('job-secrets'));
+});
+
+test('a sandboxed driver that user.checked_drivers omits allows root', () => {
+  const isReported = (driver: string, denied: string): boolean =>
+    found({
+      nodes: [make(Node, { ID: 'n1', Attributes: { [`driver.${driver}.users.denied`]: denied } })],
+    }).includes('root-tasks');
+  assert.deepEqual(
+    [isReported('exec', ''), isReported('exec', 'root'), isReported('raw_exec', '')],
+    [true, false, false],
+  );
 });
 
 test('every agent that opens the catalog to requests without a token is reported', () => {

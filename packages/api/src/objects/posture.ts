@@ -100,6 +100,8 @@ export const AgentFacts = struct('AgentFacts', {
   /** Whether servers create task tokens with their own Vault token. */
   VaultToken: bool,
   Volumes: list(PostureVolume),
+  /** The dynamic host volumes that the node offers. */
+  DynamicVolumes: list(PostureVolume),
   /** The agent's data directory. Like the volumes' paths, it has its links resolved. */
   DataDir: opt(str),
   Files: list(PostureFile),

@@ -209,6 +209,7 @@ function selfReports(
         nodeId: late.client?.nodeId ?? '',
         learnedAcl: late.authenticator?.enabled === true,
         tasks: late.client?.auditTasks() ?? [],
+        offeredVolumes: late.client?.node.HostVolumes,
         defaultToken: late.rpc
           ? await defaultTokenPrivileges(
               { region: options.region, token: late.catalog?.defaultToken() ?? '' },

@@ -3,7 +3,14 @@
 
 import { readdir, readFile, realpath, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { AgentFacts, type AgentTlsStatus, make, type PostureFile, type PostureTask } from '@serai/api';
+import {
+  AgentFacts,
+  type AgentTlsStatus,
+  make,
+  type Node,
+  type PostureFile,
+  type PostureTask,
+} from '@serai/api';
 import { keyFile as auditKeyFile } from '#audit';
 import type { Clock } from '#base';
 import { configFilesOf, containsSecrets, diskFiles, joinHostPort } from '#config';
@@ -37,6 +44,7 @@ export async function agentFacts(
     learnedAcl = false,
     defaultToken,
     tasks = [],
+    offeredVolumes,
   }: {
     readonly options: AgentOptions;
     readonly pending: PendingConfig | 'invalid';
@@ -46,6 +54,7 @@ export async function agentFacts(
     readonly learnedAcl?: boolean;
     readonly defaultToken?: DefaultTokenRights | undefined;
     readonly tasks?: readonly PostureTask[];
+    readonly offeredVolumes?: Node['HostVolumes'] | undefined;
   },
   tls: AgentTlsStatus,
 ): Promise<AgentFacts> {
@@ -105,7 +114,7 @@ export async function agentFacts(
     ChangedSandboxSettings: changedSandboxSettings(options),
     OpenVaults: openVaults(options),
     VaultToken: server?.vaults?.some(({ auth }) => auth.kind === 'token') === true,
-    ...(await volumeFacts(options)),
+    ...(await volumeFacts(options, offeredVolumes ?? null)),
     Files: await filesOf(options),
     TLS: tls,
     ...pendingFacts(pending),
@@ -142,17 +151,24 @@ function capabilitiesOf(options: AgentOptions): string[] {
   return [...new Set(allowed)].filter((name) => !defaultCapabilities.has(name));
 }
 
-async function volumeFacts({
-  client,
-  dataDir,
-}: AgentOptions): Promise<Pick<AgentFacts, 'Volumes' | 'DataDir'>> {
+async function volumeFacts(
+  { client, dataDir }: AgentOptions,
+  offered: Node['HostVolumes'],
+): Promise<Pick<AgentFacts, 'Volumes' | 'DynamicVolumes' | 'DataDir'>> {
   const real = (path: string): Promise<string> => realpath(path).catch(() => resolve(path));
   const volumes = Object.entries(client?.hostVolumes ?? {}).map(async ([Name, { path, readOnly }]) => ({
     Name,
     Path: await real(path),
     ReadOnly: readOnly,
   }));
-  return { Volumes: await Promise.all(volumes), DataDir: await real(dataDir) };
+  const dynamic = Object.entries(offered ?? {})
+    .filter(([, { ID }]) => ID)
+    .map(async ([Name, { Path, ReadOnly }]) => ({ Name, Path: await real(Path), ReadOnly }));
+  return {
+    Volumes: await Promise.all(volumes),
+    DynamicVolumes: await Promise.all(dynamic),
+    DataDir: await real(dataDir),
+  };
 }
 
 const stickyBit = 0o1000;

@@ -7,8 +7,9 @@ import { testConfig } from '#testing';
 import { agentOptions } from '../from-config.ts';
 import { changedSandboxSettings } from './sandbox-settings.ts';
 
+const from = { version: { serai: '0', nomad: '0' }, random: seededRandom(1), cpus: 1 };
+
 function changed(text: string): string[] {
-  const from = { version: { serai: '0', nomad: '0' }, random: seededRandom(1), cpus: 1 };
   return changedSandboxSettings(agentOptions(testConfig(text), from));
 }
 const plugin = (name: string, setting: string): string => `plugin "${name}" { config { ${setting} } }\n`;
@@ -46,4 +47,21 @@ test('each changed setting is reported with its value', () => {
     'artifact filesystem_isolation_extra_paths = ["/var/lib"]',
     'client chroot_env = ["/opt"]',
   ]);
+});
+
+test('artifact settings are reported if they share the environment or turn off a check', () => {
+  const artifact = (setting: string): string => `client {\nartifact { ${setting} }\n}`;
+  for (const setting of [
+    'disable_artifact_inspection = true',
+    'http_max_size = 0',
+    'decompression_size_limit = 0',
+    'decompression_file_count_limit = 0',
+  ])
+    assert.deepEqual(changed(artifact(setting)), [`artifact ${setting}`]);
+  assert.deepEqual(changed(artifact('http_max_size = "1GB"')), []);
+  const options = agentOptions(testConfig(''), from);
+  assert.deepEqual(
+    changedSandboxSettings({ ...options, artifacts: { ...options.artifacts, env: { KEY: 'hush' } } }),
+    ['artifact set_environment_variables = ["KEY"]'],
+  );
 });

@@ -28,6 +28,9 @@ const podmanKeys = [
   'pids_limit',
 ] as const;
 
+/** A limit that is reported only if it is 0, which turns it off. */
+const disabledLimit = (name: string, limit: number): Setting => [name, limit, limit === 0 ? null : limit];
+
 /**
  * Returns the client and driver settings that govern what tasks may reach or consume and that differ from their
  * defaults, each as `name = value`, for security diagnostics.
@@ -49,6 +52,12 @@ export function changedSandboxSettings({ client, drivers, artifacts }: AgentOpti
     ['qemu image_paths', stringListField().read(drivers.plugins['qemu']?.['image_paths'] ?? []), []],
     ['client disk_pressure.evict', client.options['disk_pressure.evict'] !== 'false', true],
     ['artifact filesystem_isolation_extra_paths', artifacts.extraPaths, []],
+    // Only the names: the values are often credentials.
+    ['artifact set_environment_variables', Object.keys(artifacts.env), []],
+    ['artifact disable_artifact_inspection', !artifacts.inspect, false],
+    disabledLimit('artifact http_max_size', artifacts.limits.downloadBytes),
+    disabledLimit('artifact decompression_size_limit', artifacts.limits.unpackedBytes),
+    disabledLimit('artifact decompression_file_count_limit', artifacts.limits.files),
     ['client chroot_env', Object.keys(drivers.chroot ?? {}).filter(widensSandbox), []],
   ];
   return settings

@@ -50,3 +50,15 @@ test('registered volumes are reported, but not those created in the data directo
     ['etc', 'state'],
   );
 });
+
+test('a registered volume is reported by the target of its symbolic link', () => {
+  const findings = (Path: string): string[] => {
+    const facts: Pick<ClusterFacts, 'agents' | 'hostVolumes'> = {
+      agents: [make(AgentFacts, { NodeID: 'n', DynamicVolumes: [{ Name: 'v', Path, ReadOnly: false }] })],
+      hostVolumes: [make(HostVolume, { Name: 'v', Namespace: 'a', NodeID: 'n', HostPath: '/srv/link' })],
+    };
+    return hostVolumeCheck.find(facts as ClusterFacts).map(({ what }) => what);
+  };
+  assert.match(findings('/etc').join(), /is \/srv\/link, a link to \/etc, which exposes/);
+  assert.deepEqual(findings('/mnt/db'), []);
+});

@@ -68,7 +68,12 @@ function dynamicFindings(
   const path = posix.normalize(HostPath).replace(/\/$/, '');
   // Plugins create dedicated directories, by default inside the data directory.
   if (PluginID !== '' && (path.endsWith(`/${ID}`) || path.includes('/host_volumes/'))) return [];
-  const problem = isSystemPath(path) ? 'a system directory' : exposure(path, agent.DataDir);
+  const problemOf = (each: string): string | undefined =>
+    isSystemPath(each) ? 'a system directory' : exposure(each, agent.DataDir);
+  // Only the node can resolve symbolic links.
+  const target = agent.DynamicVolumes?.find((volume) => volume.Name === Name)?.Path;
+  const ofTarget = target && problemOf(target.replace(/\/$/, ''));
+  const problem = problemOf(path) ?? (ofTarget && `a link to ${target}, ${ofTarget}`);
   if (!problem) return [];
   return [
     {

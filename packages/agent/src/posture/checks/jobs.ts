@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Security checks of jobs and of the separation between teams.
 
+import type { Task } from '@serai/api';
 import { plainSecret } from '#base';
 import { driverOption, type SecurityCheck, stopJobCommand, type TaskInJob, taskCheck } from '../check.ts';
 
@@ -11,6 +12,31 @@ const isSecret = ([name, value]: readonly [string, string]): boolean =>
     !matches(plainSecret.harmlessName, name) &&
     value !== '' &&
     !value.startsWith('${'));
+const isLiteral = (value: unknown): boolean =>
+  typeof value === 'string' && value !== '' && !value.includes('${');
+
+/** Returns where a task has a secret in plain text, without quoting it. */
+function secretIn({ Env, Config, Artifacts }: Task): string | undefined {
+  const variable = Object.entries(Env ?? {}).find(isSecret)?.[0];
+  if (variable !== undefined) return `${variable} is in its env block`;
+  // HCL gives a list of blocks, and JSON may give a single object.
+  const auths = [Config?.['auth']].flat();
+  if (
+    auths.some(
+      (auth) => typeof auth === 'object' && auth !== null && 'password' in auth && isLiteral(auth.password),
+    )
+  )
+    return 'a registry password is in its auth block';
+  const hasCredentials = (Artifacts ?? []).some(
+    ({ GetterSource, GetterOptions, GetterHeaders }) =>
+      matches(plainSecret.urlWithPassword, GetterSource) ||
+      [...Object.entries(GetterOptions ?? {}), ...Object.entries(GetterHeaders ?? {})].some(
+        ([name, value]) => matches(`^(sshkey|authorization)$|${plainSecret.name}`, name) && isLiteral(value),
+      ),
+  );
+  return hasCredentials ? 'credentials are in an artifact block' : undefined;
+}
+
 const builtin = (name: string): string => `serai sentinel apply -level hard-mandatory -builtin ${name}`;
 const hostNamespaces = (placed: TaskInJob): string[] =>
   ['pid', 'ipc'].filter((kind) => driverOption(placed, `${kind}_mode`) === 'host');
@@ -23,10 +49,10 @@ export const jobChecks: readonly SecurityCheck[] = [
     title: 'Job files contain no secrets',
     why: 'anyone who can read the job can read them, in all of its versions',
     find: taskCheck(
-      ({ task }) => Object.entries(task.Env ?? {}).some(isSecret),
+      ({ task }) => secretIn(task) !== undefined,
       ({ task }) => ({
-        what: `${Object.entries(task.Env ?? {}).find(isSecret)?.[0]} is in its env block`,
-        fix: 'remove it from env; use serai var put, and a template with env = true',
+        what: secretIn(task) ?? '',
+        fix: 'store it with serai var put, and read it with a secret block or a template with env = true',
       }),
     ),
   },

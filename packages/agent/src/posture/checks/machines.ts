@@ -4,6 +4,7 @@
 import type { AgentFacts, PostureFile } from '@serai/api';
 import { agentCheck, type CheckFinding, type SecurityCheck } from '../check.ts';
 import { hostVolumeCheck } from './host-volumes.ts';
+import { rootTasksCheck } from './root-tasks.ts';
 
 const configurationKinds = ['configuration', 'configuration with secrets'];
 
@@ -326,19 +327,7 @@ export const machineChecks: readonly SecurityCheck[] = [
       }),
     ),
   },
-  {
-    id: 'root-tasks',
-    severity: 'medium',
-    title: 'Tasks do not run as root',
-    why: 'root can escape isolation more easily',
-    find: agentCheck(
-      ({ NodeID, DeniedUsers }) => NodeID !== '' && !DeniedUsers?.includes('root'),
-      () => ({
-        what: 'its user.denylist allows root',
-        fix: 'client { options { "user.denylist" = "root" } }',
-      }),
-    ),
-  },
+  rootTasksCheck,
   {
     id: 'templates-confined',
     severity: 'medium',

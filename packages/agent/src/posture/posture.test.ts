@@ -280,7 +280,8 @@ test('every check finds its fault, and says where, why and what to do', () => {
 });
 
 test('secrets in an env block are recognized by their name, or as the password of a URL', () => {
-  const isReported = (Env) => found(task({ Env })).includes('job-secrets');
+  const isReported = (Env: Readonly<Record<string, string>>): boolean =>
+    found(task({ Env })).includes('job-secrets');
   for (const env of [{ DB_PASS: 'x' }, { MYSQL_PWD: 'x' }, { DATABASE_URL: 'postgres://u:pw@db/app' }])
     assert.ok(isReported(env), JSON.stringify(env));
   for (const env of [

@@ -6,7 +6,7 @@ import type { Command, CommandContext } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { undefinedIfNotFound } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
-import { composeProjectFlags, findComposeJob, selectedComposeNames } from './project.ts';
+import { checkComposeOwner, composeProjectFlags, findComposeJob, selectedComposeNames } from './project.ts';
 import { stopComposeJob } from './stop.ts';
 import { composeHostVolumes } from './volumes.ts';
 
@@ -37,6 +37,7 @@ Stops the job of a Compose project and waits until its tasks have stopped. Its v
       );
     const api = connect(context, flags);
     const job = await findComposeJob(api, id);
+    if (!flags.has('project-name')) checkComposeOwner(job, project);
     // After a migration into another namespace, both would run on the same volumes.
     const sharing = (!job || job.Stop) && local ? await local.otherUsersOfVolumes() : [];
     if (sharing.length > 0)

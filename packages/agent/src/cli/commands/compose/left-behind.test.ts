@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { leftBehindByMigration, sameServiceOnSameData } from './left-behind.ts';
+import { leftBehindByMigration, sameServiceOnSameData, scaledDownByMigration } from './left-behind.ts';
 
 test('a migration names the volumes, paths and running services that the job lacks', () => {
   const tasks = [{ Name: 'db', Config: { mount: [{ source: 'app_dev' }], volumes: ['/srv/conf:/conf:z'] } }];
@@ -19,6 +19,14 @@ test('a migration names the volumes, paths and running services that the job lac
   ]);
   assert.deepEqual(check('worker', true), ['worker is running, but is not in the job']);
   assert.deepEqual(check('worker', false, 'app_queue'), []);
+});
+
+test('a migration names the services that were scaled beyond their replicas', () => {
+  const containers = [true, true, false].map((isRunning) => ({ service: 'web', isRunning }));
+  const notes = (Count: number): string[] =>
+    scaledDownByMigration(containers, [{ Count, Tasks: [{ Name: 'web' }, { Name: 'db' }] }]);
+  assert.deepEqual(notes(1), ['web: Compose runs 2 containers, but the job runs 1: set "deploy.replicas"']);
+  assert.deepEqual(notes(2), []);
 });
 
 test('the same service on the same data in another project is found, but not other users of a path', () => {

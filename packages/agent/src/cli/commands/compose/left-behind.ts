@@ -31,6 +31,21 @@ export function leftBehindByMigration(
   return [...new Set(found)];
 }
 
+/** Describes the services that have more running containers than their job has instances, as after `--scale`. */
+export function scaledDownByMigration(
+  containers: readonly Pick<ComposeContainer, 'service' | 'isRunning'>[],
+  groups: readonly { readonly Count: number; readonly Tasks?: readonly Pick<Task, 'Name'>[] | null }[],
+): string[] {
+  return groups.flatMap(({ Count, Tasks }) =>
+    (Tasks ?? []).flatMap(({ Name }) => {
+      const running = containers.filter(({ service, isRunning }) => isRunning && service === Name).length;
+      return running > Count
+        ? [`${Name}: Compose runs ${running} containers, but the job runs ${Count}: set "deploy.replicas"`]
+        : [];
+    }),
+  );
+}
+
 /**
  * Finds a container of another Compose project that has the name of one of a job's tasks and writes to the same volume or
  * path. It is most likely the same stack, started with `docker compose -p`.

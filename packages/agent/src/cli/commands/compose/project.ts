@@ -109,6 +109,16 @@ export async function findComposeJob(api: Api, id: string): Promise<Job | undefi
   return job;
 }
 
+/** Throws if `job` belongs to another Compose project. Different project names can map to one job name. */
+export function checkComposeOwner(job: Pick<Job, 'ID' | 'Meta'> | undefined, project: string): void {
+  const owner = job?.Meta?.['compose_project'];
+  if (job && owner !== undefined && owner !== project)
+    throw new AppError(
+      'conflict',
+      `job "${job.ID}" belongs to the Compose project "${owner}", not "${project}": choose another name with -project-name`,
+    );
+}
+
 /** Returns a Compose project's job. Throws if it does not exist. */
 export async function requireComposeJob(api: Api, id: string): Promise<Job> {
   const job = await findComposeJob(api, id);

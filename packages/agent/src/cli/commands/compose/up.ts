@@ -14,8 +14,9 @@ import { followUnlessDetached } from '../../monitor/follow.ts';
 import { failedGroups } from '../../sections/placement-failures.ts';
 import { type ComposeJob, composeJobOf, tasksOf } from './converted-job.ts';
 import { imageVolumeNotes } from './image-volumes.ts';
-import { leftBehindByMigration, sameServiceOnSameData } from './left-behind.ts';
+import { leftBehindByMigration, sameServiceOnSameData, scaledDownByMigration } from './left-behind.ts';
 import {
+  checkComposeOwner,
   composeConversionFlags,
   composeConversionOptions,
   composeProjectFlags,
@@ -77,6 +78,7 @@ Exits with 2, before any secret or job is written, if no node can run the job, a
       hostVolumes: await composeHostVolumes(api, names.job),
       local: flags.has('hostname') ? undefined : await LocalComposeProject.find(names.project, context),
     };
+    checkComposeOwner(existing.job, names.project);
     const volumes = volumeMode(flags, api.namespace, existing);
     const stack = convertCompose({
       ...source,
@@ -90,7 +92,9 @@ Exits with 2, before any secret or job is written, if no node can run the job, a
       tasksOf(converted.job),
       async (image) => await existing.local?.imageVolumes(image),
     );
-    for (const remark of [...stack.remarks, ...lost]) context.ui.output(`note  ${remark}`);
+    const migrated = flags.bool('migrate') ? (existing.local?.containers ?? []) : [];
+    const scaled = scaledDownByMigration(migrated, converted.job.TaskGroups ?? []);
+    for (const remark of [...stack.remarks, ...lost, ...scaled]) context.ui.output(`note  ${remark}`);
     checkExisting(stack, { context, flags, existing });
     if (flags.bool('migrate')) checkMigration(converted.job, existing);
     if (stack.usesLocalData && !flags.has('project-name')) await checkOtherProjects(converted.job, existing);

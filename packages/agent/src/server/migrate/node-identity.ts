@@ -11,6 +11,16 @@ import { findPublicKey } from '../keyring/workload-identities.ts';
 /** Timeout in milliseconds for a migrated node to register while its other calls wait. Then they are denied. */
 const registrationTimeoutMs = 30_000;
 const pollMs = 100;
+/**
+ * How long in milliseconds a registration with a node identity is held. The failed heartbeat before it makes the client
+ * look for servers in Consul, which lists the old ones. Whichever response arrives last sets the client's servers.
+ */
+const consulDiscoveryMs = 2_000;
+/**
+ * How long in milliseconds after a registration a heartbeat may still have a node identity. The response to a
+ * registration triggers a heartbeat before the client has replaced its identity.
+ */
+const staleIdentityMs = 5_000;
 
 type Context = Pick<CoreContext, 'store' | 'clock' | 'options'>;
 
@@ -45,6 +55,15 @@ interface IdentifiedCall<T> {
 /** Whether an RPC's token is a JWT, and so may be a Nomad node identity. */
 export const hasJwt = (request: unknown): boolean => looksLikeToken(tokenOf(request));
 
+function hasJustRegistered({ store, clock }: Context, nodeId: string): boolean {
+  const node = store.snapshot().node(nodeId);
+  return (
+    node !== undefined &&
+    node.SecretID !== '' &&
+    clock.nowMs() < node.StatusUpdatedAt * 1_000 + staleIdentityMs
+  );
+}
+
 /**
  * Replaces a Nomad node identity in an RPC's request with that node's secret.
  * @throws AppError for a heartbeat, with the message that makes a client register
@@ -58,8 +77,12 @@ export async function withNodeSecret<T>(
   if (method.name === Node_GetClientAllocs.name)
     return { ...request, AuthToken: (request as { readonly SecretID: string }).SecretID };
   const nodeId = nodeOfIdentity(context, request);
-  if (nodeId === undefined || method.name === Node_Register.name) return request;
-  if (method.name === Node_UpdateStatus.name)
+  if (nodeId === undefined) return request;
+  if (method.name === Node_Register.name) {
+    await clock.sleep(consulDiscoveryMs, signal);
+    return request;
+  }
+  if (method.name === Node_UpdateStatus.name && !hasJustRegistered(context, nodeId))
     throw new AppError('not-found', 'node not found', { status: 500 });
   // A restarted client asks for its tasks' identities while it registers, and kills the tasks if that is denied.
   // Other calls must not wait: a client pings a new server before it sends anything else there.

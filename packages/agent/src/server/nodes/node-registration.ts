@@ -105,7 +105,8 @@ export function registerNode(tx: Tx, given: Node, stamp: Stamp): Evaluation[] {
     // A known node keeps the status that its heartbeats gave it.
     Status: existing?.Status ?? given.Status,
     StatusDescription: existing?.StatusDescription ?? given.StatusDescription,
-    StatusUpdatedAt: existing?.StatusUpdatedAt ?? Math.floor(stamp.nowMs / 1000),
+    // An imported node has no secret until its first registration here, whose time `withNodeSecret` needs.
+    StatusUpdatedAt: existing?.SecretID ? existing.StatusUpdatedAt : Math.floor(stamp.nowMs / 1000),
   };
   const changesOffer = existing !== undefined && node.Status === 'ready' && changesPlacement(existing, node);
   const evals =

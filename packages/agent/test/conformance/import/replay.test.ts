@@ -201,15 +201,18 @@ test('a client with a node identity registers again, and gets its secret as its 
   const node = [...cluster.state.nodes()].find(({ Name }) => Name === 'n2') ?? assert.fail();
   const AuthToken = n2.identity;
   await cluster.call(Status_Ping, { AuthToken });
-  await assert.rejects(
-    cluster.call(Node_UpdateStatus, { NodeID: node.ID, Status: 'ready', AuthToken }),
-    /node not found/,
-  );
-  const { SignedIdentity } = await cluster.call(Node_Register, {
-    Node: { ...node, SecretID: n2.secret },
-    AuthToken,
-  });
-  assert.equal(SignedIdentity, n2.secret);
+  const heartbeat = () => cluster.call(Node_UpdateStatus, { NodeID: node.ID, Status: 'ready', AuthToken });
+  await assert.rejects(heartbeat(), /node not found/);
+  const registration = cluster.call(Node_Register, { Node: { ...node, SecretID: n2.secret }, AuthToken });
+  // A failed heartbeat makes the client find the old servers in Consul, so this response must come later.
+  await cluster.advance(1_000);
+  assert.equal(cluster.state.node(node.ID)?.SecretID, '');
+  await cluster.advance(1_000);
+  assert.equal((await registration).SignedIdentity, n2.secret);
+  // The heartbeat that the response triggers may still have the identity, but later ones may not.
+  await heartbeat();
+  await cluster.advance(5_000);
+  await assert.rejects(heartbeat(), /node not found/);
   const Identities = [
     ['app', 'other'],
     ['plain', 'default'],

@@ -56,6 +56,8 @@ class Clusters {
   lateResponses = new Set<string>();
   /** What the old servers and the clients report after the clients were switched back. */
   back = { isReady: true, heartbeatAgeMs: 0 };
+  /** The clients that the old servers consider ready only after an allocation update. */
+  initializing = new Set<string>();
   /** the change that it does not live through, and whether that is done by then */
   killedAt = { change: 0, isDone: false };
 
@@ -81,7 +83,8 @@ class Clusters {
     return {
       facts: this.facts,
       schedule: (config) => this.#change({ scheduler: config }),
-      isReady: async () => this.back.isReady,
+      isReady: async ({ id }) => this.back.isReady && !this.initializing.has(id),
+      requestAllocUpdate: async ({ id }) => this.initializing.delete(id),
       heartbeatAgeMs: async ({ id }) => {
         if (this.lateResponses.delete(id)) this.servers.set(id, newServers);
         return this.back.heartbeatAgeMs;
@@ -144,7 +147,7 @@ function scene(t: TestContext): {
   }: Options = {}): Promise<boolean> => {
     const reach = nodes.map((node) => ({ node, problem: undefined }));
     const options = { findings, reach, checkOnly, waitMs: 1_000, snapshotPath: join(directory, 'snap') };
-    return await new ClusterMigration(options, await parts())[method]();
+    return await new ClusterMigration({ ...options, settleMs: 0 }, await parts())[method]();
   };
   return {
     clusters,
@@ -241,6 +244,23 @@ test('a client that a late heartbeat response points at the new servers is switc
   clusters.lateResponses.add('b');
   await back(60_000);
   assert.deepEqual([...clusters.servers.values()], [oldServers, oldServers]);
+});
+
+test('a rollback makes a disconnected client report its allocations, so that it becomes ready', async (t) => {
+  const { clusters, run, back } = scene(t);
+  await run();
+  clusters.initializing.add('a');
+  await back(60_000);
+  assert.equal(clusters.scheduler['PauseEvalBroker'], false);
+  assert.deepEqual(clusters.output.match(/SIGCONT to a task on \w/g), ['SIGCONT to a task on a']);
+});
+
+test('a migration fails if a client returns to the old servers after it has reached the new ones', async (t) => {
+  const { clusters, run } = scene(t);
+  clusters.onSwitch = () => void clusters.servers.set('b', oldServers);
+  assert.equal(await run({ method: 'runOrRollBack' }), false);
+  assert.match(clusters.output, /returned to the old servers.+: b\. Set consul \{ client_auto_join = false/);
+  assert.equal(clusters.own, 'empty');
 });
 
 const variable = (ModifyIndex: number) =>

@@ -6,7 +6,9 @@ import { pollUntil } from '../../poll.ts';
 import type { ClientReachability } from './checks.ts';
 import { rollBackClusterMigration } from './cluster-rollback.ts';
 import { type PreflightFinding, stop } from './finding.ts';
+import type { NomadNode } from './inventory.ts';
 import { type ClusterMigrationDependencies, quoted, usesNewServers } from './migration-dependencies.ts';
+import { inParallel } from './nomad-api.ts';
 import { changesBetween, revisionsOf } from './revisions.ts';
 
 /** The preflight results and settings of a cluster migration. */
@@ -16,6 +18,8 @@ interface ClusterMigrationOptions {
   readonly checkOnly: boolean;
   /** How long to wait for each client to reach the new servers, in milliseconds. */
   readonly waitMs: number;
+  /** How long after the switch to check that the clients have stayed, in milliseconds. Default: 3 seconds. */
+  readonly settleMs?: number;
   /** Where to save the new servers' state before the import. */
   readonly snapshotPath: string;
 }
@@ -172,11 +176,27 @@ export class ClusterMigration {
       });
       say(`  ok   ${node.name}`);
     }
+    await this.#confirmSwitch(reachable);
     for (const { node, problem } of reach)
       if (problem !== undefined)
         say(
           `  NOW  ${node.name}, by hand: set client { servers = [${quoted(own.facts.rpc)}] } and restart its agent; its tasks keep running`,
         );
+  }
+
+  /** A client that is back on the old servers would be lost once they stop. */
+  async #confirmSwitch(nodes: readonly NomadNode[]): Promise<void> {
+    const { clock, signal } = this.#deps;
+    await clock.sleep(this.#options.settleMs ?? 3_000, signal);
+    const names = await inParallel(nodes, async (node) =>
+      (await usesNewServers(this.#deps, node)) ? [] : [node.name],
+    );
+    const returned = names.flat();
+    if (returned.length > 0)
+      throw new AppError(
+        'conflict',
+        `these clients returned to the old servers, probably because Consul lists them: ${returned.join(', ')}. Set consul { client_auto_join = false } and client { servers } on the clients, restart their agents, and migrate again`,
+      );
   }
 
   async #verify(): Promise<void> {

@@ -117,19 +117,29 @@ async function reconcileAllocs({ old, own, say }: ClusterMigrationDependencies):
 
 /** Unfreezing the old cluster while a client is down there, or about to miss its heartbeat, would replace its tasks. */
 async function untilClientsAreBack(dependencies: ClusterMigrationDependencies, forMs: number): Promise<void> {
-  const { old, journal, clock, signal } = dependencies;
+  const { old, journal, clock, signal, say } = dependencies;
   const { clients } = journal.progress;
   const switchedMs = clock.monotonicMs();
   const nodes = old.facts.nodes.filter(({ id }) => old.facts.running.has(id) || clients[id] !== undefined);
   await inParallel(nodes, async (node) => {
     const before = clients[node.id];
     let sinceMs = switchedMs;
+    let isUpdateRequested = false;
     const what = `the old cluster stays frozen; repeat -undo when client ${node.name} is back`;
     await pollUntil(what, { clock, signal, forMs }, async () => {
       const waitedMs = clock.monotonicMs() - sinceMs;
       if (before && (await old.heartbeatAgeMs(node)) > waitedMs) return 'it has sent no heartbeat yet';
-      if (!before || !(await usesNewServers(dependencies, node)))
-        return (await old.isReady(node)) || 'the old servers do not consider it ready';
+      if (!before || !(await usesNewServers(dependencies, node))) {
+        if (await old.isReady(node)) return true;
+        // A node with a `disconnect` job was marked disconnected, and becomes ready only after an allocation update.
+        if (!isUpdateRequested && (await old.requestAllocUpdate(node))) {
+          isUpdateRequested = true;
+          say(
+            `  note sent SIGCONT to a task on ${node.name}, so that the old servers see its allocations again`,
+          );
+        }
+        return 'the old servers do not consider it ready';
+      }
       // That heartbeat was under way to the new servers, and its response pointed the client at them again.
       await old.setServers(node, before);
       sinceMs = clock.monotonicMs();

@@ -58,6 +58,7 @@ export async function openMigrationSource(
       return new Map(stubs.map((stub) => [stringOf(stub['ID']), Number(stub['JobVersion'])]));
     },
     isReady: async ({ id }) => (await api.find<Json>(`node/${id}`))?.['Status'] === 'ready',
+    requestAllocUpdate: (node) => requestAllocUpdate(api, node),
     heartbeatAgeMs: async (node) => {
       const stats = memberOf(await (await agentOf(node)).find('agent/self'), 'stats');
       return (
@@ -65,6 +66,31 @@ export async function openMigrationSource(
       );
     },
   };
+}
+
+/**
+ * Nomad's API can't request an allocation update, but a signal adds a task event, which causes one. SIGCONT does not
+ * affect a running process.
+ */
+export async function requestAllocUpdate(api: NomadApi, node: Pick<NomadNode, 'id'>): Promise<boolean> {
+  if ((await api.find<Json>(`node/${node.id}`))?.['Status'] !== 'initializing') return false;
+  for (const alloc of (await api.find<readonly Json[]>(`node/${node.id}/allocations`)) ?? []) {
+    const query = `namespace=${urlSegment(stringOf(alloc['Namespace']))}`;
+    for (const [Task, state] of Object.entries((alloc['TaskStates'] ?? {}) as Json)) {
+      if (memberOf(state, 'State') !== 'running') continue;
+      try {
+        await api.put(`client/allocation/${stringOf(alloc['ID'])}/signal?${query}`, {
+          Task,
+          Signal: 'SIGCONT',
+        });
+        return true;
+      } catch (error) {
+        // The task may have ended under the new servers.
+        if (!(error instanceof ApiError)) throw error;
+      }
+    }
+  }
+  return false;
 }
 
 /** Nomad's certificates usually name only the agent's role and region, not its address. */

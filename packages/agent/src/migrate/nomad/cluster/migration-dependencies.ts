@@ -17,6 +17,11 @@ export interface MigrationSource {
   setServers(node: NomadNode, servers: readonly string[]): Promise<void>;
   /** Whether the old servers consider a client ready now. */
   isReady(node: NomadNode): Promise<boolean>;
+  /**
+   * Makes a client report an allocation to the old servers, if they keep it in the status `initializing` until it does.
+   * Returns whether it had to.
+   */
+  requestAllocUpdate(node: NomadNode): Promise<boolean>;
   /** The time in milliseconds since a client's last successful heartbeat, by its own account. */
   heartbeatAgeMs(node: NomadNode): Promise<number>;
   /** Replaces an allocation that its client has stopped under the new servers. Rejects if it is still running there. */

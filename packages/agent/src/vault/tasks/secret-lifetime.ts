@@ -52,7 +52,6 @@ export function secretRefreshMs({ data, leaseSeconds }: VaultResponse, of: Secre
     const lateMs = 'rotation_schedule' in data ? Math.max(dueRotationReadMs, of.countdownAgeMs) : pollMs;
     return Math.min(pollMs, dueMs, lateMs);
   }
-  if (seconds('secret_id_ttl') > 0) return (seconds('secret_id_ttl') + 1) * 1_000;
   return ownMs;
 }
 
@@ -79,6 +78,40 @@ function certificateEndMs({ data }: VaultResponse): number | undefined {
   if (typeof data['expiration'] === 'number') return data['expiration'] * 1_000;
   try {
     return new X509Certificate(stringOrEmpty(data['certificate'])).validToDate.getTime();
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Returns the lifetime of a credential that expires without a lease: an AppRole secret ID, an identity token or an SSH
+ * certificate. Returns undefined for any other response.
+ */
+export function credentialLifetimeOf({ data }: VaultResponse, sinceMs: number): VaultLease | undefined {
+  const seconds =
+    'secret_id' in data ? data['secret_id_ttl'] : 'client_id' in data && 'token' in data && data['ttl'];
+  const endMs =
+    Number(seconds) > 0
+      ? sinceMs + Number(seconds) * 1_000
+      : sshCertificateEndMs(stringOrEmpty(data['signed_key']));
+  if (endMs === undefined) return undefined;
+  const leaseMs = Math.max(2 * leastSecretReadMs, endMs - sinceMs);
+  return { leaseMs, firstLeaseMs: leaseMs, renewable: false, sinceMs };
+}
+
+/** Reads `valid before` from an OpenSSH certificate. OpenSSH's PROTOCOL.certkeys describes the format. */
+function sshCertificateEndMs(text: string): number | undefined {
+  const [, type, encoded] =
+    /^(ssh-ed25519|ssh-rsa|ecdsa-sha2-\w+)-cert-v01@openssh\.com (\S+)/.exec(text) ?? [];
+  if (encoded === undefined) return undefined;
+  const bytes = Buffer.from(encoded, 'base64');
+  const skipStrings = (at: number, count: number): number =>
+    count === 0 ? at : skipStrings(at + 4 + bytes.readUInt32BE(at), count - 1);
+  try {
+    // The type, the nonce and the public key come first, then 12 bytes of serial number and kind.
+    const keyId = skipStrings(0, type === 'ssh-ed25519' ? 3 : 4) + 12;
+    const validAfter = skipStrings(keyId, 2);
+    return Number(bytes.readBigUInt64BE(validAfter + 8)) * 1_000;
   } catch {
     return undefined;
   }

@@ -8,7 +8,7 @@ import type { Dependency, VaultSecret } from '#template';
 import { FakeVault, VirtualClock } from '#testing';
 import type { VaultResponse } from '../vault-client.ts';
 import type { VaultLeaseRecord, VaultLeaseStore } from './lease-store.ts';
-import { secretRefreshMs, secretVersionOf } from './secret-lifetime.ts';
+import { credentialLifetimeOf, secretRefreshMs, secretVersionOf } from './secret-lifetime.ts';
 import { doubledDataPath, secretApiPath, type VaultMount } from './secret-path.ts';
 import { type VaultSession, VaultSource } from './vault-source.ts';
 
@@ -176,7 +176,6 @@ test('when a secret is read again', () => {
     [answer({}, 100), 85_000],
     [answer({ value: 'x' }, 2_764_800), 255_000, { isKeyValue: true }],
     [answer({ rotation_period: 600, ttl: 90 }), 91_000],
-    [answer({ secret_id_ttl: 60 }), 61_000],
     [answer({ rotation_schedule: '0 * * * *', ttl: 30 }), 31_000],
     [answer({ rotation_schedule: '0 * * * *', ttl: 0 }), 2_000],
     [answer({ rotation_schedule: '0 * * * *', ttl: 3_599 }), 2_000, { countdownAgeMs: 0 }],
@@ -211,6 +210,42 @@ test('a scheduled rotation that Vault carries out late is noticed within seconds
   role('two', 3_590);
   await clock.advance(102_000);
   assert.deepEqual([before, values.length], [1, 2]);
+});
+
+test('a credential without a lease is replaced before it expires, and not at every poll', async (t) => {
+  const credentials = [
+    (ttl: number) => ({ secret_id: 'id', secret_id_ttl: ttl }),
+    (ttl: number) => ({ client_id: 'client', token: 'jwt', ttl }),
+  ];
+  for (const credential of credentials)
+    for (const seconds of [80, 3_600]) {
+      const { clock, vault, watch } = scene(t);
+      const answer = { data: credential(seconds), leaseId: '', leaseSeconds: 0, auth: null };
+      t.mock.method(vault, 'call', async () => answer);
+      const { values } = watch(read('issuer/web'));
+      await clock.advance(seconds * 700);
+      assert.equal(values.length, 1);
+      // The task needs 20 seconds to switch.
+      await clock.advance(seconds * 300 - 19_000);
+      assert.equal(values.length, 2);
+    }
+});
+
+test('the lifetime of an SSH certificate is read from the certificate', () => {
+  const lifetimeMs = (data: object): number | undefined =>
+    credentialLifetimeOf({ data } as VaultResponse, Date.UTC(2030, 0, 1))?.leaseMs;
+  // Signed with `ssh-keygen -V 20300101000000Z:20300102000000Z`.
+  for (const certificate of [
+    'ssh-ed25519-cert-v01@openssh.com AAAAIHNzaC1lZDI1NTE5LWNlcnQtdjAxQG9wZW5zc2guY29tAAAAIIt100aHUXeDVbiVhHUTfD4QShDw9p1KxfO3d5zxNSyqAAAAIO+wuWds6gqUN9ormWNP2ONf8lDKCWexj3hGGzQhC7QuAAAAAAAAAAAAAAABAAAAA3dlYgAAAAcAAAADYXBwAAAAAHDb2IAAAAAAcN0qAAAAAAAAAAAAAAAAAAAAADMAAAALc3NoLWVkMjU1MTkAAAAgrExYI1rkgAf/aiJfavVUunuOr5dWDvt/+N8h7Ej2AkYAAABTAAAAC3NzaC1lZDI1NTE5AAAAQG4OegD7+R1M+NqiEdVoEb0W+w0CBXt4bWd7LnYGxMT1vMUfcWohJ9Lh1c7Va1Wmzqiur5PrYLBsSfL1sHuvHA4=',
+    'ecdsa-sha2-nistp256-cert-v01@openssh.com AAAAKGVjZHNhLXNoYTItbmlzdHAyNTYtY2VydC12MDFAb3BlbnNzaC5jb20AAAAghACMKJILLzBrqSWB1Aejr2O3UfFAYtIV+V/VJtUOm1gAAAAIbmlzdHAyNTYAAABBBLkvRHq3cDhDT+KDiY43VndAnl3K0rBgUIr547mFGkvPhjj+awdTi1oTA1mZDzSFmfqTR+mVGfZqyz6Uo1eoZh8AAAAAAAAAAAAAAAEAAAADd2ViAAAABwAAAANhcHAAAAAAcNvYgAAAAABw3SoAAAAAAAAAAAAAAAAAAAAAMwAAAAtzc2gtZWQyNTUxOQAAACCsTFgjWuSAB/9qIl9q9VS6e46vl1YO+3/43yHsSPYCRgAAAFMAAAALc3NoLWVkMjU1MTkAAABAk0A/ImBB+5ozEoC0vWGppZNh3eimflHVvutaP6//S9QR5ksnsyqtfG1sP8+n8teiJC6Q5YICUFR4IVq67aUeAw==',
+  ]) {
+    assert.equal(lifetimeMs({ signed_key: `${certificate}\n` }), 24 * 60 * minute);
+    assert.equal(lifetimeMs({ signed_key: certificate.slice(0, 120) }), undefined);
+  }
+  // A secret ID that never expires, and the settings of a role.
+  assert.equal(lifetimeMs({ secret_id: 'id', secret_id_ttl: 0 }), undefined);
+  assert.equal(lifetimeMs({ secret_id_ttl: 60 }), undefined);
+  assert.equal(lifetimeMs({ client_id: 'client', ttl: 60 }), undefined);
 });
 
 test('the parts of a pem_bundle are separated', async (t) => {

@@ -9,6 +9,7 @@ import { stringOrEmpty, stringsOrEmpty, type VaultRequest, type VaultResponse } 
 import { isCertificateRevoked, type LeaseAccess, leaseStatus } from './lease-status.ts';
 import type { VaultLeaseRecord, VaultLeaseStore } from './lease-store.ts';
 import {
+  credentialLifetimeOf,
   isStaticRole,
   leastSecretReadMs,
   secretLeaseOf,
@@ -121,6 +122,8 @@ export class VaultSource implements TemplateSource {
       const { answer, isKeyValue } = await this.#obtain(of, access);
       const record = { answer, sinceMs: clock.nowMs(), owner: digestOf(access.token) };
       held = isKeyValue ? undefined : hold(record, access);
+      const lifetime = held || isKeyValue ? undefined : credentialLifetimeOf(answer, record.sinceMs);
+      if (lifetime) return yield* this.#credential(valueFor(of, answer), lifetime, access);
       if (!held) {
         const text = secretVersionOf(answer, isKeyValue);
         // A static role's old password stops working before Vault reveals the new one.
@@ -148,6 +151,22 @@ export class VaultSource implements TemplateSource {
     yield { index: ++this.#index, value: valueFor(of, current.record.answer), isUsable, validForMs };
     await this.#keep(current, of.path, access);
     await leases.forget(key);
+  }
+
+  /**
+   * Yields a credential that expires without a lease, and returns when it must be replaced. It is not stored for the
+   * next agent, because a secret ID may have been used up.
+   */
+  async *#credential(
+    value: SourceReading['value'],
+    lifetime: VaultLease,
+    { signal }: Access,
+  ): AsyncIterable<SourceReading> {
+    const { clock, random, leadMs } = this.#deps;
+    const validForMs = (): number => Math.max(0, leaseEndMs(lifetime) - clock.nowMs());
+    yield { index: ++this.#index, value, isUsable: () => validForMs() > 0, validForMs };
+    const step = nextLeaseStep(lifetime, clock.nowMs(), random.float(), leadMs);
+    await clock.sleep(Math.max(leastSecretReadMs, step.kind === 'none' ? 0 : step.afterMs), signal);
   }
 
   /** Returns the secret that an earlier watch or agent obtained, if it is still good. Otherwise discards it. */

@@ -32,6 +32,21 @@ export interface TaskLaunchDependencies
   readonly redactor: Redactor;
 }
 
+/** Number of unset variables that one task event names. */
+const namedVariables = 10;
+
+/** Warns about unset variables in the task's `config`. The task still starts, because its shell may expand them. */
+function reportUnsetVariables(context: TaskContext, setup: TaskSetup): void {
+  const unset = taskEnv({ ...setup.env, ...setup.secrets }, context).unsetIn(context.task.Config);
+  if (unset.length === 0) return;
+  const names = unset.slice(0, namedVariables).map((name) => `\${${name.slice(0, 100)}}`);
+  context.emit(
+    taskEvents.driver(
+      `Variables in the task's config are not set, and are passed as literal text: ${names.join(', ')}. Correct or set them. For a shell variable, write $NAME without braces`,
+    ),
+  );
+}
+
 /**
  * Starts a task's process on a client by running its setup steps (hooks) and its driver, or reattaches to the process
  * after an agent restart.
@@ -59,6 +74,7 @@ export class TaskLaunch {
     const { signal, emit } = context;
     signal.throwIfAborted();
     const report: StartContext['report'] = (text, details) => emit(taskEvents.driver(text, details));
+    if (context.first) reportUnsetVariables(context, setup);
     await process.start(context.driver, { request, setup, context: { signal, report } });
   }
 

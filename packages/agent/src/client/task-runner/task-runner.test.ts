@@ -161,6 +161,30 @@ test('a running task is checked again with the interpolated configuration that i
   await running;
 });
 
+test('an event names the variables in the config that are not set', async (t) => {
+  const messages = async (args: string[]): Promise<string[]> => {
+    const task = { Env: { PASSWORD: 'hush', EMPTY: '' }, Config: { args } };
+    const { runner, until, running } = await setUp({ dir: await tempDir(t), task });
+    runner.release();
+    await until(() => runner.isRunning);
+    runner.detach();
+    await running;
+    return (runner.state.Events ?? [])
+      .filter(({ Type }) => Type === 'Driver')
+      .map((event) => event.DisplayMessage);
+  };
+  const [message = '', ...more] = await messages([
+    `-p=\${PASSWROD}`,
+    `\${meta.rack} \${PASSWROD} \${PASSWORD}`,
+  ]);
+  assert.match(message, /literal text: \$\{PASSWROD\}, \$\{meta\.rack\}\. /);
+  assert.deepEqual(more, []);
+  assert.deepEqual(
+    await messages([`\${PASSWORD} \${EMPTY} \${NOMAD_TASK_NAME} $\${ESCAPED} $SHELL \${X:-y}`]),
+    [],
+  );
+});
+
 test('a record with a handle is taken back without a new event or start time', async (t) => {
   const dir = await tempDir(t);
   const first = await setUp({ dir });

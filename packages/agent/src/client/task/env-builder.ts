@@ -11,6 +11,7 @@ import {
   interpolateValue,
   type Lookup,
   limitedLookup,
+  unsetVariables,
 } from './interpolate.ts';
 import { envName, envNames, portEnv } from './port-env.ts';
 
@@ -43,6 +44,8 @@ export interface TaskEnv {
   replace<T>(value: T): T;
   /** Interpolates a driver's configuration, where `$${` is an escape. */
   replaceConfig<T>(value: T): T;
+  /** Returns the variables that `replaceConfig` leaves as they are because they are not set. */
+  unsetIn(config: unknown): readonly string[];
 }
 
 /** The `PATH` of tasks that do not set their own. */
@@ -83,6 +86,7 @@ export function taskEnv(
     env,
     replace: (value) => interpolateValue(value, lookup),
     replaceConfig: (value) => interpolateConfig(value, lookup),
+    unsetIn: (config) => unsetVariables(config, lookup),
   };
 }
 

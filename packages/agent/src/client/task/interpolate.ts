@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Runtime interpolation of `${...}`. Unknown references are left unchanged, as in Nomad.
+// Runtime interpolation of `${...}`. Unknown references are left unchanged.
 
 import { AppError } from '#base';
 import { maxInterpolatedLength } from '#model';
@@ -55,6 +55,16 @@ export function interpolateValue<T>(value: T, lookup: Lookup): T {
 export function interpolateConfig<T>(value: T, lookup: Lookup): T {
   const limited = limitedLookup(lookup);
   return deep(value, (text) => replaced(text, referenceOrEscape, limited)) as T;
+}
+
+/** Returns the variables that a driver's configuration refers to and that are not set. Escaped references don't count. */
+export function unsetVariables(config: unknown, lookup: Lookup): string[] {
+  const unset = new Set<string>();
+  interpolateConfig(config, (name) => {
+    if (lookup(name) === undefined) unset.add(name);
+    return '';
+  });
+  return [...unset];
 }
 
 function deep(value: unknown, change: (text: string) => string): unknown {

@@ -221,7 +221,8 @@ test('a policy has an end, whatever it does', () => {
   assert.match(resultOf(busy), /more than 1000000 steps/);
   const huge = 's = "0123456789"\nfor range(100) as i { s += s }\nmain = length(s)';
   assert.match(resultOf(huge), /a string of more than/);
-  assert.match(resultOf(`main = ${'1 + '.repeat(5000)}1`), /levels deep/);
+  // Whether the depth limit or the end of the stack comes first depends on how V8 has compiled the interpreter.
+  assert.match(resultOf(`main = ${'1 + '.repeat(5000)}1`), /levels deep|nested too deeply/);
   const wide = `x = 1\nfor range(1000) as i { y = [${'x, '.repeat(5000)}] }\nmain = true`;
   assert.match(resultOf(wide), /more than 1000000 steps/);
 });

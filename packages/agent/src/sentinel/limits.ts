@@ -16,8 +16,8 @@ export const maxPolicySteps = 1_000_000;
 /** Maximum nesting depth of function calls in a Sentinel run. Deeper calls are a runtime error. */
 export const maxPolicyCalls = 500;
 /**
- * Maximum nesting depth of Sentinel evaluation, including calls, chosen to fit Node's stack. Deeper evaluation is a
- * runtime error.
+ * Maximum nesting depth of Sentinel evaluation, including calls. Deeper evaluation is a runtime error, and so is
+ * reaching the end of Node's stack, which can happen from about 1,000 levels.
  */
 export const maxPolicyDepth = 2_000;
 /** Maximum length in characters of a string that a Sentinel policy creates. Longer strings are a runtime error. */

@@ -137,7 +137,7 @@ test('invalid ingress tags and ports are rejected with their fix', async (t) => 
 });
 
 test('a host belongs to one namespace until its job is purged or an operator reserves it', async (t) => {
-  const { cluster, submit, serves, configure, status } = await start(t);
+  const { cluster, submit, serves, configure, status, eventually } = await start(t);
   const blue = jobWith('host=a.test', { Namespace: 'blue' });
   await submit(jobWith('host=A.test'));
   await serves('default a.test');
@@ -145,7 +145,8 @@ test('a host belongs to one namespace until its job is purged or an operator res
   await serves('');
   await assert.rejects(submit(blue), /belongs to another namespace/);
   await cluster.stopJob('app', { purge: true });
-  await cluster.advance(1_000, 100);
+  // The controller may still be issuing a certificate, which takes real time.
+  await eventually(() => cluster.state.count('ingressHosts') === 0);
   await submit(blue);
   await serves('blue a.test');
   await configure({ Reservations: { test: 'default' } });

@@ -2,7 +2,7 @@
 // Syntax tree of a filter expression.
 
 /** A comparison operator of a filter expression. */
-export type MatchOperator = 'equal' | 'in' | 'matches' | 'empty';
+export type MatchOperator = 'equal' | 'in' | 'matches' | 'empty' | 'nil';
 
 /** A field path in a filter expression. `Meta["a"].b` is ['Meta', 'a', 'b']. */
 export type Selector = readonly string[];
@@ -17,7 +17,7 @@ export type Expression =
       readonly operator: MatchOperator;
       /** `!=`, `not in`, `is not empty`, … */
       readonly negated: boolean;
-      /** as written, without quotes; '' for `is empty` */
+      /** as written, without quotes; '' for `is empty` and `is nil` */
       readonly value: string;
     }
   | {

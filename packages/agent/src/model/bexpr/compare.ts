@@ -19,6 +19,8 @@ export function compileTest(operator: MatchOperator, text: string, selector: Sel
   switch (operator) {
     case 'empty':
       return (value, budget) => isEmpty(value, name, budget);
+    case 'nil':
+      return (value) => value === null || value === undefined;
     case 'equal':
       return (value, budget) => {
         budget.charge(text.length >> 4);

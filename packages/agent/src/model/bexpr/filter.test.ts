@@ -156,6 +156,11 @@ test('what a nil pointer would hold is absent, not an error', () => {
   const periodic = { ...job, Periodic: make(PeriodicConfig, { Spec: '@daily', Enabled: true }) };
   assert.equal(passes('Periodic.Spec == "@daily" and Periodic.Enabled == true', periodic), true);
   assert.equal(passes('Periodic is not empty', periodic), true);
+  // Nomad's CLI sends these two for "job periodic force" and "job dispatch".
+  assert.equal(passes('Periodic is not nil', periodic), true);
+  assert.equal(passes('ParentID == "" and ParameterizedJob is not nil', periodic), false);
+  assert.equal(passes('Periodic is nil', periodic), false);
+  assert.equal(passes('ParameterizedJob is nil and Meta.missing is nil', periodic), true);
   const draining = make(Node, { DrainStrategy: make(DrainStrategy, {}) });
   assert.equal(passes('DrainStrategy is not empty', draining, Node), true);
   assert.equal(passes('DrainStrategy is not empty', make(Node, {}), Node), false);
@@ -186,7 +191,7 @@ test('a text that is no filter tells where', () => {
     'ID == web xor': '1:11: expected "and", "or" or the end, found "xor"',
     '(ID == web': '1:11: expected ")", found the end',
     'ID == web)': '1:10: expected "and", "or" or the end, found ")"',
-    'ID is nice': '1:7: expected "empty", found "nice"',
+    'ID is nice': '1:7: expected "empty" or "nil", found "nice"',
     'ID not nice': '1:8: expected an operator, found "nice"',
     'ID == "web': '1:7: string is not closed',
     'ID == `web': '1:7: string is not closed',

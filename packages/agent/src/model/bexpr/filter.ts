@@ -138,8 +138,8 @@ function compileMatch(match: Extract<Expression, { kind: 'match' }>, types: Type
   const { find, schema } = resolveSelector(match.selector, types);
   checkTypes(match.operator, schema, match.selector);
   const test = compileTest(match.operator, match.value, match.selector);
-  // An absent value equals nothing, is in nothing, matches nothing and is empty.
-  const absent = (match.operator === 'empty') !== match.negated;
+  // An absent value equals nothing, is in nothing, matches nothing, and is both empty and nil.
+  const absent = (match.operator === 'empty' || match.operator === 'nil') !== match.negated;
   return (scope, budget) => {
     budget.charge(match.selector.length);
     const found = find(scope);

@@ -3,7 +3,7 @@
 //   or    = and { "or" and }            and = not { "and" not }        not = "not" not | primary
 //   primary = "(" or ")" | ("any" | "all") selector "as" names "{" or "}" | match
 //   match = selector ("==" | "!=" | ["not"] "contains" | ["not"] "matches") value
-//         | selector "is" ["not"] "empty" | value ["not"] "in" selector
+//         | selector "is" ["not"] ("empty" | "nil") | value ["not"] "in" selector
 
 import { AppError } from '#base';
 import type { Expression, MatchOperator, Selector } from './ast.ts';
@@ -101,8 +101,10 @@ class Parser {
     if (token.kind !== 'word') throw this.#unexpected(token, 'an operator');
     if (token.text === 'is') {
       const negated = this.#takeWord('not');
-      this.#expectWord('empty');
-      return this.#counted({ kind: 'match', selector, operator: 'empty', negated, value: '' });
+      const operator = this.#takeWord('nil') ? 'nil' : 'empty';
+      if (operator === 'empty' && !this.#takeWord('empty'))
+        throw this.#unexpected(this.#peek(), '"empty" or "nil"');
+      return this.#counted({ kind: 'match', selector, operator, negated, value: '' });
     }
     const negated = token.text === 'not';
     const operator = negated ? this.#next() : token;

@@ -39,7 +39,7 @@ export interface CheckRunnerDependencies {
   /** Restarts a task, as `check_restart` requires. */
   readonly restart: (task: string, reason: string) => void;
   readonly onResult: () => void;
-  /** If set, fetches the outcome from elsewhere instead of probing. */
+  /** If set, fetches the outcome from elsewhere instead of probing. Rejects if the outcome is unknown. */
   readonly ask?: () => Promise<CheckOutcome>;
   /** Receives each outcome, such as to forward it to Consul. */
   readonly onOutcome?: (outcome: CheckOutcome) => Promise<void>;
@@ -109,10 +109,14 @@ export class CheckRunner {
     try {
       while (check.Type === 'script' && isRecovering(target)) await clock.sleep(recoveryPollMs, either);
       while (!either.aborted) {
+        let isKnown = true;
         const outcome = ask
-          ? await ask().catch((error: unknown) => failureOutcome(error, nomadConventions))
+          ? await ask().catch((error: unknown) => {
+              isKnown = false;
+              return failureOutcome(error, nomadConventions);
+            })
           : await slots.run(either, () => probe(this.planned, { clock, runScript }, either));
-        this.#take(outcome);
+        this.#take(outcome, isKnown);
         await onOutcome?.(outcome);
         await clock.sleep(intervalMs, either);
       }
@@ -121,14 +125,17 @@ export class CheckRunner {
     }
   }
 
-  #take(outcome: CheckOutcome): void {
+  #take(outcome: CheckOutcome, isKnown: boolean): void {
     const { clock, taskStartedMs, restart, onResult } = this.#deps;
     const { check, target } = this.planned;
     const nowMs = clock.nowMs();
     this.#last = outcome;
     this.#atMs = nowMs;
     const next = nextCheckState(this.#state, outcome, { check, nowMs });
-    const asked = evaluateCheckRestart(next, { check, taskStartedMs: taskStartedMs(target), nowMs });
+    // An outage of Consul says nothing about the task, so it must not restart it.
+    const asked = isKnown
+      ? evaluateCheckRestart(next, { check, taskStartedMs: taskStartedMs(target), nowMs })
+      : { state: next, restart: false };
     this.#state = asked.state;
     onResult();
     if (asked.restart) restart(target, `healthcheck: check ${JSON.stringify(check.Name)} unhealthy`);

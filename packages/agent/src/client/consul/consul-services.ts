@@ -130,8 +130,9 @@ export class ConsulServices implements ConsulRegistry {
       this.#checks = { atMs: nowMs, all };
     }
     const found = (await this.#checks.all)[checkIdOf(check)];
-    const status = found?.Status === 'passing' || found?.Status === 'warning' ? found.Status : 'critical';
-    return { status, output: found?.Output ?? 'nomad: the check is not registered in Consul yet' };
+    if (!found) throw new AppError('not-found', 'the check is not registered in Consul yet');
+    const status = found.Status === 'passing' || found.Status === 'warning' ? found.Status : 'critical';
+    return { status, output: found.Output ?? '' };
   }
 
   /** Sends the result of a script check to Consul, which marks it critical if its TTL expires. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The files in which the host-local CNI plugin records which addresses of the bridge are in use.
 
+import { constants, copyFile, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { AllocNetworkStatus } from '@serai/api';
 import { interfaceName } from './cni/plugin-chain.ts';
@@ -16,4 +17,17 @@ export function bridgeLeases(
   return [status?.Address, status?.AddressIPv6].flatMap((address) =>
     address ? [{ path: join(leaseDirectory, address), text: `${allocId}\r\n${interfaceName}` }] : [],
   );
+}
+
+/**
+ * Makes host-local continue after the address that it assigned last in Nomad's `dataDir`. Otherwise it would reuse an
+ * address as soon as it is free, while the host still has the previous MAC address in its neighbor cache.
+ */
+export async function continueLeases(dataDir: string, directory = leaseDirectory): Promise<void> {
+  await mkdir(directory, { recursive: true });
+  // One file for each address family. Nomad may have none, and an existing one is kept.
+  for (const name of ['last_reserved_ip.0', 'last_reserved_ip.1'])
+    await copyFile(join(dataDir, 'nomad', name), join(directory, name), constants.COPYFILE_EXCL).catch(
+      () => {},
+    );
 }

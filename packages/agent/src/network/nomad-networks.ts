@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { type AllocNetworkStatus, any, bool, bytes, decode, list, map, str, struct } from '@serai/api';
 import { nullLogger } from '#base';
 import type { NetworkRequest } from './alloc-networks.ts';
-import { bridgeLeases } from './bridge-leases.ts';
+import { bridgeLeases, continueLeases } from './bridge-leases.ts';
 import { networkStatusOf } from './cni/attachment-result.ts';
 import { isObject } from './cni/network-config.ts';
 import { type CniAttachment, interfaceName } from './cni/plugin-chain.ts';
@@ -92,6 +92,8 @@ export async function adoptNomadNetwork(
     await mkdir(dirname(lease.path), { recursive: true });
     await writeFile(lease.path, lease.text);
   }
+  for (const { ipam } of leases.length > 0 ? network.plugins : [])
+    if (isObject(ipam) && ipam['dataDir']) await continueLeases(String(ipam['dataDir']));
   // Removing an attachment twice is harmless, and releases the address in both directories.
   const releasing = network.plugins.flatMap(({ ipam, ...plugin }) =>
     leases.length > 0 && isObject(ipam) && ipam['dataDir']

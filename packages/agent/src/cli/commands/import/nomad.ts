@@ -118,6 +118,7 @@ async function migrate(
     await migration.rollBackClusterMigration(dependencies, { waitMs });
     return 0;
   }
+  journal.requireConsulAsBefore(withConsul);
   const reach = await migration.checkClientReachability(old);
   const choices = { byHand: flags.bool('by-hand'), hasRootKeys: rootKeys.length > 0, withConsul };
   const stem = journal.path.replace(/\.json$/, '');
@@ -126,7 +127,14 @@ async function migrate(
     ...(await readConsul(old.facts)).findings,
     ...(await migration.writeClientConfigs(`${stem}-clients`, migration.clientConfigs(old.facts, choices))),
   ];
-  const options = { findings, reach, checkOnly: flags.bool('check'), waitMs, snapshotPath: `${stem}.snap` };
+  const options = {
+    findings,
+    reach,
+    withConsul,
+    checkOnly: flags.bool('check'),
+    waitMs,
+    snapshotPath: `${stem}.snap`,
+  };
   return (await new migration.ClusterMigration(options, dependencies).runOrRollBack()) ? 0 : 1;
 }
 

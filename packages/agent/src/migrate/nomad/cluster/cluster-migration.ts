@@ -16,6 +16,8 @@ interface ClusterMigrationOptions {
   readonly findings: readonly PreflightFinding[];
   readonly reach: readonly ClientReachability[];
   readonly checkOnly: boolean;
+  /** Whether Consul's data is copied too. */
+  readonly withConsul?: boolean;
   /** How long to wait for each client to reach the new servers, in milliseconds. */
   readonly waitMs: number;
   /** How long after the switch to check that the clients have stayed, in milliseconds. Default: 3 seconds. */
@@ -140,13 +142,13 @@ export class ClusterMigration {
       say('  ok   already done');
       return;
     }
-    const { snapshotPath } = this.#options;
+    const { snapshotPath, withConsul = false } = this.#options;
     if (progress.snapshot === undefined) {
       await own.save(snapshotPath);
       await journal.note({ snapshot: snapshotPath });
     }
     const lines = await old.bundle();
-    await journal.note({ imported: 'begun', copied: revisionsOf(lines) });
+    await journal.note({ imported: 'begun', copied: revisionsOf(lines), withConsul });
     const { counts } = await own.import(lines, { trial: false });
     await journal.note({ imported: 'done' });
     const summaries = Object.entries(counts).map(([kind, count]) => `${count} ${wordOf(kind, count)}`);

@@ -2,7 +2,7 @@
 // Records a cluster migration's progress in a file, so that it can be resumed or rolled back.
 
 import { readFile, rm } from 'node:fs/promises';
-import { any, decode, int, list, map, str, struct } from '@serai/api';
+import { any, bool, decode, int, list, map, str, struct } from '@serai/api';
 import { AppError, writeFileAtomic } from '#base';
 import type { Json } from './nomad-api.ts';
 import type { Revisions } from './revisions.ts';
@@ -18,6 +18,8 @@ interface MigrationProgress {
   readonly imported?: 'begun' | 'done';
   /** The revisions of the objects that were copied. */
   readonly copied?: Revisions;
+  /** Whether Consul's data is part of the import. */
+  readonly withConsul?: boolean;
   /** The previous servers of each switched client, by node ID. */
   readonly clients: Readonly<Record<string, readonly string[]>>;
 }
@@ -28,11 +30,15 @@ const StoredProgress = struct('Progress', {
   snapshot: str,
   imported: str,
   copied: map(int),
+  withConsul: bool,
   clients: map(list(str)),
 });
 
 function parseProgress(json: string): MigrationProgress {
-  const { from, scheduler, snapshot, imported, copied, clients } = decode(StoredProgress, JSON.parse(json));
+  const { from, scheduler, snapshot, imported, copied, withConsul, clients } = decode(
+    StoredProgress,
+    JSON.parse(json),
+  );
   if (imported !== '' && imported !== 'begun' && imported !== 'done') throw new Error('unknown import state');
   return {
     from,
@@ -40,6 +46,7 @@ function parseProgress(json: string): MigrationProgress {
     ...(snapshot === '' ? {} : { snapshot }),
     ...(imported === '' ? {} : { imported }),
     ...(copied === null ? {} : { copied }),
+    ...(withConsul && { withConsul }),
     clients: Object.fromEntries(Object.entries(clients ?? {}).map(([id, servers]) => [id, servers ?? []])),
   };
 }
@@ -85,6 +92,15 @@ export class MigrationJournal {
   get hasBegun(): boolean {
     const { scheduler, snapshot, clients } = this.#progress;
     return scheduler !== undefined || snapshot !== undefined || Object.keys(clients).length > 0;
+  }
+
+  /** Rejects a repeated run that leaves Consul out, which would rewrite the client files without the catalog. */
+  requireConsulAsBefore(withConsul: boolean): void {
+    if (this.#progress.withConsul && !withConsul)
+      throw new AppError(
+        'conflict',
+        `the import in ${this.path} includes Consul: pass -consul again, or roll back with -undo`,
+      );
   }
 
   /** Durably records a step. Call it before performing the step. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The client's composition root: builds its components, starts them in order and stops them in reverse.
 
+import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { HostStats, Node, PostureTask } from '@serai/api';
@@ -231,6 +232,7 @@ export class Client {
       log: this.#log,
       node: () => this.node,
       hasAllocs: () => allocs.size > 0,
+      replacedNomad: existsSync(join(options.stateDir, 'state.db.nomad')),
       introduction: () => introductionOf(this.node, options, this.#deps.introduce),
       onServers: this.#deps.onServers ?? (() => {}),
       onReturned: () => {

@@ -189,7 +189,10 @@ export const Node = struct('Node', {
   LastDrain: ptr(DrainMetadata),
   /** The most allocations that the node runs at once. Absent or 0 means no limit. */
   NodeMaxAllocs: opt(int),
-  /** Whether `serai import nomad` copied the node from a Nomad cluster. Only servers set it. Not in Nomad. */
+  /**
+   * Whether `serai import nomad` copied the node from a Nomad cluster. In a registration, which can't change the stored
+   * value: whether the client replaced a Nomad client and has allocations. Not in Nomad.
+   */
   Imported: opt(bool),
   LastMissedHeartbeatIndex: uint,
   LastAllocUpdateIndex: uint,

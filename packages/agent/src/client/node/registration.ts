@@ -49,6 +49,8 @@ export interface RegistrationDependencies {
   readonly node: () => Node;
   /** Whether allocations were restored. If so, servers that don't know the node must not accept it as new and stop them. */
   readonly hasAllocs?: () => boolean;
+  /** Whether `serai import client` created this client's state. An empty region then rejects it while it has allocations. */
+  readonly replacedNomad?: boolean;
   /** Returns the introduction token for a node that the servers don't know, or ''. */
   readonly introduction?: () => Promise<string>;
   /** The node's signed identity, which heartbeats renew. */
@@ -198,14 +200,14 @@ export class Registration {
 
   /** Registers once. Returns the milliseconds until the next attempt, or until the first heartbeat. */
   async #register(signal: AbortSignal): Promise<number> {
-    const { rpc, random, log, node } = this.#deps;
+    const { rpc, random, log, node, replacedNomad, hasAllocs } = this.#deps;
     this.#dirty = false;
     const current = node();
     try {
       const reply = await rpc.call(
         Node_Register,
         make(Node_Register.request, {
-          Node: current,
+          Node: replacedNomad && hasAllocs?.() ? { ...current, Imported: true } : current,
           Region: this.#options.region,
           AuthToken: await this.#proof(current),
         }),

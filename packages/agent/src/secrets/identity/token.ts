@@ -81,6 +81,13 @@ export function verifyJwt(token: string, rules: JwtVerifyOptions): Claims | stri
   return typeof claims === 'string' ? claims : (wrongClaim(claims, rules) ?? claims);
 }
 
+/** Returns a JWT's key ID and claims without verifying it. Never grant anything because of them. */
+export function peekJwt(token: string): { readonly keyId: string; readonly claims: Claims } {
+  const [head = '', body = ''] = looksLikeToken(token) ? token.split('.') : [];
+  const keyId = parsed(head)?.['kid'];
+  return { keyId: typeof keyId === 'string' ? keyId : '', claims: parsed(body) ?? {} };
+}
+
 /** Returns the claims if `key` signed the token, or else the reason for rejection. */
 function signedClaims(token: string, key: PublicSigningKey): Claims | string {
   const verified = verifiedTokens.get(key) ?? new Map<string, Claims>();

@@ -179,6 +179,35 @@ test('a client that ran tasks for others is not let into an empty region', async
   );
 });
 
+test('a replaced client with allocations is rejected until its cluster is imported', async (t) => {
+  const own = await TestCluster.start(t);
+  const plain = mockNode({ SecretID: secret });
+  const Node = { ...plain, Attributes: { ...plain.Attributes, 'serai.version': '0.3.0' } };
+  const register = (node: typeof plain, AuthToken: string) =>
+    own.call(Node_Register, make(Node_Register.request, { Node: node, AuthToken, Region: 'global' }));
+  for (const token of [secret, ''])
+    await assert.rejects(
+      register({ ...Node, Imported: true }, token),
+      /this region is empty: it keeps its tasks/,
+    );
+  await register(Node, secret);
+});
+
+test('a Nomad client with a node identity from other servers is rejected, but not denied', async (t) => {
+  const own = await TestCluster.start(t);
+  await own.register(mockJob());
+  const Node = mockNode({ SecretID: secret });
+  const parts = [{ alg: 'RS256', kid: 'other' }, { nomad_node_id: Node.ID }, 'signature'];
+  const AuthToken = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
+  await assert.rejects(
+    own.call(Node_Register, make(Node_Register.request, { Node, AuthToken, Region: 'global' })),
+    {
+      code: 'conflict',
+      message: /has an identity from another cluster: it keeps its tasks/,
+    },
+  );
+});
+
 test('Nomad 1.6.3, as it was recorded: its own job files change nothing', async (t) => {
   const path = new URL('../../../test/fixtures/nomad/cluster.ndjson', import.meta.url);
   const lines = readFileSync(path, 'utf8')

@@ -58,7 +58,7 @@ export async function rollBackClusterMigration(
   await journal.remove();
   if (moved.length > 0)
     say(
-      '\nRestart the agents of these clients; the tasks from before the import keep running. Until then they ignore updates from the old servers, whose indexes are lower.',
+      `\nMake sure that each of these clients has client { servers = [${quoted(old.facts.rpc)}] } in its configuration, and then restart its agent. The tasks from before the import keep running. Until then the clients ignore updates from the old servers, whose indexes are lower.`,
     );
 }
 

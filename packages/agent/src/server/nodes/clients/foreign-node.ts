@@ -5,8 +5,10 @@
 import type { Node } from '@serai/api';
 import { AppError } from '#base';
 import { isNomadNode } from '#model';
+import { peekJwt } from '#secrets';
 import type { StateReader, Tx } from '#state';
 import type { CoreContext } from '../../core/context.ts';
+import { findPublicKey } from '../../keyring/workload-identities.ts';
 
 const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
@@ -40,13 +42,17 @@ const foreignNodeError = (why: string): AppError =>
   );
 
 /**
- * Rejects the registration of an unknown Nomad client that evidently belongs to another cluster: it was registered
- * before, but this region is empty.
+ * Rejects the registration of an unknown client that evidently belongs to another cluster: it has a node identity from
+ * other servers, or it ran tasks under Nomad and this region is empty.
  * @throws AppError `conflict`
  */
 export function rejectForeignNode(state: StateReader, node: Node, token: string): void {
-  if (!isNomadNode(node) || token !== node.SecretID || state.count('jobs') > 0 || state.count('allocs') > 0)
-    return;
+  const { keyId, claims } = peekJwt(token);
+  // Not "permission denied": a Nomad 1.11 client would drop its identity, and retry as a new node.
+  if (isNomadNode(node) && claims['nomad_node_id'] === node.ID && !findPublicKey(state, keyId))
+    throw foreignNodeError(`node "${node.Name}" has an identity from another cluster`);
+  const ranUnderNomad = isNomadNode(node) ? token === node.SecretID : node.Imported === true;
+  if (!ranUnderNomad || state.count('jobs') > 0 || state.count('allocs') > 0) return;
   throw foreignNodeError(`node "${node.Name}" has run tasks for another cluster, and this region is empty`);
 }
 

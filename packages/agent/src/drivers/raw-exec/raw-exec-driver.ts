@@ -15,6 +15,7 @@ import type { DriverCapabilities, TaskStart } from '../contract.ts';
 import type { DriverDependencies, DriverFactory } from '../driver-factory.ts';
 import { checkDeniedIds, type DeniedIds, deniedIdFields } from '../supervised/denied-ids.ts';
 import {
+  accountEnv,
   SupervisedDriver,
   type SupervisedOptions,
   type TaskProcess,
@@ -61,7 +62,7 @@ export class RawExecDriver extends SupervisedDriver {
     if (this.#denied) checkDeniedIds(this.#denied, task.user ?? agentUser());
     const program = await super.processOf(task, cgroup);
     const { work_dir, denied_envvars } = task.config as RawExecConfig;
-    const env = Object.entries(program.env ?? task.env).filter(
+    const env = Object.entries({ ...accountEnv(task.user), ...task.env }).filter(
       ([key]) =>
         !matchesAnyGlob(denied_envvars, key) && !matchesAnyGlob(this.#denied?.denied_envvars ?? [], key),
     );

@@ -334,6 +334,6 @@ function readHandle(handle: unknown): Handle {
 }
 
 /** The variables that describe the account that a process runs as. The task's own variables take precedence. */
-function accountEnv(user: TaskStart['user'] | undefined): Record<string, string> {
+export function accountEnv(user: TaskStart['user'] | undefined): Record<string, string> {
   return user ? { HOME: user.home, USER: user.name, LOGNAME: user.name } : {};
 }

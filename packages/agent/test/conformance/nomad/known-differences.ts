@@ -19,7 +19,12 @@ const known = (row: string, ...entries: Omit<KnownDifference, 'row'>[]): KnownDi
   entries.map((entry) => ({ row, ...entry }));
 
 const tasks = [
-  known('environment of `raw_exec`', { where: /default: env (AGENT_ONLY|HOME)$/, serai: absent }),
+  known(
+    'environment of `raw_exec`',
+    { where: /default: env (AGENT_ONLY|HOME)$/, serai: absent },
+    { where: /raw_exec options: env HOME$/, serai: /^=\/\w+/ },
+    { where: /raw_exec options: env (USER|LOGNAME)$/, serai: /^=daemon$/ },
+  ),
   known(
     'variables of a task',
     { where: /env NOMAD_\w+_(web_ui_x|Mixed_Case_key|MIXED_CASE_KEY)$/, nomad: absent },

@@ -56,3 +56,15 @@ async function runScript(
     timer.cancel();
   }
 }
+
+/** Sends a template's `change_signal` to the task. A failure is only logged. */
+export async function sendChangeSignal(signal: string, { log }: TaskContext, run: TaskRun): Promise<void> {
+  try {
+    await run.process.signal(signal);
+  } catch (error) {
+    // The process has just exited, and the next one reads the new file.
+    log.warn('the task could not be signaled after a template change', {
+      reason: AppError.from(error).message,
+    });
+  }
+}

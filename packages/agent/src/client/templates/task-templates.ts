@@ -11,7 +11,7 @@ import { nodeVariables, taskEnv } from '../task/env-builder.ts';
 import { taskEvents } from '../task/task-events.ts';
 import type { TaskContext, TaskRun } from '../task-runner/task-hook.ts';
 import { planChange } from './change-plan.ts';
-import { firstRenderScripts, runChangeScripts } from './change-scripts.ts';
+import { firstRenderScripts, runChangeScripts, sendChangeSignal } from './change-scripts.ts';
 import { DependencyWatcher } from './dependency-watcher.ts';
 import { maxTemplateEnvBytes, parseEnvText } from './files/env-file.ts';
 import { sourceReader } from './files/source-reader.ts';
@@ -77,6 +77,8 @@ export class TaskTemplates {
   #unwritten: { files: readonly TaskFile[]; error: AppError; retryMs: number } | undefined;
   /** Monotonic time at which a queued rolling restart stops waiting for its turn, because the old secret expires. */
   #turnDeadlineMs = Infinity;
+  /** True if the task was started before the agent restarted. */
+  #isRecovered = false;
 
   private constructor(parts: {
     readonly deps: TemplateDependencies;
@@ -183,7 +185,7 @@ export class TaskTemplates {
     let env: TaskSetup['env'] = {};
     let envBytes = 0;
     for (const file of this.#all) {
-      const bytes = this.#bytes(file);
+      const bytes = (await this.#firstOutput(file, context.signal)) ?? this.#bytes(file);
       if (file.target && !(await this.#isOnDisk(file, bytes))) await this.#write(file, bytes);
       envBytes += file.of.Envvars ? bytes.length : 0;
       if (envBytes > maxTemplateEnvBytes)
@@ -210,6 +212,7 @@ export class TaskTemplates {
     if (run.recovered) this.#env = run.setup.env;
     run.renewed?.follow((renewed) => this.#renewVariables(renewed));
     if (run.recovered) {
+      this.#isRecovered = true;
       await this.#catchUp(context);
       await this.#applyChanged(context, run);
     } else await runChangeScripts(firstRenderScripts(context.task), context, run, this.#deps.clock);
@@ -418,7 +421,7 @@ export class TaskTemplates {
       this.#turnDeadlineMs = Math.min(this.#turnDeadlineMs, deadlineMs);
       run.process.restartInTurn?.(context.signal, kept.listedServices);
     }
-    for (const signal of signals) await this.#signal(signal, context, run);
+    for (const signal of signals) await sendChangeSignal(signal, context, run);
     await runChangeScripts(scripts, context, run, clock);
     // A restart records its own digests in `prepare`.
     if (!restart) await this.#notified.record(digests);
@@ -437,17 +440,6 @@ export class TaskTemplates {
     }
   }
 
-  async #signal(signal: string, { log }: TaskContext, run: TaskRun): Promise<void> {
-    try {
-      await run.process.signal(signal);
-    } catch (error) {
-      // The process has just exited, and the next one reads the new file.
-      log.warn('the task could not be signaled after a template change', {
-        reason: AppError.from(error).message,
-      });
-    }
-  }
-
   async #write({ name, target }: TaskFile, bytes: Buffer): Promise<void> {
     if (!target) return;
     await this.#files.write(target, bytes);
@@ -458,6 +450,13 @@ export class TaskTemplates {
   async #isOnDisk({ name, target }: TaskFile, bytes: Buffer): Promise<boolean> {
     const isSame = this.#written.get(name) === this.#notified.digest(bytes);
     return isSame && target !== undefined && (await this.#files.exists(target));
+  }
+
+  /** Returns what a `once` template rendered before the agent restarted, if its file is unchanged. */
+  async #firstOutput({ name, target }: TaskFile, signal: AbortSignal): Promise<Buffer | undefined> {
+    if (!this.#isRecovered || !target || !this.#renderer.isFinal(name)) return undefined;
+    const bytes = await this.#files.contentOf(target, signal);
+    return bytes && this.#notified.digest(bytes) === this.#notified.of(name) ? bytes : undefined;
   }
 
   #bytes({ name }: TaskFile): Buffer {

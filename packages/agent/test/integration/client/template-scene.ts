@@ -185,10 +185,9 @@ export async function scene(t: TestContext, options: Options) {
       void first
         .whileRunning?.(context, { setup: startedWith(), recovered: false, process, renewed })
         .catch(() => {}),
-    recover: () =>
-      void hook()
-        .whileRunning?.(context, { setup: startedWith(), recovered: true, process })
-        .catch(() => {}),
+    hook,
+    recover: (next = hook()) =>
+      void next.whileRunning?.(context, { setup: startedWith(), recovered: true, process }).catch(() => {}),
     until: (condition: () => boolean) => advanceUntil(clock, condition),
     /** Long enough for everything that might still come. */
     pass: async (ms: number): Promise<void> => {

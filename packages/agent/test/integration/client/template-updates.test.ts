@@ -256,6 +256,21 @@ test('a template with once still follows a secret that expires, and says so', as
   assert.equal(await read('local/a'), 'two');
 });
 
+test('a template with once keeps its first output when the agent and then the task restart', async (t) => {
+  const { vault, context, setup, hook, prestart, recover, read, pass } = await scene(t, {
+    templates: [{ EmbeddedTmpl: `A=${password}`, DestPath: 'local/a', Once: true, Envvars: true }],
+  });
+  vault.hasLeases = false;
+  vault.set('db', 'one');
+  await prestart();
+  vault.set('db', 'two');
+  const restarted = hook();
+  recover(restarted);
+  await pass(10_000);
+  const added = await restarted.prestart?.(context, setup);
+  assert.deepEqual([added?.env, await read('local/a')], [{ A: 'one' }, 'A=one']);
+});
+
 test('a template follows a replaced Vault token', async (t) => {
   const { told, prestart, run, read, until } = await scene(t, {
     setup: { env: { VAULT_TOKEN: 'first' } },

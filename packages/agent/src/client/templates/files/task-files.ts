@@ -153,6 +153,14 @@ export class TaskFiles implements TemplateSource {
     return content?.equals(data) ?? false;
   }
 
+  /** Returns the content of a destination file, or undefined if it can't be read. */
+  async contentOf({ path: seen }: FileTarget, signal: AbortSignal): Promise<Buffer | undefined> {
+    return await this.#inTurn(signal, async () => {
+      const { dir, path } = this.#resolve(seen);
+      return await dir.readFile(path, { maxBytes: maxTemplateFileBytes }).catch(() => undefined);
+    });
+  }
+
   async #put({ path: seen, mode, owner, inPlace }: FileTarget, data: Uint8Array): Promise<void> {
     const { dir, path } = this.#resolve(seen);
     const attributes = { mode: mode & modeBits, ...(owner ? { owner } : {}) };

@@ -193,6 +193,12 @@ function checkPorts(settings: AgentSettings, problems: ConfigProblems): void {
     );
   }
   for (const [name, network] of Object.entries(client.hostNetwork)) {
+    if (network.cidr !== '' && !parseCidr(network.cidr, { prefixOptional: true })) {
+      problems.warning(
+        `client.host_network.${name}.cidr`,
+        `${JSON.stringify(network.cidr)} is not a network like 192.0.2.0/24, so no port can use the host network ${JSON.stringify(name)}`,
+      );
+    }
     const ports = parsePorts(network.reservedPorts);
     if (typeof ports !== 'string') continue;
     problems.error(

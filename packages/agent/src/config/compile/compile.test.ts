@@ -366,6 +366,14 @@ test('a client accepts bootstrap_expect in a shared configuration, as in Nomad',
   assert.match(warnings.map(formatHeadline).join(), /no effect, because server mode is not enabled/);
 });
 
+test('a host network with an invalid cidr causes a warning', () => {
+  const warned = (cidr: string): string =>
+    compile(`client {\n host_network "x" {\n  cidr = "${cidr}"\n }\n}\n`).warnings.map(formatHeadline).join();
+  for (const cidr of ['nope', '10.0.0.0/33']) assert.match(warned(cidr), /is not a network like/);
+  for (const cidr of ['10.0.0.0/24', '10.0.0.5', 'fd00::/64'])
+    assert.doesNotMatch(warned(cidr), /is not a network/);
+});
+
 test('an emptied deny list denies nothing, one that is left out what it always does', () => {
   const denied = (line: string): readonly string[] =>
     good(`client {\n template {\n  ${line}\n }\n}\n`).client.template.functionDenylist;

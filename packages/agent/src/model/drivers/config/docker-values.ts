@@ -62,7 +62,7 @@ export function mountPropagationError(mode: string): string | undefined {
 export function volumeEntryError(text: string): string | undefined {
   const [source = '', target = '', ...options] = text.split(':');
   if (source !== '' && target.startsWith('/') && options.length <= 1) return undefined;
-  return `${quoted(text)} in "volumes" must be like "local/site.conf:/etc/site.conf", optionally followed by ":ro"`;
+  return `${quoted(text)} in "volumes" must be like "local/site.conf:/etc/site.conf", optionally followed by comma-separated options such as ":ro" or ":ro,rslave"`;
 }
 
 /** Returns the error message for an entry of a Docker task's `port_map` that is not a port number. */

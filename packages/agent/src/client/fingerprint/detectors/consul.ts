@@ -46,13 +46,14 @@ export function consulFingerprinter(consul: Agent): Fingerprinter {
 export const catalogFingerprinter: Fingerprinter = {
   name: 'consul',
   periodMs: 0,
-  detect: async ({ options: { catalog, datacenter } }) =>
+  detect: async ({ host, options: { catalog, datacenter, nodeName } }) =>
     catalog
       ? {
           attributes: {
             'consul.version': consulVersion,
             'consul.datacenter': datacenter,
             'consul.builtin': 'true',
+            'unique.consul.name': nodeName || host.hostname(),
           },
         }
       : {},

@@ -41,6 +41,7 @@ test('an ordinary machine has the attributes that job files ask for', async () =
     'unique.network.ip-address': '192.0.2.2',
     'nomad.version': '1.11.3',
     'nomad.advertise.address': '192.0.2.2:4646',
+    'unique.advertise.address': '192.0.2.2:4646',
     'serai.version': '1.2.3',
   };
   for (const [name, value] of Object.entries(expected)) assert.equal(found.attributes?.[name], value, name);

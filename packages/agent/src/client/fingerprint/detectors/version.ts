@@ -15,6 +15,7 @@ export const versionFingerprinter: Fingerprinter = {
     attributes: {
       'nomad.version': nomadCompatVersion,
       'nomad.advertise.address': options.httpAddr,
+      'unique.advertise.address': options.httpAddr,
       'nomad.service_discovery': String(options.nomadServiceDiscovery),
       'serai.version': options.version,
       [rollingRestartAttribute]: 'true',

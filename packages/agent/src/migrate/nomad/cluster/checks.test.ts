@@ -87,6 +87,25 @@ test('what would go wrong stops it, and says what to do', () => {
   assert.match(found('stop', {}, { rpcTls: 'required' }), /rpc_upgrade_mode/);
 });
 
+test('jobs that use node attributes which change or disappear are named', () => {
+  const uses = (name: string): object => ({ Constraints: [{ LTarget: `\${attr.${name}}` }] });
+  const withTask = (task: object): object => ({ TaskGroups: [{ Tasks: [task] }] });
+  const jobs = [
+    { ID: 'server', ...uses('consul.server') },
+    { ID: 'dns', ...withTask({ Templates: [{ EmbeddedTmpl: '{{ env "attr.consul.dns.port" }}' }] }) },
+    { ID: 'pinned', TaskGroups: [uses('unique.consul.name')] },
+    { ID: 'version', ...uses('consul.version') },
+    { ID: 'mesh', ...withTask({ Kind: 'connect-proxy:a', ...uses('consul.grpc') }) },
+  ];
+  const notes = (withConsul: boolean): string =>
+    preflightFindings({ ...old, jobs }, own, [], { byHand: false, hasRootKeys: true, withConsul })
+      .map(({ text }) => text)
+      .join('\n');
+  assert.match(notes(true), /Serai clients lack \(default\/dns, default\/server\)/);
+  assert.match(notes(true), /attr\.unique\.consul\.name \(default\/pinned\)/);
+  assert.match(notes(false), /Serai clients lack \(default\/dns\)/);
+});
+
 test('jobs that use what is not here are named', () => {
   const job = (ID: string, task: object, more: object = {}): Record<string, unknown> => ({
     ID,

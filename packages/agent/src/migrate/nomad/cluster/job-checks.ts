@@ -55,6 +55,17 @@ const mayRestart = (job: Json): boolean =>
       memberOf(Connect, 'Gateway') ||
       memberOf(memberOf(memberOf(Connect, 'SidecarService'), 'Proxy'), 'TransparentProxy'),
   );
+/** Whether a job refers to a node attribute whose name matches a pattern. Nomad's own constraints on sidecars don't count. */
+const usesAttribute =
+  (name: string) =>
+  (job: Json): boolean =>
+    new RegExp(`\\battr\\.(${name})`).test(
+      JSON.stringify([
+        { ...job, TaskGroups: null },
+        groupsOf(job).map((group) => ({ ...group, Tasks: null })),
+        tasksOf(job),
+      ]),
+    );
 const usesVault = (job: Json): boolean => tasksOf(job).some(({ Vault }) => Vault);
 const hasNamedIdentity = (job: Json): boolean =>
   tasksOf(job).some((task) => listOf(task, 'Identities').length > 0) ||
@@ -123,6 +134,13 @@ export function jobFindings(
       usesVault,
       'the new servers and clients need the vault block, too; existing task tokens expire by their TTL instead of being revoked with their tasks',
     ),
+    ...using(
+      'that use node attributes which Serai clients lack',
+      usesAttribute(
+        `numa\\.|cpu\\.usablecompute|kernel\\.landlock|nomad\\.revision${withConsul ? '|consul\\.(?!version|datacenter)' : '|consul\\.(dns|sku|ft|partition)'}`,
+      ),
+      'constraints on them no longer match, and templates render them empty, which can restart a task. Use node metadata instead of attr.numa.*, cpu.usablecompute, kernel.landlock, nomad.revision, and consul.* other than version and datacenter',
+    ),
     ...identityFindings(using, hasRootKeys || isAtLeast(old.servers, 7)),
     ...jobs.flatMap((job) =>
       noteOn(
@@ -182,6 +200,11 @@ function catalogFindings(jobs: readonly Json[], using: NoteOnJobs): PreflightFin
       'with an upstream in another namespace',
       callsOtherNamespace,
       'set destination_namespace in their upstreams blocks',
+    ),
+    ...using(
+      'that use attr.unique.consul.name',
+      usesAttribute('unique\\.consul\\.name'),
+      "on a Serai client it is the client's name, so check that Consul's node_name is the same",
     ),
     ...using(
       "whose templates read Consul's keys or nodes",

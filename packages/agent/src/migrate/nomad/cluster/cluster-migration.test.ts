@@ -48,6 +48,8 @@ class Clusters {
   /** The job version of allocation 1 on the new servers. */
   jobVersion = 0;
   replaced: string[] = [];
+  /** The clients whose agent is Serai. */
+  seraiClients = new Set<string>();
   /** The state of the new servers in each snapshot that was saved. */
   saved: string[] = [];
   output = '';
@@ -92,6 +94,7 @@ class Clusters {
       bundle: async () => this.objects.map((each) => Buffer.from(JSON.stringify(each))),
       replaceAlloc: async (node, id) => void this.replaced.push(`${node.id}/${id}`),
       jobVersions: async () => new Map([['1', 0]]),
+      runsSerai: async ({ id }) => this.seraiClients.has(id),
       servers: async ({ id }) => this.servers.get(id) ?? [],
       setServers: ({ id }, servers) => this.#change({ servers: new Map([...this.servers, [id, servers]]) }),
     };
@@ -330,6 +333,17 @@ test('a rollback changes nothing until the allocations that were updated in plac
   clusters.outcomes = { 1: 'stopped' };
   await back();
   assert.deepEqual(clusters.replaced, ['a/1']);
+});
+
+test('a rollback changes nothing until the replaced clients run Nomad again', async (t) => {
+  const { clusters, run, back } = scene(t);
+  await run();
+  clusters.seraiClients.add('a');
+  await assert.rejects(back(), /nothing was rolled back: .+"serai import client -undo".+\n {2}a$/);
+  assert.equal(clusters.changes, changesOfAll);
+  clusters.seraiClients.clear();
+  await back();
+  assert.match(clusters.output, /accepts changes again/);
 });
 
 test('a rollback reports the allocations that the new servers have garbage collected', async (t) => {

@@ -25,6 +25,7 @@ export async function rollBackClusterMigration(
   }
   if (imported === 'done') await refuseUpdatedAllocs(dependencies);
   const moved = old.facts.nodes.filter(({ id }) => clients[id] !== undefined);
+  if (imported === 'done') await refuseReplacedClients(dependencies, moved);
   for (const node of moved) {
     await old.setServers(node, clients[node.id] ?? old.facts.rpc);
     say(`  ok   client ${node.name} uses the old servers again`);
@@ -60,6 +61,25 @@ export async function rollBackClusterMigration(
     say(
       `\nMake sure that each of these clients has client { servers = [${quoted(old.facts.rpc)}] } in its configuration, and then restart its agent. The tasks from before the import keep running. Until then the clients ignore updates from the old servers, whose indexes are lower.`,
     );
+}
+
+/**
+ * A Serai client reports the allocations that it has stopped to the old servers, which replace them. If the client returns
+ * to Nomad afterwards, Nomad starts them again from its own state, beside their replacements.
+ */
+async function refuseReplacedClients(
+  { old }: ClusterMigrationDependencies,
+  nodes: readonly NomadNode[],
+): Promise<void> {
+  const replaced: string[] = [];
+  await inParallel(nodes, async (node) => {
+    if (await old.runsSerai(node)) replaced.push(node.name);
+  });
+  if (replaced.length === 0) return;
+  throw new AppError(
+    'conflict',
+    `nothing was rolled back: these clients run Serai. Return each to Nomad with "serai import client -undo", and repeat -undo:\n  ${replaced.sort().join('\n  ')}`,
+  );
 }
 
 /**

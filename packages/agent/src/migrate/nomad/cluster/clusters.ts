@@ -59,6 +59,10 @@ export async function openMigrationSource(
     },
     isReady: async ({ id }) => (await api.find<Json>(`node/${id}`))?.['Status'] === 'ready',
     requestAllocUpdate: (node) => requestAllocUpdate(api, node),
+    runsSerai: async (node) => {
+      const stats = memberOf(await (await agentOf(node)).find('agent/self'), 'stats');
+      return memberOf(memberOf(stats, 'runtime'), 'serai') !== undefined;
+    },
     heartbeatAgeMs: async (node) => {
       const stats = memberOf(await (await agentOf(node)).find('agent/self'), 'stats');
       return (

@@ -24,6 +24,8 @@ export interface MigrationSource {
   requestAllocUpdate(node: NomadNode): Promise<boolean>;
   /** The time in milliseconds since a client's last successful heartbeat, by its own account. */
   heartbeatAgeMs(node: NomadNode): Promise<number>;
+  /** Whether a client's agent has been replaced by Serai. */
+  runsSerai(node: NomadNode): Promise<boolean>;
   /** Replaces an allocation that its client has stopped under the new servers. Rejects if it is still running there. */
   replaceAlloc(node: NomadNode, allocId: string): Promise<void>;
   /** Returns the job version of each allocation, by ID. */

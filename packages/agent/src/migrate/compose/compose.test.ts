@@ -309,6 +309,21 @@ networks: { front: , back: { internal: true } }
   );
 });
 
+test('a service reaches another by the default container name that it mentions', () => {
+  const { job } = convert(`
+services:
+  db: { image: db }
+  web: { image: web, environment: { DB_HOST: shop-db-1 } }
+`);
+  assert.deepEqual(
+    tasksOf(job).map(({ Config }) => Config?.['extra_hosts']),
+    [
+      ['db:127.0.0.1', 'web:127.0.0.1'],
+      ['db:127.0.0.1', 'shop-db-1:127.0.0.1', 'web:127.0.0.1'],
+    ],
+  );
+});
+
 test('host names, DNS, links, scripts and an empty entrypoint are carried over', () => {
   const { job, remarks } = convert(`
 services:

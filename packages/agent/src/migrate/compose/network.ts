@@ -68,8 +68,15 @@ export function sharesComposeNetwork(a: ComposeService, b: ComposeService): bool
 }
 
 /** Returns the names by which `caller` reaches a Compose service, including the aliases of the caller's `links`. */
-export function hostNamesOf({ name, section }: ComposeService, caller: ComposeService): string[] {
-  const { networks, container_name: container, hostname } = section;
+export function hostNamesOf(
+  { name, section, defaultContainerName }: ComposeService,
+  caller: ComposeService,
+): string[] {
+  // Few services use the default container name, so only those that mention it get an entry.
+  const mentioned = JSON.stringify(caller.raw).includes(defaultContainerName)
+    ? defaultContainerName
+    : undefined;
+  const { networks, container_name: container = mentioned, hostname } = section;
   const aliases = Object.values(mappingOf(networks)).flatMap((each) =>
     stringList(mappingOf(each)['aliases']),
   );

@@ -155,7 +155,7 @@ function servicesOf(source: ComposeFile, context: StackContext): readonly Compos
   if (entries.length > maxServices)
     throw new AppError('invalid', `it has more than ${maxServices} services: split it into several projects`);
   const declared = entries.map(([name, service]) =>
-    inService(name, () => serviceOf(name, service, source.services)),
+    inService(name, () => serviceOf(name, service, source.services, context.project)),
   );
   checkComposePortCount(declared.reduce((sum, { listens }) => sum + listens.length, 0));
   refuseUnbuilt(declared);
@@ -196,7 +196,12 @@ function inService<T>(name: string, work: () => T): T {
   }
 }
 
-function serviceOf(name: string, section: YamlMapping, all: ComposeFile['services']): ComposeService {
+function serviceOf(
+  name: string,
+  section: YamlMapping,
+  all: ComposeFile['services'],
+  project: string,
+): ComposeService {
   const count = Number(scalarString(mappingOf(section['deploy'])['replicas'] ?? section['scale']) ?? 1);
   if (!Number.isInteger(count) || count < 0)
     throw new AppError('invalid', 'its "replicas" is not a whole number');
@@ -219,6 +224,7 @@ function serviceOf(name: string, section: YamlMapping, all: ComposeFile['service
     ports,
     listens: [...ports, ...portMappings(section['expose'])].map(({ target }) => target),
     count,
+    defaultContainerName: `${project}-${name}-1`,
     network: mode === 'host' || mode === 'none' ? mode : 'bridge',
   };
 }

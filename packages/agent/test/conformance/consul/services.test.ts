@@ -105,7 +105,8 @@ test('services in a real Consul', {
   assert.ok(up && inside);
 
   await t.test('are found once Consul’s own checks and ours pass', async () => {
-    await until(async () => (await services.outcome(up)).status === 'passing');
+    // The outcome is unknown until the check is registered.
+    await until(async () => (await services.outcome(up).catch(() => undefined))?.status === 'passing');
     assert.deepEqual(await passing(), [], 'the script has not said anything yet');
     await services.report(inside, { status: 'passing', output: 'fine' });
     const [found] = await until(async () => (await passing()).length > 0 && (await passing()));

@@ -5,13 +5,13 @@ import type { Task } from '@serai/api';
 import { plainSecret } from '#base';
 import { driverOption, type SecurityCheck, stopJobCommand, type TaskInJob, taskCheck } from '../check.ts';
 
-const matches = (pattern: string, text: string): boolean => new RegExp(pattern, 'i').test(text);
+const secretName = new RegExp(plainSecret.name, 'i');
+const harmlessName = new RegExp(plainSecret.harmlessName, 'i');
+const urlWithPassword = new RegExp(plainSecret.urlWithPassword);
+const credentialOption = new RegExp(`^(sshkey|authorization)$|${plainSecret.name}`, 'i');
 const isSecret = ([name, value]: readonly [string, string]): boolean =>
-  matches(plainSecret.urlWithPassword, value) ||
-  (matches(plainSecret.name, name) &&
-    !matches(plainSecret.harmlessName, name) &&
-    value !== '' &&
-    !value.startsWith('${'));
+  urlWithPassword.test(value) ||
+  (secretName.test(name) && !harmlessName.test(name) && value !== '' && !value.startsWith('${'));
 const isLiteral = (value: unknown): boolean =>
   typeof value === 'string' && value !== '' && !value.includes('${');
 
@@ -29,9 +29,9 @@ function secretIn({ Env, Config, Artifacts }: Task): string | undefined {
     return 'a registry password is in its auth block';
   const hasCredentials = (Artifacts ?? []).some(
     ({ GetterSource, GetterOptions, GetterHeaders }) =>
-      matches(plainSecret.urlWithPassword, GetterSource) ||
+      urlWithPassword.test(GetterSource) ||
       [...Object.entries(GetterOptions ?? {}), ...Object.entries(GetterHeaders ?? {})].some(
-        ([name, value]) => matches(`^(sshkey|authorization)$|${plainSecret.name}`, name) && isLiteral(value),
+        ([name, value]) => credentialOption.test(name) && isLiteral(value),
       ),
   );
   return hasCredentials ? 'credentials are in an artifact block' : undefined;

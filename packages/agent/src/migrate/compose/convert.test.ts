@@ -136,6 +136,28 @@ services:
   assert.deepEqual(tasks[0]?.Services?.[0]?.Checks?.[0]?.Args, ['-c', 'ping -p${ROOT_PASSWORD}']);
 });
 
+test('passwords in the short options of clients, in DSNs and under terse names stay out of the job', () => {
+  for (const service of [
+    'environment: [PGPASS=hunter1, NEO4J_AUTH=neo4j/hunter2]',
+    'environment: ["DSN=app:hunter1@tcp(db:3306)/app", "SQL=Server=db;Uid=sa;Pwd=hunter2"]',
+    'healthcheck: { test: [CMD, mysqladmin, ping, -uroot, -phunter1] }',
+    'healthcheck: { test: [CMD, redis-cli, -a, hunter1, ping] }',
+    'healthcheck: { test: "mariadb-admin ping -p\'hunter1\' && redis-cli -h db -a hunter2 ping" }',
+    'command: curl -fsu admin:hunter1 http://db/',
+    'command: mongosh -u root -p hunter1',
+  ])
+    assert.doesNotMatch(convert(`services:\n  a:\n    image: a\n    ${service}\n`).hcl, /hunter/, service);
+  const { hcl } = convert(`
+services:
+  a:
+    image: a
+    command: mysqld --port 3307
+    environment: { PROXY_PASS: "http://b", CACHE_BYPASS: /admin, AUTH: "https://login.example" }
+    healthcheck: { test: "mysqladmin ping -p$$(cat /run/x)" }
+`);
+  assert.doesNotMatch(hcl, /nomadVar/);
+});
+
 test('host volumes are named by namespace, and external and anonymous volumes stay in Docker', () => {
   const text =
     'services: { a: { image: a, volumes: ["own:/a", "old:/b"] } }\nvolumes: { own: , old: { external: true } }';

@@ -3,7 +3,7 @@
 
 import { AppError } from '#base';
 import { attribute, type HclNode } from './hcl.ts';
-import { containsCredential, isSecretVariable } from './secrets.ts';
+import { commandLinePasswords, containsCredential, isSecretVariable } from './secrets.ts';
 import type { ServiceContext } from './service-context.ts';
 import { keyValuePairs, mappingOf, scalarString, type YamlMapping } from './values.ts';
 
@@ -47,9 +47,11 @@ export class ServiceEnvironment {
    * expanding any other `${NAME}`; only a driver's `config` has that escape.
    */
   conceal(words: readonly string[], { escapes = true } = {}): string[] {
+    const passwords = commandLinePasswords(words.join(' '));
     return words.map((word, at) => {
       const followsOption = secretOption.test(words[at - 1] ?? '') && !/^(-|\$|$)/.test(word);
-      return this.#concealed(word, followsOption, escapes);
+      const endsWithPassword = passwords.some((password) => word.endsWith(password));
+      return this.#concealed(word, followsOption || endsWithPassword, escapes);
     });
   }
 

@@ -5,12 +5,25 @@ import { shellQuote } from '#base';
 import { attribute, block, type HclNode } from './hcl.ts';
 
 const secretName =
-  /PASS(WORD|WD|PHRASE)|(^|_)(PASS|PWD?|SALT)$|SECRET|TOKEN|PRIVATE|CREDENTIAL|KEY(_BASE)?$/i;
+  /PASS(WORD|WD|PHRASE)|(?<!BY|COM|PROXY_?)PASS$|(^|_)(PWD?|SALT)$|SECRET|TOKEN|PRIVATE|CREDENTIAL|KEY(_BASE)?$/i;
 const credential =
-  /PRIVATE KEY|:\/\/[^\s/:@]*:[^\s/@$][^\s/@]*@|(pass(word|wd)?|secret|token|(api|private|access)[_-]?key)["']?[ \t]{0,40}[:=][ \t]{0,40}["']?[^\s$"']|(requirepass|--password)[ \t]["']?[^\s$"']|\$(apr1|2[aby])\$|\beyJ[\w-]{8,200}\.[\w-]/i;
+  /PRIVATE KEY|:\/\/[^\s/:@]*:[^\s/@$][^\s/@]*@|:[^\s:@$]{1,200}@(tcp|unix)\(|(pass(word|wd)?|;\s?pwd|secret|token|(api|private|access)[_-]?key)["']?[ \t]{0,40}[:=][ \t]{0,40}["']?[^\s$"']|(requirepass|--password)[ \t]["']?[^\s$"']|\$(apr1|2[aby])\$|\beyJ[\w-]{8,200}\.[\w-]/i;
+
+/** Clients that take a password in a short option, each with the text that precedes the password. */
+const passwordOptions = [
+  /\b(?:mysql|mariadb)[\w-]{0,20}(?:\s.{0,300}?)?\s-p/,
+  /\b(?:redis|valkey|keydb)-cli(?:\s.{0,300}?)?\s(?:-a|--pass)\s/,
+  /\bmongo[a-z]{0,20}(?:\s.{0,300}?)?\s-p\s/,
+  /\bcurl(?:\s.{0,300}?)?\s(?:-[a-zA-Z]{0,8}u|--user)\s[^\s:]{0,200}:/,
+].map(({ source }) => new RegExp(`${source}["']?([^\\s$"']+)`, 'g'));
+
+/** Returns the passwords that a command line passes to well-known clients, as in `redis-cli -a PASSWORD`. */
+export const commandLinePasswords = (line: string): string[] =>
+  passwordOptions.flatMap((option) => [...line.matchAll(option)].map(([, password = '']) => password));
 
 /** Whether text from a Compose project appears to contain a password, token or private key. */
-export const containsCredential = (text: string): boolean => credential.test(text);
+export const containsCredential = (text: string): boolean =>
+  credential.test(text) || commandLinePasswords(text).length > 0;
 
 /** Whether an environment variable of a Compose project appears to be a secret, by its name or value. */
 export function isSecretVariable(name: string, value: string): boolean {
@@ -18,6 +31,7 @@ export function isSecretVariable(name: string, value: string): boolean {
   return (
     containsCredential(value) ||
     /:\/\/[^\s/:@]*:[^\s/@]+@/.test(value) ||
+    (/(^|_)AUTH$/i.test(name) && /^[^\s/:]+[/:][^\s/]/.test(value)) ||
     (secretName.test(name) && !isSetting)
   );
 }

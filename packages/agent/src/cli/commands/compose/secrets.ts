@@ -54,5 +54,10 @@ export async function prepareComposeSecrets(
       client.value(routes.variables.put, { params: { path }, query, body }),
     );
     context.ui.output(`==> Stored the secrets in variable ${path}`);
+    const changed = [...before].filter(([key, value]) => items.get(key) !== value).map(([key]) => key);
+    if (changed.length > 0)
+      context.ui.output(
+        `    Running services that use ${changed.join(', ')} restart within seconds, without a deployment.`,
+      );
   };
 }

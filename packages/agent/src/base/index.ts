@@ -23,6 +23,7 @@ export * from './msgpack/index.ts';
 export * from './net/http-body.ts';
 export * from './net/http-client.ts';
 export * from './net/ip.ts';
+export * from './net/port-probe.ts';
 export * from './net/request-path.ts';
 export * from './net/system-cas.ts';
 export * from './random.ts';

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
 import { test } from 'node:test';
-import { blockedTasksAdvice } from './client.ts';
+import { blockedTasksAdvice, requireFreeCatalogPorts } from './client.ts';
 
 test('tasks that stay are named with the commands that move them', () => {
   const [a, b] = ['aaaaaaaa-1', 'bbbbbbbb-2'].map((allocId) => ({ allocId }));
@@ -15,4 +17,20 @@ test('tasks that stay are named with the commands that move them', () => {
     '  serai alloc stop bbbbbbbb',
   ]);
   assert.match(text, /node drain -enable -self/);
+});
+
+test('a client is not migrated while Consul holds a port of the catalog', async () => {
+  const consul = createServer().listen(0, '127.0.0.1');
+  await once(consul, 'listening');
+  const { port } = consul.address() as { port: number };
+  const catalog = { http: [], https: [], dns: { listeners: [{ host: '127.0.0.1', port }] } } as never;
+  try {
+    await assert.rejects(
+      requireFreeCatalogPorts(catalog),
+      new RegExp(`port ${port} .+stop this machine's Consul`),
+    );
+  } finally {
+    await once(consul.close(), 'close');
+  }
+  await requireFreeCatalogPorts(catalog);
 });

@@ -2,7 +2,8 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { counted, systemClock, UsageError } from '#base';
+import { AppError, counted, probeListenError, systemClock, UsageError } from '#base';
+import type { CatalogOptions } from '#consul';
 import type { MigratingTask } from '#migrate';
 import { agentBuildContext } from '../../agent/run-agent.ts';
 import type { Command } from '../../command.ts';
@@ -58,7 +59,8 @@ Options are those of "serai agent".`,
       );
     const directories = { dataDir, stateDir, allocRoot: client.allocDir || join(dataDir, 'alloc') };
     const { agentOptions, offlineDrivers } = await import('#agent');
-    const drivers = offlineDrivers(agentOptions(config, agentBuildContext), dataDir, systemClock);
+    const options = agentOptions(config, agentBuildContext);
+    const drivers = offlineDrivers(options, dataDir, systemClock);
     const migration = await NomadClientMigration.inspect(directories, drivers, { checkOnly });
     const sidecars = migration.running.filter(({ isSidecar }) => isSidecar).length;
     if (sidecars > 0 && (!config.catalog.enabled || (config.usesConsul && !config.catalog.replaceConsul)))
@@ -79,6 +81,7 @@ Options are those of "serai agent".`,
       );
       return 0;
     }
+    await requireFreeCatalogPorts(options.catalog);
     await startAdopter(context, stateDir, migration);
     await migration.commit(context.clock.nowMs());
     context.ui.output(
@@ -90,13 +93,27 @@ Options are those of "serai agent".`,
   },
 };
 
+/**
+ * Throws if another program holds a port of the catalog. The agent would register its node and then exit, which ends
+ * the grace period of an imported client.
+ */
+export async function requireFreeCatalogPorts(catalog: CatalogOptions | undefined): Promise<void> {
+  for (const { host, port } of catalog ? [...catalog.http, ...catalog.https, ...catalog.dns.listeners] : [])
+    if ((await probeListenError(host, port))?.code === 'EADDRINUSE')
+      throw new AppError(
+        'conflict',
+        `port ${port} of ${host}, which the catalog needs, is in use, so nothing was changed: stop this machine's Consul agent, wait until it has exited, and repeat this command`,
+      );
+}
+
 function lineOf(
-  { job, task, allocId, driver, pid, problem, isSidecar }: MigratingTask,
+  { job, task, allocId, driver, pid, problem, isSidecar, restartsOnRender }: MigratingTask,
   restart: boolean,
 ): string {
   const what = `${allocId.slice(0, 8)} ${job}/${task} (${driver}${pid > 0 ? `, pid ${pid}` : ''})`;
   if (isSidecar) return `  mesh ${what} is replaced by the built-in proxy, which closes its connections`;
-  if (problem === undefined) return `  ok   ${what} keeps running`;
+  if (problem === undefined)
+    return `  ok   ${what} keeps running${restartsOnRender ? ', unless the output of a template changes' : ''}`;
   return `  ${restart ? 'new ' : 'STOP'} ${what}${restart ? ' restarts' : ''}: ${problem}`;
 }
 

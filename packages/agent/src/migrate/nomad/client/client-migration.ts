@@ -49,6 +49,8 @@ export interface MigratingTask {
   readonly problem: string | undefined;
   /** Whether it is a Connect proxy that Nomad added, which the built-in mesh replaces. */
   readonly isSidecar: boolean;
+  /** Whether it has a template that restarts it if Serai renders different output. */
+  readonly restartsOnRender: boolean;
   readonly found: NomadTask;
   readonly alloc: NomadAlloc;
 }
@@ -103,7 +105,8 @@ export class NomadClientMigration {
     for (const alloc of allocs)
       for (const found of alloc.tasks) {
         if (!found.driver) continue;
-        const driver = taskDefinition(alloc, found.name).task?.Driver ?? '';
+        const { task } = taskDefinition(alloc, found.name);
+        const driver = task?.Driver ?? '';
         const facts = {
           hasExecutor: hasExecutor(found),
           hasNetwork: networks.get(alloc.alloc.ID) !== undefined,
@@ -118,6 +121,7 @@ export class NomadClientMigration {
           pid: found.driver.Pid,
           problem: isSidecar ? undefined : (problems.get(driver) ?? migrationBlocker(alloc, found, facts)),
           isSidecar,
+          restartsOnRender: task?.Templates?.some(({ ChangeMode }) => ChangeMode === 'restart') ?? false,
           found,
           alloc,
         });

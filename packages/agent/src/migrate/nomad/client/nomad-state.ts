@@ -148,15 +148,13 @@ async function readTask(database: BoltFile, allocId: string, bucket: string): Pr
   const hasProcess = handle?.DriverState && !local?.RunComplete && state?.State === 'running';
   return {
     name: bucket.slice('task-'.length),
-    state: state ?? decodeMsgpack(TaskState, emptyMap),
+    state: state?.State ? state : make(TaskState, { State: 'pending' }),
     driver: hasProcess ? decodeMsgpack(DriverState, Buffer.from(handle.DriverState ?? '', 'base64')) : null,
     env: handle?.Config?.Env ?? {},
     user: handle?.Config?.User ?? '',
     loggerPid: loggerOf(local?.Hooks?.['logmon']?.Data?.['reattach_config']),
   };
 }
-
-const emptyMap = Buffer.from([0x80]);
 
 const read = <T>(schema: Schema<T>, value: Buffer | undefined): T | undefined =>
   value && decodeMsgpack(schema, value);

@@ -2,6 +2,7 @@
 // Prints the merged logs of a job's allocations.
 
 import type { JobLogLine } from '@serai/api';
+import { AppError } from '#base';
 import type { FlagSpecs } from '../flags.ts';
 import { shortId } from './format.ts';
 import { type Color, paint, type Ui } from './ui.ts';
@@ -22,6 +23,7 @@ export const jobLogFlags: FlagSpecs = {
 /**
  * Prints the response of `/v1/job/:id/logs`, each line with its allocation and task. `tasks` limits it to those.
  * Returns the number of lines that tasks wrote.
+ * @throws AppError `denied` if the token may not read a log
  */
 export async function printJobLogs(
   ui: Ui,
@@ -36,6 +38,8 @@ export async function printJobLogs(
     for (const line of lines) {
       const found = JSON.parse(line) as Partial<JobLogLine>;
       if (found.Alloc === undefined || (tasks.length > 0 && !tasks.includes(found.Task ?? ''))) continue;
+      if (found.Error && (await import('#rpc')).hasReason(found.Error, 'permission-denied'))
+        throw new AppError('denied', `Error reading the logs of task ${found.Task}: ${found.Error}`);
       ui.output(json ? line : formatJobLogLine(ui, found));
       if (!found.Error) printed += 1;
     }

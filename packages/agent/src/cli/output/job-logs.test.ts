@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
+import { test } from 'node:test';
+import { printJobLogs } from './job-logs.ts';
+
+test('a log that the token may not read fails the command, and one that is gone does not', async () => {
+  const lines: string[] = [];
+  const print = (failure: string): Promise<number> =>
+    printJobLogs(
+      { output: (line: string) => lines.push(line) } as never,
+      Readable.from([`${JSON.stringify({ Alloc: 'aa', Task: 'web', Error: failure })}\n`]),
+      { json: true },
+    );
+  assert.equal(await print('Unknown allocation "aa"'), 0);
+  await assert.rejects(print('rpc error: Permission denied'), { code: 'denied' });
+  assert.equal(lines.length, 1);
+});

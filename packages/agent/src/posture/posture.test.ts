@@ -154,7 +154,7 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   }),
   'ca-expiry': { cas: [{ name: 'root', notAfterMs: nowMs + 5 * dayMs, isActive: true }] },
   'ca-expiry-manual': byHand({ CAs: [certificate({ NotAfter: inDays(5) })] }),
-  'join-tokens': { joinTokens: [{ name: 't', expiresMs: nowMs + 30 * dayMs, usesLeft: 1 }] },
+  'join-tokens': { joinTokens: [{ name: 't', expiresMs: nowMs + dayMs, usesLeft: 1 }] },
   'join-token-uses': { joinTokens: [{ name: 't', expiresMs: nowMs + 1000, usesLeft: 1000 }] },
   'gossip-key-age': { gossipKeyMs: nowMs - 400 * dayMs },
   'root-key-age': { rootKeyMs: nowMs - 400 * dayMs },

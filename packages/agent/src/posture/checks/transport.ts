@@ -192,10 +192,10 @@ export const transportChecks: readonly SecurityCheck[] = [
     why: 'anyone who finds one can add a machine to the cluster',
     find: ({ joinTokens, nowMs }) =>
       joinTokens
-        .filter(({ expiresMs }) => expiresMs - nowMs > 7 * dayMs)
+        .filter(({ expiresMs }) => expiresMs - nowMs > dayMs / 2)
         .map(({ name }) => ({
           where: `join token ${name}`,
-          what: 'it is valid for more than a week',
+          what: 'it is valid for more than 12 hours',
           fix: `serai join-token delete ${name}`,
         })),
   },

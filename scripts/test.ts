@@ -30,6 +30,9 @@ const maxRepeatedLines = 20;
 const maxListedDurations = 15;
 
 const root = dirname(import.meta.dirname);
+// `npm test --no-install`, without `--`, passes the option to npm, which exports it as an empty variable.
+const installsByDefault =
+  process.env['SERAI_TEST_INSTALL'] !== '0' && process.env['npm_config_install'] !== '';
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
   allowNegative: true,
@@ -37,7 +40,7 @@ const { values: options, positionals } = parseArgs({
     'test-name-pattern': { type: 'string', multiple: true },
     phase: { type: 'string', multiple: true },
     coverage: { type: 'boolean', default: false },
-    install: { type: 'boolean', default: process.env['SERAI_TEST_INSTALL'] !== '0' },
+    install: { type: 'boolean', default: installsByDefault },
     help: { type: 'boolean', short: 'h' },
   },
 });
@@ -172,7 +175,8 @@ const passedBefore = totals.passed;
 mkdirSync('.cache', { recursive: true });
 const entryDirectory = mkdtempSync(join(root, '.cache/test-entries-'));
 const processes = selected.flatMap(({ phase, files }) =>
-  batches(files, phase.filesPerProcess).map((batch) => ({
+  // In a shared process, Node filters out the suites of all files but the first before they have declared their tests.
+  batches(files, namePatterns ? 1 : phase.filesPerProcess).map((batch) => ({
     phase,
     name: batch.length === 1 ? `${batch[0]}` : `${batch[0]} and ${batch.length - 1} more`,
     entry: writeEntry(batch, entryDirectory),

@@ -3,6 +3,7 @@
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
 
 const textOf = (file: string): string => (existsSync(file) ? readFileSync(file, 'utf8') : '');
 
@@ -21,11 +22,14 @@ export function writeEntry(files: readonly string[], directory: string): string 
   const seeded = files.some(hasProperties);
   if (files.length === 1 && !seeded) return resolve(first);
   const entry = join(directory, `${first.replaceAll('/', '-')}.mjs`);
-  const lines = [
-    ...(seeded ? [`import ${sibling('seed.ts')};`] : []),
-    `import { runInThisProcess } from ${sibling('shared-process.ts')};`,
-    `await runInThisProcess(${JSON.stringify(files)});`,
-  ];
+  const lines = seeded ? [`import ${sibling('seed.ts')};`] : [];
+  // A single file gets no suite, whose name (the path) would match name patterns.
+  if (files.length === 1) lines.push(`await import(${JSON.stringify(pathToFileURL(first).href)});`);
+  else
+    lines.push(
+      `import { runInThisProcess } from ${sibling('shared-process.ts')};`,
+      `await runInThisProcess(${JSON.stringify(files)});`,
+    );
   writeFileSync(entry, lines.join('\n'));
   return entry;
 }

@@ -59,6 +59,7 @@ test('the web UI', {
   timeout: 1_200_000,
   concurrency: 2,
 }, async (t) => {
+  assert.ok(checks.length > 0, `UI_CHECK: no check has a name that matches ${wanted}`);
   const stage = new Stage(t);
   const { agent, origin, admin, reader } = await startAclAgent(stage, settings);
   await submitSampleJobs(agent, admin);

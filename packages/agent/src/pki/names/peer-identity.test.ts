@@ -32,8 +32,7 @@ test('the identity written by the CA is read back', async () => {
 
 test('an alternative name that looks like a list stays one name', async () => {
   const tricky = 'a, DNS:server.global.nomad';
-  const read = await certificate({ names: ['plain.example', tricky] }).catch(() => undefined);
-  if (!read) return;
+  const read = await certificate({ names: ['plain.example', tricky] });
   assert.ok(!altNames(read, 'DNS').includes('server.global.nomad'));
   assert.deepEqual(peerIdentity(read).roles, []);
 });

@@ -40,7 +40,10 @@ function config(behaviour: Behaviour): Readonly<Record<string, unknown>> {
   }
 }
 
-if (noContainers === false && hasJava())
+const skip = noContainers || (hasJava() ? false : 'needs java');
+
+if (skip) test('driver java', { skip });
+else
   driverSuite('java', {
     config,
     open: (sandbox) => {
@@ -56,9 +59,7 @@ if (noContainers === false && hasJava())
     crowd: 4,
   });
 
-test('a JVM takes its share of the memory that the task has, not of the machine', {
-  skip: noContainers || (hasJava() ? false : 'needs java'),
-}, async (t) => {
+test('a JVM takes its share of the memory that the task has, not of the machine', { skip }, async (t) => {
   const sandbox = new TaskSandbox(t);
   const driver = opener(javaDriver)(sandbox);
   copyFileSync(jar, join(sandbox.allocDir, 'alloc', 'behaviour.jar'));

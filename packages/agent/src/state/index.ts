@@ -30,6 +30,7 @@ export * from './operations/consul/prepared-query.ts';
 export * from './operations/consul/region.ts';
 export * from './operations/consul/register.ts';
 export {
+  namespacesUsing,
   outsideJobs,
   releaseServiceNames,
   serviceIndexOf,

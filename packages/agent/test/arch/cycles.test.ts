@@ -28,6 +28,24 @@ for (const { name, nodeOf, known } of levels) {
   });
 }
 
+/** The layers of server/ in ARCHITECTURE.md, lowest first. Every other directory is a feature. */
+const serverLayers = [
+  /^server\/(authz|core|lists)$/,
+  /^server\/(cluster|vault|keyring|admission|evals)$/,
+  /^server\/(?!leader$)[^.]+$/,
+  /^server\/leader$/,
+  /\.ts$/,
+];
+
+test('no part of server/ imports from a higher layer', () => {
+  const layerOf = (part: string): number => serverLayers.findIndex((layer) => layer.test(part));
+  const files = sources().filter(({ module }) => module === 'server');
+  const upward = [...importGraph(files, partOf)].flatMap(([from, targets]) =>
+    [...targets].filter((to) => layerOf(to) > layerOf(from)).map((to) => `${from} → ${to}`),
+  );
+  assert.deepEqual(upward, []);
+});
+
 test('cyclesOf returns whole components, without the nodes that only lead to them', () => {
   const edges = { a: 'bd', b: 'c', c: 'be', d: 'cf', e: 'c', f: 'd', g: 'ga' };
   const graph = new Map(Object.entries(edges).map(([from, to]) => [from, new Set(to)]));

@@ -7,9 +7,9 @@ import type { CatalogCheck, CatalogInstance, CatalogNode, CatalogService, KvPair
 import { qualifiedServiceName } from '@serai/api';
 import { AppError } from '#base';
 import { hasPermission, requirePermission } from '#consul';
-import { catalogNodeKey, outsideJobs, type StateReader } from '#state';
+import { catalogNodeKey, namespacesUsing, outsideJobs, type StateReader } from '#state';
 import type { CatalogPermissions } from './acl/token-resolver.ts';
-import { instanceNamespace, instancesByNamespace, namespacesUsing } from './service-owners.ts';
+import { instanceNamespace, instancesByNamespace } from './service-owners.ts';
 import { type DeniedResource, namespaceDenial, ruleDenial } from './task-denials.ts';
 
 /**

@@ -4,7 +4,7 @@
 
 import type { CatalogInstance, CatalogService } from '@serai/api';
 import { splitQualifiedServiceName } from '@serai/api';
-import { catalogKey, outsideJobs, type StateReader, serviceNamespace } from '#state';
+import { catalogKey, namespacesUsing, outsideJobs, type StateReader, serviceNamespace } from '#state';
 
 type Instances = readonly CatalogInstance[];
 
@@ -32,31 +32,6 @@ export function instancesByNamespace(state: StateReader, all: Instances): Readon
     if (namespace !== undefined) groups.set(namespace, some.length === all.length ? all : some);
   splits.set(all, groups);
   return groups;
-}
-
-/** Keyed by the name's index row, which each change replaces. */
-const ranks = new WeakMap<object, readonly string[]>();
-
-/**
- * Lists the namespaces whose jobs use a service name in the Consul catalog, in the order that decides whose service the
- * plain name means: '' (`outsideJobs`) for instances that no job registered, then by first registration.
- */
-export function namespacesUsing(state: StateReader, name: string): readonly string[] {
-  const row = state.get('serviceIndexes', name.toLowerCase());
-  if (!row) return [];
-  const known = ranks.get(row);
-  if (known) return known;
-  // Rows of Serai 0.2.0 have no claims.
-  const all = new Set(
-    row.Claims?.map(({ Namespace }) => Namespace) ??
-      state
-        .byIndex('catalogServices', 'name', row.Name)
-        .toSorted((a, b) => a.Service.CreateIndex - b.Service.CreateIndex)
-        .flatMap((each) => serviceNamespace(state, each) ?? []),
-  );
-  const ranked = all.delete(outsideJobs) ? [outsideJobs, ...all] : [...all];
-  ranks.set(row, ranked);
-  return ranked;
 }
 
 /**

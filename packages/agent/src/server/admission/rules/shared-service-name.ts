@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-import { aclToken, outsideJobs } from '#state';
-import { namespacesUsing } from '../../consul/service-owners.ts';
+import { aclToken, namespacesUsing, outsideJobs } from '#state';
 import type { AdmissionRule } from '../rule.ts';
 
 /** Maximum number of shared service names that are reported for one job. */

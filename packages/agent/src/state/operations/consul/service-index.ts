@@ -32,6 +32,31 @@ export function serviceNamespace(
   return namespace ?? (Service.ID.startsWith('_nomad-task-') ? undefined : outsideJobs);
 }
 
+/** Keyed by the name's index row, which each change replaces. */
+const ranks = new WeakMap<object, readonly string[]>();
+
+/**
+ * Lists the namespaces whose jobs use a service name in the Consul catalog, in the order that decides whose service the
+ * plain name means: '' (`outsideJobs`) for instances that no job registered, then by first registration.
+ */
+export function namespacesUsing(state: StateReader, name: string): readonly string[] {
+  const row = state.get('serviceIndexes', name.toLowerCase());
+  if (!row) return [];
+  const known = ranks.get(row);
+  if (known) return known;
+  // Rows of Serai 0.2.0 have no claims.
+  const all = new Set(
+    row.Claims?.map(({ Namespace }) => Namespace) ??
+      state
+        .byIndex('catalogServices', 'name', row.Name)
+        .toSorted((a, b) => a.Service.CreateIndex - b.Service.CreateIndex)
+        .flatMap((each) => serviceNamespace(state, each) ?? []),
+  );
+  const ranked = all.delete(outsideJobs) ? [outsideJobs, ...all] : [...all];
+  ranks.set(row, ranked);
+  return ranked;
+}
+
 /**
  * Records that a Consul catalog service instance's namespace uses the service's name, since the order of these claims
  * decides whose service a shared name means. Call it before advancing the service's index with `touchService`.

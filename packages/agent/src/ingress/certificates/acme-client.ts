@@ -3,7 +3,7 @@
 
 import { createHash, createHmac, createPublicKey, type KeyObject, sign, X509Certificate } from 'node:crypto';
 import type { IngressKeyPair } from '@serai/api';
-import { AppError, type Clock, fetchHttp, type HttpResponse } from '#base';
+import { AppError, backoffMs, type Clock, fetchHttp, type HttpResponse } from '#base';
 import { authorityKeyId, certificateRequest, keyPem, newKey } from '#pki';
 
 /** Timeout in milliseconds for one request to an ACME CA. After it, the order fails and is retried later. */
@@ -199,7 +199,7 @@ export class AcmeClient {
 
   async #poll(url: string | undefined, wanted: string): Promise<Resource> {
     const endMs = this.#clock.monotonicMs() + acmePollTimeoutMs;
-    for (let pauseMs = 250; ; pauseMs = Math.min(2 * pauseMs, 5_000)) {
+    for (let retry = 0; ; retry++) {
       const response = await this.#post(url);
       const resource = jsonOf<Resource>(response);
       const { status = 'unknown', error, challenges } = resource;
@@ -212,7 +212,10 @@ export class AcmeClient {
       const leftMs = endMs - this.#clock.monotonicMs();
       if (leftMs <= 0) throw new AppError('timeout', `the order is still ${status} at the CA`);
       await this.#clock.sleep(
-        Math.min(leftMs, Math.max(pauseMs, this.#retryAfterMs(response))),
+        Math.min(
+          leftMs,
+          Math.max(backoffMs({ minMs: 250, maxMs: 5_000 }, retry), this.#retryAfterMs(response)),
+        ),
         this.#signal,
       );
     }

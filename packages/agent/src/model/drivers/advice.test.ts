@@ -23,7 +23,7 @@ test('a driver that is off or denied is opened where it was closed', () => {
 
 test('a driver that is not there comes with what to install, and with what the machine says', () => {
   const advice = driverAdvice('docker', [node('docker', { HealthDescription: 'no socket' })]);
-  assert.match(advice, /^node "n1" says: no socket; on a client, install Docker/);
+  assert.match(advice, /^node "n1" reports: no socket; on a client, install Docker/);
   assert.match(driverAdvice('exec', []), /install runc or crun/);
   assert.equal(
     driverAdvice('containerd', [node('docker', {}), node('exec', {})]),

@@ -64,7 +64,7 @@ export function driverAdvice(driver: string, nodes: readonly DriverNode[]): stri
   const [first] = seen;
   const why =
     first && first.info.HealthDescription !== ''
-      ? `node ${first.node} says: ${first.info.HealthDescription}`
+      ? `node ${first.node} reports: ${first.info.HealthDescription}`
       : '';
   if (help !== undefined) return [why, `on a client, ${help}`].filter((part) => part !== '').join('; ');
   const known = new Set(nodes.flatMap(({ Drivers }) => Object.keys(Drivers ?? {})));

@@ -2,6 +2,7 @@
 // An agent's own Consul tokens, from its configuration or set through the API.
 
 import { readFile } from 'node:fs/promises';
+import { decode, map, str } from '@serai/api';
 import { AppError, type Logger, Secret, writeFileAtomic } from '#base';
 
 /** The purposes for which a Consul agent has its own token. */
@@ -53,10 +54,10 @@ export class AgentTokens {
   async load(): Promise<void> {
     if (this.#path === undefined) return;
     try {
-      const kept: Record<string, unknown> = JSON.parse(await readFile(this.#path, 'utf8'));
+      const stored = decode(map(str), JSON.parse(await readFile(this.#path, 'utf8')));
       for (const kind of agentTokenKinds) {
-        const value = kept[kind];
-        if (typeof value === 'string') this.#given[kind] = new Secret(value);
+        const value = stored?.[kind];
+        if (value !== undefined) this.#given[kind] = new Secret(value);
       }
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT')

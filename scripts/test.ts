@@ -33,7 +33,7 @@ const root = dirname(import.meta.dirname);
 // `npm test --no-install`, without `--`, passes the option to npm, which exports it as an empty variable.
 const installsByDefault =
   process.env['SERAI_TEST_INSTALL'] !== '0' && process.env['npm_config_install'] !== '';
-const { values: options, positionals } = parseArgs({
+const argumentSpec = {
   allowPositionals: true,
   allowNegative: true,
   options: {
@@ -43,7 +43,17 @@ const { values: options, positionals } = parseArgs({
     install: { type: 'boolean', default: installsByDefault },
     help: { type: 'boolean', short: 'h' },
   },
-});
+} as const;
+
+function parseArguments(): ReturnType<typeof parseArgs<typeof argumentSpec>> {
+  try {
+    return parseArgs(argumentSpec);
+  } catch (error) {
+    return fail((error as Error).message);
+  }
+}
+
+const { values: options, positionals } = parseArguments();
 if (options.help) {
   console.log(usage);
   process.exit(0);

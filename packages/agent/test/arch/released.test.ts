@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a released version offered is still there: ../released has a list for each. UPDATE_GOLDEN=1 writes that of the version
-// in package.json, before it is released.
+// Every name that a release offered still exists; ../released has a list for each release. RECORD_RELEASE=1 writes the
+// list of the version in package.json. UPDATE_GOLDEN does not, because that would hide a breaking change.
 
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { root } from './sources.ts';
 const released = join(root, 'packages/agent/test/released');
 const now = offeredNames(Object.fromEntries(referencePages.map((page) => [page, referenceText(page)])));
 
-if (process.env['UPDATE_GOLDEN'] === '1') {
+if (process.env['RECORD_RELEASE'] === '1') {
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   mkdirSync(join(released, version), { recursive: true });
   writeFileSync(join(released, version, 'names.txt'), `${now.join('\n')}\n`);

@@ -284,6 +284,8 @@ test('the podman driver', { skip: skipWithoutMachines(), timeout: 1_200_000 }, a
     'private images and archives': () => images(scene),
     'privileged options are denied': () => guards(scene),
   };
-  for (const [name, part] of Object.entries(parts))
-    if (new RegExp(process.env['PODMAN_ONLY'] ?? '').test(name)) await t.test(name, part);
+  const wanted = new RegExp(process.env['PODMAN_ONLY'] ?? '');
+  const selected = Object.entries(parts).filter(([name]) => wanted.test(name));
+  assert.ok(selected.length > 0, `PODMAN_ONLY matches none of: ${Object.keys(parts).join(', ')}`);
+  for (const [name, part] of selected) await t.test(name, part);
 });

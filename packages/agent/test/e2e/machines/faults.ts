@@ -93,12 +93,12 @@ const restore = 'restore';
 
 const help = `npm run faults [-- options]
 
-  --rounds N      how often the most frequent fault happens (default 50); the others happen less often, and at least once
-  --only A,B      only these
-  --seed N        repeats what users do
+  --rounds N      repetitions of the most frequent fault (default 50); the others run less often, but at least once
+  --only A,B      run only these faults
+  --seed N        repeat the workload of an earlier run
 
 ${regions.flatMap(({ faults }) => faults.map(({ name, what }) => `  ${name.padEnd(14)}  ${what}`)).join('\n')}
-  ${restore.padEnd(14)}  a snapshot goes on in a fresh region`;
+  ${restore.padEnd(14)}  a snapshot is restored into a new region`;
 
 interface Plan {
   readonly seed: number;

@@ -14,6 +14,7 @@ import {
 } from '#state';
 import { mockAlloc, mockBatchJob, mockEvalOf, mockJob, mockNode, mockTaskGroup, TestCluster } from '#testing';
 import { GarbageCollector } from './collector.ts';
+import { maxCollected } from './garbage.ts';
 
 const second = 1_000;
 const minute = 60 * second;
@@ -121,6 +122,23 @@ test('much garbage goes in several writes, and nothing is left of it', async (t)
   assert.equal(cluster.state.count('jobVersions'), 0, 'no version without a job');
   assert.ok(cluster.state.index - before >= 4);
 });
+
+for (const trigger of ['system gc', 'the periodic collection']) {
+  test(`${trigger} removes more garbage than fits in one round`, async (t) => {
+    const cluster = await TestCluster.start(t, { options: { gc } });
+    const job = mockJob({ ID: 'gone' });
+    const count = maxCollected + 1;
+    await put(cluster, {
+      evals: Array.from({ length: count }, (_, i) => mockEvalOf(job, { ID: `e${i}`, ...done })),
+    });
+    const collector = new GarbageCollector({
+      ...cluster.server.context,
+      options: { ...cluster.server.context.options, gc: { ...gc, evalThresholdMs: 0 } },
+    });
+    await collector.collect({ force: trigger === 'system gc' });
+    assert.equal(cluster.state.count('evals'), 0);
+  });
+}
 
 test('an allocation whose node came back in the meantime is kept', async (t) => {
   const cluster = await TestCluster.start(t);

@@ -18,13 +18,21 @@ import {
 import type { CoreContext } from '../core/context.ts';
 import { stampFor } from '../core/stamp.ts';
 import { markAllocsLost } from '../nodes/node-status.ts';
-import { type DeadJob, type Garbage, type GcCutoffs, gatherGarbage, indexTimesOf } from './garbage.ts';
+import {
+  type DeadJob,
+  type Garbage,
+  type GcCutoffs,
+  gatherGarbage,
+  indexTimesOf,
+  maxCollected,
+} from './garbage.ts';
 import { TimeTable } from './time-table.ts';
 
 /** Rows deleted by one write. */
 const rowsPerWrite = 500;
 /** Estimated number of version and summary rows per job. */
 const rowsPerJob = 10;
+const collectedTables = ['jobs', 'evals', 'allocs', 'deployments', 'nodes'] as const;
 
 /** Deletes old terminal jobs, evaluations, allocations, deployments, nodes and expired tokens in small batches. */
 export class GarbageCollector {
@@ -69,11 +77,21 @@ export class GarbageCollector {
 
   /** Runs a collection. With `force`, age thresholds are ignored. */
   collect(options: { force?: boolean } = {}): Promise<void> {
-    this.#running = this.#running.catch(() => {}).then(() => this.#round(options.force === true));
+    this.#running = this.#running.catch(() => {}).then(() => this.#rounds(options.force === true));
     return this.#running;
   }
 
-  async #round(force: boolean): Promise<void> {
+  /** Runs rounds until no garbage is left. The initial size of the state bounds them, since new garbage keeps arriving. */
+  async #rounds(force: boolean): Promise<void> {
+    const { store } = this.#context;
+    const rows = collectedTables.reduce((sum, table) => sum + store.snapshot().count(table), 0);
+    for (let left = rows; left >= 0; left -= maxCollected) {
+      const { isPartial } = await this.#round(force);
+      if (!isPartial) return;
+    }
+  }
+
+  async #round(force: boolean): Promise<Garbage> {
     const { log } = this.#context;
     this.tick();
     // Ports stay held for an ingress node that is down, until its proxy has stopped using them.
@@ -94,6 +112,7 @@ export class GarbageCollector {
       nodes: found.nodes.length,
       tokens,
     });
+    return found;
   }
 
   /** Deletes expired ACL tokens and returns their number. */

@@ -52,6 +52,8 @@ export interface Garbage {
   readonly nodes: readonly string[];
   /** Stopped allocations on down or deleted nodes. They are marked lost so that they can be collected later. */
   readonly stray: readonly Allocation[];
+  /** Whether the scan stopped at `maxCollected`, so that another round may find more. */
+  readonly isPartial: boolean;
 }
 
 /** Approximate maximum number of rows deleted in one garbage collection round. */
@@ -78,7 +80,8 @@ export function* gatherGarbage(state: StateReader, cutoffs: GcCutoffs): SlicedWo
   const deployments = yield* oldDeployments(state, cutoffs.deployments, found);
   const nodes = yield* goneNodes(state, cutoffs, found);
   const stray = yield* strays(state, found);
-  return { jobs, evals: [...found.evals], allocs: [...found.allocs], deployments, nodes, stray };
+  const isPartial = found.isFull || [deployments, nodes, stray].some(({ length }) => length >= maxCollected);
+  return { jobs, evals: [...found.evals], allocs: [...found.allocs], deployments, nodes, stray, isPartial };
 }
 
 class Found {

@@ -8,7 +8,7 @@ import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Figure } from '../../packages/agent/test/bench/figures.ts';
 import { runIsolated } from '../../packages/agent/test/bench/isolated.ts';
-import { type BenchmarkResult, benchmarksOfPage, fillBenchmarkTables } from './tables.ts';
+import { type BenchmarkResult, benchmarksOfPage, fillBenchmarkTables, withSharedTables } from './tables.ts';
 
 const pages = ['docs/performance.md', 'README.md'] as const;
 /** Time limits in seconds, so that a benchmark that hangs doesn't stop the report. */
@@ -89,8 +89,9 @@ function describeRun(): string {
  * benchmark that fails keeps its old table. Returns what went wrong, one message per problem.
  */
 export function writeBenchmarkReport(wanted: readonly string[]): string[] {
-  const known = benchmarksOfPage(readFileSync(pages[0], 'utf8'));
-  const names = wanted.length > 0 ? wanted : known;
+  const text = readFileSync(pages[0], 'utf8');
+  const known = benchmarksOfPage(text);
+  const names = wanted.length > 0 ? withSharedTables(text, wanted) : known;
   const missing = names.flatMap((name) => programs[name] ?? []).filter((program) => !isInstalled(program));
   const problems = [
     ...(known.length === 0 ? [`${pages[0]} has no <!-- bench: NAME --> blocks to fill`] : []),

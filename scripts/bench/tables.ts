@@ -25,6 +25,14 @@ export function benchmarksOfPage(page: string): string[] {
   return [...new Set(sources.map(({ name }) => name))];
 }
 
+/** Adds the benchmarks that share a table with the named ones, because a table is only rewritten as a whole. */
+export function withSharedTables(page: string, names: readonly string[]): string[] {
+  const tables = [...page.matchAll(block)].map((match) => sourcesOf(match[2] ?? '').map(({ name }) => name));
+  return [
+    ...new Set([...names, ...tables.filter((table) => table.some((name) => names.includes(name))).flat()]),
+  ];
+}
+
 /**
  * Replaces each table of a page for which all benchmarks have reported figures. The others keep their figures and caption.
  * @param caption says when and where the results were measured

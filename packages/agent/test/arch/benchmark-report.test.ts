@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { benchmarksOfPage, fillBenchmarkTables } from '../../../../scripts/bench/tables.ts';
+import { benchmarksOfPage, fillBenchmarkTables, withSharedTables } from '../../../../scripts/bench/tables.ts';
 
 const block = (sources: string, content: string): string =>
   `<!-- bench: ${sources} -->\n\n${content}\n\n<!-- end -->\n`;
@@ -33,6 +33,12 @@ test('a table stays as it is until all of its benchmarks have a result', () => {
     fillBenchmarkTables(block('a b', 'old') + block('a', 'old'), results, 'Today.'),
     block('a b', 'old') + block('a', filled),
   );
+});
+
+test('naming a benchmark also selects the others of its table', () => {
+  const page = block('a:t b', 'old') + block('c', 'old');
+  assert.deepEqual(withSharedTables(page, ['b']), ['b', 'a']);
+  assert.deepEqual(withSharedTables(page, ['c', 'unknown']), ['c', 'unknown']);
 });
 
 test('the performance page and the README have tables, and their benchmarks exist', () => {

@@ -47,6 +47,7 @@ export { hasDevices, missingVolumes } from './feasible/group-checks.ts';
 export { hostRequests, hostVolumeError } from './feasible/host-volumes.ts';
 export { type Fleet, newFleet } from './fleet/fleet.ts';
 export { allocsFit, evaluateNodePlan, type NodePlanVerdict } from './node-plan.ts';
+export { jobTargetsNode } from './place/candidates.ts';
 export { chooseVolumeNode, type VolumePlacementRequest } from './place/volume-node.ts';
 export { schedule } from './process.ts';
 export { type AsyncOptions, acceptPlan, processEval, processEvalSync, type SyncOptions } from './run.ts';

@@ -2,7 +2,6 @@
 // The system scheduler, for system and sysbatch jobs: one allocation of each group on every feasible node.
 
 import type { Allocation, AllocMetric, DesiredUpdates, Job, Node, TaskGroup } from '@serai/api';
-import { matchesAnyGlob } from '#base';
 import { clientStatus, isAllocBrokenByRestart, isAllocRestarting, tasksUpdated } from '#model';
 import { preemptedAllocation, stoppedAllocation } from '../alloc-rows.ts';
 import {
@@ -14,7 +13,7 @@ import {
 } from '../attempt.ts';
 import { type YieldPoint, yieldPoint } from '../contract.ts';
 import { evalStatus } from '../evaluations.ts';
-import { allPools } from '../place/candidates.ts';
+import { jobTargetsNode } from '../place/candidates.ts';
 import { settingsFor } from '../place/settings.ts';
 import { Placer } from '../placer.ts';
 import { PlanBuilder } from '../plan-builder.ts';
@@ -113,7 +112,7 @@ class SystemAttempt {
       tainted: taintedNodes(state, this.#allocs),
       isStandby: (nodeId) => {
         const node = state.node(nodeId);
-        return node !== undefined && job !== undefined && belongsTo(job, node);
+        return node !== undefined && job !== undefined && jobTargetsNode(job, node);
       },
     });
     for (const alloc of diff.ignore) this.#countsOf(alloc.TaskGroup).ignore++;
@@ -309,10 +308,4 @@ function isDown({ alloc }: Outdated): boolean {
   return (
     alloc.DeploymentStatus?.Healthy === false || isAllocRestarting(alloc) || isAllocBrokenByRestart(alloc)
   );
-}
-
-/** In the job's pool and datacenters, ready or not. */
-function belongsTo(job: Job, node: Node): boolean {
-  const inPool = job.NodePool === allPools || job.NodePool === '' || job.NodePool === node.NodePool;
-  return inPool && matchesAnyGlob(job.Datacenters, node.Datacenter);
 }

@@ -61,6 +61,8 @@ test('each job with something on the node is evaluated once, and each system job
       other,
       mockSystemJob({ ID: 'agent' }),
       mockSystemJob({ ID: 'stopped', Stop: true }),
+      mockSystemJob({ ID: 'other-datacenter', Datacenters: ['elsewhere'] }),
+      mockSystemJob({ ID: 'other-pool', NodePool: 'gpu' }),
       mockSysbatchJob({ ID: 'ping' }),
     ],
     allocs: [

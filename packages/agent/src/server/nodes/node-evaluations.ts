@@ -3,11 +3,12 @@
 
 import type { Allocation, Evaluation, Job, Node } from '@serai/api';
 import { equalObjects, isSystemLike, isTerminal } from '#model';
+import { jobTargetsNode } from '#scheduler';
 import type { StateReader } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { newEvaluation } from '../evals/evaluations.ts';
 
-/** Creates an evaluation for each job with allocations on the node, and for each active system job. */
+/** Creates an evaluation for each job with allocations on the node, and for each active system job that targets it. */
 export function nodeEvaluations(state: StateReader, node: Node, stamp: Stamp): Evaluation[] {
   const jobs = new Map<string, Pick<Job, 'Namespace' | 'ID' | 'Priority' | 'Type'>>();
   for (const alloc of state.allocsByNode(node.ID)) {
@@ -19,7 +20,8 @@ export function nodeEvaluations(state: StateReader, node: Node, stamp: Stamp): E
     if (job) jobs.set(key, job);
   }
   for (const job of state.jobs()) {
-    if (isSystemLike(job.Type) && !job.Stop) jobs.set(`${job.Namespace}\u0000${job.ID}`, job);
+    if (isSystemLike(job.Type) && !job.Stop && jobTargetsNode(job, node))
+      jobs.set(`${job.Namespace}\u0000${job.ID}`, job);
   }
   return [...jobs.values()].map((job) =>
     newEvaluation(

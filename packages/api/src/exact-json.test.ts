@@ -18,7 +18,7 @@ test('numbers that a double would round keep their digits', () => {
   assert.deepEqual(parseExactJson('{"__proto__":1}'), JSON.parse('{"__proto__":1}'));
 });
 
-test('where any value may stand such a number is a text, elsewhere the nearest number', () => {
+test('a number that a double would round becomes a string in untyped fields and the nearest number elsewhere', () => {
   const schema = struct('S', { Config: map(any), Count: int, Wait: duration, Share: float, Name: str });
   const long = '175928847299117063';
   const value = parseExactJson(

@@ -22,7 +22,7 @@ const forms: Readonly<Record<string, string>> = {
   'a management token': 'a management token',
 };
 
-test('an action is written in few words', () => {
+test('an action is parsed from its short form and described in full', () => {
   for (const [text, full] of Object.entries(forms)) {
     assert.equal(describeAction(parseAction(text)), full);
     assert.deepEqual(parseAction(full), parseAction(text));
@@ -43,7 +43,7 @@ const mistakes: Readonly<Record<string, RegExp>> = {
   'read on variable "a\\q"': /is not a valid quoted string/,
 };
 
-test('what can not be read says what can be written', () => {
+test('an invalid action is rejected with the accepted forms', () => {
   for (const [text, expected] of Object.entries(mistakes)) {
     assert.throws(() => parseAction(text), expected, text);
   }

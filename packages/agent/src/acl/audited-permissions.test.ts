@@ -8,12 +8,12 @@ import { permissionsOfAuditLine } from './audited-permissions.ts';
 const read = (capability: string, rights: string[] = [], namespace = 'prod'): unknown =>
   permissionsOfAuditLine({ rights, capability, namespace })?.map(describeAction);
 
-test('what the server noted counts', () => {
+test('the permissions that the server recorded take precedence', () => {
   const noted = 'read-job on namespace "dev"';
   assert.deepEqual(read('namespace:submit-job', [noted]), [noted]);
 });
 
-test('else what the operation needs in general, as far as that names it', () => {
+test("without recorded permissions, the operation's declared requirement is used if it is unambiguous", () => {
   assert.deepEqual(read('namespace:submit-job'), ['submit-job on namespace "prod"']);
   assert.deepEqual(read('namespace:list-jobs and read-job', [], '*'), [
     'list-jobs on any namespace',

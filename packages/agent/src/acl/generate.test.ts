@@ -7,7 +7,7 @@ import { generatePolicy } from './generate.ts';
 
 const generate = (...actions: string[]): string => generatePolicy(actions.map((each) => parseAction(each)));
 
-test('a policy says what was used and nothing else', () => {
+test('a generated policy grants only the permissions that were used', () => {
   const text = generate(
     'submit-job on namespace prod',
     'read-job on namespace prod',
@@ -46,7 +46,7 @@ node {
   );
 });
 
-test('nothing used, nothing granted; management is no matter of policies', () => {
+test('no usage generates an empty policy, and management actions only add a comment', () => {
   assert.equal(generate(), '');
   assert.match(
     generate('management', 'read on agent'),

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseNameTemplate } from './name-template.ts';
 
-test('names are made of values', () => {
+test('a name template interpolates values and evaluates expressions', () => {
   for (const [template, values, name] of [
     ['reader', {}, 'reader'],
     ['team-${value.project}', { project: 'a' }, 'team-a'],
@@ -21,7 +21,7 @@ test('names are made of values', () => {
     assert.equal(parseNameTemplate(template)(values), name, template);
 });
 
-test('what has no value makes no name, and values are data', () => {
+test('a missing or invalid value yields no name, and values are not interpolated again', () => {
   assert.equal(parseNameTemplate('team-${value.project}')({}), undefined);
   assert.equal(parseNameTemplate('${value.a + 1}')({ a: 'x' }), undefined);
   assert.equal(parseNameTemplate('${value.a == ""}')({ a: 'x' }), undefined, 'a decision is no name');
@@ -30,7 +30,7 @@ test('what has no value makes no name, and values are data', () => {
   assert.equal(parseNameTemplate('${value.a}')({ a: '${value.b}', b: 'x' }), '${value.b}');
 });
 
-test('other expressions are refused', () => {
+test('unsupported expressions are rejected', () => {
   for (const [template, reason] of [
     ['${list.groups}', /\$\{list\.groups\} is not of the form \$\{value\.name\}/],
     ['${value}', /is not of the form/],

@@ -25,7 +25,7 @@ function optionsOf(text: string, dev = true): AgentOptions {
   });
 }
 
-test('a client that is configured nowhere has the defaults of the configuration’s schema', () => {
+test('an unconfigured client uses the defaults of the configuration schema', () => {
   const address = (name: string): string => `  ${name} = "10.0.0.1"\n`;
   const advertise = `advertise {\n${['http', 'rpc', 'serf'].map(address).join('')}}`;
   const { client } = optionsOf(`data_dir = "/data"\n${advertise}\nclient {\n  enabled = true\n}`, false);
@@ -34,7 +34,7 @@ test('a client that is configured nowhere has the defaults of the configuration�
   assert.partialDeepStrictEqual(client, defaults);
 });
 
-test('the rpc block reaches both ends of a connection', () => {
+test('the rpc block applies to both ends of a connection', () => {
   const options = optionsOf(`rpc {
     keep_alive_interval      = "3s"
     connection_write_timeout = "4s"
@@ -55,13 +55,13 @@ test('the rpc block reaches both ends of a connection', () => {
   assert.deepEqual(options.server?.yamux, yamux);
 });
 
-test('waits that would keep a connection busy with itself are refused', () => {
+test('rpc intervals, timeouts and backlogs below their minimum are rejected', () => {
   for (const key of ['keep_alive_interval', 'connection_write_timeout', 'dial_timeout'])
     assert.throws(() => optionsOf(`rpc {\n  ${key} = "1ms"\n}`), new RegExp(`${key}.*at least 100`, 's'));
   assert.throws(() => optionsOf('rpc {\n  accept_backlog = -1\n}'), /accept_backlog.*at least 1/s);
 });
 
-test('tls.auto gives a server the region’s CA, and its ports what that says; files or nothing do not', () => {
+test("only tls.auto gives a server the region's CA and the matching TLS rules for its ports", () => {
   const { server, tls } = optionsOf('data_dir = "/data"\ntls {\n  auto = true\n  leaf_ttl = "10m"\n}');
   assert.equal(server?.pki?.directory, '/data/server/pki');
   assert.equal(server?.pki?.leafLifetimeMs, 600_000);
@@ -77,7 +77,7 @@ test('tls.auto gives a server the region’s CA, and its ports what that says; f
   assert.equal(optionsOf('').server?.pki, undefined);
 });
 
-test('profiles: with ACLs the rights of the caller decide, without them enable_debug', () => {
+test("profiling depends on the caller's permissions with ACLs, and on enable_debug without them", () => {
   const server =
     'bind_addr = "192.0.2.1"\ndata_dir = "/data"\nserver {\n  enabled = true\n  bootstrap_expect = 1\n}\n';
   const opens = (text: string): boolean => optionsOf(`${server}${text}`, false).debug;
@@ -86,7 +86,7 @@ test('profiles: with ACLs the rights of the caller decide, without them enable_d
   assert.equal(opens('acl {\n  enabled = true\n}'), true);
 });
 
-test("the shown configuration has the names by which Nomad's own tools look, and the user's keys as written", () => {
+test("the reported configuration uses the field names that Nomad's tools expect, and keeps user keys as written", () => {
   const { redactedConfig } = optionsOf(`client { meta { room = "blue" } }
     consul { token = "hidden" }
     plugin "raw_exec" { config { denied_envvars = ["A"] } }`);

@@ -83,7 +83,7 @@ async function record(log: AuditLog, count = 1): Promise<void> {
   }
 }
 
-test('a call has one line before and one after, in a file for its owner only', async (t) => {
+test('a request is logged before and after it runs, in a file that only its owner can access', async (t) => {
   const files = new TestLog(t);
   const log = await files.start();
   const recorded = log.begin(call);
@@ -106,7 +106,7 @@ test('a call has one line before and one after, in a file for its owner only', a
   assert.equal(statSync(join(files.directory, 'signing-key.pem')).mode & 0o777, 0o600);
 });
 
-test('the chain goes on over restarts and rotated files', async (t) => {
+test('the hash chain continues across restarts and file rotations', async (t) => {
   const files = new TestLog(t);
   for (let run = 0; run < 3; run++) {
     const log = await files.start({}, { rotateBytes: 2_000 });
@@ -120,7 +120,7 @@ test('the chain goes on over restarts and rotated files', async (t) => {
   assert.ok((await filesOf(files.path)).length > 3);
 });
 
-test('only so many closed files are kept', async (t) => {
+test('the number of rotated files is limited', async (t) => {
   const files = new TestLog(t);
   const log = await files.start({}, { rotateBytes: 500, maxFiles: 2 });
   await record(log, 9);
@@ -139,7 +139,7 @@ const tampering: Readonly<Record<string, (lines: string[]) => string[]>> = {
   foreign: (lines) => [...lines.slice(0, 4), '{"event_type":"audit"}', ...lines.slice(4)],
 };
 
-test('what was changed, removed, moved, cut off or put in is found, and which line it is', async (t) => {
+test('verification detects and locates changed, removed, moved, truncated and inserted lines', async (t) => {
   const files = new TestLog(t);
   const log = await files.start();
   await record(log, 4);
@@ -160,7 +160,7 @@ test('what was changed, removed, moved, cut off or put in is found, and which li
   ]);
 });
 
-test('a log that was emptied is missed', async (t) => {
+test('verification detects an emptied log', async (t) => {
   const files = new TestLog(t);
   const log = await files.start();
   await record(log);
@@ -174,7 +174,7 @@ test('a log that was emptied is missed', async (t) => {
   assert.deepEqual(new Verifier({ end: { seq: 0, hash: '' } }).finish().findings, []);
 });
 
-test('a line that was made anew with a right hash does not fit; a whole chain made anew is not signed', async (t) => {
+test('a rehashed line breaks the chain, and a fully rebuilt chain fails the signature check', async (t) => {
   const files = new TestLog(t);
   const log = await files.start();
   await record(log, 2);
@@ -201,7 +201,7 @@ test('a line that was made anew with a right hash does not fit; a whole chain ma
   );
 });
 
-test('a line that was cut by the end of the agent is told apart from tampering', async (t) => {
+test('a line truncated by an agent crash is distinguished from tampering', async (t) => {
   const files = new TestLog(t);
   const log = await files.start();
   await record(log);
@@ -217,7 +217,7 @@ test('a line that was cut by the end of the agent is told apart from tampering',
   );
 });
 
-test('lines that are gone when the agent starts leave a gap for good', async (t) => {
+test('lines that are missing when the agent starts are recorded as a permanent gap', async (t) => {
   const files = new TestLog(t);
   const log = await files.start();
   await record(log, 3);
@@ -231,7 +231,7 @@ test('lines that are gone when the agent starts leave a gap for good', async (t)
   );
 });
 
-test('filters leave out endpoints, stages and operations', async (t) => {
+test('filters exclude endpoints, stages and operations', async (t) => {
   const files = new TestLog(t);
   const filters = [
     { endpoints: ['/v1/metrics'], stages: [], operations: [] },
@@ -264,7 +264,7 @@ test('filters can change while the agent runs', async (t) => {
   assert.equal(files.lines().flatMap((line) => readCall(line) ?? []).length, 2);
 });
 
-test('a file that was moved away is left alone', async (t) => {
+test('a log file that was moved away is not modified', async (t) => {
   const files = new TestLog(t);
   const log = await files.start();
   await record(log);
@@ -277,7 +277,7 @@ test('a file that was moved away is left alone', async (t) => {
   assert.equal(files.lines().length, 3);
 });
 
-test('what cannot be recorded does not happen, unless the sink says best effort', async (t) => {
+test('a request that cannot be logged does not run, unless the sink is best-effort', async (t) => {
   for (const enforced of [true, false]) {
     const files = new TestLog(t);
     let full = false;
@@ -305,7 +305,7 @@ test('what cannot be recorded does not happen, unless the sink says best effort'
   }
 });
 
-test('while the log can not be written calls are refused with the reason, but not those by which operators help', async (t) => {
+test('while the log is unwritable, requests fail with the reason, except operator recovery requests', async (t) => {
   const files = new TestLog(t);
   let isFull = false;
   const written: string[] = [];

@@ -23,7 +23,7 @@ const plain: AuditedCall = {
   caller: { accessorId: '', address: '192.0.2.1' },
 };
 
-test('only what is listed is written: neither further fields nor secrets', () => {
+test('only listed fields are written, without extra fields or secrets', () => {
   const call = {
     ...plain,
     body: 'canary-body',
@@ -56,7 +56,7 @@ test("the line has the fields of Nomad's audit log", () => {
   assert.deepEqual(payload?.['response'], { status_code: '200' });
 });
 
-test('whatever callers send, a call is one whole line', () => {
+test('each event is one complete line, whatever the caller sends', () => {
   const text = fc.string({ unit: anyUnicodeCharacter(fc), maxLength: 600 });
   fc.assert(
     fc.property(text, text, text, (object, endpoint, userAgent) => {

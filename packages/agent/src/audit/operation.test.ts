@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { routes } from '@serai/api';
 import { operationName } from './operation.ts';
 
-test('a thing is called the same at both doors', () => {
+test('an operation has the same name over HTTP and RPC', () => {
   for (const [route, method] of [
     ['jobs.register', 'Job.Register'],
     ['jobs.deregister', 'Job.Deregister'],
@@ -16,7 +16,7 @@ test('a thing is called the same at both doors', () => {
     assert.equal(operationName(route), operationName(method), route);
 });
 
-test("what guides look for is there, and every route's name is in plain words", () => {
+test("operation names match the guides, and every route's name has the form noun.verb", () => {
   assert.equal(operationName(routes.jobs.register.name), 'job.register');
   assert.equal(operationName('acl-tokens.create'), 'token.create');
   const names = Object.values(routes).flatMap((group) =>

@@ -32,7 +32,7 @@ function make() {
   return { clock, watch, lines, count };
 }
 
-test('counters that alerts watch are there from the start, and count what was refused', () => {
+test('counters used by alerts exist from startup and count denials', () => {
   const { watch, lines, count } = make();
   assert.deepEqual(
     [count('nomad.client.acl.auth_failure'), count('nomad.client.job.register_failure')],
@@ -50,7 +50,7 @@ test('counters that alerts watch are there from the start, and count what was re
   assert.deepEqual(lines, ['permission denied r1', 'authentication failed undefined']);
 });
 
-test('whoever is refused again and again does not fill the log', async () => {
+test('repeated denials of one caller do not flood the log', async () => {
   const { clock, watch, lines, count } = make();
   const refuse = (): void => watch.begin(call).end({ status: 403, failure: 'unauthenticated' });
   for (let i = 0; i < maxDenialLogLines + 5; i++) refuse();

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MetricsRegistry, maxSeries, reservedAgentSeries } from './metrics.ts';
 
-test('however many allocations there were, the agent can still begin to count', () => {
+test('the agent can add its own metrics however many allocation series exist', () => {
   const metrics = new MetricsRegistry({ nowMs: () => 0 });
   for (let i = 0; i < maxSeries + 10; i++) {
     metrics.incr('nomad.client.allocs.running', 1, { alloc_id: `a${i}`, job: 'web' });
@@ -18,7 +18,7 @@ test('however many allocations there were, the agent can still begin to count', 
     assert.equal(table.length, maxSeries - reservedAgentSeries + 1);
 });
 
-test('what is removed makes room', () => {
+test('removing series frees capacity for new ones', () => {
   const metrics = new MetricsRegistry({ nowMs: () => 0 });
   for (let i = 0; i < maxSeries; i++) metrics.incr('runs', 1, { alloc_id: `a${i}` });
   metrics.remove(({ labels }, kind) => kind === 'total' && labels['alloc_id'] !== 'a7');

@@ -11,7 +11,7 @@ test('a signal may be given with or without SIG, in any case, or as a number', (
   assert.deepEqual(['SIGRTMIN', 'SIGRTMIN+3', 'rtmax-1'].map(signalNumber), [34, 37, 63]);
 });
 
-test('what is no signal is refused with the text that was given', () => {
+test('an invalid signal is rejected with the given string', () => {
   for (const text of [
     '',
     'SIGFOO',
@@ -32,7 +32,7 @@ test('what is no signal is refused with the text that was given', () => {
     );
 });
 
-test('numbers have names', () => {
+test('signal numbers are converted to names', () => {
   assert.equal(signalName(9), 'SIGKILL');
   assert.equal(signalName(42), 'signal 42');
 });

@@ -7,7 +7,7 @@ import { snappyDecode, snappyEncode } from './snappy.ts';
 
 const limit = 1_000_000;
 
-test('what is packed comes out again', () => {
+test('compressed data round-trips', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (plain) =>
       snappyDecode(snappyEncode(plain), limit).equals(plain),
@@ -17,7 +17,7 @@ test('what is packed comes out again', () => {
   assert.deepEqual(snappyDecode(snappyEncode(long), limit), long);
 });
 
-test('copies are followed, also into what they write', () => {
+test('copy elements are decoded, including overlapping ones', () => {
   // 11 bytes: the literal "ab", then 9 bytes from 2 back
   assert.equal(
     snappyDecode(Buffer.from([11, 1 << 2, 97, 98, (5 << 2) | 1, 2]), limit).toString(),
@@ -26,7 +26,7 @@ test('copies are followed, also into what they write', () => {
   assert.equal(snappyDecode(Buffer.from([4, 0, 97, (2 << 2) | 2, 1, 0]), limit).toString(), 'aaaa');
 });
 
-test('anything else is refused', () => {
+test('invalid input is rejected', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (block) => {
       try {

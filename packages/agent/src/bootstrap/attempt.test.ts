@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { prepareFirstStartCleanup } from './attempt.ts';
 import { dataDirLayout } from './layout.ts';
 
-test('a failed first start leaves what was there, and its log', async (t) => {
+test('a failed first start keeps existing files and its log', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'serai-attempt-'));
   t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   const layout = dataDirLayout(join(directory, 'data'));

@@ -43,7 +43,7 @@ test("the shell's VAULT_TOKEN reaches the agent only if its configuration names 
   assert.deepEqual(await tokens('create_from_role = "nomad-cluster"'), ['own', 'own']);
 });
 
-test('the file of "up" is a configuration in which everything is on', async (t) => {
+test('the configuration that "up" writes enables everything', async (t) => {
   const at = await layout(t);
   await makeDataDirectory(at);
   const text = serverConfigHcl({ ...place, client: true, gossipKey, uiAddress: '127.0.0.1:14649' }, at);
@@ -74,7 +74,7 @@ test('the file of "up" is a configuration in which everything is on', async (t) 
   assert.equal((await stat(at.dataDir)).mode & 0o777, 0o711);
 });
 
-test('the file of "join" names the server and the token’s file', async (t) => {
+test('the configuration that "join" writes names the server and the token file', async (t) => {
   const at = await layout(t);
   await makeDataDirectory(at);
   await writeFileAtomic(at.configFile, clientConfigHcl({ ...place, server: '10.0.0.1:4647' }, at));
@@ -87,7 +87,7 @@ test('the file of "join" names the server and the token’s file', async (t) => 
   assert.equal(files?.caCert, join(at.dataDir, 'client', 'pki', 'ca.pem'));
 });
 
-test('without a client there is none, and text that HCL would read is not read', async (t) => {
+test('the client can be disabled, and HCL template syntax in values is escaped', async (t) => {
   const at = dataDirLayout((await layout(t)).dataDir.replace(/data$/, '$' + '{odd} "%{dir}'));
   await makeDataDirectory(at);
   const bare = { ...place, name: '', nodePool: '', bind: '0.0.0.0', advertise: '10.1.2.3' };
@@ -102,7 +102,7 @@ test('without a client there is none, and text that HCL would read is not read',
   assert.equal(config.advertised.rpc, '10.1.2.3:14647');
 });
 
-test('who changed the file is told about what is not secure any more', async (t) => {
+test('an edited configuration causes warnings about settings that are no longer secure', async (t) => {
   const at = await layout(t);
   await makeDataDirectory(at);
   const text = serverConfigHcl({ ...place, client: true, gossipKey, uiAddress: '' }, at);
@@ -111,7 +111,7 @@ test('who changed the file is told about what is not secure any more', async (t)
   assert.deepEqual([address, files, ownCa], ['http://127.0.0.9:14646', undefined, false]);
 });
 
-test('the data directory is the machine’s for root, the user’s for others', () => {
+test('the data directory is system-wide for root and per-user for others', () => {
   const of = { cwd: '/w', env: { HOME: '/home/ann' }, isRoot: false };
   assert.equal(dataDirectory('', of), '/home/ann/.local/share/serai');
   assert.equal(dataDirectory('', { ...of, env: { XDG_DATA_HOME: '/d' } }), '/d/serai');
@@ -121,7 +121,7 @@ test('the data directory is the machine’s for root, the user’s for others', 
   assert.throws(() => dataDirectory('x'.repeat(300), of), /longer than/);
 });
 
-test('up and down mean the agent that commands go to, where one of them made it', async (t) => {
+test("up and down default to the data directory of the context's agent, if up or join created it", async (t) => {
   const { dataDir, configFile } = await layout(t);
   const of = { cwd: '/w', env: {}, isRoot: true };
   assert.equal(
@@ -136,7 +136,7 @@ test('up and down mean the agent that commands go to, where one of them made it'
   assert.equal(currentDataDirectory('', of, ''), '/var/lib/serai');
 });
 
-test('the unit runs the agent of this directory and leaves its tasks alone', () => {
+test('the systemd unit runs the agent of this directory and does not kill its tasks', () => {
   const unit = systemdUnit(dataDirLayout('/var/lib/serai'), '/opt/serai/serai');
   assert.match(unit, /^ExecStart=\/opt\/serai\/serai up -foreground -data-dir=\/var\/lib\/serai$/m);
   assert.match(unit, /^KillMode=process$/m);
@@ -144,12 +144,12 @@ test('the unit runs the agent of this directory and leaves its tasks alone', () 
   assert.match(odd, /^ExecStart=\/opt\/serai up -foreground "-data-dir=\/data\/50%% of \\"\$\$HOME\\""$/m);
 });
 
-test('the agent does not inherit what commands are told, a token among it', () => {
+test("the agent does not inherit the CLI's environment variables, including the token", () => {
   const env = { PATH: '/bin', NOMAD_TOKEN: 's3cret', NOMAD_ADDR: 'x', SERAI_CONTEXT: 'c', LANG: 'C' };
   assert.deepEqual(agentEnvironment(env), { PATH: '/bin', LANG: 'C' });
 });
 
-test('a warning says what it is about once', () => {
+test('a warning does not repeat its subject', () => {
   const detail = 'Bootstrap mode enabled!';
   assert.equal(warningText({ summary: 'Configuration', detail }), detail);
   assert.equal(
@@ -158,7 +158,7 @@ test('a warning says what it is about once', () => {
   );
 });
 
-test('the catalog of "up" keeps the token of its DNS over a restart', async (t) => {
+test('the catalog of "up" keeps its DNS token across a restart', async (t) => {
   const at = await layout(t);
   const text = serverConfigHcl(
     { ...place, catalog: true, client: true, gossipKey, uiAddress: '127.0.0.1:14649' },

@@ -52,13 +52,13 @@ function surroundings() {
   return { clock, entries, metrics, dependencies: { clock, log: hub.logger('tls'), metrics } };
 }
 
-test('without the block everything is plain', async () => {
+test('without a tls block nothing is encrypted', async () => {
   const { dependencies } = surroundings();
   const tls = await AgentTls.load(noTls, server, dependencies);
   assert.deepEqual([tls.store.rpc, tls.store.http, tls.store.current], ['off', false, undefined]);
 });
 
-test('the block decides what is encrypted', async (t) => {
+test('the tls block determines which ports are encrypted', async (t) => {
   const { dependencies } = surroundings();
   const { options, write } = await files(t);
   await write(ca);
@@ -74,7 +74,7 @@ test('the block decides what is encrypted', async (t) => {
   }
 });
 
-test('a private key that everybody can read is worth a warning', async (t) => {
+test('a world-readable private key causes a warning', async (t) => {
   const { dependencies, entries } = surroundings();
   const { options, write } = await files(t);
   await write(ca);
@@ -85,7 +85,7 @@ test('a private key that everybody can read is worth a warning', async (t) => {
   assert.match(JSON.stringify(entries), /every user of this machine can read the private key: chmod 600/);
 });
 
-test('a server needs the name of a server; a client may have either', async (t) => {
+test("a server's certificate needs a server name, and a client's may have either name", async (t) => {
   const { dependencies } = surroundings();
   const { options, write } = await files(t);
   await write(ca, { role: 'client' });
@@ -105,7 +105,7 @@ test('a server needs the name of a server; a client may have either', async (t) 
   );
 });
 
-test('a reload takes over all of it, and none of it when anything is wrong', async (t) => {
+test('a reload applies all changes, or none if any is invalid', async (t) => {
   const { dependencies } = surroundings();
   const { options, write } = await files(t);
   await write(ca);
@@ -135,7 +135,7 @@ test('a reload takes over all of it, and none of it when anything is wrong', asy
   assert.equal(tls.store.generation, 2);
 });
 
-test('a reload of the same files disturbs nobody; each setting of the block counts', async (t) => {
+test('reloading unchanged files has no effect, but any changed setting of the block applies', async (t) => {
   const { dependencies } = surroundings();
   const { options, write } = await files(t);
   await write(ca);
@@ -157,7 +157,7 @@ test('a reload of the same files disturbs nobody; each setting of the block coun
   }
 });
 
-test('the time left is a gauge, and each level is told once', async (t) => {
+test('the time until expiry is a gauge, and each threshold is logged once', async (t) => {
   const { options, write } = await files(t);
   await write(ca, { notBeforeMs: 0, notAfterMs: dayMs });
   // The clock starts at the current time, which must not be before the certificate's start.
@@ -174,7 +174,7 @@ test('the time left is a gauge, and each level is told once', async (t) => {
   assert.ok((gauge() ?? 0) <= 0);
 });
 
-test('a server whose certificate comes from its own CA starts, also when the old one has expired meanwhile', async (t) => {
+test('a server with a certificate from its own CA starts even if the old certificate has expired', async (t) => {
   const { dependencies } = surroundings();
   const { options, write } = await files(t);
   await write(ca, { role: 'server', notBeforeMs: -7_200_000, notAfterMs: -3_600_000 });

@@ -14,14 +14,14 @@ test('names are unique', () => {
   assert.equal(new Set(names).size, names.length);
 });
 
-test('the longest name that the words spell wins', () => {
+test('the longest matching command name wins', () => {
   assert.deepEqual(resolved('job run x.hcl'), ['job run', 'x.hcl']);
   assert.deepEqual(resolved('node pool list'), ['node pool list']);
   assert.deepEqual(resolved('node status run'), ['node status', 'run']);
   assert.deepEqual(resolved('status job run'), ['status', 'job', 'run']);
 });
 
-test('old names lead to the same commands', () => {
+test('old names resolve to the same commands', () => {
   for (const [old, name] of [
     ['run', 'job run'],
     ['plan', 'job plan'],
@@ -42,7 +42,7 @@ test('old names lead to the same commands', () => {
   }
 });
 
-test('a name that is a little wrong gets a suggestion', () => {
+test('a misspelled name gets a suggestion', () => {
   assert.deepEqual(resolved('jbo status'), { kind: 'none', suggestion: '; did you mean "job"?' });
   assert.deepEqual(resolved('operator snapshot sve x'), {
     kind: 'group',
@@ -53,6 +53,6 @@ test('a name that is a little wrong gets a suggestion', () => {
   assert.deepEqual(resolved('frobnicate'), { kind: 'none', suggestion: '' });
 });
 
-test('a group alone is no command', () => {
+test('a group name alone is not a command', () => {
   assert.deepEqual(resolved('job'), { kind: 'group', name: 'job', unknown: undefined, suggestion: '' });
 });

@@ -6,14 +6,14 @@ import { ApiError } from '@serai/api';
 import { AppError } from '#base';
 import { apiErrorText, attempting, CommandFailure, describeFailure, isCanceled } from './failure.ts';
 
-test('an answer of one line keeps the phrase that scripts look for', () => {
+test('a one-line error response keeps the phrase that scripts match', () => {
   assert.equal(
     describeFailure(new ApiError(404, 'job not found\n')).message,
     'Unexpected response code: 404 (job not found)',
   );
 });
 
-test('a list of errors is printed as one', () => {
+test('multiple errors are printed as a list', () => {
   const text = '2 errors occurred:\n\t* Missing job ID\n\t* group "a": 1 error occurred:\n\t\t* too many\n\n';
   assert.equal(
     apiErrorText(new ApiError(500, text)),
@@ -26,11 +26,11 @@ test('a list of errors is printed as one', () => {
   );
 });
 
-test('lines without indentation get one', () => {
+test('unindented lines are indented', () => {
   assert.equal(apiErrorText(new ApiError(400, 'bad:\nhere')), 'Unexpected response code: 400 (bad)\n  here');
 });
 
-test('what was attempted stands before the reason, and the advice is that of the reason', async () => {
+test('the attempted action precedes the cause, and the hint comes from the cause', async () => {
   const failed = attempting('Error submitting job', Promise.reject(new ApiError(403, 'Permission denied')));
   await assert.rejects(failed, CommandFailure);
   const { message, hint } = describeFailure(await failed.catch((error: unknown) => error));
@@ -39,7 +39,7 @@ test('what was attempted stands before the reason, and the advice is that of the
   assert.equal(await attempting('x', Promise.resolve(1)), 1);
 });
 
-test('giving up is no failure of what was attempted', async () => {
+test('a cancellation is not reported as a failure of the attempted action', async () => {
   const gaveUp = new AppError('canceled', 'request canceled');
   await assert.rejects(attempting('x', Promise.reject(gaveUp)), gaveUp);
   assert.ok(isCanceled(gaveUp));
@@ -48,7 +48,7 @@ test('giving up is no failure of what was attempted', async () => {
   assert.ok(!isCanceled('x'));
 });
 
-test('the advice says what to do next', () => {
+test('the hint says what to do next', () => {
   const hint = (error: unknown): string => describeFailure(error).hint;
   assert.match(hint(new ApiError(500, 'No cluster leader')), /server members/);
   assert.match(hint(new ApiError(403, 'ACL token not found')), /does not know the token/);
@@ -67,7 +67,7 @@ test('the advice says what to do next', () => {
   assert.equal(hint('text'), '');
 });
 
-test('a file that is missing is told without the name of the system call', () => {
+test('a missing file is reported without the name of the system call', () => {
   const error = new Error("ENOENT: no such file or directory, stat '/a/b.snap'");
   assert.equal(describeFailure(error).message, '/a/b.snap: no such file or directory');
 });

@@ -14,7 +14,7 @@ const specs: FlagSpecs = {
   'data-dir': { kind: 'text', help: '', alias: 'datadir' },
 };
 
-test('one or two dashes, value after "=" or as the next argument', () => {
+test('a flag takes one or two dashes, and its value after "=" or as the next argument', () => {
   for (const argv of [['-ca-cert=/x'], ['-ca-cert', '/x'], ['--ca-cert=/x'], ['--ca-cert', '/x']]) {
     const { flags, args } = parseFlags(specs, [...argv, 'job.hcl']);
     assert.equal(flags.text('ca-cert'), '/x');
@@ -22,7 +22,7 @@ test('one or two dashes, value after "=" or as the next argument', () => {
   }
 });
 
-test('a value may hold "=", be empty, or look like a flag', () => {
+test('a value may contain "=", be empty, or look like a flag', () => {
   const { flags } = parseFlags(specs, ['-var', 'a=b=c', '-var=', '-var', '-x']);
   assert.deepEqual(flags.list('var'), ['a=b=c', '', '-x']);
 });
@@ -41,14 +41,14 @@ test('parsing stops at the first argument and after "--"', () => {
   assert.deepEqual(parseFlags(specs, ['-']).args, ['-']);
 });
 
-test('flags anywhere on the line, when asked for', () => {
+test('flags can optionally appear anywhere on the line', () => {
   const { flags, args } = parseFlags(specs, ['a', '-detach', 'b', '-n=3'], { anywhere: true });
   assert.deepEqual(args, ['a', 'b']);
   assert.equal(flags.int('n'), 3);
   assert.ok(flags.bool('detach'));
 });
 
-test('the last value of a text flag wins; the order of repeated ones is kept', () => {
+test('the last value of a string flag wins, and repeatable flags keep their order', () => {
   const { flags } = parseFlags(specs, ['-ca-cert=1', '-var=a=1', '-ca-cert=2', '-var=b=2']);
   assert.equal(flags.text('ca-cert'), '2');
   assert.deepEqual(
@@ -57,7 +57,7 @@ test('the last value of a text flag wins; the order of repeated ones is kept', (
   );
 });
 
-test('defaults, durations and aliases', () => {
+test('defaults, durations and aliases are supported', () => {
   const { flags } = parseFlags(specs, ['-datadir=/d']);
   assert.equal(flags.text('data-dir'), '/d');
   assert.equal(flags.int('n'), -1);
@@ -66,7 +66,7 @@ test('defaults, durations and aliases', () => {
   assert.equal(flags.has('wait'), false);
 });
 
-test('what is wrong is named', () => {
+test('parse errors name the problem', () => {
   const cases: [string[], RegExp][] = [
     [['-detatch'], /not defined: -detatch; did you mean -detach\?/],
     [['-zzzzzz'], /not defined: -zzzzzz$/],
@@ -83,7 +83,7 @@ test('what is wrong is named', () => {
   }
 });
 
-test('flags over more declarations keep their values, the others stand at their defaults', () => {
+test('withDefaults keeps parsed values and gives additional flags their defaults', () => {
   const { flags } = parseFlags({ json: { kind: 'bool', help: '' } }, ['-json']);
   const wider = flags.withDefaults({
     json: { kind: 'bool', help: '' },

@@ -20,7 +20,7 @@ const command: Command = {
   run: async () => 0,
 };
 
-test('flags are sorted, show their values and defaults, hidden ones are left out', () => {
+test('flags are sorted and show their values and defaults, and hidden flags are omitted', () => {
   const text = commandHelp(command);
   assert.ok(text.startsWith('Usage: serai job do [options] <job>\n\nDoes it.\n\nOptions:\n'));
   assert.deepEqual(
@@ -32,7 +32,7 @@ test('flags are sorted, show their values and defaults, hidden ones are left out
   assert.ok(!text.includes('secret'));
 });
 
-test('examples keep their lines', () => {
+test('examples keep their line breaks', () => {
   const help = 'Does\nit:\n\n    serai job do a\n    serai job do b\n\nOr not.';
   const text = commandHelp({ ...command, help });
   assert.match(text, /\n\nDoes it:\n\n {4}serai job do a\n {4}serai job do b\n\nOr not\.\n/);
@@ -42,11 +42,11 @@ test('lines fit into 80 columns', () => {
   for (const line of commandHelp(command).split('\n')) assert.ok(line.length <= 80, line);
 });
 
-test('commands that ask an agent show the general options', () => {
+test('commands that contact an agent show the general options', () => {
   assert.match(commandHelp({ ...command, usesApi: true }), /General Options:\n\n {2}-address=<addr>/);
 });
 
-test('the overview names each command or its group, old names are left out', () => {
+test('the overview lists each command or its group, and omits old names', () => {
   const text = mainHelp(commandTable);
   assert.match(text, /^ {4}agent +Run a Serai agent$/m);
   assert.match(text, /^ {4}job +Interact with jobs$/m);
@@ -54,11 +54,11 @@ test('the overview names each command or its group, old names are left out', () 
   assert.ok(!/Commands for /.test(text), 'a group has no description');
 });
 
-test('a group lists what is in it', () => {
+test("a group's help lists its commands", () => {
   assert.match(groupHelp('operator snapshot', commandTable), /^ {4}save +Save the state to a file$/m);
 });
 
-test('every group says what it is about', () => {
+test('every group has a description', () => {
   const groups = new Set(
     commandTable.flatMap(({ name }) => {
       const words = name.split(' ');

@@ -20,18 +20,18 @@ test('a file is read as UTF-8', async (t) => {
   assert.equal(await readInput(file(t, '')), '');
 });
 
-test('other bytes are refused with their line', async (t) => {
+test('invalid UTF-8 is rejected with its line number', async (t) => {
   const path = file(t, Buffer.concat([Buffer.from('ä\nb\n'), Buffer.from([0xff, 0x0a]), Buffer.from('c')]));
   await assert.rejects(readInput(path), /^Error: it is not valid UTF-8: line 3 contains the byte 0xFF/);
 });
 
-test('a file beyond the bound is not read to its end', async (t) => {
+test('a file over the size limit is not read to the end', async (t) => {
   const path = file(t, 'x'.repeat(200_000));
   await assert.rejects(readInput(path, 100_000), /it is larger than 100000 bytes/);
   assert.equal((await readInput(path, 200_000)).length, 200_000);
 });
 
-test('a missing file and a directory are told in words', async (t) => {
+test('a missing file and a directory produce readable errors', async (t) => {
   const path = file(t, '');
   await assert.rejects(readInput(`${path}-not`), /^Error: no such file$/);
   await assert.rejects(readInput(join(path, '..')), /^Error: it is a directory$/);

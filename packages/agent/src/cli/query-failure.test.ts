@@ -11,7 +11,7 @@ const refused = new AppError('unavailable', 'cannot reach the agent', { context:
 const message = (usage: string, hasArgument: boolean, error: unknown = refused): string =>
   describeFailure(asQueryFailure(error, { usage, hasArgument })).message;
 
-test('what was asked for stands before the reason', () => {
+test('the queried object precedes the cause in the error', () => {
   assert.equal(message('job status [options] [job]', false), 'Error querying jobs: cannot reach the agent');
   assert.equal(message('job status [options] [job]', true), 'Error querying job: cannot reach the agent');
   assert.equal(
@@ -27,12 +27,12 @@ test('what was asked for stands before the reason', () => {
   assert.equal(message('ui [options] [id]', true), 'cannot reach the agent');
 });
 
-test('the advice stays', () => {
+test('the hint of the cause is preserved', () => {
   const { hint } = describeFailure(asQueryFailure(refused, { usage: 'job status', hasArgument: false }));
   assert.match(hint, /Is an agent running there/);
 });
 
-test('answers of the agent are meant, mistakes of the user are not', () => {
+test('API errors are wrapped as query failures, and usage errors are not', () => {
   const denied = new ApiError(403, 'Permission denied');
   assert.equal(
     message('job status', false, denied),

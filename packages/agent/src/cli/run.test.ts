@@ -41,7 +41,7 @@ async function run(
   return { code, ui, transport };
 }
 
-test('help goes to standard output and is a success', async () => {
+test('help goes to standard output and exits successfully', async () => {
   for (const line of ['-h', '-help', '--help', 'help', 'job -h', 'help job', 'job run -h', 'help job run']) {
     const { code, ui } = await run(line);
     assert.equal(code, 0, line);
@@ -50,26 +50,26 @@ test('help goes to standard output and is a success', async () => {
   }
 });
 
-test('nothing at all shows the overview, with the code of an unknown command', async () => {
+test('no arguments show the overview, with the exit code of an unknown command', async () => {
   const { code, ui } = await run('');
   assert.equal(code, 127);
   assert.match(ui.out, /Common commands:/);
 });
 
-test('a group alone shows its commands, with the code of an error', async () => {
+test('a group name alone shows its commands, with an error exit code', async () => {
   const { code, ui } = await run('operator snapshot');
   assert.equal(code, 1);
   assert.match(ui.out, /^ {4}restore /m);
 });
 
-test('an unknown command is told on standard error', async () => {
+test('an unknown command is reported on standard error', async () => {
   const { code, ui } = await run('jobs');
   assert.equal(code, 127);
   assert.equal(ui.out, '');
   assert.match(ui.err, /^unknown command "jobs"; did you mean "job"\?/);
 });
 
-test('an unknown flag ends with 1 and names the help', async () => {
+test('an unknown flag exits with 1 and points to the help', async () => {
   const { code, ui, transport } = await run('job status -vrebose');
   assert.equal(code, 1);
   assert.match(ui.err, /flag provided but not defined: -vrebose; did you mean -verbose\?/);
@@ -77,7 +77,7 @@ test('an unknown flag ends with 1 and names the help', async () => {
   assert.equal(transport.requests.length, 0);
 });
 
-test('a flag after the arguments is pointed out', async () => {
+test('a flag after the arguments is reported', async () => {
   const { code, ui } = await run('job inspect web -json');
   assert.equal(code, 1);
   assert.match(ui.err, /Flags come before arguments: -json was found after "web"/);
@@ -93,7 +93,7 @@ test('general flags reach the request', async () => {
   assert.equal(transport.requests[0]?.headers['x-nomad-token'], 't');
 });
 
-test('a token that may submit a job but not read it is told that the job was accepted', async () => {
+test('with a token that can submit but not read a job, the job is reported as accepted', async () => {
   const answers = {
     'PUT /v1/jobs': { body: { EvalID: 'e1' } },
     'GET /v1/evaluation/e1': { status: 403, body: 'Permission denied' },
@@ -105,7 +105,7 @@ test('a token that may submit a job but not read it is told that the job was acc
   assert.match(ui.err, /^The change was accepted, .*\n.*403 \(Permission denied\)/);
 });
 
-test('an error of the agent ends with 1 and says what to do', async () => {
+test('an agent error exits with 1 and suggests a fix', async () => {
   const { code, ui } = await run('job status', {
     'GET /v1/jobs': { status: 403, body: 'Permission denied' },
   });
@@ -123,7 +123,7 @@ test('an old name warns on standard error and works', async () => {
   assert.equal(ui.out, '[]\n');
 });
 
-test('what is piped in is the body of operator api', async () => {
+test('operator api sends piped input as the request body', async () => {
   const { code, ui, transport } = await run(
     'operator api /jobs',
     { 'POST /v1/jobs': { body: '{"x":1}' } },
@@ -146,13 +146,13 @@ test('operator api reads nothing for a method without a body', async () => {
   assert.equal(code, 0);
 });
 
-test('operator api ends with 1 when the agent refuses, also without words', async () => {
+test('operator api exits with 1 on an error response, even one without a body', async () => {
   const { code, ui } = await run('operator api /v1/x', { 'GET /v1/x': { status: 500, body: '' } });
   assert.equal(code, 1);
   assert.equal(ui.err, 'Unexpected response code: 500\n');
 });
 
-test('operator api takes a whole URL, which names the agent', async () => {
+test('operator api accepts a full URL, which selects the agent', async () => {
   const { ui } = await run('operator api -dryrun https://other:4646/v1/job/a?x=1', {}, { env: {} });
   assert.equal(ui.out, "curl 'https://other:4646/v1/job/a?x=1'\n");
   const twice = await run('operator api -address=http://a http://b/v1/jobs', {});
@@ -160,7 +160,7 @@ test('operator api takes a whole URL, which names the agent', async () => {
   assert.match((await run('operator api http://', {})).ui.err, /"http:\/\/" is not a valid URL/);
 });
 
-test('operator api shows the request as curl would make it, with its quotes and without the token', async () => {
+test('operator api prints the request as a quoted curl command, without the token', async () => {
   const { ui, transport } = await run(
     "operator api -dryrun -token=s3cret -H X-Note:it's -X put /v1/job/a?x=1",
     {},
@@ -173,7 +173,7 @@ test('operator api shows the request as curl would make it, with its quotes and 
   assert.equal(transport.requests.length, 0);
 });
 
-test('operator api shows what curl needs for the cluster of a context, and the token by its file alone', async (t) => {
+test("operator api prints a context's TLS options for curl, and refers to the token only by its file", async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-context-'));
   t.after(() => rmSync(directory, { recursive: true }));
   await writeContext(
@@ -192,7 +192,7 @@ test('operator api shows what curl needs for the cluster of a context, and the t
   );
 });
 
-test('a list that the agent cut names the next page', async () => {
+test('a paginated list shows how to get the next page', async () => {
   const { ui } = await run('eval list -per-page 1 -status complete', {
     'GET /v1/evaluations': {
       headers: { 'x-nomad-nexttoken': '12.abc' },
@@ -202,7 +202,7 @@ test('a list that the agent cut names the next page', async () => {
   assert.match(ui.out, /To get the next page run:\n\nserai eval list -page-token=12\.abc\n$/);
 });
 
-test('metrics are printed as the agent wrote them', async () => {
+test('metrics are printed as the agent returned them', async () => {
   const { ui, transport } = await run('operator metrics -format prometheus', {
     'GET /v1/metrics': { body: 'a 1\n' },
   });
@@ -211,7 +211,7 @@ test('metrics are printed as the agent wrote them', async () => {
   assert.equal((await run('operator metrics -format yaml')).code, 1);
 });
 
-test('the log of another agent is asked for by its id', async () => {
+test("another agent's log is requested by its ID", async () => {
   const { ui, transport } = await run('monitor -node-id ab12 -log-level=debug', {
     'GET /v1/nodes': { body: [{ ID: 'ab120000-0000-4000-8000-000000000000' }] },
     'GET /v1/agent/monitor': { body: 'a line\n' },
@@ -242,7 +242,7 @@ test('a followed stream that ends because of the token says so', async () => {
   }
 });
 
-test('a stream of the API that is cut off because of the token says so', async () => {
+test('an API stream that is closed because of the token reports the reason', async () => {
   const cut = async function* (): AsyncGenerator<Uint8Array> {
     yield Buffer.from('{}\n');
     throw new AppError('unavailable', 'the connection closed in the middle of the response');
@@ -261,14 +261,14 @@ test('a stream of the API that is cut off because of the token says so', async (
   assert.equal(code, 1);
 });
 
-test('the keys of gossip are listed also the old way', async () => {
+test('gossip keys can also be listed with the legacy syntax', async () => {
   const answers = { 'PUT /v1/agent/keyring/list': { body: { Keys: { a2V5: 1 }, NumNodes: 1 } } };
   const { code, ui } = await run('operator keyring -list', answers);
   assert.match(ui.out, /a2V5 +1 of 1/);
   assert.equal(code, 0);
 });
 
-test('without a leader the members are listed and the code is 1', async () => {
+test('without a leader the members are listed and the exit code is 1', async () => {
   const { code, ui } = await run('server members', {
     'GET /v1/agent/members': {
       body: {
@@ -284,7 +284,7 @@ test('without a leader the members are listed and the code is 1', async () => {
   assert.match(ui.err, /No cluster leader/);
 });
 
-test('members of other regions are shown with who leads there', async () => {
+test("members of other regions are shown with their region's leader", async () => {
   const member = (region: string, address: string): object => ({
     Name: `a.${region}`,
     Addr: address,
@@ -314,14 +314,14 @@ const webAnswers = {
   'GET /v1/job/web/versions': { body: { Versions: [web, { ...web, Version: 0 }] } },
 };
 
-test('job inspect wraps the job as the API takes it, -json does not', async () => {
+test('job inspect wraps the job as the API expects it, and -json does not', async () => {
   const wrapped = JSON.parse((await run('job inspect web', webAnswers)).ui.out) as { Job: { ID: string } };
   assert.equal(wrapped.Job.ID, 'web');
   const bare = JSON.parse((await run('inspect -json web', webAnswers)).ui.out) as { ID: string };
   assert.equal(bare.ID, 'web');
 });
 
-test('job inspect and job history know versions, and name them when one is missing', async () => {
+test('job inspect and job history accept a version, and list the existing ones if it is missing', async () => {
   const { ui } = await run('job inspect -json -version 0 web', webAnswers);
   assert.equal((JSON.parse(ui.out) as { Version: number }).Version, 0);
   const missing = await run('job inspect -version 9 web', webAnswers);
@@ -330,7 +330,7 @@ test('job inspect and job history know versions, and name them when one is missi
   assert.match((await run('job history -version 9 web', webAnswers)).ui.err, /available versions: 1, 0/);
 });
 
-test('the address of a page in the web UI', async () => {
+test('the URL of a web UI page is printed', async () => {
   const env = { NOMAD_ADDR: 'http://h:1/' };
   const id = 'ab120000-0000-4000-8000-000000000000';
   const lists = {
@@ -348,7 +348,7 @@ test('the address of a page in the web UI', async () => {
   assert.equal((await run('ui -show-url ff', lists, { env })).code, 1);
 });
 
-test('the servers of a client are shown and changed', async () => {
+test("a client's servers can be listed and updated", async () => {
   const shown = await run('node config -servers', {
     'GET /v1/agent/servers': { body: ['a:4647', 'b:4647'] },
   });
@@ -360,7 +360,7 @@ test('the servers of a client are shown and changed', async () => {
   assert.equal((await run('node config -update-servers')).code, 1);
 });
 
-test('what an id stands for is shown by the command of its kind, flags included', async () => {
+test('status resolves an ID and runs the command for its type, passing the flags along', async () => {
   const { ui } = await run('status -short web', webAnswers);
   assert.match(ui.out, /^ID +=.web\nName/);
   assert.ok(!ui.out.includes('Allocations'));
@@ -371,7 +371,7 @@ test('what an id stands for is shown by the command of its kind, flags included'
   assert.equal(ambiguous.ui.err, 'Multiple matches found for id "we"\n\nJobs:\n  web\n  web-2\n');
 });
 
-test('a job is stopped with what the flags say', async () => {
+test('job stop applies its flags', async () => {
   const { code, transport, ui } = await run(
     'job stop -detach -purge -no-shutdown-delay -eval-priority 70 web',
     { ...webAnswers, 'DELETE /v1/job/web': { body: { EvalID: 'e1' } } },
@@ -384,7 +384,7 @@ test('a job is stopped with what the flags say', async () => {
   );
 });
 
-test('of several jobs that are stopped the worst result is the code', async () => {
+test('stopping several jobs exits with the worst result', async () => {
   const { code } = await run('job stop web', {
     ...webAnswers,
     'DELETE /v1/job/web': { body: { EvalID: 'e1' } },
@@ -396,7 +396,7 @@ test('of several jobs that are stopped the worst result is the code', async () =
   assert.equal(code, 1);
 });
 
-test('the browser is sent to the port that is made for it, signed in by a one-time token', async () => {
+test('the web UI link uses the dedicated UI port and signs in with a one-time token', async () => {
   const answers = {
     'GET /v1/agent/tls/status': { body: { Ports: [{ Port: 'ui', Address: '0.0.0.0:4649' }] } },
     'PUT /v1/acl/token/onetime': { body: { OneTimeToken: { OneTimeSecretID: 'once' } } },

@@ -22,7 +22,7 @@ async function read(
 const cut = (text: string, lines: number): string =>
   Buffer.from(cutToLines(Buffer.from(text), lines)).toString();
 
-test('the last lines, of which the last may be unfinished', () => {
+test('the last lines are returned, including an unterminated final line', () => {
   assert.equal(cut('a\nb\nc\n', 2), 'b\nc\n');
   assert.equal(cut('a\nb\nc', 2), 'b\nc');
   assert.equal(cut('a\n', 5), 'a\n');
@@ -31,15 +31,15 @@ test('the last lines, of which the last may be unfinished', () => {
   assert.equal(cut('\n\n\n', 2), '\n\n');
 });
 
-test('a stream that ends is cut as a whole, wherever its pieces end', async () => {
+test('a finite stream is tailed as a whole, regardless of chunk boundaries', async () => {
   assert.equal(await read(pieces('a\nb', '\nc\n', 'd\n'), { bytes: 100, lines: 2 }, false), 'c\nd\n');
 });
 
-test('a stream that is followed is cut where it starts only', async () => {
+test('a followed stream is trimmed only at its start', async () => {
   assert.equal(await read(pieces('a\nb\nc\n', 'd\ne\n'), { bytes: 100, lines: 1 }, true), 'c\nd\ne\n');
 });
 
-test('long lines are reached from further back', async () => {
+test('long lines cause reading from further back', async () => {
   const log = Array.from({ length: 9 }, (_, i) => `${String(i + 1).repeat(3000)}\n`).join('');
   const asked: number[] = [];
   const { window, text } = await widenTailWindow({ bytes: 10_000, lines: 5 }, async (bytes) => {
@@ -52,12 +52,12 @@ test('long lines are reached from further back', async () => {
   assert.equal(followed.replace(/(\d)\1*\n/g, '$1'), '56789new\n');
 });
 
-test('without a number of lines everything passes', async () => {
+test('without a line count all output passes through', async () => {
   assert.equal(await read(pieces('a\n', 'b\n'), undefined, false), 'a\nb\n');
   assert.equal(await read(pieces('a\n', 'b\n'), { bytes: 3, lines: undefined }, true), 'a\nb\n');
 });
 
-test('the cut is the end of the text, with no more lines than asked for', () => {
+test('the result is a suffix of the text with at most the requested number of lines', () => {
   fc.assert(
     fc.property(fc.string({ unit: fc.constantFrom('a', '\n') }), fc.nat(5), (text, lines) => {
       const found = cut(text, lines);

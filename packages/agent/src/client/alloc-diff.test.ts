@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { diffAllocs } from './alloc-diff.ts';
 
-test('what is new, newer, gone and as it was', () => {
+test('allocations are classified as added, updated, removed or unchanged', () => {
   const here = new Map([
     ['same', 5],
     ['older', 5],
@@ -25,7 +25,7 @@ test('what is new, newer, gone and as it was', () => {
   });
 });
 
-test('every allocation is in exactly one class, and doing it twice changes nothing more', () => {
+test('every allocation is in exactly one class, and applying the diff is idempotent', () => {
   const indexes = fc
     .array(fc.tuple(fc.constantFrom<string>('a', 'b', 'c', 'd', 'e'), fc.nat(5)))
     .map((pairs) => new Map(pairs));

@@ -12,7 +12,7 @@ import { volumePeriodMs } from '#volumes';
 
 const second = 1_000_000_000;
 
-test('the node registers with what was detected and is ready', async (t) => {
+test('the node registers with its fingerprint and becomes ready', async (t) => {
   const bench = await ClientHarness.create(t, { datacenter: 'dc3', nodeClass: 'big', meta: { rack: 'r1' } });
   await bench.until(() => bench.server.heartbeats > 0);
   const node = bench.server.nodes[0];
@@ -23,7 +23,7 @@ test('the node registers with what was detected and is ready', async (t) => {
   assert.equal(bench.client.status.nodeStatus, 'ready');
 });
 
-test('an agent that ends leaves its tasks alone; the next one takes them over', async (t) => {
+test('tasks keep running when the agent stops, and the next agent recovers them', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
@@ -96,7 +96,7 @@ test('a driver that sweeps before recovery is told which tasks to keep', async (
   assert.deepEqual(kept, [true, false, false]);
 });
 
-test('what ended while no agent ran is known with its exit code', async (t) => {
+test('a task that exited while the agent was down is reported with its exit code', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')], { job: { Type: 'batch' } });
   bench.server.put(alloc);
@@ -107,7 +107,7 @@ test('what ended while no agent ran is known with its exit code', async (t) => {
   assert.equal(terminated?.ExitCode, 42);
 });
 
-test('what the servers stopped meanwhile is ended by the next agent', async (t) => {
+test('an allocation that the servers stopped while the agent was down is stopped after the restart', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
@@ -117,7 +117,7 @@ test('what the servers stopped meanwhile is ended by the next agent', async (t) 
   assert.ok(bench.tasks.of('web').stopped);
 });
 
-test('a task of which nothing is left starts again', async (t) => {
+test('a task that cannot be recovered is started again', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
@@ -128,7 +128,7 @@ test('a task of which nothing is left starts again', async (t) => {
   assert.ok(bench.events(alloc.ID, 'web').includes('Failed Restoring Task'));
 });
 
-test('a status that the servers never got is sent by the next agent', async (t) => {
+test('a status that the servers never received is sent after an agent restart', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')], { job: { Type: 'batch' } });
   bench.server.put(alloc);
@@ -143,7 +143,7 @@ test('a status that the servers never got is sent by the next agent', async (t) 
   assert.equal(bench.tasks.started.length, 1);
 });
 
-test('an allocation that the servers lost sight of is reported again as it is', async (t) => {
+test('an allocation that the servers lost track of is reported again with its current state', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
@@ -161,7 +161,7 @@ test('an allocation that the servers lost sight of is reported again as it is', 
   assert.equal(bench.tasks.started.length, 1);
 });
 
-test('after missed heartbeats everything is reported again: the servers wait for it', async (t) => {
+test('after missed heartbeats all allocations are reported again, because the servers wait for that', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
@@ -176,7 +176,7 @@ test('after missed heartbeats everything is reported again: the servers wait for
   assert.equal(bench.server.last(alloc.ID)?.ClientStatus, 'running');
 });
 
-test('what ended after a state that the servers restored is reported again', async (t) => {
+test('an allocation that ended after the snapshot that the servers restored is reported again', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
@@ -195,7 +195,7 @@ test('what ended after a state that the servers restored is reported again', asy
   assert.equal(bench.tasks.started.length, 1);
 });
 
-test('what the servers want again after a restore, but has ended here, is reported as ended', async (t) => {
+test('a stopped allocation that a restore marks as running is reported as complete, not restarted', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
@@ -211,7 +211,7 @@ test('what the servers want again after a restore, but has ended here, is report
   assert.equal(bench.tasks.started.length, 1);
 });
 
-test('a corrupt state file costs one allocation its memory, the others go on', async (t) => {
+test("a corrupt state file loses only its own allocation's state, and the others keep running", async (t) => {
   const bench = await ClientHarness.create(t);
   const good = fakeAlloc([fakeTask('good')]);
   const bad = fakeAlloc([fakeTask('bad')]);
@@ -228,7 +228,7 @@ test('a corrupt state file costs one allocation its memory, the others go on', a
   assert.ok(existsSync(`${path}.corrupt`));
 });
 
-test('a dev agent ends its tasks and removes their files when told so', async (t) => {
+test('a dev agent stops its tasks and removes their files on request', async (t) => {
   const bench = await ClientHarness.create(t, { destroyAllocsOnStop: true });
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
@@ -238,7 +238,7 @@ test('a dev agent ends its tasks and removes their files when told so', async (t
   assert.deepEqual(await readdir(join(bench.dir, 'alloc')), []);
 });
 
-test('a client that was told to end its tasks starts them anew in its next life', async (t) => {
+test('a client that stopped its tasks on shutdown starts them again after a restart', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
@@ -253,7 +253,7 @@ test('a client that was told to end its tasks starts them anew in its next life'
   await bench.until(() => bench.tasks.names().length === 2);
 });
 
-test('ended allocations over the limit are removed, oldest first, and do not start again', async (t) => {
+test('terminal allocations over the limit are removed, oldest first, and do not start again', async (t) => {
   const bench = await ClientHarness.create(t, {
     gc: {
       intervalMs: 60_000,
@@ -281,7 +281,7 @@ test('ended allocations over the limit are removed, oldest first, and do not sta
   assert.deepEqual(bench.tasks.names(), ['a', 'b', 'c'], 'the removed one is still listed by the servers');
 });
 
-test('what the servers know as ended is not started by an agent that lost its memory', async (t) => {
+test('an agent without local state does not start allocations that the servers list as terminal', async (t) => {
   const bench = await ClientHarness.create(t);
   bench.server.put(fakeAlloc([fakeTask('old')], { alloc: { ClientStatus: 'complete' } }));
   bench.server.put(fakeAlloc([fakeTask('new')]));
@@ -290,7 +290,7 @@ test('what the servers know as ended is not started by an agent that lost its me
   assert.ok(!bench.tasks.has('old'));
 });
 
-test('a group that wants it is stopped when the servers are silent', async (t) => {
+test('a group that opts in is stopped when the servers are unreachable', async (t) => {
   const bench = await ClientHarness.create(t);
   const timid = fakeAlloc([fakeTask('timid')], { group: { StopAfterClientDisconnect: 20 * second } });
   const brave = fakeAlloc([fakeTask('brave')]);
@@ -309,7 +309,7 @@ test('a group that wants it is stopped when the servers are silent', async (t) =
   assert.equal(bench.tasks.of('brave').stopped, undefined);
 });
 
-test('an update in place reaches the next start of a task, not the running one', async (t) => {
+test("an in-place update applies to a task's next start, not to the running task", async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web', { Env: { V: '1' }, RestartPolicy: restartPolicy() })]);
   bench.server.put(alloc);
@@ -349,7 +349,7 @@ test("gauges carry Nomad's names and the node's labels", async (t) => {
   assert.equal(series.length, 1, 'the node as it was before it was ready is forgotten');
 });
 
-test('a host volume is offered while its path is there', async (t) => {
+test('a host volume is advertised while its path exists', async (t) => {
   const hostVolumes = { data: { path: '/srv/data', readOnly: true } };
   const bench = await ClientHarness.create(t, { hostVolumes });
   const offered = (): string[] => Object.keys(bench.server.nodes.at(-1)?.HostVolumes ?? {});

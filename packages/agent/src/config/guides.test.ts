@@ -53,7 +53,7 @@ const mistakes: Readonly<Record<string, RegExp>> = {
 
 const files = readdirSync(folder).filter((name) => name.endsWith('.hcl'));
 
-test('there are pieces of four guides', () => {
+test('the configuration snippets of all four guides are present', () => {
   assert.deepEqual([...new Set(files.map((name) => name.slice(0, 3)))], ['000', '001', '002', '003']);
   assert.equal(files.length, 26);
 });
@@ -76,7 +76,7 @@ for (const file of files) {
   });
 }
 
-test('what the authors plainly meant is what they get', () => {
+test("the guides' snippets produce the settings that their authors intended", () => {
   assert.equal(load('001-acl.hcl').config?.acl.tokenTtlMs, 720 * 3_600_000);
   assert.equal(load('001-auto-encrypt-server.hcl').config?.server.autoEncrypt.allowRegistration, true);
   assert.equal(load('001-auto-encrypt-client.hcl').config?.client.autoEncrypt.tls, true);
@@ -108,13 +108,13 @@ test('what the authors plainly meant is what they get', () => {
   assert.equal(vault?.tlsServerName, 'vault.example.com');
 });
 
-test('a key at the top is the key of gossip, also for a client that is a server, too', () => {
+test('a top-level key is the gossip key, also on a client that is a server too', () => {
   const flags = { server: true, client: true, 'data-dir': '/data' };
   assert.equal(load('001-gossip-client.hcl', flags).config?.gossipKey?.reveal(), 'pVejSYRVGQzFBvXzR8+3jQ==');
   assert.equal(load('001-gossip-client.hcl', { 'data-dir': '/data' }).config?.gossipKey, null);
 });
 
-test('all pieces of one guide together make one agent', () => {
+test('all snippets of one guide combine into one agent configuration', () => {
   const paths = files
     .filter((name) => name.startsWith('001') && !name.includes('tls-client'))
     .map((name) => folder + name);
@@ -126,7 +126,7 @@ test('all pieces of one guide together make one agent', () => {
   assert.equal(result.config?.server.enabled && result.config.client.enabled && result.config.tls.http, true);
 });
 
-test('no message shows a key', () => {
+test('no message reveals a key', () => {
   for (const file of ['001-gossip-client.hcl', '002-gossip.hcl', '000-encrypt.hcl']) {
     const { errors, warnings: found } = load(file);
     for (const each of [...errors, ...found]) {

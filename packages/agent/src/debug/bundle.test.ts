@@ -10,7 +10,7 @@ import { FakeTransport } from '#testing';
 import { DebugBundle } from './bundle.ts';
 import { Redactor } from './redact.ts';
 
-test('an agent that takes another profile just now is no failure: it can be asked again', async (t) => {
+test('an agent that is busy with another profile is not a failure, and the request can be retried', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'serai-bundle-'));
   t.after(() => rm(directory, { recursive: true, force: true }));
   const statuses = [429, 200, 403, 500];

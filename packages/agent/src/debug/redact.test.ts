@@ -8,7 +8,7 @@ import { Redactor } from './redact.ts';
 const shown = (value: unknown, secrets: readonly string[] = []): unknown =>
   JSON.parse(new Redactor(secrets).json(JSON.stringify(value)));
 
-test('values that users write into jobs are left out; which there are is shown', () => {
+test('user-provided values in jobs are redacted, and their keys are kept', () => {
   const job = {
     ID: 'web',
     Meta: { owner: 'me' },
@@ -50,7 +50,7 @@ test('values that users write into jobs are left out; which there are is shown',
   });
 });
 
-test('fields that are named like secrets, not those that only sound so', () => {
+test('fields with secret names are redacted, but not those with merely similar names', () => {
   const config = {
     SecretID: '<redacted>',
     ConsulToken: 't',
@@ -69,7 +69,7 @@ test('fields that are named like secrets, not those that only sound so', () => {
   });
 });
 
-test('payloads of events keep their objects', () => {
+test('event payloads keep their structure', () => {
   const event = { Topic: 'Job', Payload: { Job: { ID: 'web', Env: { A: 'x' } } } };
   assert.deepEqual(shown(event), {
     Topic: 'Job',
@@ -77,7 +77,7 @@ test('payloads of events keep their objects', () => {
   });
 });
 
-test('a known secret is found wherever it is, in text and in JSON', () => {
+test('a known secret is redacted anywhere in text and JSON', () => {
   fc.assert(
     fc.property(fc.string(), fc.string(), (before, after) => {
       const secret = 'a1b2c3-token';
@@ -90,6 +90,6 @@ test('a known secret is found wherever it is, in text and in JSON', () => {
   assert.equal(new Redactor(['', 'abc']).text('abc'), 'abc', 'too short to be one');
 });
 
-test('what is no JSON is treated as text', () => {
+test('input that is not JSON is treated as text', () => {
   assert.equal(new Redactor(['a-secret-text']).json('not { a-secret-text'), 'not { <redacted>');
 });

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { writeTarGz } from './tar.ts';
 
-test('what tar reads back', async (t) => {
+test('the tar command can read the archive', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-tar-'));
   t.after(() => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }));
   const from = join(directory, 'from');

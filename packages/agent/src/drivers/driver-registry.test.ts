@@ -38,7 +38,7 @@ async function ask(
   return found;
 }
 
-test('drivers without isolation are there but turned off until a plugin block turns them on', async () => {
+test('drivers without isolation are registered but disabled until a plugin block enables them', async () => {
   const names = ['mock_driver', 'raw_exec'];
   const off = await ask(registry(), names);
   for (const { health } of off.values()) assert.equal(health, 'undetected');
@@ -50,7 +50,7 @@ test('drivers without isolation are there but turned off until a plugin block tu
   }
 });
 
-test('a driver is found by name; an unknown one is told with those there are', () => {
+test('a driver is found by name, and an unknown name is reported with the available ones', () => {
   const drivers = registry();
   const here = drivers.names.join(', ');
   assert.equal(drivers.get('raw_exec').name, 'raw_exec');
@@ -70,7 +70,7 @@ test('a driver is found by name; an unknown one is told with those there are', (
     );
 });
 
-test('a plugin block with a mistake is refused; one of another driver is not ours to judge', () => {
+test('an invalid plugin block is rejected, and one for an unknown driver is not validated', () => {
   assert.throws(
     () => registry({ plugins: { raw_exec: { enable: true } } }),
     /unknown key "enable" in config of plugin raw_exec; did you mean "enabled"\?/,
@@ -86,12 +86,12 @@ test('a plugin block with a mistake is refused; one of another driver is not our
   registry({ plugins: { another: { volumes: [{ enabled: true }] } } });
 });
 
-test('the mock shows the isolation it is told to', () => {
+test('the mock driver reports its configured isolation', () => {
   const plugins = { mock_driver: { enabled: true, fs_isolation: 'chroot' } };
   assert.equal(registry({ plugins }).get('mock_driver').capabilities.fsIsolation, 'chroot');
 });
 
-test('a driver that can not work on this machine is unhealthy and says why; others are not held up', async () => {
+test('a driver that cannot run on this machine is unhealthy with a reason, and does not block the others', async () => {
   const clock = new VirtualClock();
   const options = { cacheDir: '/nonexistent', nativeDir: '/no/such/place' };
   const supervisor = new Supervisor(options, { clock, log: nullLogger });

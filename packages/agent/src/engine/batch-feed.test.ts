@@ -16,7 +16,7 @@ async function indexes(stream: AsyncIterable<CommittedBatch>, count: number): Pr
   return found;
 }
 
-test('a follower gets what is kept and then what comes', async () => {
+test('a follower receives the retained batches and then new ones', async () => {
   const feed = new BatchFeed(10);
   feed.push(batch(11));
   const following = indexes(feed.follow(10), 3);
@@ -25,14 +25,14 @@ test('a follower gets what is kept and then what comes', async () => {
   assert.deepEqual(await following, [11, 12, 13]);
 });
 
-test('each follower has its own place', async () => {
+test('each follower has its own position', async () => {
   const feed = new BatchFeed(0);
   const both = [indexes(feed.follow(0), 3), indexes(feed.follow(2), 1)];
   for (let i = 1; i <= 3; i++) feed.push(batch(i));
   assert.deepEqual(await Promise.all(both), [[1, 2, 3], [3]]);
 });
 
-test('batches from before the start are not there', async () => {
+test('batches from before the feed started are unavailable', async () => {
   const feed = new BatchFeed(10);
   await assert.rejects(indexes(feed.follow(4), 1), {
     code: 'conflict',
@@ -40,7 +40,7 @@ test('batches from before the start are not there', async () => {
   });
 });
 
-test('old batches go by number and by size, and a follower that needs them is told', async () => {
+test('old batches are evicted by count and size, and a follower that needs them is notified', async () => {
   const many = new BatchFeed(0);
   for (let i = 1; i <= 5000; i++) many.push(batch(i));
   await assert.rejects(indexes(many.follow(0), 1), { code: 'conflict' });
@@ -51,13 +51,13 @@ test('old batches go by number and by size, and a follower that needs them is to
   assert.deepEqual(await indexes(large.follow(3), 3), [4, 5, 6]);
 });
 
-test('a batch larger than all that is kept still reaches its followers', async () => {
+test('a batch larger than the retention limit still reaches its followers', async () => {
   const feed = new BatchFeed(0);
   feed.push(batch(1, 20 * 1024 * 1024));
   assert.deepEqual(await indexes(feed.follow(0), 1), [1]);
 });
 
-test('a reset is the next thing for everybody, from wherever they are', async () => {
+test('every follower receives a reset next, regardless of its position', async () => {
   const feed = new BatchFeed(0);
   const early = indexes(feed.follow(0), 3);
   feed.push(batch(1));
@@ -76,7 +76,7 @@ test('closing ends every follower', async () => {
   assert.deepEqual(await Promise.all(following), [[], []]);
 });
 
-test('what is kept is what is counted, whatever the values are views on', async () => {
+test('retained memory matches the counted size, even when values are views of larger buffers', async () => {
   const feed = new BatchFeed(0);
   const held = async (): Promise<number> => (await heapInUse()) + process.memoryUsage().arrayBuffers;
   const before = await held();

@@ -45,7 +45,7 @@ const framesOf = (list: readonly Uint8Array[]): Buffer =>
   Buffer.concat(list.map((payload) => encodeFrame(frameKind.batch, payload)));
 
 describe('frames', () => {
-  test('come back as they were written, in pieces of any size', async () => {
+  test('round-trip in chunks of any size', async () => {
     await fc.assert(
       fc.asyncProperty(payloads, fc.integer({ min: 1, max: 700 }), async (list, size) => {
         const bytes = framesOf(list);
@@ -67,7 +67,7 @@ describe('frames', () => {
     );
   });
 
-  test('zeros after the last frame are its end', async () => {
+  test('zeros after the last frame mark the end', async () => {
     for (const zeros of [1, 19, 20, 5000]) {
       const bytes = Buffer.concat([framesOf([Buffer.from('a')]), Buffer.alloc(zeros)]);
       const { frames, end } = await readAll(bytes);
@@ -75,7 +75,7 @@ describe('frames', () => {
     }
   });
 
-  test('a cut is told from an end, wherever it is', async () => {
+  test('truncation at any position is distinguished from a clean end', async () => {
     const whole = framesOf([Buffer.from('first'), Buffer.from('second')]);
     const first = frameHeaderBytes + 5;
     for (let length = 0; length < whole.length; length++) {
@@ -86,7 +86,7 @@ describe('frames', () => {
     }
   });
 
-  test('a flipped bit anywhere is found', async () => {
+  test('a flipped bit anywhere is detected', async () => {
     const whole = framesOf([Buffer.from('first'), Buffer.from('second')]);
     for (let bit = 0; bit < whole.length * 8; bit++) {
       const bytes = Buffer.from(whole);
@@ -97,7 +97,7 @@ describe('frames', () => {
     }
   });
 
-  test('a length that no frame has is not believed', () => {
+  test('an impossible frame length is rejected', () => {
     const frame = encodeFrame(frameKind.rows, Buffer.alloc(3));
     assert.deepEqual(parseFrameHeader(frame)?.length, 3);
     frame.writeUInt32LE(maxFrameBytes + 1, 8);
@@ -113,7 +113,7 @@ const plain = (changes: readonly Change[]): unknown =>
   changes.map(({ key, value }) => [key, value && [...value]]);
 
 describe('batches and rows', () => {
-  test('come back as they were', () => {
+  test('round-trip unchanged', () => {
     fc.assert(
       fc.property(fc.nat(Number.MAX_SAFE_INTEGER), fc.array(change), (index, changes) => {
         const payload = Buffer.alloc(batchPayloadBytes(changes));
@@ -125,7 +125,7 @@ describe('batches and rows', () => {
     );
   });
 
-  test('bytes that were not written by this program are refused, never read past', () => {
+  test('foreign bytes are rejected and never read out of bounds', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         for (const decode of [decodeRows, decodeBatch]) {
@@ -144,7 +144,7 @@ describe('batches and rows', () => {
     assert.throws(() => decodeRows(encodeRows([]).subarray(0, 2)), { code: 'invalid' });
   });
 
-  test('a deletion among rows is refused', () => {
+  test('a deletion among rows is rejected', () => {
     const changes = [{ key: 'a', value: null }];
     const batch = Buffer.alloc(batchPayloadBytes(changes));
     writeBatch(batch, { index: 0, changes });
@@ -184,11 +184,11 @@ describe('row streams', () => {
     assert.ok(rows.every(({ value }, i) => some[i]?.value.equals(value)));
   });
 
-  test('of no rows are valid', async () => {
+  test('without rows are valid', async () => {
     assert.deepEqual(await decoded(Buffer.concat(await stream([]))), { index: 7, rows: [] });
   });
 
-  test('with a block missing, twice or moved are refused', async () => {
+  test('with a missing, duplicated or reordered block are rejected', async () => {
     const [header = none, first = none, second = none, ...rest] = await stream(some);
     const orders = [
       [header, second, ...rest],
@@ -206,7 +206,7 @@ describe('row streams', () => {
     }
   });
 
-  test('of another version say which', async () => {
+  test('of another format version are rejected with that version', async () => {
     const header = encodeFrame(
       frameKind.header,
       Buffer.from('{"format":"serai-rows","version":9,"index":1}'),

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { canonicalIp, ipBytes, ipFromBytes } from './codec/address.ts';
 import { parseJoinAddress } from './join-address.ts';
 
-test('addresses to join are read as people write them', () => {
+test('join addresses are parsed in their common formats', () => {
   const read = (text: string): string => {
     const { host, port } = parseJoinAddress(text, 4648);
     return `${host} ${port}`;
@@ -19,7 +19,7 @@ test('addresses to join are read as people write them', () => {
     assert.throws(() => parseJoinAddress(wrong, 4648), /is not an address|cloud auto-join/, wrong);
 });
 
-test('each IP address has one text', () => {
+test('each IP address has one canonical form', () => {
   for (const [text, normal] of [
     ['10.0.0.1', '10.0.0.1'],
     ['::ffff:10.0.0.1', '10.0.0.1'],

@@ -31,7 +31,7 @@ const inOrder = (value: { readonly labels: Readonly<Record<string, string>> }): 
 });
 const innerValue = fc.record({ name: fc.string(), size: fc.maxSafeInteger() });
 
-test('messages come back as they were written, lists in their order', () => {
+test('messages round-trip, and lists keep their order', () => {
   const value = fc.record({
     name: fc.string(),
     size: fc.maxSafeInteger(),
@@ -50,7 +50,7 @@ test('messages come back as they were written, lists in their order', () => {
   );
 });
 
-test('fields that nobody knows are passed over, and what is missing is zero', () => {
+test('unknown fields are skipped, and missing fields get their zero value', () => {
   const message = encodeMessage({ ...shape, more: stringField(9) }, { name: 'x', more: 'unknown' });
   assert.deepEqual(decodeMessage({ name: stringField(1), size: intField(2) }, message), {
     name: 'x',
@@ -58,7 +58,7 @@ test('fields that nobody knows are passed over, and what is missing is zero', ()
   });
 });
 
-test('bytes that are no message are an error, never anything else', () => {
+test('arbitrary bytes either decode or fail with an invalid protobuf error', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       try {

@@ -92,12 +92,12 @@ const hostile: Readonly<Record<string, [string, RegExp]>> = {
 };
 
 for (const [name, [text, expected]] of Object.entries(hostile)) {
-  test(`${name}: an error, at once`, () => {
+  test(`${name}: is reported as an error`, () => {
     assert.match([...reported(text), 'ok'].join(), expected);
   });
 }
 
-test('a long chain of local values is fine', () => {
+test('a long chain of local values is accepted', () => {
   const chain = Array.from({ length: 3000 }, (_, i) => `l${i + 1} = local.l${i}`).join('\n');
   assert.deepEqual(reported(`locals {\nl0 = 1\n${chain}\n}`), []);
 });
@@ -119,13 +119,13 @@ test('a value that repeats one long string is charged for each copy', () => {
   assert.match(reported(text).join(), /takes too long/);
 });
 
-test('try and can do not swallow limits', () => {
+test('try and can do not suppress limit errors', () => {
   assert.match(headlines('a = try(range(100000000), 1)', { limits }).join(), /Collection too large/);
   assert.match(headlines('a = can(range(100000000))', { limits }).join(), /Collection too large/);
   assert.match(headlines('a = true ? 1 : range(100000000)', { limits }).join(), /Collection too large/);
 });
 
-test('diagnostics know that a limit was reached', () => {
+test('diagnostics record that a limit was reached', () => {
   const { body, diagnostics } = fixture('a = range(100000000)', { limits });
   evaluateAll(body);
   assert.equal(diagnostics.limitReached, true);

@@ -26,7 +26,7 @@ test('ranges print as file, line and columns', () => {
   assert.deepEqual(source.range(4, 7).endPosition, { byte: 7, line: 2, column: 4 });
 });
 
-test('what is hidden is not shown, the rest of its line is', () => {
+test('a hidden range is redacted, and the rest of its line is shown', () => {
   const source = new Source('f', 'a = 1\nkey = "secret" b = 2\n');
   source.hide({ start: 12, end: 20 });
   assert.equal(source.line(2), 'key = ******** b = 2');
@@ -49,7 +49,7 @@ test('a diagnostic shows its line and a caret', () => {
   assert.equal(formatHeadline({ severity: 'error', summary: 'S', detail: 'D.' }), 'S; D.');
 });
 
-test('only errors count, warnings are kept apart', () => {
+test('only errors cause a failure, and warnings are collected separately', () => {
   const diagnostics = new Diagnostics();
   diagnostics.warning('W', 'w.');
   assert.equal(diagnostics.hasErrors(), false);

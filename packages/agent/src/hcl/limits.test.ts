@@ -27,13 +27,13 @@ function refused(text: string, change: Partial<HclLimits>, summary: string, dyna
   assert.ok(limitReached, 'the diagnostics do not know that it was a limit');
 }
 
-test('bytes of a file, not characters', () => {
+test('file size is limited in bytes, not characters', () => {
   works('a = "é"\n', { sourceBytes: 9 });
   refused('a = "é"\n', { sourceBytes: 8 }, 'File too large');
   refused('{"a": 1}', { sourceBytes: 7 }, 'File too large');
 });
 
-test('depth of brackets, blocks, templates and JSON', () => {
+test('the nesting depth of brackets, blocks, templates and JSON is limited', () => {
   const forms: readonly ((levels: number) => string)[] = [
     (levels) => `a = ${'['.repeat(levels)}${']'.repeat(levels)}\n`,
     (levels) => `a = ${'('.repeat(levels)}1${')'.repeat(levels)}\n`,
@@ -47,20 +47,20 @@ test('depth of brackets, blocks, templates and JSON', () => {
   }
 });
 
-test('nodes of a file', () => {
+test('the number of syntax nodes in a file is limited', () => {
   const lines = (count: number): string => Array.from({ length: count }, (_, i) => `a${i} = ${i}\n`).join('');
   works(lines(10), { nodes: 100 });
   refused(lines(101), { nodes: 100 }, 'File too complex');
   refused(`a = [${'1,'.repeat(101)}]\n`, { nodes: 100 }, 'File too complex');
 });
 
-test('steps of evaluation', () => {
+test('the number of evaluation steps is limited', () => {
   works('a = [for x in range(10) : x]\n', { steps: 1000 });
   refused('a = [for x in range(1000) : x]\n', { steps: 1000 }, 'Evaluation takes too long');
   refused('a = sort([for x in range(900) : "x"])\n', { steps: 2000 }, 'Evaluation takes too long');
 });
 
-test('length of a string, whoever makes it', () => {
+test('string length is limited, however the string is produced', () => {
   const limit = { stringLength: 100 };
   works(`a = "${'x'.repeat(50)}\${"y"}"\n`, limit);
   const makers = [
@@ -75,7 +75,7 @@ test('length of a string, whoever makes it', () => {
   for (const maker of makers) refused(`a = ${maker}\n`, limit, 'String too long');
 });
 
-test('elements of a collection, whoever makes it', () => {
+test('collection size is limited, however the collection is produced', () => {
   const limit = { collectionLength: 10 };
   works('a = range(10)\n', limit);
   const makers = [
@@ -91,7 +91,7 @@ test('elements of a collection, whoever makes it', () => {
   for (const maker of makers) refused(`a = ${maker}\n`, limit, 'Collection too large');
 });
 
-test('blocks that one dynamic block makes', () => {
+test('the number of blocks that one dynamic block generates is limited', () => {
   const text = (count: number): string =>
     `dynamic "b" {\n  for_each = [for x in range(${count}) : x]\n  content {\n    a = b.value\n  }\n}\n`;
   assert.deepEqual(read(text(10), { collectionLength: 10 }, true).reported, []);

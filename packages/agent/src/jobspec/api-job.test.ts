@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { toApiJob } from './api-job.ts';
 
-test('every key of the job is printed, null where nothing was written', () => {
+test('every job key is printed, with null for unset fields', () => {
   const { Job } = toApiJob({ ID: 'web' });
   assert.equal(Job['ID'], 'web');
   assert.equal(Job['Dispatched'], false);
@@ -24,12 +24,12 @@ test('every key of the job is printed, null where nothing was written', () => {
     assert.equal(Job[key], null, key);
 });
 
-test('fields of later versions only appear when they were written', () => {
+test('fields from later versions appear only when they are set', () => {
   assert.ok(!('UI' in toApiJob({ ID: 'web' }).Job));
   assert.ok('UI' in toApiJob({ ID: 'web', UI: { Description: 'x' } }).Job);
 });
 
-test('fields that are no pointers in the API have their zero value', () => {
+test('non-pointer API fields get their zero value', () => {
   const { Job } = toApiJob({
     ID: 'web',
     TaskGroups: [{ Name: 'g', Tasks: [{ Name: 't' }], Services: [{ Name: 's', Checks: [{}] }] }],

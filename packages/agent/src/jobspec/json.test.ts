@@ -21,7 +21,7 @@ function refused(value: unknown): string {
   return assert.fail('the job was accepted');
 }
 
-test('the JSON of the API is taken with and without the Job around it', () => {
+test('API JSON is accepted with or without the Job wrapper', () => {
   const job = { ID: 'web', TaskGroups: [{ Name: 'g', Tasks: [{ Name: 't', KillTimeout: '30s' }] }] };
   const expected = {
     ID: 'web',
@@ -32,11 +32,11 @@ test('the JSON of the API is taken with and without the Job around it', () => {
   assert.deepEqual(parse(`\u{feff}  ${JSON.stringify(job)}`).job, expected);
 });
 
-test('null means not given, unknown keys are skipped, keys match in any case', () => {
+test('null means unset, unknown keys are skipped, and keys are case-insensitive', () => {
   assert.deepEqual(parse({ job: undefined, id: 'web', Priority: null, Future: 1 }).job, { ID: 'web' });
 });
 
-test('a wrong type names the field', () => {
+test('a type error names the field', () => {
   assert.match(
     refused({ Job: { ID: 'web', Priority: 'high' } }),
     /Job\.Priority: cannot use string "high" as int/,
@@ -48,7 +48,7 @@ test('a wrong type names the field', () => {
   assert.match(refused({ Job: 5 }), /"Job" must be a JSON object/);
 });
 
-test('check_restart of a service of the API goes to its checks', () => {
+test("a service's check_restart in API JSON is applied to its checks", () => {
   const service = {
     Name: 's',
     CheckRestart: { Limit: 3, Grace: 1000, IgnoreWarnings: false },
@@ -64,7 +64,7 @@ test('check_restart of a service of the API goes to its checks', () => {
   );
 });
 
-test('HCL in JSON syntax is told from the JSON of the API', () => {
+test('HCL in JSON syntax is distinguished from API JSON', () => {
   const { job, format } = parse({
     job: {
       web: {
@@ -79,18 +79,18 @@ test('HCL in JSON syntax is told from the JSON of the API', () => {
   assert.equal(job.TaskGroups?.[0]?.Tasks?.[0]?.Driver, 'raw_exec');
 });
 
-test('broken JSON is reported with its place', () => {
+test('malformed JSON is reported with its position', () => {
   assert.match(refused('{\n  "ID": "web",\n  oops\n}'), /web\.json:3,/);
   assert.match(refused('{"ID": "web"'), /web\.json:1,/);
   assert.match(refused('[]'), /web\.json|object/);
 });
 
-test('JSON that is nested without end is an error', () => {
+test('excessively nested JSON is an error', () => {
   const deep = `{"ID":"a","TaskGroups":[{"Tasks":[{"Config":${'{"a":'.repeat(500)}1${'}'.repeat(500)}}]}]}`;
   assert.match(refused(deep), /nested deeper/);
 });
 
-test('long numbers of a driver keep their digits, keys that nobody reads are named', () => {
+test('large numbers in a driver config keep their digits, and unknown keys are reported', () => {
   const source =
     '{"ID": "web", "Typ": "x", "TaskGroups": [{"Tasks": [{"Config": {"chat": 175928847299117063}}]}]}';
   const { job, leftOut } = parseJob({ source, filename: 'web.json' }, { random: seededRandom(1) });

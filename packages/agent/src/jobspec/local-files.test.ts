@@ -17,33 +17,33 @@ writeFileSync(join(directory, 'conf/c.md'), 'C');
 
 const files = localFiles(directory);
 
-test('relative paths start at the directory, ~ at home', () => {
+test('relative paths resolve from the base directory, and ~ from the home directory', () => {
   assert.equal(files.absolute('conf/a.txt'), join(directory, 'conf/a.txt'));
   assert.equal(files.absolute('/etc/x'), '/etc/x');
   assert.equal(files.expandHome('~/x'), join(homedir(), 'x'));
   assert.equal(files.expandHome('a~'), 'a~');
 });
 
-test('only regular files exist', () => {
+test('only regular files count as existing', () => {
   assert.equal(files.exists('conf/a.txt'), true);
   assert.equal(files.exists('conf'), false);
   assert.equal(files.exists('conf/none'), false);
 });
 
-test('reading has a limit and says what is wrong', () => {
+test('reads have a size limit and report the cause of a failure', () => {
   assert.equal(new TextDecoder().decode(files.read('conf/sub/b.txt', 2)), 'BB');
   assert.throws(() => files.read('conf/sub/b.txt', 1), /2 bytes; 1 are allowed/);
   assert.throws(() => files.read('conf', 10), /not a regular file/);
   assert.throws(() => files.read('none', 10), /no file exists at/);
 });
 
-test('patterns find files below, sorted and bounded', () => {
+test('glob patterns return a sorted, bounded list of files under the directory', () => {
   assert.deepEqual(files.glob('conf', '**/*.txt', 10), ['a.txt', 'sub/b.txt']);
   assert.deepEqual(files.glob('conf', '*.none', 10), []);
   assert.throws(() => files.glob('conf', '**/*', 1), /more than 1 files/);
 });
 
-test('a job file reads files beside it', () => {
+test('a job file can read files in its directory', () => {
   const source = `job "a" {
     meta {
       text  = file("conf/a.txt")
@@ -55,7 +55,7 @@ test('a job file reads files beside it', () => {
   assert.deepEqual(job.Meta, { text: 'A', list: 'a.txt,sub/b.txt', there: 'false' });
 });
 
-test('a missing file is reported at its place', () => {
+test('a missing file is reported at the position that refers to it', () => {
   const source = 'job "a" {\n  name = file("none")\n}';
   assert.throws(
     () => parseJob({ source, filename: 'x' }, { random: seededRandom(1), files }),

@@ -19,7 +19,7 @@ async function refusal(source: string): Promise<string> {
   return assert.fail('the file was accepted');
 }
 
-test('a small file is parsed at once', async () => {
+test('a small file is parsed immediately', async () => {
   const { job } = await parseJobAsync({ source: 'job "a" {}', filename: 'web.nomad' }, dependencies);
   assert.equal(job.ID, 'a');
 });
@@ -29,24 +29,24 @@ test('a large file is parsed in a worker thread', async () => {
   assert.equal(Object.keys(job.Meta ?? {}).length, 6_000);
 });
 
-test('mistakes have the same text from the thread and from here', async () => {
+test('error messages are the same from the worker thread and the main thread', async () => {
   const broken = large.replace('job "large" {', 'job "large" {\n  cuont = 1');
   assert.match(await refusal(broken), /^web\.nomad:2,3-8: Unsupported argument/);
   assert.match(await refusal('job "a" {\n  cuont = 1\n}'), /^web\.nomad:2,3-8: Unsupported argument/);
 });
 
-test('a file beyond every limit is refused by the thread, too', async () => {
+test('a file that exceeds every limit is also rejected by the worker thread', async () => {
   assert.match(await refusal(`job "a" {\n  name = "${'x'.repeat(2_000_000)}"\n}`), /too large|bytes/i);
   const explosion = 'job "a" {\n  name = join("", [for i in range(100000) : join("", range(i))])\n}';
   assert.match(await refusal(explosion), /limit|steps|too/i);
 });
 
-test('waiting can be given up', async () => {
+test('waiting for a parse can be canceled', async () => {
   const signal = AbortSignal.abort(new AppError('canceled', 'gave up'));
   await assert.rejects(parseJobAsync({ source: large, filename: 'x' }, dependencies, { signal }), /gave up/);
 });
 
-test('what the thread does can be done without one', () => {
+test("the worker's parse function also runs without a worker thread", () => {
   assert.equal(parseInWorker({ source: 'job "a" {}', filename: 'x' }).job.ID, 'a');
   assert.throws(() => parseInWorker({ source: 'job', filename: 'x' }), AppError);
 });

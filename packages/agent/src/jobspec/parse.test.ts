@@ -30,14 +30,14 @@ function onlyTask(body: string, input: Partial<ParseJobInput> = {}) {
   return parse(task(body), input).job.TaskGroups?.[0]?.Tasks?.[0];
 }
 
-test('a job holds only what was written', () => {
+test('a parsed job contains only the fields that were set', () => {
   const { job, format, warnings } = parse('job "web" {\n  priority = 70\n}\n');
   assert.deepEqual(job, { ID: 'web', Name: 'web', Priority: 70 });
   assert.equal(format, 'hcl2');
   assert.deepEqual(warnings, []);
 });
 
-test('an unknown argument is refused with place, line and a near name', () => {
+test('an unknown argument is rejected with its position, source line and a suggestion', () => {
   const message = refused('job "web" {\n  group "g" {\n    cuont = 2\n  }\n}\n');
   assert.match(message, /^web\.nomad:3,5-10: Unsupported argument; /);
   assert.match(message, /"cuont"/);
@@ -45,7 +45,7 @@ test('an unknown argument is refused with place, line and a near name', () => {
   assert.match(message, /3 \| {5}cuont = 2\n {4}\| {5}\^{5}/);
 });
 
-test('an unknown block is refused with its place', () => {
+test('an unknown block is rejected with its position', () => {
   assert.match(
     refused('job "web" {\n  gruop "g" {}\n}\n'),
     /^web\.nomad:2,3-\d+: Unsupported block type; .*"gruop"/,
@@ -53,7 +53,7 @@ test('an unknown block is refused with its place', () => {
   assert.match(refused('group "g" {}\n'), /Unsupported block type/);
 });
 
-test('all mistakes of a file are reported at once', () => {
+test('all errors in a file are reported together', () => {
   const message = refused(task('      drivr = "x"\n      resources {\n        cpu = "much"\n      }'));
   assert.match(message, /web\.nomad:4,7-12/);
   assert.match(message, /web\.nomad:6,15-21: Incorrect attribute value type/);
@@ -66,7 +66,7 @@ test('a file needs exactly one job', () => {
   assert.match(twice, /^web\.nomad:2,1-8: Duplicate job block; .*web\.nomad:1,1-8/);
 });
 
-test('a block that may stand once is refused twice', () => {
+test('a duplicate of a block that is allowed only once is rejected', () => {
   assert.match(
     refused(task('      resources {}\n      resources {}')),
     /web\.nomad:5,7-16: Duplicate resources block; .*web\.nomad:4,7-16/,
@@ -79,7 +79,7 @@ test('labels are required where a block has a name', () => {
   assert.match(refused('job "a" "b" {}\n'), /web\.nomad:1,/);
 });
 
-test('durations are text with a unit or nanoseconds; anything else shows how to write them', () => {
+test('durations are strings with a unit or nanoseconds, and other values get an error that shows the format', () => {
   assert.equal(onlyTask('kill_timeout = "1m30s"')?.KillTimeout, 90_000_000_000);
   assert.equal(onlyTask('kill_timeout = 5')?.KillTimeout, 5);
   assert.match(
@@ -89,7 +89,7 @@ test('durations are text with a unit or nanoseconds; anything else shows how to 
   assert.match(refused(task('kill_timeout = [1]')), /Incorrect attribute value type/);
 });
 
-test('numbers must be whole where they count something, and not negative where that has no meaning', () => {
+test('counts must be integers, and negative numbers are rejected where they are meaningless', () => {
   assert.match(refused('job "a" {\n  priority = 1.5\n}\n'), /web\.nomad:2,14-17: .*whole number/);
   assert.match(
     refused(task('resources {\n  device "gpu" {\n    count = -1\n  }\n}')),
@@ -97,7 +97,7 @@ test('numbers must be whole where they count something, and not negative where t
   );
 });
 
-test('text of the run time stays as it is, everywhere', () => {
+test('runtime interpolations are preserved everywhere', () => {
   const parsed = onlyTask(`
     driver = "docker"
     user   = "\${NOMAD_META_user}"
@@ -121,7 +121,7 @@ test('text of the run time stays as it is, everywhere', () => {
   assert.equal(parsed?.Constraints?.[0]?.LTarget, '${attr.kernel.name}');
 });
 
-test('meta and env are blocks or maps, their values become text', () => {
+test('meta and env are blocks or maps, and their values are converted to strings', () => {
   assert.deepEqual(onlyTask('env {\n  A = 1\n  B = true\n  C = "c"\n}')?.Env, { A: '1', B: 'true', C: 'c' });
   assert.deepEqual(onlyTask('env = { "odd key" = 1, B = "b" }')?.Env, { 'odd key': '1', B: 'b' });
   assert.match(refused(task('env {\n  A = [1]\n}')), /Incorrect attribute value type/);
@@ -136,12 +136,12 @@ test('a key named __proto__ is an ordinary key', () => {
   assert.equal(({} as Record<string, unknown>)['polluted'], undefined);
 });
 
-test('a task outside of any group is a group of one', () => {
+test('a task outside any group gets its own group', () => {
   const { job } = parse('job "a" {\n  group "g" {}\n  task "t" {\n    driver = "x"\n  }\n}\n');
   assert.deepEqual(job.TaskGroups, [{ Name: 'g' }, { Name: 't', Tasks: [{ Name: 't', Driver: 'x' }] }]);
 });
 
-test('a volume outside of any group is for every group that has none of its name, with a warning', () => {
+test('a job-level volume applies to every group without a volume of that name, with a warning', () => {
   const { job, warnings } = parse(`job "x" {
     volume "logs" {
       type   = "host"
@@ -163,7 +163,7 @@ test('a volume outside of any group is for every group that has none of its name
   assert.match(warnings.join(), /:2,\d+-\d+: Volume outside of a group; .*"logs"/);
 });
 
-test('ports of containers in a group without a network are free ones, with a warning', () => {
+test('container ports in a group without a network become dynamic ports, with a warning', () => {
   const task = 'driver = "docker"\n config { ports = ["http", "http", "${NOMAD_META_x}"] }';
   const { job, warnings } = parse(`job "x" {
     group "none" {
@@ -196,7 +196,7 @@ test('ports of containers in a group without a network are free ones, with a war
   assert.match(warnings.join(), /:2,\d+-\d+: Ports without a network; .*network \{ port "http" \{\} \}/);
 });
 
-test('vault of job and group is for tasks without their own', () => {
+test('tasks without a vault block inherit the one from the group or job', () => {
   const { job } = parse(`job "a" {
     vault { policies = ["job"] }
     group "g" {
@@ -214,7 +214,7 @@ test('vault of job and group is for tasks without their own', () => {
   assert.deepEqual(policies, [['task'], ['group'], ['job']]);
 });
 
-test('check_restart of a service goes to each check, whose own fields win', () => {
+test("each check inherits the service's check_restart, and its own fields take precedence", () => {
   const { job } = parse(`job "a" {
     group "g" {
       service {
@@ -259,7 +259,7 @@ test('ports with a static number are reserved, the others dynamic', () => {
   );
 });
 
-test('nested blocks of a driver config are lists, labels are keys, maps as attributes are lists of one', () => {
+test('in a driver config, nested blocks become lists, labels become keys, and map attributes become one-item lists', () => {
   const config = onlyTask(`config {
     mount { type = "bind" }
     mount { type = "tmpfs" }
@@ -286,7 +286,7 @@ test('group scaling needs a maximum, task scaling is named cpu or mem', () => {
   );
 });
 
-test('blocks can be generated', () => {
+test('dynamic blocks generate blocks', () => {
   const { job } = parse(`
     locals { groups = ["b", "a"] }
     job "x" {
@@ -310,7 +310,7 @@ test('blocks can be generated', () => {
   ]);
 });
 
-test('file functions report that file access is off unless it is given', () => {
+test('file functions report that file access is disabled unless it is provided', () => {
   const source = task('env { A = file("/etc/hostname") }');
   assert.match(refused(source), /filesystem function disabled/);
   const read: string[] = [];
@@ -329,11 +329,11 @@ test('file functions report that file access is off unless it is given', () => {
   assert.deepEqual(read, ['/etc/hostname']);
 });
 
-test('an unknown function is named', () => {
+test('an unknown function is reported by name', () => {
   assert.match(refused(task('user = frobnicate("x")')), /web\.nomad:4,\d+-\d+: .*frobnicate/s);
 });
 
-test('files for HCL 1 get a hint, and are read with hcl1', () => {
+test('HCL 1 files get a hint and are parsed with the hcl1 option', () => {
   const source = task('env {\n  "A" = "b",\n  "C" = "${not.evaluated}"\n}');
   const message = refused(source);
   assert.match(message, /web\.nomad:5,3-6: Invalid argument name/);
@@ -353,7 +353,7 @@ test('HCL 1 allows a block inside an object in a list', () => {
   assert.match(refused(source), /Missing attribute value/);
 });
 
-test('invalid UTF-8, an endless nesting and a huge file are errors', () => {
+test('invalid UTF-8, excessive nesting and an oversized file are errors', () => {
   const bytes = new Uint8Array([...new TextEncoder().encode('job "a" {'), 0xff, 0xfe]);
   assert.match(refusedBytes(bytes), /UTF-8/);
   assert.match(refused(`job "a" {${' group "g" {'.repeat(5_000)}`), /nest|deep/i);

@@ -48,7 +48,7 @@ test('a misspelled field of a JSON file gets a warning, and free-form keys and e
 });
 
 describe('node pool files', () => {
-  test('the examples are node pools', () => {
+  test('the examples are valid node pools', () => {
     const plain = parseNodePool(hcl(exampleNodePoolHcl), random);
     assert.deepEqual([plain.Name, plain.Description, plain.Meta], ['example', 'Example node pool', null]);
     const full = parseNodePool(json(exampleNodePoolJson), random);
@@ -56,7 +56,7 @@ describe('node pool files', () => {
     for (const pool of [plain, full]) assert.deepEqual(validateNodePool(pool), []);
   });
 
-  test('what is commented out in the example is right as well', () => {
+  test('the commented-out settings in the example are also valid', () => {
     const all = exampleNodePoolHcl.replaceAll(/^ {2}# (?=(meta|scheduler_config| {2}|\}))/gm, '  ');
     const pool = parseNodePool(hcl(all), random);
     assert.deepEqual(pool.Meta, { owner: 'sre', environment: 'prod' });
@@ -68,7 +68,7 @@ describe('node pool files', () => {
     assert.deepEqual(pool.Meta, { x: '1' });
   });
 
-  test('mistakes are named with their place', () => {
+  test('errors are reported with their position', () => {
     assert.throws(() => parseNodePool(hcl(''), random), /Missing node_pool block/);
     assert.throws(
       () => parseNodePool(hcl('node_pool "a" {}\nnode_pool "b" {}'), random),
@@ -83,7 +83,7 @@ describe('node pool files', () => {
 });
 
 describe('namespace files', () => {
-  test('say everything about a namespace', () => {
+  test("set a namespace's quota, capabilities and node pool configuration", () => {
     const namespace = parseNamespace(
       hcl(`
         name = "dev"
@@ -99,25 +99,25 @@ describe('namespace files', () => {
     assert.equal(namespace.Quota, 'small');
   });
 
-  test('need a name', () => {
+  test('require a name', () => {
     assert.throws(() => parseNamespace(hcl('description = "x"'), random), /name/);
   });
 
-  test('in JSON have the names of the API, in any case', () => {
+  test("in JSON use the API's field names, case-insensitively", () => {
     const { Name, Meta } = parseNamespace(json('{"name": "dev", "META": {"a": "b"}, "other": 1}'), random);
     assert.deepEqual([Name, Meta], ['dev', { a: 'b' }]);
   });
 });
 
 describe('quota files', () => {
-  test('the examples say the same in HCL and JSON', () => {
+  test('the HCL and JSON examples are equivalent', () => {
     const quota = parseQuota(hcl(exampleQuotaHcl), random);
     assert.deepEqual(quota, parseQuota(json(exampleQuotaJson), random));
     assert.deepEqual([quota.Limits?.[0]?.CountLimit, quota.Limits?.[0]?.RegionLimit?.CPU], [20, 2500]);
     assert.deepEqual(validateQuota(quota), []);
   });
 
-  test('mistakes are named', () => {
+  test('errors are reported', () => {
     assert.throws(() => parseQuota(hcl('name = "a"\nlimit { count = 1 }'), random), /region/);
     assert.throws(() => parseQuota(hcl('name = "a"\nlimits {}'), random), /limits/);
   });
@@ -129,7 +129,7 @@ describe('the examples', () => {
     return readdirSync(directory).map((name) => readFileSync(new URL(name, directory), 'utf8'));
   };
 
-  test('are node pools and namespaces that a server takes', () => {
+  test('are valid node pools and namespaces', () => {
     const pools = texts('node-pools').map((source) => parseNodePool(hcl(source), random));
     const namespaces = texts('namespaces').map((source) => parseNamespace(hcl(source), random));
     assert.ok(pools.length > 0 && namespaces.length > 0);

@@ -68,11 +68,11 @@ function refused(input: Partial<ParseJobInput>, text = source): string {
   return assert.fail('the file was accepted');
 }
 
-test('defaults are used when nothing is given', () => {
+test('defaults are used when no value is given', () => {
   assert.deepEqual(parse(), { count: 1, image: 'default:1', zones: ['*'], title: 'NOBODY-X' });
 });
 
-test('the environment is overruled by files in order, files by options in order', () => {
+test('files override the environment and options override files, each in order', () => {
   const env = { NOMAD_VAR_image: 'env:1', NOMAD_VAR_zones: '["a","b"]', OTHER: 'x', NOMAD_VAR_unknown: 'x' };
   assert.deepEqual(parse({ env }), { count: 1, image: 'env:1', zones: ['a', 'b'], title: 'NOBODY-X' });
   const varFiles = [
@@ -94,7 +94,7 @@ test('the environment is overruled by files in order, files by options in order'
   });
 });
 
-test('a variable without a value is named, with three ways to set it', () => {
+test('an unset variable is reported with three ways to set it', () => {
   const text = 'variable "key" {}\njob "a" {\n  name = var.key\n}\n';
   const message = refused({}, text);
   assert.match(message, /web\.nomad:1,1-15: Unset variable "key"/);
@@ -102,16 +102,16 @@ test('a variable without a value is named, with three ways to set it', () => {
   assert.equal(message.split('Unset variable').length, 2);
 });
 
-test('a validation rule that fails says so in its own words', () => {
+test('a failed validation rule reports its own error message', () => {
   assert.match(refused({ variables: ['count=12'] }), /The count must be less than ten\./);
 });
 
-test('a value of the wrong type is refused', () => {
+test('a value of the wrong type is rejected', () => {
   assert.match(refused({ variables: ['count=many'] }), /var\.count/);
   assert.match(refused({ env: { NOMAD_VAR_zones: '{' } }), /zones/);
 });
 
-test('an option for an unknown variable is an error; in a file only when strict', () => {
+test('an unknown variable is an error in an option, and in a file only in strict mode', () => {
   assert.match(refused({ variables: ['imgae=x'] }), /Undefined -var variable; .*"imgae"/);
   assert.match(refused({ variables: ['image'] }), /Invalid -var option/);
   const varFiles = [{ name: 'vars.hcl', text: 'other = 1\n' }];
@@ -121,15 +121,15 @@ test('an option for an unknown variable is an error; in a file only when strict'
   assert.match(relaxed.warnings.join(), /vars\.hcl:1,1-6: Undefined variable/);
 });
 
-test('a mistake in a variable file has its own place', () => {
+test('an error in a variable file is reported at its position in that file', () => {
   assert.match(refused({ varFiles: [{ name: 'vars.hcl', text: '\nimage = \n' }] }), /vars\.hcl:2,/);
 });
 
-test('locals in a circle are refused', () => {
+test('a cycle of locals is rejected', () => {
   const text = 'locals {\n  a = local.b\n  b = local.a\n}\njob "x" {\n  name = local.a\n}\n';
   assert.match(refused({}, text), /web\.nomad:2,3-4: Circular reference; .*local\.a -> local\.b -> local\.a/);
 });
 
-test('a misspelt variable is not taken for text of the run time', () => {
+test('a misspelled variable is not treated as a runtime interpolation', () => {
   assert.match(refused({}, 'job "x" {\n  name = "${var.nope}"\n}\n'), /nope/);
 });

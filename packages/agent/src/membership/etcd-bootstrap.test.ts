@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { peerUrlConflict } from './etcd-bootstrap.ts';
 
-test('two servers on one machine that have left the port as it is are found', () => {
+test('two servers on one machine with the same etcd peer port are detected', () => {
   const server = (id: string, port: number) => ({
     name: `${id}.global`,
     tags: { id, etcd: `https://127.0.0.1:${port}` },

@@ -12,7 +12,7 @@ import type { GossipSettings } from './settings.ts';
 const first = 'cg8StVXbQJ0gPvMd9o7yrg==';
 const second = 'LsuYyj93KVfT3pAJPMMCgA==';
 
-test('the first key that is configured replaces one that the server made; after that the keyring counts', async (t) => {
+test('the first configured key replaces a generated one, and after that the keyring file takes precedence', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'serai-keyring-'));
   t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   const keys = async (path: string, key?: string): Promise<string[]> => {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { hasLostState } from './lost-state.ts';
 
-test('who knew others and has no state any more has lost it; a new server, one alone and one with a state have not', (t) => {
+test('lost state is detected only for a server that had peers and has no state directory', (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-lost-'));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const knows = (rpc: readonly string[]): void =>

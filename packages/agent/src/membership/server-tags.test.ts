@@ -10,7 +10,7 @@ import { memberRejection, serverTags } from './server-tags.ts';
 const tags = serverTags(memoryServerOptions, { clusterId: 'c1', expect: 3, rpcPort: 4647 });
 const own = { region: 'global', clusterId: 'c1' };
 
-test('a server takes itself for one, and Nomad servers, too', () => {
+test('a server accepts its own tags and those of a Nomad server in another region', () => {
   assert.equal(memberRejection(tags, own), undefined);
   const nomad = {
     role: 'nomad',
@@ -26,13 +26,13 @@ test('a server takes itself for one, and Nomad servers, too', () => {
   assert.equal(tags['bootstrap'], undefined);
 });
 
-test('a Nomad server of the same region stays outside', () => {
+test('a Nomad server in the same region is rejected', () => {
   const { serai: _, cluster: __, ...nomad } = tags;
   assert.match(memberRejection(nomad, own) ?? '', /is a Nomad server of region "global"/);
   assert.equal(memberRejection({ ...nomad, region: 'eu' }, own), undefined);
 });
 
-test('whoever is no server stays outside', () => {
+test('a member without valid server tags is rejected', () => {
   for (const [name, value] of Object.entries({
     role: 'web',
     region: '',
@@ -44,14 +44,14 @@ test('whoever is no server stays outside', () => {
   }
 });
 
-test('another cluster with the same region name is refused; other regions are welcome', () => {
+test('another cluster with the same region name is rejected, and other regions are accepted', () => {
   const other = { ...tags, cluster: 'c2' };
   assert.match(memberRejection(other, own) ?? '', /another cluster that also calls itself region "global"/);
   assert.equal(memberRejection({ ...other, region: 'eu' }, own), undefined);
   assert.equal(memberRejection(other, { region: 'global', clusterId: '' }), undefined);
 });
 
-test('joining is tried again: soon, then at the interval, and as often as allowed', async () => {
+test('a join is retried quickly at first, then at the retry interval, up to the maximum number of attempts', async () => {
   const clock = new VirtualClock();
   const startMs = clock.nowMs();
   const triedMs: number[] = [];

@@ -15,7 +15,7 @@ import {
 const intention = (source: string, destination: string, Action: string): MeshIntention =>
   make(MeshIntention, { ...intentionBetween(splitMeshKey(source), splitMeshKey(destination)), Action });
 
-test("precedence is Consul's", () => {
+test("precedence matches Consul's", () => {
   const pairs = [
     ['a/web', 'a/db'],
     ['a/*', 'a/db'],
@@ -28,7 +28,7 @@ test("precedence is Consul's", () => {
   );
 });
 
-test("the proxy's table decides as the intentions do, for every combination of rules", () => {
+test("the proxy's table agrees with the intentions for every combination of rules", () => {
   const pairs = ['a/db', 'a/*', '*/*'].flatMap((to) =>
     ['a/web', 'a/*', '*/*'].map((from) => [from, to] as const),
   );
@@ -47,13 +47,13 @@ test("the proxy's table decides as the intentions do, for every combination of r
   assert.equal(allowsSource(undefined, splitMeshKey('a/web')), false);
 });
 
-test("a stored intention beats a job's for the same pair", () => {
+test("a stored intention overrides a job's intention for the same pair", () => {
   const declared = { ...intention('a/web', 'a/db', 'allow'), JobID: 'db' };
   const sorted = byPrecedence([declared, intention('a/web', 'a/db', 'deny')]);
   assert.equal(decideConnection(sorted, splitMeshKey('a/web'), true).allowed, false);
 });
 
-test('no name or datacenter can pose as another identity', () => {
+test('no name or datacenter can impersonate another identity', () => {
   const web = { namespace: 'a', name: 'web' };
   assert.deepEqual(parseSpiffeId(spiffeId(web, 'x.consul', 'dc1/svc/db'), 'x.consul'), web);
   assert.equal(parseSpiffeId(spiffeId(web, 'y.consul', 'dc1'), 'x.consul'), undefined);

@@ -23,7 +23,7 @@ const use = (AccessMode: string, ReadOnly = false): CsiClaimMode => ({
   ReadOnly,
 });
 
-test('who may have a volume beside whom', () => {
+test('the access mode determines which claims can coexist', () => {
   const allowed = (mode: string, wish: boolean, ...others: readonly boolean[]): boolean =>
     csiClaimError(
       volume,
@@ -41,7 +41,7 @@ test('who may have a volume beside whom', () => {
   assert.ok(allowed('multi-node-multi-writer', false, false, false));
 });
 
-test('a mode that the volume does not have, or that others do not share, is refused', () => {
+test('an access mode that the volume lacks or that conflicts with existing claims is rejected', () => {
   const one = { ...volume, RequestedCapabilities: volume.RequestedCapabilities.slice(1, 2) };
   assert.match(csiClaimError(one, use('multi-node-multi-writer'), []) ?? '', /has no capability/);
   const other = [use('multi-node-reader-only', true)];
@@ -51,7 +51,7 @@ test('a mode that the volume does not have, or that others do not share, is refu
   );
 });
 
-test('a node needs the plugin, well, and within reach of the volume', () => {
+test('a node needs a healthy plugin and a topology that matches the volume', () => {
   const nodeWith = (Healthy: boolean, NodeInfo: Partial<CSINodeInfo> = {}): Node =>
     make(Node, {
       CSINodePlugins: {

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { equalObjects, equalSets } from './equality.ts';
 import { combinedMeta } from './meta.ts';
 
-test('nil and empty lists are equal, missing and null as well', () => {
+test('nil and empty lists are equal, as are missing and null values', () => {
   assert.ok(equalObjects([], null));
   assert.ok(equalObjects({ a: [] }, {}));
   assert.ok(equalObjects({ a: null, b: 1 }, { b: 1 }));
@@ -14,31 +14,31 @@ test('nil and empty lists are equal, missing and null as well', () => {
   assert.ok(!equalObjects(0, null));
 });
 
-test('order counts in lists and not among keys', () => {
+test('order matters in lists but not among keys', () => {
   assert.ok(!equalObjects([1, 2], [2, 1]));
   assert.ok(equalObjects({ a: 1, b: 2 }, { b: 2, a: 1 }));
   assert.ok(!equalObjects([1], { 0: 1 }));
   assert.ok(!equalObjects({ a: 1 }, { a: '1' }));
 });
 
-test('names that objects have by birth are not taken for keys', () => {
+test('inherited property names are not treated as keys', () => {
   assert.ok(!equalObjects({ toString: 'x' }, {}));
   assert.ok(!equalObjects({}, { constructor: 'x' }));
 });
 
-test('ignored keys are those of the top object only', () => {
+test('ignored keys apply only to the top-level object', () => {
   const ignore = new Set(['x']);
   assert.ok(equalObjects({ x: 1, a: 1 }, { x: 2, a: 1 }, ignore));
   assert.ok(!equalObjects({ a: { x: 1 } }, { a: { x: 2 } }, ignore));
 });
 
-test('sets are equal with the same elements as often', () => {
+test('sets are equal if they have the same elements with the same multiplicity', () => {
   assert.ok(equalSets([{ a: 1 }, { b: 2 }], [{ b: 2 }, { a: 1 }]));
   assert.ok(!equalSets([1, 1, 2], [1, 2, 2]));
   assert.ok(equalSets(null, []));
 });
 
-test('a value equals its copy through JSON, and a changed one does not', () => {
+test('a value equals its JSON round trip, and a modified value does not', () => {
   fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       assert.ok(equalObjects(value, JSON.parse(JSON.stringify(value))));
@@ -47,7 +47,7 @@ test('a value equals its copy through JSON, and a changed one does not', () => {
   );
 });
 
-test('metadata is merged, the inner one wins', () => {
+test('metadata is merged, and the innermost value takes precedence', () => {
   const task = { Name: 't', Meta: { c: 'task', b: 'task' } };
   const group = { Name: 'g', Meta: { b: 'group', a: 'group' }, Tasks: [task] };
   const job = { Meta: { a: 'job', z: 'job' }, TaskGroups: [group] } as unknown as Parameters<

@@ -5,7 +5,7 @@ import { AppError } from '#base';
 import { canonicalizeJob } from './canonicalize/job.ts';
 import { decodeApiJob, isApiJson } from './job-input.ts';
 
-test('the JSON of the API is told from a job file in JSON', () => {
+test('API JSON is distinguished from a job file in JSON syntax', () => {
   for (const value of [
     { Job: {} },
     { Job: null },
@@ -41,7 +41,7 @@ test('a job must be an object', () => {
   for (const value of [null, [], 'x', { Job: [] }]) assert.throws(() => decodeApiJob(value), AppError);
 });
 
-test('lists that hold something else are reported by the decoder, not skipped', () => {
+test('list elements of the wrong type are reported by the decoder, not skipped', () => {
   assert.throws(() => decodeApiJob({ ID: 'a', TaskGroups: [5] }), /TaskGroups\[0\]/);
   assert.throws(() => decodeApiJob({ ID: 'a', TaskGroups: [{ Services: ['x'] }] }), /Services\[0\]/);
   assert.throws(() => decodeApiJob({ ID: 'a', TaskGroups: 'x' }), /TaskGroups/);

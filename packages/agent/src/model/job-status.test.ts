@@ -19,7 +19,7 @@ const alloc = (ClientStatus: string, DesiredStatus = 'run', TaskGroup = 'g') => 
 });
 const evaluation = (Status: string) => ({ Status });
 
-test('a job is pending until something is placed or everything is over', () => {
+test('a job is pending until an allocation is placed or all its work is terminal', () => {
   assert.equal(deriveJobStatus(service, [], []), 'pending');
   assert.equal(deriveJobStatus(service, [], [evaluation('blocked')]), 'pending');
   assert.equal(deriveJobStatus(service, [alloc('pending')], []), 'running');
@@ -43,7 +43,7 @@ test('system, periodic and parameterized jobs run until they are stopped', () =>
   }
 });
 
-test('a dispatched job is an ordinary one', () => {
+test('a dispatched job gets its status like a regular job', () => {
   const job = canonicalizeJob({ ID: 'd/dispatch-1', Type: 'batch', ParameterizedJob: {}, Dispatched: true });
   assert.equal(deriveJobStatus(job, [], []), 'pending');
 });
@@ -85,7 +85,7 @@ test('a summary of a periodic job counts its children', () => {
   assert.deepEqual(summary.Children, { Pending: 1, Running: 1, Dead: 2 });
 });
 
-test('a list entry says what kind of job it is', () => {
+test('a list entry reports the kind of job', () => {
   const stub = jobListStub({ ...service, Status: 'running' }, null);
   assert.deepEqual(
     [stub.ID, stub.Periodic, stub.ParameterizedJob, stub.Status],
@@ -93,7 +93,7 @@ test('a list entry says what kind of job it is', () => {
   );
 });
 
-test('whether everything has stopped', () => {
+test('allClientTerminal is true only when every allocation has stopped', () => {
   assert.equal(allClientTerminal([alloc('complete'), alloc('failed')]), true);
   assert.equal(allClientTerminal([alloc('complete'), alloc('running')]), false);
 });

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { jobKeyProblems } from './json-keys.ts';
 
-test('misspelt keys are named with line and place', () => {
+test('misspelled keys are reported with their line and path', () => {
   const text =
     '{\n "Job": {\n  "ID": "web",\n  "TaskGroups": [\n   {"Name": "a"},\n   {"Cuont": 2, "Tasks": [{"Drivr": "x"}]}\n  ]\n }\n}';
   assert.deepEqual(jobKeyProblems(text), [
@@ -16,7 +16,7 @@ test('misspelt keys are named with line and place', () => {
   ]);
 });
 
-test('keys that come twice are named, also in another case', () => {
+test('duplicate keys are reported, even if they differ in case', () => {
   assert.deepEqual(
     jobKeyProblems('{"Job": {"ID": "a", "Meta": {"x": "1", "X": "2", "x": "3"}, "id": "b"}}'),
     [
@@ -26,7 +26,7 @@ test('keys that come twice are named, also in another case', () => {
   );
 });
 
-test('what other clients send, and what says nothing, is no mistake', () => {
+test('keys that other API clients send and keys with empty values are not reported', () => {
   const quiet = [
     '{"Job": {"ID": "a", "NewThing": null, "Other": {}, "More": [ ], "Zero": 0}, "Submission": {"Source": "x"}}',
     '{"Job": {"TaskGroups": [{"Services": [{"Id": "x", "CheckRestart": {"Limit": 1}}]}]}}',

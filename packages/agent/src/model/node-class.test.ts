@@ -9,13 +9,13 @@ import { computeNodeClass, isUniqueTarget } from './node-class.ts';
 const base = mockNode();
 const classOf = (fields: Partial<Node>): string => computeNodeClass({ ...base, ...fields });
 
-test('a class is a number with a version', () => {
+test('a computed class is a number with a version prefix', () => {
   assert.match(classOf({}), /^v1:\d{1,20}$/);
   assert.equal(classOf({}), classOf({}));
   assert.equal(base.ComputedClass, classOf({}));
 });
 
-test('what is unique to a node does not count', () => {
+test('attributes that are unique to a node do not affect its class', () => {
   for (const fields of [
     { ID: 'x', Name: 'x', SecretID: 'y', HTTPAddr: 'z', Status: 'down', SchedulingEligibility: 'ineligible' },
     { Attributes: { ...base.Attributes, 'unique.hostname': 'other' } },
@@ -25,7 +25,7 @@ test('what is unique to a node does not count', () => {
     assert.equal(classOf(fields), classOf({}), JSON.stringify(fields));
 });
 
-test('what checks look at counts', () => {
+test('fields that feasibility checks read affect the class', () => {
   const driver = { ...base.Drivers?.['raw_exec'], Healthy: false };
   const found = [
     classOf({}),
@@ -52,12 +52,12 @@ test('the order of keys does not matter', () => {
   assert.equal(classOf({ Attributes: reversed }), classOf({}));
 });
 
-test('amounts do not matter: a class is about what a node is, not what it has left', () => {
+test('resource quantities do not affect the class', () => {
   assert.equal(classOf({ NodeResources: mockNodeResources({ Memory: { MemoryMB: 1 } }) }), classOf({}));
   assert.equal(classOf({ NodeResources: mockNodeResources({}, '10.1.2.3') }), classOf({}));
 });
 
-test('a node with nothing has a class as well', () => {
+test('an empty node also has a class', () => {
   const empty = {
     Attributes: null,
     Meta: null,
@@ -69,7 +69,7 @@ test('a node with nothing has a class as well', () => {
   assert.match(classOf(empty), /^v1:\d+$/);
 });
 
-test('targets that only one node can answer', () => {
+test('targets that are unique to a node are detected', () => {
   for (const target of ['${node.unique.id}', '${attr.unique.hostname}', '${meta.unique.x}'])
     assert.equal(isUniqueTarget(target), true, target);
   for (const target of ['${node.datacenter}', '${attr.kernel.name}', 'unique.id', ''])

@@ -4,19 +4,19 @@ import { test } from 'node:test';
 import { mockAlloc } from '#testing';
 import { addNodeUsage, noNodeUsage, usesOnlyQuantities, usesSameResources } from './node-usage.ts';
 
-test('what is added and taken away again leaves nothing', () => {
+test('adding and then removing an allocation leaves no usage', () => {
   const alloc = mockAlloc();
   const use = addNodeUsage(noNodeUsage, alloc, 1);
   assert.deepEqual(use, { cpuShares: 500, memoryMb: 256, diskMb: 150, allocs: 1 });
   assert.deepEqual(addNodeUsage(use, alloc, -1), noNodeUsage);
 });
 
-test('an allocation that ended on its client takes nothing, one that is to stop still does', () => {
+test('a client-terminal allocation uses no resources, but one that is still stopping does', () => {
   assert.equal(addNodeUsage(noNodeUsage, mockAlloc({ ClientStatus: 'complete' }), 1), noNodeUsage);
   assert.equal(addNodeUsage(noNodeUsage, mockAlloc({ DesiredStatus: 'stop' }), 1).cpuShares, 500);
 });
 
-test('rows take the same while node, resources and being over stay', () => {
+test("an allocation's usage is unchanged while its node, resources and terminal status stay the same", () => {
   const alloc = mockAlloc();
   assert.ok(usesSameResources(alloc, { ...alloc, ClientStatus: 'running' }));
   assert.ok(!usesSameResources(alloc, { ...alloc, ClientStatus: 'failed' }));
@@ -24,7 +24,7 @@ test('rows take the same while node, resources and being over stay', () => {
   assert.ok(!usesSameResources(alloc, { ...alloc, AllocatedResources: null }));
 });
 
-test('ports, cores and devices are more than amounts', () => {
+test('ports, cores and devices are not treated as plain quantities', () => {
   const plain = mockAlloc();
   const { AllocatedResources: resources } = plain;
   assert.ok(resources);

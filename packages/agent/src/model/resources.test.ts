@@ -43,7 +43,7 @@ function allocated(
   };
 }
 
-test('one task is what it is, with the shared disk', () => {
+test('the total for one task is its own resources plus the shared disk', () => {
   assert.deepEqual(allocatedResourcesTotal(allocated({ a: { cpu: 5, memory: 7, max: 9, cores: [3] } })), {
     cpuShares: 5,
     cores: [3],
@@ -53,7 +53,7 @@ test('one task is what it is, with the shared disk', () => {
   });
 });
 
-test('main tasks add up, prestart and poststop run at other times, sidecars run through', () => {
+test('main tasks are summed, prestart and poststop tasks count in their own phase, and sidecars always count', () => {
   const total = allocatedResourcesTotal(
     allocated({
       main: { cpu: 100, memory: 10 },
@@ -66,18 +66,18 @@ test('main tasks add up, prestart and poststop run at other times, sidecars run 
   assert.deepEqual([total.cpuShares, total.memoryMb], [220, 55]);
 });
 
-test('without resources nothing is taken', () => {
+test('an allocation without resources uses nothing', () => {
   assert.deepEqual(allocResourcesTotal({ AllocatedResources: null }), noResources);
 });
 
-test('cores are a set', () => {
+test('cores are treated as a set', () => {
   const total = allocatedResourcesTotal(
     allocated({ a: { cpu: 0, memory: 1, cores: [1, 2] }, b: { cpu: 0, memory: 1, cores: [2, 3] } }),
   );
   assert.deepEqual(total.cores, [1, 2, 3]);
 });
 
-test('a node gives what it has minus what is reserved, never less than nothing', () => {
+test("a node's capacity is its total minus reserved resources, and is never negative", () => {
   const node = make(Node, {
     NodeResources: make(NodeResources, {
       Cpu: { CpuShares: 1000, TotalCpuCores: 4, ReservableCpuCores: [0, 1, 2, 3] },
@@ -100,7 +100,7 @@ test('a node gives what it has minus what is reserved, never less than nothing',
   assert.deepEqual(nodeAvailableResources(make(Node, {})), noResources);
 });
 
-test('the first dimension that does not fit is named', () => {
+test('the first exhausted dimension is reported', () => {
   const available = { cpuShares: 10, cores: [1], memoryMb: 10, memoryMaxMb: 10, diskMb: 10 };
   const ask = (over: Partial<ComparableResources>) =>
     exhaustedDimension(available, { ...noResources, ...over });
@@ -123,7 +123,7 @@ const amounts = fc.record(
   { noNullPrototype: true },
 );
 
-test('the larger of two never exceeds their sum, and order does not matter', () => {
+test('the maximum of two resource sets never exceeds their sum, and both operations are commutative', () => {
   fc.assert(
     fc.property(amounts, amounts, (a, b) => {
       assert.equal(exhaustedDimension(addResources(a, b), maxResources(a, b)), undefined);

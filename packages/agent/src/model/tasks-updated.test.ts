@@ -14,13 +14,13 @@ function job(task: Input<Task> = {}, group: Input<TaskGroup> = {}, over: Input<J
 const reason = (next: Job, old = job()): string | undefined => tasksUpdatedReason(old, next, 'g');
 const affinity = { LTarget: '${node.class}', RTarget: 'a', Operand: '=', Weight: 10 };
 
-test('the same job needs nothing', () => {
+test('an unchanged job needs no new allocation', () => {
   assert.equal(tasksUpdated(job(), job(), 'g'), false);
   const same = job();
   assert.equal(tasksUpdated(same, same, 'g'), false);
 });
 
-test('changes of a task that force a new allocation', () => {
+test('destructive task changes force a new allocation', () => {
   const changes: Record<string, Input<Task>> = {
     Driver: { Driver: 'exec' },
     User: { User: 'app' },
@@ -41,7 +41,7 @@ test('changes of a task that force a new allocation', () => {
     assert.equal(reason(job(change)), `${name} of task "t"`);
 });
 
-test('changes of a task that a running one takes over', () => {
+test('non-destructive task changes are applied in place', () => {
   const changes: Input<Task>[] = [
     { KillTimeout: second },
     { KillSignal: 'SIGTERM' },
@@ -55,7 +55,7 @@ test('changes of a task that a running one takes over', () => {
   for (const change of changes) assert.equal(reason(job(change)), undefined, JSON.stringify(change));
 });
 
-test('changes of the group', () => {
+test('destructive group changes force a new allocation', () => {
   assert.equal(reason(job({}, { EphemeralDisk: { SizeMB: 500 } })), 'ephemeral disk');
   assert.equal(reason(job({}, { Networks: [{ DynamicPorts: [{ Label: 'a' }] }] })), 'network');
   assert.equal(reason(job({}, { Volumes: { d: { Type: 'host', Source: 's' } } })), 'volumes');
@@ -75,7 +75,7 @@ test('changes of the group', () => {
     assert.equal(reason(job({}, change)), undefined, JSON.stringify(change));
 });
 
-test('affinities and metadata of the job count, too, wherever they stand', () => {
+test('affinities and metadata are compared after merging, whichever level sets them', () => {
   assert.equal(reason(job({}, {}, { Affinities: [affinity] })), 'affinities');
   assert.equal(
     reason(job({}, { Affinities: [affinity] }), job({}, {}, { Affinities: [affinity] })),
@@ -85,7 +85,7 @@ test('affinities and metadata of the job count, too, wherever they stand', () =>
   assert.equal(reason(job({ Meta: { a: 'b' } }), job({}, {}, { Meta: { a: 'b' } })), undefined);
 });
 
-test('a port is compared by what was asked for, not by the number that was found', () => {
+test('a port is compared by its request, not by its assigned number', () => {
   const of = (value: number) => job({}, { Networks: [{ DynamicPorts: [{ Label: 'a', Value: value }] }] });
   assert.equal(reason(of(20_000), of(0)), undefined);
   const fixed = (value: number) => job({}, { Networks: [{ ReservedPorts: [{ Label: 'a', Value: value }] }] });
@@ -95,7 +95,7 @@ test('a port is compared by what was asked for, not by the number that was found
   assert.equal(reason(labels('a', 'b'), labels('b', 'a')), undefined);
 });
 
-test('a job is a new version when the user changed something', () => {
+test('a job gets a new version when the user changes it', () => {
   const stored = { ...job(), Version: 3, Status: 'running', ModifyIndex: 8, Stable: true, SubmitTime: 1 };
   assert.equal(jobSpecChanged(stored, job()), false);
   assert.equal(jobSpecChanged(stored, job({ KillTimeout: second })), true);

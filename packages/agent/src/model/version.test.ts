@@ -9,7 +9,7 @@ function matches(constraint: string, version: string, flavor: VersionFlavor = 'v
   return parseVersionConstraint(constraint, flavor).matches(version);
 }
 
-test('what machines call versions is understood', () => {
+test('real-world version formats are parsed', () => {
   for (const text of [
     '1',
     '1.2',
@@ -25,7 +25,7 @@ test('what machines call versions is understood', () => {
     assert.equal(parseVersion(text), undefined, text);
 });
 
-test('semver wants a prerelease to be set off by a dash, and fills up a short number with zeros', () => {
+test('semver requires a dash before a prerelease and pads a short version with zeros', () => {
   for (const text of ['1.2.3', 'v1.2.3', '1.2.3-rc.1+x', '1', '1.2', '1.2-rc.1', '1.2.3.4'])
     assert.ok(parseVersion(text, 'semver'), text);
   for (const text of ['', 'x', '1.', '1..2', '1.2.3rc1', '2.0b1'])
@@ -57,7 +57,7 @@ test('versions are ordered by number, prereleases before their release', () => {
     }
 });
 
-test('constraints are lists of which all must hold', () => {
+test('every constraint in a list must be satisfied', () => {
   assert.ok(matches('>= 1.2, < 2', '1.9.9'));
   assert.ok(!matches('>= 1.2, < 2', '2.0'));
   assert.ok(matches('1.2', '1.2.0'));
@@ -68,7 +68,7 @@ test('constraints are lists of which all must hold', () => {
   assert.ok(!matches('> 1.2', 'not a version'));
 });
 
-test('the pessimistic operator fixes all written parts but the last', () => {
+test('the pessimistic operator pins all specified segments except the last', () => {
   assert.ok(matches('~> 1.2', '1.9'));
   assert.ok(!matches('~> 1.2', '2.0'));
   assert.ok(matches('~> 1.2.3', '1.2.9'));
@@ -77,7 +77,7 @@ test('the pessimistic operator fixes all written parts but the last', () => {
   assert.ok(matches('~> 1', '9.0'));
 });
 
-test('a prerelease satisfies a range only in semver or when the bound is one of the same version', () => {
+test('a prerelease satisfies a range only in semver or when the bound is a prerelease of the same version', () => {
   assert.ok(!matches('>= 1.0', '1.3.0-beta1'));
   assert.ok(matches('>= 1.0.0', '1.3.0-beta1', 'semver'));
   assert.ok(matches('>= 1.3.0-beta1', '1.3.0-beta2'));
@@ -86,13 +86,13 @@ test('a prerelease satisfies a range only in semver or when the bound is one of 
   assert.ok(matches('>= 1.6.0-dev', '1.6.0', 'semver'));
 });
 
-test('a constraint that can not be understood is refused', () => {
+test('an invalid constraint is rejected', () => {
   for (const text of ['', '>=', '=> 1', '1 2', '>= 1,', 'latest', `>= ${'1'.repeat(600)}`])
     assert.throws(() => parseVersionConstraint(text, 'version'), AppError, text);
   assert.throws(() => parseVersionConstraint('~> 1.2.3', 'semver'), /no operator "~>"/);
 });
 
-test('comparing is a total order', () => {
+test('version comparison is a total order', () => {
   const version = fc
     .tuple(
       fc.array(fc.nat(3), { minLength: 1, maxLength: 4 }),

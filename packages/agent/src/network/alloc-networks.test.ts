@@ -58,7 +58,7 @@ const request = (overrides: Partial<NetworkRequest> = {}): NetworkRequest => ({
   ...overrides,
 });
 
-test('a group gets a namespace, an address, its ports and files with its names; then nothing of it is left', async (t) => {
+test('setup creates a namespace, address, port mappings and name resolution files, and teardown removes them', async (t) => {
   const { machine, agent, left } = await setUp(t);
   const networks = await agent();
   const { namespace, status, files } = await networks.setUp(request());
@@ -72,7 +72,7 @@ test('a group gets a namespace, an address, its ports and files with its names; 
   assert.equal(networks.find(web), undefined);
 });
 
-test('a new agent finds the network as it was, and takes it down with what the plugins had answered', async (t) => {
+test('a restarted agent restores the network and tears it down with the saved plugin results', async (t) => {
   const { machine, agent, left } = await setUp(t);
   const before = await (await agent()).setUp(request());
   const networks = await agent();
@@ -89,7 +89,7 @@ test('a new agent finds the network as it was, and takes it down with what the p
   assert.deepEqual(await left(), nothing);
 });
 
-test('after a reboot the network is made anew, and its old address is free', async (t) => {
+test('after a reboot the network is recreated and its old address is released', async (t) => {
   const { machine, agent } = await setUp(t);
   const before = await (await agent()).setUp(request());
   machine.reboot();
@@ -118,7 +118,7 @@ test('leases that another program removed are restored before an address is assi
   assert.deepEqual(await left(), nothing);
 });
 
-test('an interface that is gone from its namespace is found out', async (t) => {
+test('a network whose interface is missing from its namespace is recreated', async (t) => {
   const { machine, agent } = await setUp(t);
   const before = await (await agent()).setUp(request());
   machine.answers.set('CHECK bridge', { exitCode: 1, stdout: '{"code":100,"msg":"no eth0"}', stderr: '' });
@@ -126,7 +126,7 @@ test('an interface that is gone from its namespace is found out', async (t) => {
   assert.notEqual(after.namespace?.path, before.namespace?.path);
 });
 
-test('at its start an agent sweeps up after allocations that are gone, and leaves those that run alone', async (t) => {
+test('at startup an agent cleans up the networks of removed allocations and keeps those of running ones', async (t) => {
   const { machine, agent, left } = await setUp(t);
   const first = await agent();
   await first.setUp(request());
@@ -145,7 +145,7 @@ test('at its start an agent sweeps up after allocations that are gone, and leave
   assert.deepEqual(await left(), nothing);
 });
 
-test('rules that another program has removed are put back; without allocations there are none', async (t) => {
+test('rules that another program removed are restored, and no rules exist without allocations', async (t) => {
   const { machine, agent } = await setUp(t);
   const networks = await agent();
   await networks.restoreFirewall();
@@ -157,7 +157,7 @@ test('rules that another program has removed are put back; without allocations t
   assert.equal(machine.rules, before);
 });
 
-test('a record that a crash has torn still frees the address', async (t) => {
+test('a record that a crash corrupted still releases its address', async (t) => {
   const { stateDir, agent, left } = await setUp(t);
   await (await agent()).setUp(request());
   await writeFile(join(stateDir, 'networks', web, 'network.json'), '{"allo');
@@ -166,7 +166,7 @@ test('a record that a crash has torn still frees the address', async (t) => {
   assert.deepEqual({ leases, records }, { leases: [], records: [] });
 });
 
-test('a set-up that fails half-way leaves nothing and says what the plugin said', async (t) => {
+test("a partially failed setup is cleaned up and reports the plugin's error", async (t) => {
   const { machine, agent, left } = await setUp(t);
   const networks = await agent();
   const said = { code: 11, msg: 'no IP addresses available', details: 'in range 172.26.64.0/20' };
@@ -181,7 +181,7 @@ test('a set-up that fails half-way leaves nothing and says what the plugin said'
   await networks.setUp(request());
 });
 
-test('what could not be taken down is tried again by the next agent', async (t) => {
+test('a failed teardown is retried after an agent restart', async (t) => {
   const { machine, agent, left } = await setUp(t);
   const networks = await agent();
   await networks.setUp(request());
@@ -193,7 +193,7 @@ test('what could not be taken down is tried again by the next agent', async (t) 
   assert.deepEqual(await left(), nothing);
 });
 
-test('a driver that has to make the namespace does, and unmakes it, also when nobody noted what it made', async (t) => {
+test('a driver that must own the namespace creates and destroys it, even if its creation was not recorded', async (t) => {
   const made: string[] = [];
   const maker: NetworkNamespaceManager = {
     mayAdopt: false,
@@ -219,7 +219,7 @@ test('a driver that has to make the namespace does, and unmakes it, also when no
   assert.ok(!existsSync(join(stateDir, 'networks', web)));
 });
 
-test('a driver that can gets its tasks into our namespace; one that turns out not to makes its own', async (t) => {
+test("a driver adopts the agent's namespace if it can, and otherwise creates its own", async (t) => {
   let adopts = true;
   const asked: string[] = [];
   const maker: NetworkNamespaceManager = {
@@ -254,7 +254,7 @@ test('a driver that can gets its tasks into our namespace; one that turns out no
   assert.deepEqual(asked, ['adopt true', 'destroy c1', 'adopt true', 'destroy null', 'destroy c2']);
 });
 
-test('mode none has a name and a loopback only; mode host has resolvers of its own', async (t) => {
+test('mode none gets only a hostname and loopback, and mode host can have its own DNS servers', async (t) => {
   const { machine, agent } = await setUp(t);
   const networks = await agent();
   const none = await networks.setUp(request({ mode: 'none', ports: [] }));
@@ -268,7 +268,7 @@ test('mode none has a name and a loopback only; mode host has resolvers of its o
   assert.deepEqual(machine.calls, []);
 });
 
-test('a network of the operator: its plugins in order with what they ask for, and back', async (t) => {
+test('a custom CNI network runs its plugins in order with their capabilities, and in reverse on teardown', async (t) => {
   const { machine, stateDir, agent } = await setUp(t);
   const lan = {
     cniVersion: '1.0.0',

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { FakeNetworkMachine } from '#testing';
 import { NetworkDetector, pluginVersion } from './network-detector.ts';
 
-test('what keeps a machine from bridge networks is said with what to install', async (t) => {
+test('missing prerequisites for bridge networks are reported with what to install', async (t) => {
   const machine = await FakeNetworkMachine.create(t);
   const detector = new NetworkDetector({ cniPath: machine.cniPath, cniConfigDir: machine.cniPath }, machine);
   assert.equal((await detector.detect()).bridgeProblem, '');
@@ -19,7 +19,7 @@ test('what keeps a machine from bridge networks is said with what to install', a
   assert.equal((await detector.detect()).bridgeProblem, 'the agent does not run as root');
 });
 
-test('networks of the operator are found; a file that is no use is told of, and harms no other', async (t) => {
+test('custom CNI networks are detected, and an invalid file is reported without affecting the others', async (t) => {
   const machine = await FakeNetworkMachine.create(t);
   const dir = machine.cniPath;
   await writeFile(join(dir, '1.conf'), '\uFEFF{"name": "lan",\r\n "type": "macvlan"}\r\n');
@@ -38,7 +38,7 @@ test('networks of the operator are found; a file that is no use is told of, and 
   );
 });
 
-test('versions are those of the plugins, or of the protocol where a distribution has left them out', async (t) => {
+test('the plugin version is reported, or the protocol version if the distribution omits it', async (t) => {
   const machine = await FakeNetworkMachine.create(t);
   const detector = new NetworkDetector({ cniPath: machine.cniPath, cniConfigDir: '' }, machine);
   assert.equal((await detector.versions())['bridge'], 'v1.1.1');

@@ -25,12 +25,12 @@ function messages(seconds: number, at: (second: number) => Alert[], Namespaces: 
   return sent;
 }
 
-test('a flapping problem is announced once and resolved once', () => {
+test('a flapping problem triggers one alert and one resolution', () => {
   const flapping = (second: number): Alert[] => (second < 300 && second % 40 < 10 ? [alert('crash')] : []);
   assert.deepEqual(messages(600, flapping), ['2: firing crash', '352: resolved crash']);
 });
 
-test('nodes that are lost over 15 seconds, and their jobs, are one message', () => {
+test('nodes that are lost over 15 seconds and their jobs are grouped into one message', () => {
   const node = (name: string): Alert => alert(name, { Object: 'node', Namespace: '', Severity: 'high' });
   const rack = (second: number): Alert[] => [node('n1'), ...(second >= 15 ? [alert('web'), node('n2')] : [])];
   assert.deepEqual(messages(200, rack), ['35: firing n1, firing n2, firing web']);
@@ -41,7 +41,7 @@ test('a steady stream of new problems does not hold a message back for more than
   assert.match(messages(61, stream).join(), /^60: firing p0, /);
 });
 
-test('a rising severity is announced again, and a falling or held one is not resolved', () => {
+test('a rising severity triggers another alert, and a falling or held one is not resolved', () => {
   const stages = [
     alert('x'),
     alert('x', { Severity: 'high' }),

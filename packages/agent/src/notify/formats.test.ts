@@ -23,14 +23,14 @@ test("a tenant's text can't add lines, mentions, links or markup", () => {
   assert.doesNotMatch(notificationTitle(hostile), /[\r\n]/);
 });
 
-test('long messages are cut to what the receivers take, and say what is missing', () => {
+test("long messages are truncated to the receiver's limit and state what was omitted", () => {
   const long = notification('<é'.repeat(1_000), 100);
   assert.ok(JSON.parse(slackRequest(long).body).text.length <= 2_000);
   assert.ok(Buffer.byteLength(ntfyRequest(long).body) <= 4_096);
   assert.match(ntfyRequest(long).body, /\nand 9\d more: see "serai attention"$/);
 });
 
-test('the format follows from the URL, and no error repeats the URL', () => {
+test('the format is inferred from the URL, and no error includes the URL', () => {
   const check = (URL: string, more = {}) => checkTargetSpec('ops', make(NotifyTargetSpec, { URL, ...more }));
   const mail = { From: 'a@example.com', To: ['b@example.com'] };
   assert.deepEqual(

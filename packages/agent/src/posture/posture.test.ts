@@ -261,12 +261,12 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
 const found = (facts: Partial<ClusterFacts>): readonly string[] =>
   (postureReport({ ...serialized, ...facts }).Findings ?? []).map(({ Check }) => Check);
 
-test('a cluster in order has nothing to mend', () => {
+test('a hardened cluster has no findings', () => {
   const { Findings, Score } = postureReport(serialized);
   assert.deepEqual([Findings, Score], [[], 100]);
 });
 
-test('every check finds its fault, and says where, why and what to do', () => {
+test('every check detects its issue and reports the location, reason and fix', () => {
   assert.deepEqual(Object.keys(faults).sort(), postureChecks.map(({ id }) => id).sort());
   assert.ok(postureChecks.length >= 60);
   for (const [id, fault] of Object.entries(faults)) {
@@ -342,7 +342,7 @@ test('every agent that opens the catalog to requests without a token is reported
   assert.ok(!found(agents({ ACL: false, CatalogOpen: true })).includes('catalog-anonymous'));
 });
 
-test('images with a version, a port in their name or a digest are exact', () => {
+test('images with a version or a digest count as pinned, even with a port in their name', () => {
   const digest = `web@sha256:${'0'.repeat(64)}`;
   for (const image of ['web:1', 'ghcr.io:443/a/web:1.2', digest])
     assert.ok(!found(config({ image })).includes('job-latest'), image);
@@ -350,7 +350,7 @@ test('images with a version, a port in their name or a digest are exact', () => 
     assert.ok(found(config({ image })).includes('job-latest'), image);
 });
 
-test('stopped jobs are nobody’s trouble, and a fault of many agents counts once', () => {
+test('stopped jobs produce no findings, and an issue on many agents counts once in the score', () => {
   const { jobs = [] } = config({ privileged: true });
   assert.deepEqual(found({ jobs: jobs.map((job) => ({ ...job, Stop: true })) }), []);
   const one = postureReport({ ...serialized, ...agents({ HTTPS: false }) }).Score;
@@ -361,7 +361,7 @@ test('stopped jobs are nobody’s trouble, and a fault of many agents counts onc
   assert.deepEqual([all.Score, all.Findings?.length], [one, 3]);
 });
 
-test('rights that nobody needed in 30 days, and management tokens that need none', () => {
+test('permissions unused for 30 days and unnecessary management tokens are reported', () => {
   const rules = parsePolicy('namespace "dev" { policy = "write" }\nnode { policy = "read" }', {
     name: 'dev',
   });

@@ -5,7 +5,7 @@ import { AppError } from '#base';
 import { VirtualClock } from '#testing';
 import { deadline } from './deadline.ts';
 
-test('without limits the work decides', async () => {
+test("without a timeout or signal, the operation's result is returned", async () => {
   const limit = deadline(new VirtualClock(), undefined, 'x');
   assert.equal(await limit.race(Promise.resolve(5)), 5);
   assert.equal(await limit.race(6), 6);
@@ -14,7 +14,7 @@ test('without limits the work decides', async () => {
   assert.equal(limit.signal.aborted, false);
 });
 
-test('the time-out names the call and fires the signal', async () => {
+test('a timeout names the call and aborts the signal', async () => {
   const clock = new VirtualClock();
   const limit = deadline(clock, { timeoutMs: 500 }, 'Job.List');
   const failed = assert.rejects(limit.race(new Promise(() => {})), {
@@ -26,7 +26,7 @@ test('the time-out names the call and fires the signal', async () => {
   assert.ok(limit.signal.aborted);
 });
 
-test('the signal of the caller cancels, also when it was aborted before', async () => {
+test("the caller's signal cancels the call, even if it is already aborted", async () => {
   const controller = new AbortController();
   const limit = deadline(new VirtualClock(), { signal: controller.signal }, 'Job.List');
   const failed = assert.rejects(limit.race(new Promise(() => {})), AppError);
@@ -39,7 +39,7 @@ test('the signal of the caller cancels, also when it was aborted before', async 
   });
 });
 
-test('a limit that is done leaves neither timer nor listener', async () => {
+test('a completed deadline leaves no timer or listener', async () => {
   const clock = new VirtualClock();
   const controller = new AbortController();
   const limit = deadline(clock, { timeoutMs: 500, signal: controller.signal }, 'x');

@@ -13,7 +13,7 @@ function registry(): { nodes: NodeConnections; clock: VirtualClock } {
   return { nodes: new NodeConnections({ clock, log: nullLogger }), clock };
 }
 
-test('a node without a connection can not be reached', async () => {
+test('a node without a connection is unreachable', async () => {
   const { nodes } = registry();
   const expected = { code: 'not-found', status: 404, message: 'No path to node' };
   await assert.rejects(nodes.callNode('n1', FileSystem_List, list), expected);
@@ -21,7 +21,7 @@ test('a node without a connection can not be reached', async () => {
   assert.equal(nodes.established('n1'), undefined);
 });
 
-test('the newest connection is used, and the older one when it ends', async () => {
+test('the newest connection is used, with fallback to the older one when it closes', async () => {
   const { nodes, clock } = registry();
   const [old, young] = [new FakeRpc(), new FakeRpc()];
   nodes.bind('n1', old);
@@ -36,7 +36,7 @@ test('the newest connection is used, and the older one when it ends', async () =
   assert.deepEqual([old.calls.length, young.calls.length], [1, 2]);
 });
 
-test('an older connection that ends does not take the newer one with it', async () => {
+test('closing an older connection does not remove the newer one', async () => {
   const { nodes } = registry();
   const unbindOld = nodes.bind('n1', new FakeRpc());
   const young = new FakeRpc();
@@ -47,7 +47,7 @@ test('an older connection that ends does not take the newer one with it', async 
   assert.equal(young.calls.length, 1);
 });
 
-test('a node whose last connection ended is forgotten', () => {
+test('a node is removed when its last connection closes', () => {
   const { nodes } = registry();
   const unbind = nodes.bind('n1', new FakeRpc());
   nodes.bind('n2', new FakeRpc());

@@ -4,7 +4,7 @@ import test from 'node:test';
 import { FileSystem_Logs, Status_Leader, Status_Ping } from '@serai/api';
 import { explainUnknownStream, Router } from './router.ts';
 
-test('a method is found by its name, calls and streams apart', () => {
+test('methods are looked up by name, separately for calls and streams', () => {
   const router = new Router().handle(Status_Leader, () => '').handleStream(FileSystem_Logs, async () => {});
   assert.equal(router.find('Status.Leader')?.method, Status_Leader);
   assert.equal(router.findStream('FileSystem.Logs')?.method, FileSystem_Logs);
@@ -13,12 +13,12 @@ test('a method is found by its name, calls and streams apart', () => {
   assert.deepEqual(router.methods(), ['FileSystem.Logs', 'Status.Leader']);
 });
 
-test('a method can be served only once', () => {
+test('a method can be registered only once', () => {
   const router = new Router().handle(Status_Ping, () => ({}));
   assert.throws(() => router.handle(Status_Ping, () => ({})), /"Status.Ping" is served twice/);
 });
 
-test('an unknown name is explained as net/rpc does', () => {
+test('an unknown method gets the same error as in net/rpc', () => {
   const router = new Router().handle(Status_Ping, () => ({}));
   assert.equal(router.explainUnknown('Status.Nope'), "rpc: can't find method Status.Nope");
   assert.equal(router.explainUnknown('Nope.Ping'), "rpc: can't find service Nope.Ping");

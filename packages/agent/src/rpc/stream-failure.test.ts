@@ -20,7 +20,7 @@ const context = (signal = new AbortController().signal): RpcContext => ({
 });
 const empty = async function* (): AsyncGenerator<unknown> {};
 
-test('an error survives the frame of every kind of method, also over the wire', () => {
+test('an error round-trips in the frame format of every kind of method, also over the wire', () => {
   for (const method of [FileSystem_Logs, Operator_SnapshotSave, Operator_SnapshotRestore] as StreamMethod[]) {
     const error = new AppError('not-found', 'no such file');
     const frame = failureFrame(method, error);
@@ -51,7 +51,7 @@ test('the stream is closed after the handler, whether it failed or not', async (
   assert.ok(bad.closed);
 });
 
-test('a handler that fails because its caller went is no failure', async () => {
+test('a handler error caused by the caller disconnecting is not treated as a failure', async () => {
   const stream = new FakeRpcStream(empty());
   const route = {
     method: FileSystem_Logs as StreamMethod,
@@ -64,7 +64,7 @@ test('a handler that fails because its caller went is no failure', async () => {
   assert.deepEqual(stream.sent, []);
 });
 
-test('payloads leaves out empty frames and throws the error frame', async () => {
+test('payloads skips empty frames and throws on an error frame', async () => {
   const frames = async function* (): AsyncGenerator<unknown> {
     yield { Error: null, Payload: Buffer.from('a') };
     yield { Error: null, Payload: null };

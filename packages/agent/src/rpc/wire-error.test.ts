@@ -11,17 +11,17 @@ import {
   toWireText,
 } from './wire-error.ts';
 
-test('a status travels at the start of the text', () => {
+test('a status code is encoded at the start of the error string', () => {
   assert.equal(toWireText(new AppError('not-found', 'job not found')), 'RPC Error:: 404,job not found');
   assert.equal(toWireText(new AppError('denied', 'Permission denied')), 'RPC Error:: 403,Permission denied');
 });
 
-test('status 500 travels as plain text, as real agents send and match it', () => {
+test('status 500 is sent as a plain string, as Nomad agents send and match it', () => {
   assert.equal(toWireText(new AppError('unavailable', 'No cluster leader')), 'No cluster leader');
   assert.equal(toWireText(new AppError('internal', 'disk full')), 'disk full');
 });
 
-test('what was coded comes back with code, status and message', () => {
+test('an encoded error round-trips with its code, status and message', () => {
   for (const code of ['invalid', 'unauthenticated', 'denied', 'not-found', 'conflict', 'limit'] as const) {
     const error = new AppError(code, 'a, b: c');
     const back = fromWireText(toWireText(error), { hop: true });
@@ -29,18 +29,18 @@ test('what was coded comes back with code, status and message', () => {
   }
 });
 
-test('plain texts get the prefix of the hop, coded ones do not', () => {
+test('plain errors get the RPC hop prefix, and coded errors do not', () => {
   assert.equal(fromWireText('disk full', { hop: true }).message, 'rpc error: disk full');
   assert.equal(fromWireText('disk full').message, 'disk full');
   assert.equal(fromWireText('RPC Error:: 400,bad name', { hop: true }).message, 'bad name');
 });
 
-test('a status in the middle of a text is no status', () => {
+test('a status code in the middle of a string is ignored', () => {
   const back = fromWireText('rpc error: RPC Error:: 404,x');
   assert.deepEqual([back.code, back.status], ['internal', 500]);
 });
 
-test('texts that real servers send plain keep their meaning', () => {
+test('plain error strings from Nomad servers keep their meaning', () => {
   const codeOf = (text: string): string => fromWireText(text).code;
   assert.equal(codeOf('rpc error: No cluster leader'), 'unavailable');
   assert.equal(codeOf('No path to region'), 'unavailable');
@@ -51,7 +51,7 @@ test('texts that real servers send plain keep their meaning', () => {
   assert.equal(codeOf('Permission denied by policy'), 'internal');
 });
 
-test('connection errors say whether the call may have been received', () => {
+test('connection errors indicate whether the call may have been received', () => {
   assert.equal(connectionFailure(connectionError('dial', 'refused')), 'dial');
   assert.equal(connectionFailure(connectionError('lost', 'EOF')), 'lost');
   assert.equal(connectionFailure(new AppError('unavailable', 'No cluster leader')), undefined);

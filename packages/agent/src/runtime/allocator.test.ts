@@ -20,7 +20,7 @@ function printedBy(program: string) {
   return JSON.parse(stdout);
 }
 
-test('what is free between buffers that stay goes back to the kernel', () => {
+test('free memory between live buffers is returned to the kernel', () => {
   // Every 100th stays, so that the end of the heap can't move.
   const freed = printedBy(`
     let all = Array.from({ length: 4000 }, () => Buffer.allocUnsafeSlow(32_768).fill(1));
@@ -34,6 +34,6 @@ test('what is free between buffers that stay goes back to the kernel', () => {
   assert.ok(freed > 80, `${freed} MB`);
 });
 
-test('without the addon there is nothing to call', () => {
+test('the allocator provides no functions when the addon is missing', () => {
   assert.deepEqual(loadAllocator('/nonexistent'), {});
 });

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hostData, redactEnvironment } from './host-data.ts';
 
-test('of a variable that is not known to be harmless only the name is shown', () => {
+test("an environment variable's value is redacted unless it is known to be safe", () => {
   const shown = redactEnvironment({
     PATH: '/bin',
     LC_ALL: 'C',
@@ -19,7 +19,7 @@ test('of a variable that is not known to be harmless only the name is shown', ()
   assert.deepEqual(Object.keys(shown).length, 7);
 });
 
-test('the machine, without secrets of the environment', async () => {
+test('host data describes the machine and redacts secrets in the environment', async () => {
   const host = await hostData({ HOME: '/root', SECRET: 'canary' });
   assert.match(host.OS, /linux|darwin/);
   assert.ok((host.Network ?? []).every((address) => address?.['address'] !== ''));

@@ -16,7 +16,7 @@ const well: HostSample = {
 const told = (over: Partial<HostSample>): string[] =>
   hostHealthConditions({ ...well, ...over }).map(({ Stops, Text }) => `${Stops ? 'stops' : 'soon'}: ${Text}`);
 
-test('what stops a server is told apart from what soon will', () => {
+test('conditions that stop a server are distinguished from early warnings', () => {
   assert.deepEqual(told({}), []);
   assert.deepEqual(told({ diskBytes: undefined }), [], 'a disk that does not say how full it is');
   assert.deepEqual(told({ diskBytes: 0 }), ['stops: the disk of /data/server is full']);

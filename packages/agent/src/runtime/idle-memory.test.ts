@@ -33,7 +33,7 @@ test('garbage is collected while the agent is idle, and only then', async () => 
   timer.cancel();
 });
 
-test('a large heap is not collected at one go', async () => {
+test('a large heap is not collected all at once', async () => {
   const clock = new VirtualClock();
   let bytes = 2 ** 30;
   const calls: string[] = [];

@@ -7,7 +7,7 @@ import { maxProfileSeconds, Profiler } from './profiles.ts';
 
 const { signal } = new AbortController();
 
-test('where the time went and what fills the heap, in the formats of browsers', async () => {
+test('CPU, heap and trace profiles use browser developer tools formats', async () => {
   const clock = new VirtualClock();
   const profiles = new Profiler({ clock });
   for (const [kind, key] of [
@@ -26,14 +26,14 @@ test('where the time went and what fills the heap, in the formats of browsers', 
   }
 });
 
-test('the command line, and what keeps the event loop busy', async () => {
+test('text profiles report the command line and what keeps the event loop busy', async () => {
   const profiles = new Profiler({ clock: new VirtualClock() });
   assert.equal((await profiles.take('cmdline', 1, signal)).text, process.argv.join('\0'));
   assert.match((await profiles.take('threadcreate', 1, signal)).text, /^(\d+ .+\n)+$/);
   assert.match((await profiles.take('goroutine', 1, signal)).text, /^(\d+ \w+\n)*\n?$/);
 });
 
-test('what is no profile, and a time that is none', async () => {
+test('an unknown profile and an invalid duration are rejected', async () => {
   const profiles = new Profiler({ clock: new VirtualClock() });
   await assert.rejects(profiles.take('mutex', 1, signal), {
     code: 'not-found',

@@ -30,7 +30,7 @@ function part(
 const ids = (map: AcceptedPart['nodeUpdate']): string[] =>
   [...map].flatMap(([nodeId, allocs]) => allocs.map(({ ID }) => `${nodeId}/${ID}`));
 
-test('a plan that holds is taken as it is', () => {
+test('a plan that fits is accepted unchanged', () => {
   const all = part({ stop: { n1: [alloc('old')] }, place: { n2: [alloc('new', 'old')] } }, {});
   assert.deepEqual(
     [ids(all.nodeUpdate), ids(all.nodeAllocation), all.rejectedNodes],
@@ -38,7 +38,7 @@ test('a plan that holds is taken as it is', () => {
   );
 });
 
-test('what is replaced elsewhere is stopped although its node takes nothing new', () => {
+test('an allocation that is replaced on another node is stopped even if its own node is rejected', () => {
   const { nodeUpdate, nodeAllocation, rejectedNodes } = part(
     { stop: { n1: [alloc('old')] }, place: { n1: [alloc('other')], n2: [alloc('new', 'old')] } },
     { n1: 'never' },
@@ -46,7 +46,7 @@ test('what is replaced elsewhere is stopped although its node takes nothing new'
   assert.deepEqual([ids(nodeUpdate), ids(nodeAllocation), rejectedNodes], [['n1/old'], ['n2/new'], ['n1']]);
 });
 
-test('with the replacement refused, what it replaces goes on running, wherever it is', () => {
+test('an allocation keeps running on any node if its replacement is rejected', () => {
   const { nodeUpdate, nodeAllocation, rejectedNodes } = part(
     {
       stop: { n1: [alloc('old'), alloc('surplus')], n2: [alloc('here')] },
@@ -58,7 +58,7 @@ test('with the replacement refused, what it replaces goes on running, wherever i
   assert.deepEqual([ids(nodeUpdate), ids(nodeAllocation), rejectedNodes], [['n1/surplus'], [], ['n2']]);
 });
 
-test('what stays after all may be in the way of another placement', () => {
+test('an allocation that keeps running after a rejection can block another placement', () => {
   const { nodeUpdate, nodeAllocation, nodePreemptions, rejectedNodes } = part(
     {
       stop: { n1: [alloc('a')], n2: [alloc('b')], n3: [alloc('c')] },
@@ -71,7 +71,7 @@ test('what stays after all may be in the way of another placement', () => {
   assert.deepEqual(rejectedNodes, ['n4', 'n1', 'n2']);
 });
 
-test('whatever is refused: a replacement is accepted with its stop, or neither is, and what is accepted fits', () => {
+test('a replacement and its stop are accepted or rejected together, and the accepted part always fits', () => {
   const nodes = ['n0', 'n1', 'n2', 'n3'];
   const where = fc.nat(3);
   const moves = fc.array(fc.record({ from: where, to: where, needs: fc.boolean() }), { maxLength: 10 });

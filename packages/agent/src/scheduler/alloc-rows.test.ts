@@ -31,12 +31,12 @@ function fresh(extra: Partial<Parameters<typeof newAllocation>[0]> = {}): Alloca
   });
 }
 
-test('a new allocation has every field of an allocation', () => {
+test('a new allocation has all allocation fields', () => {
   const expected = Object.keys(make(Allocation, {})).sort();
   assert.deepEqual(Object.keys(fresh()).sort(), expected);
 });
 
-test('a new allocation is wanted and pending', () => {
+test('a new allocation has desired status run and client status pending', () => {
   const alloc = fresh();
   assert.deepEqual(
     [
@@ -53,7 +53,7 @@ test('a new allocation is wanted and pending', () => {
   assert.equal(alloc.DeploymentStatus, null);
 });
 
-test('what it replaces and belongs to', () => {
+test('a new allocation records its predecessor, deployment and reschedule tracker', () => {
   const alloc = fresh({
     previousId: 'old',
     deploymentId: 'd1',
@@ -67,7 +67,7 @@ test('what it replaces and belongs to', () => {
   assert.deepEqual(alloc.RescheduleTracker, { Events: [] });
 });
 
-test('stopping says why and leaves the client’s side alone', () => {
+test('stopping an allocation records the reason and does not change its client status', () => {
   const alloc = mockAlloc({ ClientStatus: 'running', FollowupEvalID: 'f0' });
   const stopped = stoppedAllocation(alloc, { description: 'because', nowNs });
   assert.deepEqual(
@@ -78,7 +78,7 @@ test('stopping says why and leaves the client’s side alone', () => {
   assert.equal(stopped.AllocStates, null);
 });
 
-test('a lost allocation is marked with the time', () => {
+test('a lost allocation records when it was lost', () => {
   const lost = stoppedAllocation(mockAlloc(), {
     description: 'x',
     clientStatus: 'lost',
@@ -92,7 +92,7 @@ test('a lost allocation is marked with the time', () => {
   ]);
 });
 
-test('marks add up', () => {
+test('client status changes accumulate in AllocStates', () => {
   const unknown = withClientStatus(mockAlloc(), 'unknown', nowNs);
   const back = withClientStatus(unknown, 'running', nowNs + 1e9);
   assert.deepEqual(
@@ -102,7 +102,7 @@ test('marks add up', () => {
   assert.equal(unknown.AllocStates?.length, 1);
 });
 
-test('times in both directions', () => {
+test('timestamps convert between nanoseconds and ISO strings', () => {
   assert.equal(isoOfNs(nowNs), '2026-01-01T00:00:00.000Z');
   assert.equal(nsOfIso('2026-01-01T00:00:00Z'), nowNs);
   assert.equal(nsOfIso(zeroTime), undefined);

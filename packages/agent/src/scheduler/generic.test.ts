@@ -45,7 +45,7 @@ function breaths(harness: SchedulerHarness, job: Job): number {
   return count;
 }
 
-test('a long evaluation lets others work, sooner when others have to go for it', () => {
+test('a long evaluation yields to other work, and yields sooner when it preempts allocations', () => {
   const harness = new SchedulerHarness();
   harness.putNodes(
     ...Array.from({ length: 60 }, (_, i) =>
@@ -70,7 +70,7 @@ test('a long evaluation lets others work, sooner when others have to go for it',
   assert.equal(breaths(harness, jobOf('high', 90, 60)), 15);
 });
 
-test('a failed allocation of a purged job does not hold a place of the job that reuses its ID', () => {
+test('a failed allocation of a purged job does not occupy a slot of the job that reuses its ID', () => {
   const harness = new SchedulerHarness();
   harness.putNodes(mockNode());
   const group = mockTaskGroup({

@@ -61,12 +61,12 @@ function verdict(world: World): string {
   return found.fits ? 'fits' : found.reason;
 }
 
-test('a plan that only stops always holds', () => {
+test('a plan that only stops allocations always fits', () => {
   const old = alloc(sized({}));
   assert.equal(verdict({ existing: [old], stop: [old], place: [], node: undefined }), 'fits');
 });
 
-test('changes of what is there hold on any node', () => {
+test("updates to existing allocations are accepted whatever the node's status", () => {
   const old = alloc(sized({ cpu: 99_999 }));
   assert.equal(verdict({ existing: [old], place: [old], node: mockNode({ Status: 'down' }) }), 'fits');
   assert.equal(verdict({ existing: [old], place: [old], node: undefined }), 'fits');
@@ -87,7 +87,7 @@ test('new allocations need a node that is ready', () => {
     );
 });
 
-test('each dimension is checked to the last unit', () => {
+test('each resource dimension is checked exactly', () => {
   assert.equal(verdict({ place: [alloc(sized({ cpu: 4000, memory: 8192, disk: 102_400 }))] }), 'fits');
   assert.equal(verdict({ place: [alloc(sized({ cpu: 4001 }))] }), 'cpu');
   assert.equal(verdict({ place: [alloc(sized({ memory: 8193 }))] }), 'memory');
@@ -95,7 +95,7 @@ test('each dimension is checked to the last unit', () => {
   assert.equal(verdict({ place: [alloc(sized({ cores: [0, 4] }))] }), 'cores');
 });
 
-test('what runs counts, what has ended does not', () => {
+test('running allocations count toward usage, and terminal ones do not', () => {
   const half = sized({ memory: 5000 });
   const place = [alloc(half)];
   assert.equal(verdict({ existing: [alloc(half)], place }), 'memory');
@@ -103,7 +103,7 @@ test('what runs counts, what has ended does not', () => {
   assert.equal(verdict({ existing: [alloc(half, { ClientStatus: 'complete' })], place }), 'fits');
 });
 
-test('what the plan stops or evicts makes room', () => {
+test('allocations that the plan stops or evicts free their capacity', () => {
   const old = alloc(sized({ memory: 5000 }));
   const place = [alloc(sized({ memory: 5000 }))];
   assert.equal(verdict({ existing: [old], stop: [old], place }), 'fits');
@@ -116,13 +116,13 @@ test('an allocation that is updated in the same plan is counted once', () => {
   assert.equal(verdict({ existing: [old], place: [old, alloc(sized({ memory: 4000 }))] }), 'memory');
 });
 
-test('cores are given once', () => {
+test('a core is assigned to only one allocation', () => {
   const old = alloc(sized({ cores: [1] }));
   assert.equal(verdict({ existing: [old], place: [alloc(sized({ cores: [2] }))] }), 'fits');
   assert.equal(verdict({ existing: [old], place: [alloc(sized({ cores: [1] }))] }), 'cores');
 });
 
-test('a core that an evicted one still shares with its successor is in nobody’s way', () => {
+test('a core shared by an evicted allocation and its successor does not block unrelated placements', () => {
   const existing = [
     alloc(sized({ cores: [0] }), { DesiredStatus: 'evict' }),
     alloc(sized({ cores: [0] }), { DesiredStatus: 'run' }),
@@ -132,7 +132,7 @@ test('a core that an evicted one still shares with its successor is in nobody’
   assert.equal(verdict({ existing, place: [alloc(sized({ cores: [0] }))] }), 'cores');
 });
 
-test('ports collide with the node, with others and among themselves', () => {
+test("ports collide with the node's reserved ports, with existing allocations and within the plan", () => {
   const at = (Value: number): Allocation => alloc(sized({ ports: [port(Value)] }));
   assert.equal(verdict({ place: [at(22)] }), 'reserved port collision http=22');
   assert.equal(verdict({ existing: [at(80)], place: [at(80)] }), 'reserved port collision http=80');
@@ -142,22 +142,22 @@ test('ports collide with the node, with others and among themselves', () => {
   assert.equal(verdict({ existing: [old], stop: [old], place: [at(80)] }), 'fits');
 });
 
-test('a port that may be shared is no collision', () => {
+test('a shareable port does not collide', () => {
   const shared = alloc(sized({ ports: [port(80, { IgnoreCollision: true })] }));
   assert.equal(verdict({ existing: [alloc(sized({ ports: [port(80)] }))], place: [shared] }), 'fits');
 });
 
-test('other addresses have other ports', () => {
+test('the same port on different addresses does not collide', () => {
   const other = alloc(sized({ ports: [port(80, { HostIP: '10.0.0.1' })] }));
   assert.equal(verdict({ existing: [alloc(sized({ ports: [port(80)] }))], place: [other] }), 'fits');
 });
 
-test('an old collision does not forbid new allocations elsewhere', () => {
+test('an existing collision does not block new allocations on other ports', () => {
   const twins = [alloc(sized({ ports: [port(80)] })), alloc(sized({ ports: [port(80)] }))];
   assert.equal(verdict({ existing: twins, place: [alloc(sized({ ports: [port(81)] }))] }), 'fits');
 });
 
-test('allocations without resources take nothing', () => {
+test('allocations without resources use no capacity', () => {
   assert.deepEqual(allocsFit(mockNode(), [], [mockAlloc({ AllocatedResources: null })]), {
     fits: true,
     reason: '',

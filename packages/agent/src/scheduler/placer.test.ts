@@ -46,13 +46,13 @@ function fullCluster(): { harness: SchedulerHarness; job: Job } {
   return { harness, job: harness.putJob(jobOf('high', {}, { Priority: 90 })) };
 }
 
-test('nothing is evicted when the operator does not want it', () => {
+test('nothing is evicted when preemption is disabled', () => {
   const { harness, job } = fullCluster();
   assert.deepEqual(harness.evaluate(job).evaluation.QueuedAllocations, { web: 1 });
   assert.equal(harness.allocs.find((alloc) => alloc.JobID === 'low')?.DesiredStatus, 'run');
 });
 
-test('where it is wanted, the less important gives way', () => {
+test('a lower-priority allocation is evicted when preemption is enabled', () => {
   const { harness, job } = fullCluster();
   harness.configure(allowed);
   const outcome = harness.evaluate(job);
@@ -70,7 +70,7 @@ test('where it is wanted, the less important gives way', () => {
   assert.ok((meta?.Scores?.['preemption'] ?? 0) > 0.99);
 });
 
-test('a volume per allocation is found by the index of the name', () => {
+test('a per-allocation volume is selected by the index in the allocation name', () => {
   const volume = (name: string): Node['HostVolumes'] => ({
     [name]: { Name: name, Path: '/x', ReadOnly: false },
   });
@@ -97,7 +97,7 @@ test('a volume per allocation is found by the index of the name', () => {
   ]);
 });
 
-test('metrics of a placement tell how it was made', () => {
+test('placement metrics record how the node was selected', () => {
   const harness = new SchedulerHarness();
   harness.putNodes(tiny('n1'), tiny('n2', { Attributes: { 'kernel.name': 'darwin' } }));
   const clock = { now: harness.nowNs };
@@ -118,7 +118,7 @@ test('allocations of a group without ports share their resources', () => {
   assert.equal(a?.AllocatedResources, b?.AllocatedResources);
 });
 
-test('groups of one job share the nodes of a plan', () => {
+test("groups of one job account for each other's placements in the same plan", () => {
   const harness = new SchedulerHarness();
   harness.putNodes(tiny('n1'), tiny('n2'));
   const task = mockTask({ Resources: make(Resources, { CPU: 10, MemoryMB: 200 }) });

@@ -7,7 +7,7 @@ import { mockAlloc, mockEval, mockJob } from '#testing';
 import { newAllocIds } from './attempt.ts';
 import { PlanBuilder } from './plan-builder.ts';
 
-test('a plan without changes is none', () => {
+test('a plan without changes is empty', () => {
   const plan = new PlanBuilder().build(mockEval(), undefined, 7);
   assert.equal(isNoOpPlan(plan), true);
   assert.equal(plan.job, null);
@@ -15,7 +15,7 @@ test('a plan without changes is none', () => {
   assert.equal(plan.snapshotIndex, 7);
 });
 
-test('changes are kept by node', () => {
+test('changes are grouped by node', () => {
   const builder = new PlanBuilder();
   const [a, b, c] = ['n1', 'n1', 'n2'].map((NodeID) => mockAlloc({ NodeID }));
   assert.ok(a && b && c);
@@ -41,7 +41,7 @@ test('changes are kept by node', () => {
   assert.equal(isNoOpPlan(plan), false);
 });
 
-test('a follow-up or a deployment alone is a change', () => {
+test('a follow-up evaluation or a deployment alone counts as a change', () => {
   const followUp = new PlanBuilder();
   followUp.followUp(mockEval());
   assert.equal(isNoOpPlan(followUp.build(mockEval(), undefined, 1)), false);
@@ -50,7 +50,7 @@ test('a follow-up or a deployment alone is a change', () => {
   assert.equal(isNoOpPlan(update.build(mockEval(), undefined, 1)), false);
 });
 
-test('new allocations are those without an index', () => {
+test('new allocations are those without a create index', () => {
   const [a, b] = [mockAlloc({ ID: 'new' }), mockAlloc({ ID: 'old', CreateIndex: 5 })];
   assert.deepEqual([...newAllocIds({ nodeAllocation: new Map([['n', [a, b]]]) })], ['new']);
 });

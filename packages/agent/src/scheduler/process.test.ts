@@ -51,7 +51,7 @@ test('an evaluation that places everything is complete', () => {
   assert.equal(outcome.evaluation.ModifyTime, harnessStartNs);
 });
 
-test('an evaluation with nothing to do hands out no plan', () => {
+test('an evaluation with nothing to do submits no plan', () => {
   const harness = cluster(2);
   const job = harness.putJob(jobOf(2));
   harness.evaluate(job);
@@ -61,7 +61,7 @@ test('an evaluation with nothing to do hands out no plan', () => {
   assert.ok(first.done && first.value.plans.length === 0);
 });
 
-test('what does not fit waits in a blocked evaluation', () => {
+test('allocations that do not fit wait in a blocked evaluation', () => {
   const harness = cluster(2);
   const outcome = harness.evaluate(harness.putJob(jobOf(3, 8000)));
   const [blocked] = outcome.created;
@@ -103,7 +103,7 @@ test('a blocked evaluation that fits is complete', () => {
   assert.equal(harness.allocs.length, 2);
 });
 
-test('a constraint on something unique escapes the classes', () => {
+test('a constraint on a unique attribute escapes computed node classes', () => {
   const harness = cluster(1);
   const Constraints = [{ LTarget: '${node.unique.name}', Operand: '=', RTarget: 'nobody' }];
   const [blocked] = harness.evaluate(harness.putJob(jobOf(1, 10, { Constraints }))).created;
@@ -111,7 +111,7 @@ test('a constraint on something unique escapes the classes', () => {
   assert.equal(blocked?.ClassEligibility, null);
 });
 
-test('plans that are refused again and again end the evaluation', () => {
+test('repeated plan rejections end the evaluation', () => {
   for (const [Type, attempts] of [
     ['service', 5],
     ['batch', 2],
@@ -167,14 +167,14 @@ function commitVia(harness: SchedulerHarness, plan: Plan): PlanResponse {
   };
 }
 
-test('an evaluation of an unknown type fails and says so', () => {
+test('an evaluation of an unknown type fails with a reason', () => {
   const harness = cluster(1);
   const outcome = harness.evaluate(harness.putJob(jobOf(1)), { Type: 'cron' });
   assert.equal(outcome.evaluation.Status, 'failed');
   assert.equal(outcome.evaluation.StatusDescription, 'no scheduler for evaluations of type "cron"');
 });
 
-test('an evaluation of a job that was never there is complete', () => {
+test('an evaluation of a nonexistent job is complete', () => {
   const harness = cluster(1);
   const outcome = harness.evaluate(mockJob({ ID: 'ghost' }));
   assert.equal(outcome.evaluation.Status, 'complete');
@@ -204,7 +204,7 @@ test('the asynchronous runner gives the same outcome', async () => {
   assert.equal(later.evaluation.Status, 'complete');
 });
 
-test('when a plan can not be handed in the evaluation is not processed', async () => {
+test('processing an evaluation fails when its plan cannot be submitted', async () => {
   const harness = cluster(1);
   const job = harness.putJob(jobOf(1));
   const submit = (): Promise<PlanResponse> => Promise.reject(new Error('no leader'));
@@ -228,7 +228,7 @@ test('several evaluations may interleave over one fleet', () => {
   for (const plan of plans) assert.equal(plan?.nodeAllocation.size, 1);
 });
 
-test('the deployment of a placement is noted on the evaluation', () => {
+test("a placement's deployment is recorded on the evaluation", () => {
   const harness = cluster(1);
   const group = mockTaskGroup({ Count: 1, Networks: null, Update: { ...mockUpdateOf() } });
   const outcome = harness.evaluate(harness.putJob(mockJob({ ID: 'web', TaskGroups: [group] })));
@@ -236,7 +236,7 @@ test('the deployment of a placement is noted on the evaluation', () => {
   assert.equal(harness.allocs[0]?.DeploymentID, harness.deployments[0]?.ID);
 });
 
-test('an evaluation of an unchanged job names the deployment of this version, however it ended', () => {
+test("an evaluation of an unchanged job refers to that version's deployment, whatever its outcome", () => {
   const harness = cluster(1);
   const group = mockTaskGroup({ Count: 1, Networks: null, Update: { ...mockUpdateOf() } });
   const job = harness.putJob(mockJob({ ID: 'web', TaskGroups: [group] }));
@@ -263,7 +263,7 @@ function mockUpdateOf(): NonNullable<ReturnType<typeof mockTaskGroup>['Update']>
   };
 }
 
-test('system jobs wait per node', () => {
+test('system jobs create blocked evaluations per node', () => {
   const harness = cluster(0);
   harness.putNodes(mockNode({ ID: 'full', NodeResources: null }), mockNode({ ID: 'ok' }));
   const outcome = harness.evaluate(harness.putJob(mockSystemJob({ ID: 'sys' })));
@@ -274,7 +274,7 @@ test('system jobs wait per node', () => {
   );
 });
 
-test('annotations are made only when asked for', () => {
+test('annotations are created only when requested', () => {
   const harness = cluster(1);
   const job = harness.putJob(jobOf(2));
   assert.equal(harness.dryRun(job).annotations, null);
@@ -292,7 +292,7 @@ test('the plan of a system job that fits no node lists its group with zeros', ()
   );
 });
 
-test('a long evaluation lets others work', async () => {
+test('a long evaluation yields to other work', async () => {
   const harness = cluster(20);
   const jobs = [jobOf(2500, 10), mockSystemJob({ ID: 'sys' })];
   const breaths: number[] = [];
@@ -327,7 +327,7 @@ test('a long evaluation lets others work', async () => {
   assert.deepEqual(order, ['other', 'plan']);
 });
 
-test('a runner that does not answer a plan is told', () => {
+test('resuming the scheduler without a plan response throws an error', () => {
   const harness = cluster(1);
   const steps = schedule(mockEvalOf(harness.putJob(jobOf(1))), harness, depsOf(harness));
   steps.next();

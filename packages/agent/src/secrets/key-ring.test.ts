@@ -11,7 +11,7 @@ const random = systemRandom;
 const active = await makeRootKey({ rsa: false }, random);
 const ring = new KeyRing({ active, all: [] }, { random });
 
-test('a sealed text opens with its key and for its purpose only, and says which key that is', async () => {
+test('a ciphertext names its key, and decrypts only with that key and for its purpose', async () => {
   const sealed = ring.seal('väldigt hemligt', 'token 1');
   assert.doesNotMatch(sealed, /hemligt/);
   assert.notEqual(sealed, ring.seal('väldigt hemligt', 'token 1'), 'another one each time');
@@ -26,7 +26,7 @@ test('a sealed text opens with its key and for its purpose only, and says which 
   );
 });
 
-test('a sealed text that was changed anywhere does not open', () => {
+test('a ciphertext that is modified anywhere fails to decrypt', () => {
   const sealed = ring.seal('p', 'x');
   fc.assert(
     fc.property(fc.nat(sealed.length - 2), (index) => {
@@ -39,7 +39,7 @@ test('a sealed text that was changed anywhere does not open', () => {
     assert.throws(() => ring.open(text, 'x'), /cannot be decrypted/, text);
 });
 
-test('a root key comes back from its packed form, with the same signing keys', async () => {
+test('a root key round-trips through its packed form with the same signing keys', async () => {
   const key = await makeRootKey({ rsa: true }, random);
   const again = unpackRootKey(key.id, packRootKey(key));
   assert.deepEqual(publicKeysOf(again), publicKeysOf(key));

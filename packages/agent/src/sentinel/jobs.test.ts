@@ -71,7 +71,7 @@ const verdicts: readonly (readonly [string, boolean | undefined])[] = [
   ],
 ];
 
-test('small policies say what the language says, not what was meant', () => {
+test('small policies pass, fail or are undefined as the language specifies', () => {
   for (const [text, expected] of verdicts) {
     const { passed, position, message } = judge(text);
     assert.equal(passed, expected === true, text);
@@ -79,13 +79,13 @@ test('small policies say what the language says, not what was meant', () => {
   }
 });
 
-test('who fails for something undefined is told where it stands', () => {
+test('a failure caused by an undefined value reports its position', () => {
   const { message, position } = judge('# no root\nmain = rule {\n  job.meta.owner is "ops"\n}');
   assert.match(message, /"main" is undefined/);
   assert.deepEqual(position, { line: 3, column: 3 });
 });
 
-test('a report shows which rule refused, where, and what it saw', () => {
+test('a report shows the failed rule, its position and the values that it evaluated', () => {
   const text = `allowed = ["exec", "java"]
 main = rule { drivers and small }
 drivers = rule {
@@ -108,7 +108,7 @@ small = rule { job.task_groups[0].count < 5 }
   ]);
 });
 
-test('what a policy prints is kept, up to a limit', () => {
+test("a policy's printed output is captured up to a limit", () => {
   assert.equal(judge('print("a", 1, [2, "b"])\nmain = true').output, 'a 1 [2, "b"]\n');
   const { output } = judge('for range(20000) as i { print("0123456789") }\nmain = true');
   assert.ok(output.length < 65 * 1024 && output.endsWith('…\n'));

@@ -210,11 +210,11 @@ const refused: readonly (readonly [string, RegExp])[] = [
   ['main = rule { true', /but found the end of the policy/],
 ];
 
-test('what is wrong is told with line and column', () => {
+test('an invalid policy is reported with line and column', () => {
   for (const [text, message] of refused) assert.throws(() => new Policy('p', text), message, text);
 });
 
-test('a policy has an end, whatever it does', () => {
+test('limits on depth, steps and string size terminate a runaway policy', () => {
   const endless = 'f = func(n) { return f(n + 1) }\nmain = f(0)';
   assert.match(resultOf(endless), /calls are nested more than 500/);
   const busy = 'x = 0\nfor range(100000) as a { for range(100000) as b { x += 1 } }\nmain = x';
@@ -245,7 +245,7 @@ test('operations are charged for the values that they walk or produce', () => {
   assert.match(resultOf(`main = "a" matches "(${'a?'.repeat(490)}){1000}"`), /too large/);
 });
 
-test('what a policy is given it may change, and the next one finds it as it was', () => {
+test('a policy can mutate its inputs without affecting the next run', () => {
   const globals = { job: fromJson({ tags: ['a'], meta: { x: '1' } }) };
   const beforeMutation = new Policy(
     'p',

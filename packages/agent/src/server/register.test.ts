@@ -43,7 +43,7 @@ describe('the list of endpoints', () => {
   const served = [...serverEndpoints(context), ...serverStreams(context)];
   const names = served.map(({ method }) => method.name);
 
-  test('serves every declared method once, or says who does', () => {
+  test('serves every declared method exactly once, unless it is listed as served elsewhere', () => {
     const declared = declaredMethods();
     assert.ok(declared.length > 80, `${declared.length}`);
     assert.deepEqual(
@@ -61,7 +61,7 @@ describe('the list of endpoints', () => {
 
   for (const { method } of served) {
     const { access } = method;
-    test(`${method.name} says who may call it and how it counts`, () => {
+    test(`${method.name} declares its access, rate limit and audit settings`, () => {
       assert.ok(access.callers.length > 0);
       assert.match(requirementText(access.capability), /\S/);
       assert.ok(['request', 'object', 'none'].includes(access.namespace));
@@ -97,14 +97,14 @@ describe('the list of endpoints', () => {
   }
 });
 
-test('metrics are named as Nomad names them', () => {
+test("metric names match Nomad's", () => {
   assert.equal(metricName('Job.GetJobVersions'), 'nomad.nomad.job.get_job_versions');
   assert.equal(metricName('Node.UpdateStatus'), 'nomad.nomad.client.update_status');
   assert.equal(metricName('Job.Summary'), 'nomad.nomad.job_summary.get_job_summary');
   assert.equal(metricName('ClientAllocations.Stats'), 'nomad.nomad.client_allocations.stats');
 });
 
-test('a call names its region, and a region that is here', async (t) => {
+test('a call with a missing or unknown region is rejected', async (t) => {
   const cluster = await TestCluster.start(t);
   const list = (Region: string): Promise<unknown> =>
     cluster.rpc.call(Job_List, make(Job_List.request, { Region }));
@@ -117,7 +117,7 @@ test('a call names its region, and a region that is here', async (t) => {
   }
 });
 
-test('without a leader a call waits a while, then says so; some answer all the same', async (t) => {
+test('without a leader, a call waits and then fails, but status and stale reads still succeed', async (t) => {
   const clock = new VirtualClock();
   const server = memoryServer({ dependencies: { clock } });
   t.after(() => server.stop());

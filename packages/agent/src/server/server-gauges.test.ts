@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { allGauges } from '#base';
 import { mockJob, mockTaskGroup, TestCluster } from '#testing';
 
-test('jobs, queues and what waits for room are told by the leader, and only while they are there', async (t) => {
+test('the leader reports gauges for jobs, queues and blocked evaluations, and drops those of a purged job', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   const group = mockTaskGroup({ Count: 2 });

@@ -27,7 +27,7 @@ function run(batch: OpenBatch, operation: (tx: Tx) => unknown): 'taken' | 'full'
   return batch.run({ name: 'test', operation, resolve: () => {}, reject: () => {} });
 }
 
-test('it has grown by the rows that it adds, less those that it deletes', () => {
+test("a batch's growth is the size of its added rows minus its deleted rows", () => {
   const [first = assert.fail(), second = assert.fail()] = rows;
   const adding = batchOn(emptyTables());
   run(adding, (tx) => tx.put('allocs', first));
@@ -112,7 +112,7 @@ test('operations that throw leave the batch as if they had never run', () => {
   );
 });
 
-test('an operation that does not fit any more leaves the batch as it was', () => {
+test('an operation that exceeds the limit leaves the batch unchanged', () => {
   const batch = batchOn(emptyTables(), { maxChanges: 60, maxBytes: 1e9 });
   const put =
     (from: number, to: number) =>
@@ -126,7 +126,7 @@ test('an operation that does not fit any more leaves the batch as it was', () =>
   assert.equal(batch.size, 50);
 });
 
-test('a batch leaves the tables below it alone', () => {
+test('a batch does not modify its base tables', () => {
   const below = batchOn(emptyTables());
   run(below, (tx) => {
     for (const row of rows) tx.put('allocs', row);

@@ -33,7 +33,7 @@ async function pair(t: TestContext, engine = new GatedEngine()) {
   return { engine, leader, follower, following, writes, put };
 }
 
-test('a follower has what the leader wrote', async (t) => {
+test("a follower replicates the leader's writes", async (t) => {
   const { leader, follower, put } = await pair(t);
   for (const id of ['a', 'b', 'c']) await put(id);
   await follower.snapshotAt(3);
@@ -41,7 +41,7 @@ test('a follower has what the leader wrote', async (t) => {
   assert.deepEqual(follower.snapshot().tableIndexes, leader.snapshot().tableIndexes);
 });
 
-test('a follower reads everything again after a restore', async (t) => {
+test('a follower reloads the state after a restore', async (t) => {
   const { engine, follower, put } = await pair(t);
   await put('a');
   const chunks: Buffer[] = [];
@@ -55,7 +55,7 @@ test('a follower reads everything again after a restore', async (t) => {
   );
 });
 
-test('a follower that fell too far behind reads everything again', async (t) => {
+test('a follower that falls too far behind reloads the state', async (t) => {
   class Forgetful extends GatedEngine {
     forgetful = false;
     override async *follow(from: number, signal?: AbortSignal) {
@@ -72,7 +72,7 @@ test('a follower that fell too far behind reads everything again', async (t) => 
   assert.ok(follower.index <= 2);
 });
 
-test('a follower of its own write loop does nothing twice', async (t) => {
+test('a follower of its own write loop applies no commit twice', async (t) => {
   const engine = new GatedEngine();
   const { leader, put } = await pair(t, engine);
   const own = new StateFollower({
@@ -92,7 +92,7 @@ test('a follower of its own write loop does nothing twice', async (t) => {
   await own.stop();
 });
 
-test('a batch of another server is told as one operation without a name', async (t) => {
+test('a batch from another server is reported as one unnamed operation', async (t) => {
   const { follower, put } = await pair(t, new GatedEngine());
   const seen: unknown[] = [];
   follower.onCommit(({ operations }) => {
@@ -103,7 +103,7 @@ test('a batch of another server is told as one operation without a name', async 
   assert.deepEqual(seen, [['', [storedKey('evals', 'a')]]]);
 });
 
-test('a gap in the batches is a bug that is seen', () => {
+test('a gap in batch indexes throws an error', () => {
   const store = new StateStore({}, { clock: new VirtualClock() });
   assert.throws(
     () => store.applyStored({ index: 2, changes: [] }),
@@ -111,7 +111,7 @@ test('a gap in the batches is a bug that is seen', () => {
   );
 });
 
-test('rows of unknown tables are left alone, rows that are no JSON are an error', async () => {
+test('rows of unknown tables are ignored, and rows with invalid JSON are an error', async () => {
   const store = new StateStore({}, { clock: new VirtualClock() });
   const rows = async function* (...list: { key: string; value: Uint8Array }[]) {
     yield* list;
@@ -132,7 +132,7 @@ test('rows of unknown tables are left alone, rows that are no JSON are an error'
   assert.equal(store.index, 5);
 });
 
-test('an allocation whose job version is missing is an error that says so', async () => {
+test('an allocation whose job version is missing causes a descriptive error', async () => {
   const store = new StateStore({}, { clock: new VirtualClock() });
   const value = encodeJson({
     ...mockAlloc(),

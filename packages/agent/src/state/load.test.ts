@@ -32,7 +32,7 @@ async function load(...rows: { key: string; value: Uint8Array }[]) {
   return loadTables(source, { freezeRows: true });
 }
 
-test('allocations come back whole, whether their job version came before or after them', async () => {
+test('allocations are loaded in full, whether their job version is read before or after them', async () => {
   const [a, b] = [alloc('a'), alloc('b')];
   const { tables } = await load(a, version, b);
   for (const { row } of [a, b]) assert.deepEqual(tables.allocs.rows.get(row.ID), row);
@@ -40,7 +40,7 @@ test('allocations come back whole, whether their job version came before or afte
   assert.equal(tables.allocs.rows.get('a')?.Job, tables.jobVersions.rows.get(jobVersionKey(job))?.Job);
 });
 
-test('a stored allocation does not hold its job', () => {
+test('a stored allocation does not embed its job', () => {
   const { value } = alloc('a');
   assert.ok(value.length < 2_500);
   assert.deepEqual(decodeAlloc(value).Job, { CreateIndex: job.CreateIndex, Version: job.Version });
@@ -54,32 +54,32 @@ test('equal resources are shared among loaded allocations', async () => {
   assert.equal(a.DesiredTransition, b.DesiredTransition);
 });
 
-test('an allocation without a job is kept as it is', async () => {
+test('an allocation without a job is loaded unchanged', async () => {
   const row = mockAlloc({ ID: 'a', Job: null, JobID: 'web', TaskGroup: 'web' });
   const { tables } = await load({ key: storedKey('allocs', 'a'), value: encodeRow('allocs', row) });
   assert.deepEqual(tables.allocs.rows.get('a'), row);
 });
 
-test('a version that became stable shows it, and its job stays as registered', async () => {
+test('a version that became stable loads as stable, and its job stays as registered', async () => {
   const row = jobVersionOf(job, { stable: true });
   const { tables } = await load({ key: version.key, value: encodeRow('jobVersions', row) });
   const loaded = tables.jobVersions.rows.get(jobVersionKey(job));
   assert.deepEqual([loaded?.Stable, loaded?.Job.Stable, loaded?.view.Stable], [true, false, true]);
 });
 
-test('of the table indexes only numbers of known tables are taken', async () => {
+test('only numeric indexes of known tables are loaded', async () => {
   const value = encodeJson({ nodes: 7, jobs: 'x', fromTheFuture: 9 });
   assert.deepEqual((await load({ key: tableIndexesKey, value })).tableIndexes, { nodes: 7 });
 });
 
-test('keys of rows are told apart from other keys', () => {
+test('row keys are distinguished from other keys', () => {
   assert.deepEqual(parseStoredKey('nodes/a/b'), { table: 'nodes', key: 'a/b' });
   assert.deepEqual(parseStoredKey('jobs/default\0a/b'), { table: 'jobs', key: 'default\0a/b' });
   for (const key of ['nodes', '/a', '', 'unknown/a', 'toString/a'])
     assert.equal(parseStoredKey(key), undefined);
 });
 
-test('names that are not ASCII survive', async () => {
+test('non-ASCII names round-trip', async () => {
   const node = mockNode({ ID: 'n', Name: 'Müller €𝄞', Meta: { ключ: '値' } });
   const { tables } = await load({ key: storedKey('nodes', 'n'), value: encodeRow('nodes', node) });
   assert.deepEqual(tables.nodes.rows.get('n'), node);

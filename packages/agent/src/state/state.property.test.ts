@@ -339,7 +339,7 @@ function content(snapshot: StateSnapshot): unknown {
   return tableNames.map((table) => [table, [...snapshot.tables[table].rows.entries()]]);
 }
 
-test('after any operations indexes, summaries, statuses and versions are right, and a restore equals', async () => {
+test('after any operations, indexes, summaries, statuses and versions are consistent and survive a restore', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 80, size: 'max' }), fc.boolean(), async (steps, shuffle) => {
       const run = new Run();
@@ -363,7 +363,7 @@ test('after any operations indexes, summaries, statuses and versions are right, 
   );
 });
 
-test('snapshots taken on the way stay as they were', () => {
+test('snapshots are unaffected by later operations', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
       const run = new Run();
@@ -402,7 +402,7 @@ test('a follower that applies the stored batches has the same tables', () => {
   );
 });
 
-test('reconciling summaries makes them what is there', () => {
+test('reconciled summaries match the actual allocations', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
       const run = new Run();

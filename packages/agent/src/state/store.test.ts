@@ -43,14 +43,14 @@ describe('snapshots', () => {
     assert.ok(snapshot.node('a'));
   });
 
-  test('rows are frozen when asked for', () => {
+  test('rows are frozen on request', () => {
     const state = new TestState();
     state.write((tx) => tx.put('nodes', mockNode({ ID: 'a' })));
     const node = state.snapshot.node('a');
     assert.ok(Object.isFrozen(node) && Object.isFrozen(node?.Attributes));
   });
 
-  test('allocsByNode gives the same rows until an allocation of the node changes', () => {
+  test('allocsByNode returns the same rows until an allocation of the node changes', () => {
     const state = new TestState();
     const alloc = mockAlloc({ ID: 'a1', NodeID: 'n1', Job: null, JobID: 'j', TaskGroup: 'web' });
     state.write((tx) => tx.put('allocs', alloc));
@@ -63,7 +63,7 @@ describe('snapshots', () => {
     assert.equal(first[0]?.ClientStatus, 'pending');
   });
 
-  test('a row that moves to another index value leaves the old one', () => {
+  test('a row whose index value changes is removed from the old value', () => {
     const state = new TestState();
     const alloc = mockAlloc({ ID: 'a1', NodeID: 'n1', DeploymentID: 'd1' });
     state.write((tx) => tx.put('allocs', alloc));
@@ -73,7 +73,7 @@ describe('snapshots', () => {
     assert.equal(state.snapshot.allocsByNode('n2').length, 1);
   });
 
-  test('job lists by namespace and prefix never mix names that start alike', () => {
+  test('job lists by namespace and prefix do not confuse names with a common prefix', () => {
     const state = new TestState();
     for (const [Namespace, ID] of [
       ['default', 'web'],
@@ -109,7 +109,7 @@ describe('snapshots', () => {
     assert.equal(state.snapshot.job('default', 'web-')?.ID, undefined);
   });
 
-  test('lists by creation are in order of index, then id, from anywhere and backwards', () => {
+  test('lists by creation are ordered by index and then ID, from any position and in either direction', () => {
     const state = new TestState();
     for (const ids of [['m', 'c'], ['a'], ['z', 'b']]) {
       state.write((tx) =>
@@ -145,7 +145,7 @@ describe('snapshots', () => {
     );
   });
 
-  test('each table remembers the index of its last change', () => {
+  test('each table records the index of its last change', () => {
     const state = new TestState();
     state.write((tx) => tx.put('nodes', mockNode({ ID: 'a' })));
     state.write((tx) => tx.put('evals', mockEval({ ID: 'e' })));
@@ -156,7 +156,7 @@ describe('snapshots', () => {
     assert.equal(state.snapshot.tableIndex('allocs'), 1);
   });
 
-  test('tells which nodes changed since an index', () => {
+  test('reports which nodes changed since an index', () => {
     const state = new TestState();
     state.write((tx) => tx.put('nodes', mockNode({ ID: 'n1' })));
     state.write((tx) => tx.put('allocs', mockAlloc({ ID: 'a', NodeID: 'n2' })));
@@ -180,7 +180,7 @@ describe('blocking queries', () => {
   };
   const flush = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-  test('answers at once without an index and when the result is newer', async () => {
+  test('returns immediately without an index, or if the result is newer', async () => {
     const state = new TestState();
     state.write((tx) => upsertJob(tx, { job: mockJob({ ID: 'web' }) }));
     for (const minIndex of [0]) {
@@ -192,7 +192,7 @@ describe('blocking queries', () => {
     assert.equal(index, 2);
   });
 
-  test('waits for its row, is not woken by others, and answers with the new row', async () => {
+  test('ignores changes to other rows, and returns the new row when its own changes', async () => {
     const state = new TestState();
     state.write((tx) => upsertJob(tx, { job: mockJob({ ID: 'web' }) }));
     let runs = 0;
@@ -222,7 +222,7 @@ describe('blocking queries', () => {
     assert.equal((await answer).value?.ID, 'new');
   });
 
-  test('an index watch sees rows come, change and go', async () => {
+  test('an index watch wakes when rows are added, changed or removed', async () => {
     const state = new TestState();
     const ask = (minIndex: number): Promise<{ index: number; value: number }> =>
       state.store.blockingQuery({
@@ -244,7 +244,7 @@ describe('blocking queries', () => {
     assert.equal((await moved).value, 0);
   });
 
-  test('answers with what there is when the time is up', async () => {
+  test('returns the current result on timeout', async () => {
     const clock = new VirtualClock();
     const state = new TestState(clock);
     state.write((tx) => upsertJob(tx, { job: mockJob({ ID: 'web' }) }));
@@ -257,7 +257,7 @@ describe('blocking queries', () => {
     assert.deepEqual([state.store.watchers, clock.pendingTimers], [0, 0]);
   });
 
-  test('rejects with canceled when the caller gives up, and forgets it', async () => {
+  test('rejects as canceled when the caller aborts, and removes its watch', async () => {
     const clock = new VirtualClock();
     const state = new TestState(clock);
     const abort = new AbortController();
@@ -270,7 +270,7 @@ describe('blocking queries', () => {
     assert.deepEqual([state.store.watchers, clock.pendingTimers], [0, 0]);
   });
 
-  test('a restore answers everybody', async () => {
+  test('a restore wakes all queries', async () => {
     const state = new TestState();
     state.write((tx) => upsertJob(tx, { job: mockJob({ ID: 'web' }) }));
     const answer = state.store.blockingQuery({ minIndex: 900, maxWaitMs: 60_000, run: jobQuery('web') });
@@ -279,7 +279,7 @@ describe('blocking queries', () => {
     assert.deepEqual(await answer, { index: 1, value: undefined });
   });
 
-  test('ten thousand waiters of one row wake together, and cost other writes nothing', async () => {
+  test('ten thousand waiters on one row wake together, and add no cost to other writes', async () => {
     const state = new TestState();
     state.write((tx) => upsertJob(tx, { job: mockJob({ ID: 'web' }) }));
     const answers = Array.from({ length: 10_000 }, () =>
@@ -298,7 +298,7 @@ describe('blocking queries', () => {
 });
 
 describe('waiting for an index', () => {
-  test('resolves with a snapshot that has it', async () => {
+  test('resolves with a snapshot that includes the index', async () => {
     const state = new TestState();
     const waiting = state.store.snapshotAt(2);
     state.write((tx) => tx.put('evals', mockEval({ ID: 'a' })));
@@ -308,7 +308,7 @@ describe('waiting for an index', () => {
     assert.equal(await state.store.snapshotAt(1), state.snapshot);
   });
 
-  test('rejects when the caller gives up', async () => {
+  test('rejects when the caller aborts', async () => {
     const state = new TestState();
     const abort = new AbortController();
     const waiting = state.store.snapshotAt(2, { signal: abort.signal });

@@ -31,17 +31,17 @@ function wakes(watch: WatchSet, ...commits: RowChange[][]): number {
 }
 
 describe('watches', () => {
-  test('of a table wake at any row of it, of another table never', () => {
+  test('on a table wake for any of its rows, and never for another table', () => {
     assert.equal(wakes(new WatchSet().table('evals'), [evalChange('x')]), 1);
     assert.equal(wakes(new WatchSet().table('nodes', 'jobs'), [evalChange('x')]), 0);
   });
 
-  test('of a row wake at that row only, however its id begins', () => {
+  test('on a row wake only for that row, not for IDs with the same prefix', () => {
     assert.equal(wakes(new WatchSet().row('evals', 'x'), [evalChange('x')]), 1);
     assert.equal(wakes(new WatchSet().row('evals', 'x'), [evalChange('xx')], [evalChange('')]), 0);
   });
 
-  test('of an index value wake when a row comes, changes or leaves', () => {
+  test('on an index value wake when a row is added, changed or removed', () => {
     const watch = (): WatchSet => new WatchSet().index('allocs', 'node', 'n1');
     assert.equal(wakes(watch(), [allocChange(undefined, 'n1')]), 1);
     assert.equal(wakes(watch(), [allocChange('n1', 'n1')]), 1);
@@ -50,7 +50,7 @@ describe('watches', () => {
     assert.equal(wakes(watch(), [allocChange('n2', 'n3')]), 0);
   });
 
-  test('of nothing in particular wake at everything', () => {
+  test('with no keys wake on any change', () => {
     assert.equal(wakes(new WatchSet(), [evalChange('x')]), 1);
   });
 
@@ -59,7 +59,7 @@ describe('watches', () => {
     assert.equal(wakes(watch, [evalChange('x'), allocChange('n1', 'n2')], [evalChange('x')]), 1);
   });
 
-  test('a restore wakes all', () => {
+  test('a restore wakes all watches', () => {
     const hub = new WatchHub();
     let count = 0;
     for (const watch of [new WatchSet(), new WatchSet().table('nodes'), new WatchSet().row('jobs', 'x')]) {
@@ -71,7 +71,7 @@ describe('watches', () => {
     assert.deepEqual([count, hub.size], [3, 0]);
   });
 
-  test('one that was canceled is not woken; canceling twice or late does nothing', () => {
+  test('a canceled watch is not woken, and canceling twice or late has no effect', () => {
     const hub = new WatchHub();
     let count = 0;
     const wake = (): void => {
@@ -99,7 +99,7 @@ describe('watches', () => {
     assert.deepEqual([count, hub.size], [3, 1]);
   });
 
-  test('any set of watches and changes: exactly those whose key changed wake, and nothing is left behind', () => {
+  test('for any watches and changes, exactly those whose key changed wake, and none are leaked', () => {
     const id = fc.constantFrom('a', 'b', 'c');
     fc.assert(
       fc.property(fc.array(fc.uniqueArray(id, { minLength: 1 })), fc.array(id), (watched, written) => {
@@ -124,7 +124,7 @@ describe('watches', () => {
   });
 });
 
-test('thousands who wait for the same are woken in turns, each once', async () => {
+test('thousands of waiters on the same key are woken in batches, each once', async () => {
   const hub = new WatchHub();
   const woken: number[] = [];
   const count = 1000;
@@ -140,7 +140,7 @@ test('thousands who wait for the same are woken in turns, each once', async () =
   );
 });
 
-test('watches of what a client should run wake for what a server changed, not for reports', () => {
+test("watches on a client's assigned allocations wake for server changes, but not for client updates", () => {
   const watch = (): WatchSet => new WatchSet().assigned('n1');
   const row = mockAlloc({ ID: 'a', NodeID: 'n1', AllocModifyIndex: 5 });
   const change = (before: RowChange['before'], after: RowChange['after']): RowChange => ({

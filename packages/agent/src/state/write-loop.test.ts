@@ -59,7 +59,7 @@ describe('write loop', () => {
     assert.equal(store.snapshot().evaluation('a')?.ModifyIndex, 1);
   });
 
-  test('it is behind while small writes wait, whatever bulk writes do', async () => {
+  test('isBehind is true while small writes are waiting, regardless of bulk writes', async () => {
     const { loop } = await harness();
     const writes = ['a', 'b'].map((id) => loop.write('large', putEval(id), { bulk: true }));
     assert.equal(loop.isBehind, false);
@@ -83,7 +83,7 @@ describe('write loop', () => {
     assert.equal(store.index, 1);
   });
 
-  test('a commit tells what each operation of the batch did, and keeps those out that wrote nothing', async () => {
+  test('a commit reports the changes of each operation, and omits operations that wrote nothing', async () => {
     const { store, loop } = await harness();
     const seen: string[] = [];
     store.onCommit(({ operations }) => {
@@ -107,7 +107,7 @@ describe('write loop', () => {
     assert.deepEqual([seen, store.index], [['first: - → 1', 'second: 1 → 2'], 1]);
   });
 
-  test('parts of a large write let others go first, and keep their own order', async () => {
+  test('bulk writes yield to other writes, and keep their own order', async () => {
     const { loop } = await harness();
     const order: string[] = [];
     const write = (name: string, bulk: boolean) => loop.write(name, () => order.push(name), { bulk });
@@ -115,7 +115,7 @@ describe('write loop', () => {
     assert.deepEqual(order, ['c', 'd', 'a', 'b']);
   });
 
-  test('a part of a large write has its turn however many others come', async () => {
+  test('other writes do not starve a bulk write', async () => {
     const { loop } = await harness();
     let done = 0;
     const large = loop.write('large', () => done, { bulk: true });
@@ -123,7 +123,7 @@ describe('write loop', () => {
     assert.equal((await large).result, 2_000);
   });
 
-  test('writes of one turn share a batch and its index', async () => {
+  test('writes in the same event loop turn share a batch and its index', async () => {
     const { loop, engine } = await harness();
     const results = await Promise.all(['a', 'b', 'c'].map((id) => loop.write('put', putEval(id))));
     assert.deepEqual(
@@ -133,7 +133,7 @@ describe('write loop', () => {
     assert.equal(engine.commits, 1);
   });
 
-  test('what comes during a commit goes into the next one', async () => {
+  test('writes that arrive during a commit go into the next one', async () => {
     const { loop, engine, store } = await harness();
     engine.hold();
     const first = loop.write('put', putEval('a'));
@@ -149,7 +149,7 @@ describe('write loop', () => {
     assert.deepEqual([engine.commits, store.index], [2, 2]);
   });
 
-  test('an operation sees what earlier ones wrote, also those still being committed', async () => {
+  test('an operation sees earlier writes, including those still being committed', async () => {
     const { loop, engine } = await harness();
     const increment = (tx: Tx): number => {
       const priority = (tx.evaluation('n')?.Priority ?? 0) + 1;
@@ -166,7 +166,7 @@ describe('write loop', () => {
     assert.deepEqual([(await first).result, (await second).result, (await third).result], [1, 2, 3]);
   });
 
-  test('an operation that throws rejects alone and leaves no trace', async () => {
+  test('an operation that throws rejects only its own write, and changes nothing', async () => {
     const { loop, store } = await harness();
     const good = loop.write('good', putEval('a'));
     const bad = loop.write('bad', (tx) => {
@@ -181,7 +181,7 @@ describe('write loop', () => {
     assert.equal(store.snapshot().evaluation('b'), undefined);
   });
 
-  test('a bug in an operation reaches the caller as internal', async () => {
+  test('an unexpected exception in an operation reaches the caller as an internal error', async () => {
     const { loop } = await harness();
     await assert.rejects(
       loop.write('bug', () => {
@@ -198,7 +198,7 @@ describe('write loop', () => {
     assert.deepEqual([index, result, engine.commits, store.index], [1, 'a', 1, 1]);
   });
 
-  test('a failed commit rejects its writes, changes nothing and lets the next ones run again on what is there', async () => {
+  test('a failed commit rejects its writes and changes nothing, and later writes rerun on the committed state', async () => {
     const { loop, engine, store } = await harness();
     await loop.write('put', putEval('base'));
     engine.hold();
@@ -220,7 +220,7 @@ describe('write loop', () => {
     assert.equal(store.index, 2);
   });
 
-  test('an operation that failed on top of a commit that failed runs again', async () => {
+  test('an operation that failed on top of a failed commit is run again', async () => {
     const { loop, engine } = await harness();
     engine.hold();
     const first = loop.write('put', putEval('a'));
@@ -235,7 +235,7 @@ describe('write loop', () => {
     assert.equal((await second).index, 1);
   });
 
-  test('when another server has written, everything is refused and the server steps down', async () => {
+  test('if another server has written, all writes are rejected and the server steps down', async () => {
     const { loop, engine, store, stepsDown } = await harness();
     await loop.write('put', putEval('a'));
     engine.takeOver();
@@ -245,7 +245,7 @@ describe('write loop', () => {
     assert.deepEqual([store.index, stepsDown(), loop.depth], [1, 1, 0]);
   });
 
-  test('more waiting writes than allowed are refused with a limit', async () => {
+  test('writes beyond the queue limit are rejected with a limit error', async () => {
     const { loop, engine } = await harness({ maxQueued: 3 });
     engine.hold();
     const accepted = [loop.write('put', putEval('first'))];
@@ -261,7 +261,7 @@ describe('write loop', () => {
     await loop.write('put', putEval('later'));
   });
 
-  test('a batch is closed at its target, and no batch passes the engine limits', async () => {
+  test("a batch is closed at its target size, and never exceeds the engine's limits", async () => {
     const { loop, engine } = await harness({ targetChanges: 5 }, { maxChanges: 8, maxBytes: 1e6 });
     const three = (name: string) => (tx: Tx) => {
       for (let i = 0; i < 3; i++) tx.put('evals', mockEval({ ID: `${name}${i}` }));
@@ -274,7 +274,7 @@ describe('write loop', () => {
     assert.ok(engine.sizes.every((size) => size <= 8));
   });
 
-  test('a batch is closed before it gets too many bytes', async () => {
+  test('a batch is closed before it exceeds the byte limit', async () => {
     const { loop, engine } = await harness({}, { maxChanges: 100, maxBytes: 20_000 });
     const large = (id: string) => putEval(id, { StatusDescription: 'x'.repeat(8_000) });
     const results = await Promise.all(['a', 'b', 'c'].map((id) => loop.write('large', large(id))));
@@ -285,7 +285,7 @@ describe('write loop', () => {
     assert.equal(engine.commits, 2);
   });
 
-  test('an operation larger than a batch is refused by itself', async () => {
+  test('an operation larger than a batch is rejected without affecting others', async () => {
     const { loop, store } = await harness({}, { maxChanges: 10, maxBytes: 1e6 });
     const small = loop.write('small', putEval('a'));
     const large = loop.write('large', (tx) => {
@@ -300,7 +300,7 @@ describe('write loop', () => {
     assert.equal(store.snapshot().count('evals'), 1);
   });
 
-  test('two registrations of one job get an index each, so that check-and-set tells them apart', async () => {
+  test('two registrations of one job get separate indexes, so that check-and-set can distinguish them', async () => {
     const { loop } = await harness();
     const job = mockJob({ ID: 'web' });
     await loop.write('first', (tx) => upsertJob(tx, { job }));
@@ -315,7 +315,7 @@ describe('write loop', () => {
     );
   });
 
-  test('an operation that defers for ever is an error, not a hang', async () => {
+  test('an operation that defers forever fails instead of hanging', async () => {
     const { loop } = await harness();
     await assert.rejects(
       loop.write('always', (tx) => tx.defer()),
@@ -323,7 +323,7 @@ describe('write loop', () => {
     );
   });
 
-  test('stop waits for what was accepted and refuses the rest', async () => {
+  test('stop waits for accepted writes and rejects the rest', async () => {
     const { loop, engine, store } = await harness();
     engine.hold();
     const writes = [loop.write('put', putEval('a'))];
@@ -338,7 +338,7 @@ describe('write loop', () => {
     await loop.stop();
   });
 
-  test('nothing is committed while paused, and writes that came go on afterwards', async () => {
+  test('nothing is committed while paused, and queued writes continue afterward', async () => {
     const { loop, engine, store } = await harness();
     engine.hold();
     const first = loop.write('put', putEval('a'));
@@ -359,7 +359,7 @@ describe('write loop', () => {
     assert.equal((await later).index, 2);
   });
 
-  test('the loop goes on after paused work that failed', async () => {
+  test('the loop resumes after work done during a pause fails', async () => {
     const { loop } = await harness();
     await assert.rejects(
       loop.pauseWhile(() => Promise.reject(new Error('no'))),
@@ -392,7 +392,7 @@ describe('write loop, any sequence', () => {
     { weight: 1, arbitrary: fc.record({ kind: fc.constant('release' as const), fail: fc.boolean() }) },
   );
 
-  test('is one write after another: sums are exact, the index is dense, the engine holds what the tables hold', async () => {
+  test('is serializable: sums are exact, indexes have no gaps, and the engine matches the tables', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 80, size: 'max' }), async (steps) => {
         const { loop, engine, store } = await harness({ targetChanges: 2 });

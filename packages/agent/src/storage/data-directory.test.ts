@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { systemRandom } from '#base';
 import { loadServerId, storeNodeId } from './data-directory.ts';
 
-test('an agent takes the ID that it is given, once', async (t) => {
+test('an agent stores the first ID that it is given, and keeps it', async (t) => {
   const dataDir = await mkdtemp(join(tmpdir(), 'serai-node-id-'));
   t.after(() => rm(dataDir, { recursive: true, force: true }));
   const [first, second] = [systemRandom.uuid(), systemRandom.uuid()];
@@ -17,7 +17,7 @@ test('an agent takes the ID that it is given, once', async (t) => {
   assert.equal(await storeNodeId({ dataDir, isServer: true }, second), first);
 });
 
-test('an id file that a power loss left empty is replaced, but other content is refused', async (t) => {
+test('an ID file left empty by a power loss is replaced, but other invalid content is rejected', async (t) => {
   const dataDir = await mkdtemp(join(tmpdir(), 'serai-node-id-'));
   t.after(() => rm(dataDir, { recursive: true, force: true }));
   const serverDir = join(dataDir, 'server');

@@ -24,7 +24,7 @@ test('both architectures have a prebuilt helper that can be executed and is smal
   }
 });
 
-test('a helper that lost its permission is copied once to where it can have it', async (t) => {
+test('a helper that is not executable is copied once to the cache directory and made executable', async (t) => {
   const options = { ...directories(t), platform: 'linux', arch: 'x64' };
   writeFileSync(join(options.nativeDir, 'prebuilt', 'serai-supervisor-x64'), 'program', { mode: 0o644 });
   const path = await locateHelper(options);
@@ -35,7 +35,7 @@ test('a helper that lost its permission is copied once to where it can have it',
   assert.equal(statSync(path).ino, ino);
 });
 
-test('other systems are refused by name', async (t) => {
+test('an unsupported operating system is rejected and named in the error', async (t) => {
   await assert.rejects(
     locateHelper({ ...directories(t), platform: 'darwin', arch: 'arm64' }),
     (error: unknown) =>
@@ -43,7 +43,7 @@ test('other systems are refused by name', async (t) => {
   );
 });
 
-test('an architecture without a helper and without a way to compile it is told what to do', async (t) => {
+test('without a prebuilt helper or a working compiler, the error explains the fix', async (t) => {
   const options = { ...directories(t), platform: 'linux', arch: 'riscv64' };
   writeFileSync(join(options.nativeDir, 'supervisor.c'), '#error "does not compile"');
   for (const name of ['sys.h', 'session.h', 'container.h', 'datagrams.h', 'launcher.h'])
@@ -59,7 +59,7 @@ test('an architecture without a helper and without a way to compile it is told w
   });
 });
 
-test('an installation without helpers and sources is told where it looked', async (t) => {
+test('without a helper or its source, the error names the directory that was searched', async (t) => {
   const options = { ...directories(t), platform: 'linux', arch: 'riscv64' };
   await assert.rejects(locateHelper(options), /neither a supervisor for riscv64 nor its source in .*native$/);
 });

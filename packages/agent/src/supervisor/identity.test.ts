@@ -21,7 +21,7 @@ many:x:44:root,web
 bad:x:abc:web
 `;
 
-test('a name gives numbers, home and all groups with the primary one first', () => {
+test('a user name resolves to its IDs, home directory and groups, with the primary group first', () => {
   assert.deepEqual(resolveIdentity('web', passwd, group), {
     name: 'web',
     uid: 1000,
@@ -33,12 +33,12 @@ test('a name gives numbers, home and all groups with the primary one first', () 
   assert.equal(resolveIdentity('nohome', passwd, group).home, '/');
 });
 
-test('a number is a name first, then an id', () => {
+test('a numeric user is looked up first as a name, then as a UID', () => {
   assert.equal(resolveIdentity('1000', passwd, group).uid, 2000);
   assert.equal(resolveIdentity('3000', passwd, group).name, 'nohome');
 });
 
-test('who is not there is named in the error', () => {
+test('an unknown user is named in the error', () => {
   for (const user of ['nobody-here', '', '424242', 'broken', ':', 'web\nroot'])
     assert.throws(
       () => resolveIdentity(user, passwd, group),
@@ -47,7 +47,7 @@ test('who is not there is named in the error', () => {
     );
 });
 
-test('no text of these files makes anybody root who is not', () => {
+test('no passwd or group content resolves to UID 0 unless it has such an entry', () => {
   fc.assert(
     fc.property(fc.string(), fc.string(), fc.string(), (user, passwdText, groupText) => {
       try {
@@ -61,6 +61,6 @@ test('no text of these files makes anybody root who is not', () => {
   );
 });
 
-test('root is known on this machine', async () => {
+test('root resolves to UID 0 on this machine', async () => {
   assert.equal((await lookUpIdentity('root')).uid, 0);
 });

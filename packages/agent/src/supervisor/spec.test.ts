@@ -37,7 +37,7 @@ function refuses(change: Partial<LaunchSpec>, pattern: RegExp): void {
 
 const logs = { root: '/alloc', path: 'alloc/logs', name: 'web', maxFiles: 3, maxFileBytes: 1024 };
 
-test('every part of a specification has its letter', () => {
+test('every field of a launch specification is encoded with its one-letter tag', () => {
   const spec: LaunchSpec = {
     ...base,
     args: ['true', '', '-x'],
@@ -75,7 +75,7 @@ test('every part of a specification has its letter', () => {
   ]);
 });
 
-test('what can not be said to a process is refused', () => {
+test('invalid commands, paths, arguments and environment variables are rejected', () => {
   refuses({ command: 'true' }, /command "true" must be an absolute path/);
   refuses({ workDir: '' }, /working directory/);
   refuses({ stateDir: 'x' }, /state directory/);
@@ -88,7 +88,7 @@ test('what can not be said to a process is refused', () => {
   refuses({ args: ['x'.repeat(maxSpecBytes)] }, /more than/);
 });
 
-test('log files stay where they belong', () => {
+test('unsafe log paths and names, and invalid log limits, are rejected', () => {
   for (const path of ['', '/abs', 'a//b', '../x', 'a/../b', 'a/.', 'a/'])
     refuses({ logs: { ...logs, path } }, /must be a plain relative path/);
   for (const name of ['', 'a/b', 'x'.repeat(201), 'é'.repeat(101)])
@@ -100,7 +100,7 @@ test('log files stay where they belong', () => {
     refuses({ logs: { ...logs, maxFileBytes } }, /size of log files/);
 });
 
-test('arguments and environment survive as they are, or are refused', () => {
+test('arguments and environment variables are encoded unchanged or rejected', () => {
   const text = fc.string({ unit: 'grapheme', maxLength: 20 });
   fc.assert(
     fc.property(fc.array(text, { minLength: 1 }), fc.dictionary(text, text), (args, env) => {
@@ -123,7 +123,7 @@ test('arguments and environment survive as they are, or are refused', () => {
   );
 });
 
-test('a session says whether it has a terminal, and how large', () => {
+test('an encoded session specifies whether it has a terminal, and its size', () => {
   const { stateDir: _, ...program } = base;
   assert.deepEqual(fieldsOf(encodeSession(program)), ['xp', 'c/bin/true', 'd/work', 'atrue']);
   const terminal = { rows: 24, columns: 80 };
@@ -140,7 +140,7 @@ test('a session says whether it has a terminal, and how large', () => {
   assert.throws(() => encodeSession({ ...program, args: ['a\0b'] }), /NUL byte/);
 });
 
-test('a terminal has a size that the kernel takes', () => {
+test('a terminal size is clamped to the range that the kernel accepts', () => {
   fc.assert(
     fc.property(fc.oneof(fc.integer(), fc.double(), fc.constant(Number.NaN)), (cells) => {
       const side = clampTerminalSize(cells);

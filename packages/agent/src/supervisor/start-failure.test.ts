@@ -18,7 +18,7 @@ const spec: LaunchSpec = {
 };
 const { ENOENT, EACCES, EPERM, EAGAIN, ENOTDIR, EIO, ENOEXEC, E2BIG, ELOOP } = constants.errno;
 
-test('each step is told in words, with what it was about', () => {
+test('each failed start step has a readable message that names its subject', () => {
   const cases: readonly [string, number, string, RegExp][] = [
     ['exec', ENOENT, 'invalid', /^can't execute "\/opt\/tool": it does not exist, or the interpreter/],
     ['exec', EACCES, 'invalid', /permission denied \(is it an executable file/],
@@ -53,7 +53,7 @@ test('each step is told in words, with what it was about', () => {
   }
 });
 
-test('a machine that is short of something is no verdict on the task: another try may succeed', () => {
+test('resource exhaustion on the host is a retryable limit error', () => {
   const { ENOMEM, EMFILE, ENFILE, ENOSPC } = constants.errno;
   for (const step of ['fork', 'exec', 'output', 'state', 'user', 'helper'])
     for (const errno of [EAGAIN, ENOMEM, EMFILE, ENFILE, ENOSPC])

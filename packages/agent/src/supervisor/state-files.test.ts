@@ -8,7 +8,7 @@ import { decodeStatus, parseExitRecord, parseProcessRecord } from './state-files
 const pidText = 'pid=12\nstart=345\nsupervisor=11\nsupervisor_start=344\nboot=abc-def\n';
 const exitText = 'status=256\nmaxrss_kb=1000\nuser_us=1500\nsystem_us=2500\ndropped_log_bytes=0\n';
 
-test('whole records are read', () => {
+test('complete records are parsed', () => {
   assert.deepEqual(parseProcessRecord(pidText), {
     pid: 12,
     startTicks: 345,
@@ -31,18 +31,18 @@ test('a task may have a cgroup', () => {
   assert.equal(parseProcessRecord(`${pidText}cgroup=../x\n`)?.cgroup, undefined);
 });
 
-test('a record that is cut anywhere is no record', () => {
+test('a record that is truncated at any point is not parsed', () => {
   for (let length = 0; length < pidText.length; length++)
     assert.equal(parseProcessRecord(pidText.slice(0, length)), undefined, `${length}`);
   for (let length = 0; length < exitText.length; length++)
     assert.equal(parseExitRecord(exitText.slice(0, length)), undefined, `${length}`);
 });
 
-test('the reserved space of an exit file that was never written is no record', () => {
+test('the preallocated space of an unwritten exit file is not parsed as a record', () => {
   assert.equal(parseExitRecord('\n'.repeat(256)), undefined);
 });
 
-test('damaged text never throws', () => {
+test('parsing corrupt content never throws', () => {
   fc.assert(
     fc.property(fc.string(), fc.nat(200), (text, at) => {
       parseProcessRecord(text);
@@ -56,7 +56,7 @@ test('damaged text never throws', () => {
   assert.equal(parseExitRecord(exitText.replace('256', '0x10')), undefined);
 });
 
-test('exit codes and signals are told apart', () => {
+test('exit codes and signals are distinguished', () => {
   assert.deepEqual(decodeStatus(0), { exitCode: 0, signal: 0 });
   assert.deepEqual(decodeStatus(256), { exitCode: 1, signal: 0 });
   assert.deepEqual(decodeStatus(137 << 8), { exitCode: 137, signal: 0 });

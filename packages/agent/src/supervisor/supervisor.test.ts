@@ -44,12 +44,12 @@ async function failsWith(code: ErrorCode, work: Promise<unknown>, pattern: RegEx
   });
 }
 
-test('a helper that ends without a word is an error', async (t) => {
+test('a helper that exits without a response is an error', async (t) => {
   const { supervisor, spec } = withHelper(t, 'exit 3');
   await failsWith('unavailable', supervisor.launch(spec), /exited without a reply/);
 });
 
-test('a helper that is not there is an error', async (t) => {
+test('a missing helper is an error', async (t) => {
   const { spec, clock, stateDir } = withHelper(t, '');
   const options = { cacheDir: stateDir, helperPath: '/no/such/helper', cgroupRoot: 'none' };
   await failsWith(
@@ -59,7 +59,7 @@ test('a helper that is not there is an error', async (t) => {
   );
 });
 
-test('an answer that makes no sense is an error', async (t) => {
+test('a malformed response is an error', async (t) => {
   for (const answer of ['hello', 'ok 1 2 3', 'ok a b c d', 'error exec', 'ok 1 2 3 4 5'])
     await failsWith(
       'internal',
@@ -68,12 +68,12 @@ test('an answer that makes no sense is an error', async (t) => {
     );
 });
 
-test('a reported failure is the error of the launch', async (t) => {
+test('a failure that the helper reports becomes the launch error', async (t) => {
   const { supervisor, spec } = withHelper(t, 'head -c 8 > /dev/null; echo "error exec 2"');
   await failsWith('invalid', supervisor.launch(spec), /can't execute "\/bin\/true": it does not exist/);
 });
 
-test('a helper that never answers is killed after the time a start may take', async (t) => {
+test('a helper that never responds is killed after the start timeout', async (t) => {
   const { supervisor, spec, clock } = withHelper(t, 'exec cat > /dev/null');
   const launch = supervisor.launch(spec);
   launch.catch(() => {});
@@ -82,7 +82,7 @@ test('a helper that never answers is killed after the time a start may take', as
   await failsWith('timeout', launch, /did not start within 30 s/);
 });
 
-test('nothing can be attached to where nothing is, or where the record is damaged', async (t) => {
+test('attaching fails if the state directory is missing or its record is corrupt', async (t) => {
   const { supervisor, stateDir } = withHelper(t, '');
   await failsWith('not-found', supervisor.attach(stateDir), /state directory is gone/);
   mkdirSync(stateDir);
@@ -92,7 +92,7 @@ test('nothing can be attached to where nothing is, or where the record is damage
 
 const oldBoot = 'pid=1\nstart=1\nsupervisor=1\nsupervisor_start=1\nboot=another-boot\n';
 
-test('a task of an earlier boot has an unknown end, and no process of this boot is touched for it', async (t) => {
+test('a task from an earlier boot has an unknown exit status, and no current process is signaled for it', async (t) => {
   const { supervisor, stateDir } = withHelper(t, '');
   mkdirSync(stateDir);
   writeFileSync(join(stateDir, 'pid'), oldBoot);
@@ -111,7 +111,7 @@ test('a task of an earlier boot has an unknown end, and no process of this boot 
   assert.deepEqual(await task.usage(), { processes: [], rssBytes: 0, userMs: 0, systemMs: 0 });
 });
 
-test('an exit that was recorded is told, however long ago it was', async (t) => {
+test('a recorded exit status is reported, even from an earlier boot', async (t) => {
   const { supervisor, stateDir } = withHelper(t, '');
   mkdirSync(stateDir);
   writeFileSync(join(stateDir, 'pid'), oldBoot);

@@ -20,7 +20,7 @@ const read = (value: string, startMs: number, endMs: number): RegisterOperation 
   by: 'b',
 });
 
-describe('a history of a register', () => {
+describe('linearizability of a register history', () => {
   const cases: readonly [name: string, fine: boolean, history: readonly RegisterOperation[]][] = [
     ['nothing happened', true, []],
     [
@@ -50,7 +50,7 @@ describe('a history of a register', () => {
     });
   }
 
-  test('of a real register always has an order, however calls overlap', () => {
+  test('the history of a real register is always linearizable, however calls overlap', () => {
     const step = fc.record({
       isWrite: fc.boolean(),
       early: fc.integer({ min: 0, max: 5 }),

@@ -47,7 +47,7 @@ test('every command has a help text that names each of its flags', async () => {
   }
 });
 
-test('help texts fit into 80 columns', async () => {
+test('help texts fit in 80 columns', async () => {
   const wide: string[] = [];
   for (const { name } of commandTable) {
     const { ui } = await help(name, '-help');
@@ -56,7 +56,7 @@ test('help texts fit into 80 columns', async () => {
   assert.deepEqual(wide, []);
 });
 
-test('a sentence for each flag, and for each command', async () => {
+test('every command and flag has a well-formed help sentence', async () => {
   const wrong: string[] = [];
   for (const { name, synopsis, load } of commandTable) {
     const command = await load();
@@ -68,7 +68,7 @@ test('a sentence for each flag, and for each command', async () => {
   assert.deepEqual(wrong, []);
 });
 
-test('each command and each flag that is shown stands in the reference', async () => {
+test('every command and visible flag is in the reference', async () => {
   const page = referenceText('cli');
   const sections = new Map(page.split(/^## /m).map((text) => [text.split('\n', 1)[0] ?? '', text]));
   for (const { name, load } of commandTable) {
@@ -84,7 +84,7 @@ test('each command and each flag that is shown stands in the reference', async (
   }
 });
 
-test('no page promises a code that the program does not use', async () => {
+test('the CLI reference lists exactly the exit codes that the binary uses', async () => {
   const page = referenceText('cli');
   const codes = [...page.matchAll(/^\| (\d+) \|/gm)].map((match) => Number(match[1]));
   assert.deepEqual(codes, [0, 1, 2, 127, 255]);

@@ -15,7 +15,7 @@ test('no two pages have the same path on the site', () => {
   assert.equal(sitePath('docs/README.md'), 'index.md');
 });
 
-test('links follow the layout of the site, and code stays as it is', () => {
+test("links are rewritten for the site's layout, and code is left unchanged", () => {
   const page = (text: string) =>
     sitePage('docs/guides/a.md', text, (path) => (path === 'docs/adr' ? 'docs/adr/README.md' : path));
   const expected = {
@@ -44,6 +44,6 @@ test('the sidebar follows the headings and tables of the index', () => {
   ]);
 });
 
-test('the lockfile of the site names no registry', () => {
+test("the site's lockfile names no registry", () => {
   assert.doesNotMatch(readFileSync(join(root, 'docs/site/package-lock.json'), 'utf8'), /"resolved"/);
 });

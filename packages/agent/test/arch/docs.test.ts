@@ -36,7 +36,7 @@ const must = [
   'examples/README.md',
 ];
 
-test('the pages that a project has are there', () => {
+test('the standard project pages exist', () => {
   assert.deepEqual(
     must.filter((path) => !existsSync(join(root, path))),
     [],
@@ -120,7 +120,7 @@ async function problemOf(words: readonly string[]): Promise<string | undefined> 
   }
 }
 
-test('problemOf knows right from wrong', async () => {
+test('problemOf accepts valid commands and reports invalid ones', async () => {
   assert.equal(await problemOf(['job', 'run', '-var', 'a=b', 'x.nomad.hcl']), undefined);
   assert.equal(await problemOf(['jbo', 'run']), 'no such command');
   assert.equal(await problemOf(['job', 'rnu']), 'no such subcommand');

@@ -6,7 +6,7 @@ import { dirname } from 'node:path';
 import { test } from 'node:test';
 import { resolveRelative, sources } from './sources.ts';
 
-test('no two folders import each other', () => {
+test('no two directories import each other', () => {
   const edges = new Map<string, Set<string>>();
   for (const { path, isTest, imports } of sources()) {
     if (isTest) continue;

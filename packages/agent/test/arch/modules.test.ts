@@ -13,7 +13,7 @@ const leastSources = 100;
 const importsOf = (source: Source): string[] =>
   source.imports.filter((i) => i.specifier.startsWith('#')).map((i) => i.specifier.slice(1));
 
-test('the scan sees the whole tree', () => {
+test('the scan covers the whole source tree', () => {
   assert.ok(sources().length >= leastSources, `scanned only ${sources().length} files`);
   const modules = new Set(sources().map((s) => s.module));
   for (const name of [
@@ -41,7 +41,7 @@ test('the scan sees the whole tree', () => {
   );
 });
 
-test('every folder of src is a module of the table', () => {
+test('every directory in src is a module in the table', () => {
   const unknown = [...new Set(sources().map((s) => s.module))].filter((name) => !(name in moduleTable));
   assert.deepEqual(unknown, []);
 });
@@ -90,7 +90,7 @@ test('another module is reached only through its index', () => {
   assert.deepEqual(wrong, []);
 });
 
-test('tests alone import the testing module', () => {
+test('only tests import the testing module', () => {
   const wrong = sources().filter((s) => !s.isTest && importsOf(s).includes('testing'));
   assert.deepEqual(
     wrong.map((s) => s.path),

@@ -17,7 +17,7 @@ import { root, sources } from './sources.ts';
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
 for (const path of Object.keys(generatedPages)) {
-  test(`${path} says what the code says`, () => {
+  test(`${path} is up to date with the code`, () => {
     assert.ok(read(path) === generatedPage(path), `${path} is out of date: run "npm run docs"`);
   });
 }
@@ -31,7 +31,7 @@ test(`${commandPagesDirectory} has an up-to-date page for each command, and no o
   assert.deepEqual(stale, [], 'run "npm run docs"');
 });
 
-test('every limit says what it means', () => {
+test('every limit has a comment', () => {
   const limits = findLimits();
   assert.ok(limits.length >= 100, `found only ${limits.length} limits`);
   const silent = limits
@@ -40,7 +40,7 @@ test('every limit says what it means', () => {
   assert.deepEqual(silent, []);
 });
 
-test('limits are found with value and comment, in objects too', () => {
+test('limits are extracted with their value and comment, including inside objects', () => {
   const text = `
 /** Things kept.
  * More: an error. */
@@ -67,7 +67,7 @@ const maxCalls = { read: 10, write: 5 } as const;
   );
 });
 
-test('every configuration key that is acted on has its meaning, and no other key has a note', () => {
+test('every configuration key that has an effect is documented, and no other key has a note', () => {
   const acted = configurationRows().filter(({ use }) => use !== 'no');
   assert.ok(acted.length >= 60, `found only ${acted.length} keys`);
   assert.deepEqual(
@@ -81,7 +81,7 @@ test('every configuration key that is acted on has its meaning, and no other key
   );
 });
 
-test('a key that is said to have no effect has none', () => {
+test('keys that are documented as having no effect are unused', () => {
   const rows = configurationRows();
   for (const key of Object.keys(withoutEffect))
     assert.equal(rows.find((row) => row.key === key)?.use, 'no', `${key}: take it out of withoutEffect`);
@@ -118,7 +118,7 @@ test('docs/reference/metrics.md lists the metrics of the code', () => {
   assert.deepEqual([...shown].sort(), [...metricsInCode()].sort());
 });
 
-test('numbers are shown as people read them', () => {
+test('sizes, durations and tables are formatted for readers', () => {
   assert.equal(bytesText(4 * 1024 * 1024), '4 MiB');
   assert.equal(bytesText(1500), '1,500 bytes');
   assert.equal(durationText(60_000), '1 min');

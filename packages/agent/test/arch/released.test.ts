@@ -22,7 +22,7 @@ if (process.env['RECORD_RELEASE'] === '1') {
 const versions = readdirSync(released).filter((name) => existsSync(join(released, name, 'names.txt')));
 
 for (const version of versions) {
-  test(`what ${version} offered by name is still there`, () => {
+  test(`every public name of ${version} still exists`, () => {
     const names = readFileSync(join(released, version, 'names.txt'), 'utf8')
       .trimEnd()
       .split('\n');
@@ -36,7 +36,7 @@ for (const version of versions) {
   });
 }
 
-test('the pages name the files of this version', () => {
+test('the docs refer to the release files of the current version', () => {
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   const named = pages().flatMap(({ path, text }) =>
     [...text.matchAll(/\bserai[-_:](\d+\.\d+\.\d+)/g)].map(([, found]) => `${path}: ${found}`),
@@ -48,7 +48,7 @@ test('the pages name the files of this version', () => {
   );
 });
 
-test('the first release has its list, and each kind of name is in it', () => {
+test('the first release has a name list, and the current list covers each kind of name', () => {
   assert.ok(versions.includes('0.1.0'));
   const known = [
     'cli job run: -detach',

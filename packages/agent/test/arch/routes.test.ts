@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import * as api from '@serai/api';
 import { root } from './sources.ts';
 
-test('the method that a route names is called where the route is handled', () => {
+test("the RPC method that a route declares is referenced by the route's handler file", () => {
   const sources = globSync('packages/agent/src/http/routes/**/*.ts', { cwd: root }).map((path) =>
     readFileSync(join(root, path), 'utf8'),
   );

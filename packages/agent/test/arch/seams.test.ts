@@ -67,7 +67,7 @@ class Copy {
   }
 }
 
-test('a task hook, a driver and a detector: one file and one line each', (t) => {
+test('adding a task hook, a driver or a detector takes one file and one line each', (t) => {
   const copy = new Copy(t);
   copy.add({
     file: 'client/task-runner/hooks/greeting.ts',

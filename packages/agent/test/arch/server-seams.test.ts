@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { changeSources } from './changed-sources.ts';
 
-test('a rule that jobs must keep', async () => {
+test('an admission rule can be added with one file and one list entry', async () => {
   const sources = changeSources();
   sources.add(
     'server/admission/rules/owner.ts',
@@ -35,7 +35,7 @@ test('a rule that jobs must keep', async () => {
   ]);
 });
 
-test('an API with a dialect, on a port of its own', async () => {
+test('an HTTP API with its own dialect can be added on a separate port', async () => {
   const sources = changeSources();
   sources.add(
     'agent/build/catalog-port.ts',

@@ -13,7 +13,7 @@ const maxTestLines = 800;
 const codeLines = (code: string): number => code.split('\n').filter((line) => line.trim() !== '').length;
 const lineOf = (text: string, index: number): number => text.slice(0, index).split('\n').length;
 
-test('source files stay small', () => {
+test('source files are within the line limit', () => {
   const wrong = sources()
     .filter((s) => !/^\/\/ size: \S/m.test(s.text))
     .map((s) => ({ path: s.path, lines: codeLines(s.code), limit: s.isTest ? maxTestLines : maxSourceLines }))
@@ -21,7 +21,7 @@ test('source files stay small', () => {
   assert.deepEqual(wrong, []);
 });
 
-test('every file carries the licence line', () => {
+test('every file has the license header', () => {
   const wrong = sources().filter((s) => !s.text.startsWith('// SPDX-License-Identifier: MPL-2.0\n'));
   assert.deepEqual(
     wrong.map((s) => s.path),
@@ -29,7 +29,7 @@ test('every file carries the licence line', () => {
   );
 });
 
-test('each module says what it is, and its index holds only exports', () => {
+test("each module's index has a header comment and contains only exports", () => {
   const wrong: string[] = [];
   for (const source of sources()) {
     const parts = source.path.split('/');
@@ -74,7 +74,7 @@ const bans: readonly Ban[] = [
   { what: 'left-over mark', pattern: /\b(TODO|FIXME|XXX)\b/g, except: [] },
 ];
 
-test('banned calls stay out', () => {
+test('source files contain no banned calls', () => {
   const wrong: string[] = [];
   for (const source of sources()) {
     if (source.isTest) continue;
@@ -137,7 +137,7 @@ test('only the listed files rename; all others replace files with writeFileAtomi
   assert.deepEqual(found.map((source) => source.path).sort(), Object.keys(renamers).sort());
 });
 
-test('file names are kebab-case nouns, none is a dumping ground', () => {
+test('file names are kebab-case, and none is generic such as utils or helpers', () => {
   const wrong = sources()
     .map((s) => s.path)
     .filter((path) => {
@@ -150,7 +150,7 @@ test('file names are kebab-case nouns, none is a dumping ground', () => {
   assert.deepEqual(wrong, []);
 });
 
-test('no file names a registry host or a path of a machine', () => {
+test('no file contains a registry host or a machine-specific path', () => {
   const files = globSync('{*.md,*.json,docs/**/*.md,scripts/*,packages/*/{src,test}/**/*.{ts,tsx,json,md}}', {
     cwd: root,
   }).filter((file) => statSync(join(root, file)).isFile());

@@ -9,7 +9,7 @@ import { root } from './sources.ts';
 
 test('a name pattern selects tests in every file, and does not match file names', async () => {
   const files = ['body/body', 'eval/template'].map((name) => `packages/agent/src/hcl/${name}.test.ts`);
-  const pattern = '^labels are counted$|^heredocs keep their lines|template\\.test';
+  const pattern = '^missing and extra block labels are reported$|^heredocs keep their lines|template\\.test';
   // With NODE_TEST_CONTEXT, Node would refuse to run tests from within a test.
   const env = { ...process.env, INIT_CWD: root, NODE_TEST_CONTEXT: undefined };
   const args = ['scripts/test.ts', '--no-install', '--test-name-pattern', pattern, ...files];

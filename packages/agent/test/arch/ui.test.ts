@@ -34,7 +34,7 @@ const sources: readonly UiSource[] = globSync('**/*.{ts,tsx}', { cwd: uiRoot })
   });
 const product = sources.filter(({ path }) => !path.endsWith('.test.ts'));
 
-test('the scan sees the web UI', () => assert.ok(product.length > 30, `scanned ${product.length} files`));
+test('the scan covers the web UI', () => assert.ok(product.length > 30, `scanned ${product.length} files`));
 
 /** Each layer may import those before it, and itself. */
 const layers: readonly (readonly string[])[] = [
@@ -50,7 +50,7 @@ const layers: readonly (readonly string[])[] = [
 const layerOf = (path: string): number =>
   layers.findIndex((names) => names.includes(path.split('/')[0] ?? ''));
 
-test('layers import only what lies below them', () => {
+test('layers import only from lower layers', () => {
   const wrong = product.flatMap(({ path, imports }) =>
     imports
       .filter((to) => {
@@ -66,7 +66,7 @@ test('layers import only what lies below them', () => {
   );
 });
 
-test('areas of pages do not know each other', () => {
+test('page areas do not import each other', () => {
   const areaOf = (path: string): string => path.split('/').slice(0, 2).join('/');
   const wrong = product
     .filter(({ path }) => /^pages\/[^/]+\//.test(path))
@@ -78,7 +78,7 @@ test('areas of pages do not know each other', () => {
   assert.deepEqual(wrong, []);
 });
 
-test('source files stay small', () => {
+test('source files are within the line limit', () => {
   const lines = (code: string): number => code.split('\n').filter((line) => line.trim() !== '').length;
   const large = sources.filter(({ code, text }) => lines(code) > 400 && !/^\/\/ size: \S/m.test(text));
   assert.deepEqual(
@@ -87,7 +87,7 @@ test('source files stay small', () => {
   );
 });
 
-test('every file carries the licence line and a kebab-case name', () => {
+test('every file has the license header and a kebab-case name', () => {
   const wrong = sources.filter(
     ({ path, text }) =>
       !text.startsWith('// SPDX-License-Identifier: MPL-2.0\n') ||
@@ -120,7 +120,7 @@ const bans: readonly Ban[] = [
   { what: 'left-over mark', pattern: /\b(TODO|FIXME|XXX)\b/ },
 ];
 
-test('banned things stay out', () => {
+test('source files contain no banned patterns', () => {
   const wrong = product.flatMap(({ path, code }) =>
     bans
       .filter(({ pattern, except }) => !except?.includes(path) && pattern.test(code))

@@ -66,7 +66,7 @@ function commits(fixture: EngineFixture): void {
     assert.equal(await engine.committedIndex(), 0);
   });
 
-  test('a commit writes, replaces and deletes rows and moves the index by one', async (t) => {
+  test('a commit writes, replaces and deletes rows and increments the index by one', async (t) => {
     const engine = await fixture.create(t);
     await commit(engine, put('a/1', 'one'), put('a/2', 'two'));
     await commit(engine, put('a/1', 'eins'), drop('a/2'), put('b\0ä/€', 'three'));
@@ -80,13 +80,13 @@ function commits(fixture: EngineFixture): void {
     assert.deepEqual(await rowsOf(engine), { index: 1, rows: { empty: '' } });
   });
 
-  test('the last change of a key in a batch counts', async (t) => {
+  test('the last change to a key in a batch wins', async (t) => {
     const engine = await fixture.create(t);
     await commit(engine, put('a', '1'), put('a', '2'), put('b', '1'), drop('b'));
     assert.deepEqual(await rowsOf(engine), { index: 1, rows: { a: '2' } });
   });
 
-  test('a commit that expects another index is fenced and writes nothing', async (t) => {
+  test('a commit with the wrong expected index is fenced and writes nothing', async (t) => {
     const engine = await fixture.create(t);
     await commit(engine, put('a', '1'));
     for (const expect of [0, 2, 17]) {
@@ -96,13 +96,13 @@ function commits(fixture: EngineFixture): void {
     assert.deepEqual(await rowsOf(engine), { index: 1, rows: { a: '1' } });
   });
 
-  test('an index that does not follow the expected one is refused', async (t) => {
+  test('an index that does not follow the expected one is rejected', async (t) => {
     const engine = await fixture.create(t);
     await assert.rejects(engine.commit({ expect: 0, index: 2, changes: [] }), { code: 'internal' });
     assert.equal(await engine.committedIndex(), 0);
   });
 
-  test('a batch over the limits is refused and the engine goes on', async (t) => {
+  test('a batch over the limits is rejected and the engine stays usable', async (t) => {
     const engine = await fixture.create(t);
     const tooMany = Array.from({ length: engine.limits.maxChanges + 1 }, (_, i) => put(`k${i}`, ''));
     await assert.rejects(engine.commit({ expect: 0, index: 1, changes: tooMany }), { code: 'limit' });
@@ -112,14 +112,14 @@ function commits(fixture: EngineFixture): void {
     assert.deepEqual(await rowsOf(engine), { index: 1, rows: { a: '1' } });
   });
 
-  test('a batch at the limits is taken', async (t) => {
+  test('a batch at the limits is accepted', async (t) => {
     const engine = await fixture.create(t);
     const many = Array.from({ length: engine.limits.maxChanges }, (_, i) => put(`k${i}`, 'x'));
     await commit(engine, ...many);
     assert.equal(Object.keys((await rowsOf(engine)).rows).length, many.length);
   });
 
-  test('what open reads stays the same while commits go on', async (t) => {
+  test('the rows returned by open are unaffected by later commits', async (t) => {
     const engine = await fixture.create(t);
     await commit(engine, put('a', '1'), put('b', '1'));
     const { index, rows } = await engine.open();
@@ -131,7 +131,7 @@ function commits(fixture: EngineFixture): void {
 }
 
 function streams(fixture: EngineFixture): void {
-  test('follow gives every batch after an index, in order, own commits included', async (t) => {
+  test("follow yields every batch after an index in order, including the engine's own commits", async (t) => {
     const engine = await fixture.create(t);
     await commit(engine, put('a', '1'));
     const following = take(engine.follow(0), 3);
@@ -161,7 +161,7 @@ function streams(fixture: EngineFixture): void {
     );
   });
 
-  test('follow ends with its signal and with the engine', async (t) => {
+  test('follow stops when its signal aborts or the engine closes', async (t) => {
     const engine = await fixture.create(t);
     const abort = new AbortController();
     const aborted = take(engine.follow(0, abort.signal), 1);
@@ -183,7 +183,7 @@ function streams(fixture: EngineFixture): void {
     assert.equal(roles.at(-1), 'leader');
   });
 
-  test('a closed engine refuses work', async (t) => {
+  test('a closed engine rejects operations', async (t) => {
     const engine = await fixture.create(t);
     await engine.close();
     await assert.rejects(engine.commit({ expect: 0, index: 1, changes: [] }), { code: 'unavailable' });
@@ -208,7 +208,7 @@ function snapshots(fixture: EngineFixture): void {
     assert.deepEqual(await rowsOf(target), { index: 7, rows: { b: '2', c: '3' } });
   });
 
-  test('the index never falls: restoring a newer snapshot continues after it', async (t) => {
+  test('the index never decreases: restoring a newer snapshot continues from its index', async (t) => {
     const source = await fixture.create(t);
     for (let i = 0; i < 9; i++) await commit(source, put('a', String(i)));
     const content = await contentOf(source.snapshot());
@@ -217,7 +217,7 @@ function snapshots(fixture: EngineFixture): void {
     assert.deepEqual(await rowsOf(target), { index: 10, rows: { a: '8' } });
   });
 
-  test('a snapshot shows one index while commits go on', async (t) => {
+  test('a snapshot is consistent at one index during concurrent commits', async (t) => {
     const engine = await fixture.create(t);
     await commit(engine, put('a', '1'));
     const stream = engine.snapshot();
@@ -228,7 +228,7 @@ function snapshots(fixture: EngineFixture): void {
     assert.deepEqual({ index, values }, { index: 1, values: ['1'] });
   });
 
-  test('a snapshot may arrive in pieces of any size', async (t) => {
+  test('a snapshot can be restored from chunks of any size', async (t) => {
     const engine = await fixture.create(t);
     await commit(engine, put('a', '1'.repeat(3000)), put('b', '2'));
     const content = await contentOf(engine.snapshot());
@@ -239,7 +239,7 @@ function snapshots(fixture: EngineFixture): void {
     assert.deepEqual((await rowsOf(engine)).rows, { a: '1'.repeat(3000), b: '2' });
   });
 
-  test('a damaged snapshot is refused and nothing changes', async (t) => {
+  test('a corrupt snapshot is rejected and nothing changes', async (t) => {
     const engine = await fixture.create(t);
     await commit(engine, put('a', 'value'), put('b', 'other'));
     const content = await contentOf(engine.snapshot());
@@ -261,7 +261,7 @@ function snapshots(fixture: EngineFixture): void {
     await commit(engine, put('c', '1'));
   });
 
-  test('a source that breaks off is an error, and nothing changes', async (t) => {
+  test('a restore whose source stream fails returns the error and changes nothing', async (t) => {
     const engine = await fixture.create(t);
     await commit(engine, put('a', '1'));
     const broken = Readable.from(
@@ -274,7 +274,7 @@ function snapshots(fixture: EngineFixture): void {
     assert.deepEqual(await rowsOf(engine), { index: 1, rows: { a: '1' } });
   });
 
-  test('rows are those of a plain map after any commits and restores', async (t) => {
+  test('rows match a plain map after any sequence of commits and restores', async (t) => {
     const step = fc.oneof(
       {
         weight: 5,
@@ -321,7 +321,7 @@ function snapshots(fixture: EngineFixture): void {
 }
 
 function durability(fixture: EngineFixture, reopen: NonNullable<EngineFixture['reopen']>): void {
-  test('everything is there after close and open', async (t) => {
+  test('all data persists across close and open', async (t) => {
     const engine = await fixture.create(t);
     await commit(engine, put('a', '1'), put('b', '1'));
     await commit(engine, put('a', '2'), drop('b'));
@@ -332,7 +332,7 @@ function durability(fixture: EngineFixture, reopen: NonNullable<EngineFixture['r
     assert.deepEqual(await rowsOf(third), { index: 3, rows: { a: '2', c: '3' } });
   });
 
-  test('a restored state is there after close and open', async (t) => {
+  test('a restored state persists across close and open', async (t) => {
     const engine = await fixture.create(t);
     await commit(engine, put('a', '1'));
     const content = await contentOf(engine.snapshot());

@@ -59,7 +59,7 @@ async function setUp(stage: Stage, log: string): Promise<Team> {
   return { agent, admin, deployer: secretOf(deployer), alpha: secretOf(alpha), as };
 }
 
-test('the guides lead to a cluster in which everybody may do what is meant, and nothing else', async (t) => {
+test('following the guides produces a cluster in which each user has exactly the intended permissions', async (t) => {
   const stage = new Stage(t);
   const log = join(stage.directory, 'audit.log');
   const { agent, admin, deployer, alpha, as } = await setUp(stage, log);

@@ -46,7 +46,7 @@ function answerTo(address: string, files: Files, certificate: string): Promise<n
   });
 }
 
-test('servers whose certificates all expired while they were off come back by themselves', {
+test('servers recover automatically when all their certificates expired while they were down', {
   skip: withoutEtcd,
 }, async (t) => {
   const stage = new Stage(t);
@@ -83,7 +83,7 @@ test('servers whose certificates all expired while they were off come back by th
   await Promise.all([one, two].map((files, at) => off(again[at] as TestAgent, files)));
 });
 
-test('a joined server on an etcd of others comes back alone, with a certificate that expired', {
+test('a joined server on an external etcd restarts alone with an expired certificate', {
   skip: withoutEtcd,
 }, async (t) => {
   const etcd = await TestEtcd.start();

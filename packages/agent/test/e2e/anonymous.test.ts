@@ -425,11 +425,11 @@ async function execSessions(cluster: Cluster): Promise<void> {
   );
 }
 
-test('a cluster of serai up', async (t) => {
+test('a cluster created by serai up', async (t) => {
   const cluster = new Cluster(t);
   await cluster.start();
-  await t.test('no route of the catalog gives anything away without a token', () => sweepCatalog(cluster));
-  await t.test('no route of the browser port does', () => sweepBrowserPort(cluster));
+  await t.test('no catalog route exposes data without a token', () => sweepCatalog(cluster));
+  await t.test('no route on the browser port exposes data without a token', () => sweepBrowserPort(cluster));
   await t.test("only the region's management token bootstraps the catalog, also after a reset", () =>
     bootstrap(cluster),
   );
@@ -438,5 +438,5 @@ test('a cluster of serai up', async (t) => {
   );
   await t.test("a service's token can't replace a check of the node", () => foreignCheck(cluster));
   await t.test('no job registers the service "consul"', () => reservedService(cluster));
-  await t.test('each exec session has one audit record with its true outcome', () => execSessions(cluster));
+  await t.test('each exec session has one audit record with its actual outcome', () => execSessions(cluster));
 });

@@ -110,7 +110,7 @@ async function isUp(agent: TestAgent): Promise<void> {
   assert.ok(agent.running.alive);
 }
 
-test('job files that can not be', async (t) => {
+test('invalid job files are rejected with a clear error and no stack trace', async (t) => {
   const stage = new Stage(t);
   const agent = await stage.agent();
   await agent.ready();
@@ -124,7 +124,7 @@ test('job files that can not be', async (t) => {
   await isUp(agent);
 });
 
-test('two jobs that want the same port', async (t) => {
+test('a second job with the same static port reports a port collision', async (t) => {
   const stage = new Stage(t);
   const agent = await stage.agent();
   await agent.ready();
@@ -139,7 +139,7 @@ test('two jobs that want the same port', async (t) => {
   await agent.ok('job stop one');
 });
 
-test('requests that can not be', async (t) => {
+test('malformed and oversized requests are rejected', async (t) => {
   const stage = new Stage(t);
   const agent = await stage.agent();
   const put = async (input: string | Uint8Array, path = '/v1/jobs'): Promise<string> => {
@@ -157,7 +157,7 @@ test('requests that can not be', async (t) => {
   await isUp(agent);
 });
 
-test('a damaged state file is told at the start, and nothing is written over it', async (t) => {
+test('a corrupt state file is reported at startup and is not overwritten', async (t) => {
   const stage = new Stage(t);
   const setup = { name: 'agent', address: stage.address() };
   const agent = await stage.agent(setup);

@@ -72,7 +72,7 @@ async function answerOf(port: number, host = '127.0.0.1'): Promise<string> {
   return text;
 }
 
-test('an imported stack of five services runs, and they find each other', async () => {
+test('an imported stack of five services runs, and the services discover each other', async () => {
   const secret = machine.file('password.txt', 's3cret');
   machine.file('.env', 'CACHE_TOKEN=warm');
   const told = await machine.ok(`import compose ${machine.file('five.yaml', compose)}`);

@@ -194,10 +194,10 @@ test('a running cluster', async (t) => {
   await t.test('disables and enables a driver, and leaves running tasks alone', () =>
     reloadsDrivers(cluster),
   );
-  await t.test('moves the catalog listeners, all or none', () => movesCatalog(cluster));
-  await t.test('reports what runs and what is pending', () => reportsPending(cluster));
+  await t.test('moves the catalog listeners atomically', () => movesCatalog(cluster));
+  await t.test('reports the active and the pending configuration', () => reportsPending(cluster));
   await t.test('keeps TLS when its certificate files are missing', () => keepsTlsWithoutFiles(cluster));
-  await t.test('is not opened without ACLs and TLS once it is stopped', async () => {
+  await t.test('refuses to start without ACLs and TLS after it is stopped', async () => {
     await cluster.ok('down -stop-tasks');
     const place = [`-data-dir=${cluster.data}`, `-bind=${cluster.address}`];
     for (const command of ['agent -dev', 'consul agent -server -bootstrap']) {
@@ -207,7 +207,7 @@ test('a running cluster', async (t) => {
   });
 });
 
-test('data and snapshots of 0.1.0 open unsecured only when the operator says so', async (t) => {
+test('data and snapshots from 0.1.0 open unsecured only when the operator allows it', async (t) => {
   const stage = new Stage(t);
   execFileSync('tar', ['xzf', join(root, 'packages/agent/test/released/0.1.0/data.tar.gz')], {
     cwd: stage.directory,

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { eventually, runProgram, waitTimeoutMs } from './stage/program.ts';
 import { Stage } from './stage/stage.ts';
 
-test('context create opens a server with tls.auto to the commands of one user', async (t) => {
+test('context create gives one user CLI access to a server with tls.auto', async (t) => {
   const stage = new Stage(t);
   const hcl =
     'server {\n  enabled = true\n  bootstrap_expect = 1\n}\nacl {\n  enabled = true\n}\ntls {\n  auto = true\n}';

@@ -71,7 +71,7 @@ function filesBelow(directory: string): string[] {
   return names.filter((name) => statSync(join(directory, name)).isFile()).sort();
 }
 
-test('logs, profiles and a bundle of a server and a client; no secret is in it', async (t) => {
+test('logs, profiles and a debug bundle are collected from a server and a client, without secrets', async (t) => {
   const stage = new Stage(t);
   const server = await stage.agent({
     name: 'server',
@@ -147,7 +147,7 @@ test('logs, profiles and a bundle of a server and a client; no secret is in it',
   await server.ok('job stop -purge -yes secretive');
 });
 
-test('a bundle as a directory, of what was asked for; what makes no sense is refused', async (t) => {
+test('a debug bundle is written as a directory for the selected agents, and invalid flags are rejected', async (t) => {
   const stage = new Stage(t);
   const agent = await stage.agent();
   await agent.ready();

@@ -116,7 +116,7 @@ async function answerOf(port: number): Promise<string> {
   return text;
 }
 
-test('a container: placed, reachable, read, entered, kept over a kill of the agent, back after a reboot, stopped', async (t) => {
+test('a container is placed and reachable, supports logs and exec, survives an agent kill and a reboot, and stops', async (t) => {
   const stage = new Stage(t);
   const setup = {
     name: 'agent',

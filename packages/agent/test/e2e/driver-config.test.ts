@@ -33,7 +33,7 @@ test('mistakes in jobs, plugin blocks and volumes are reported where the user ma
   });
   await agent.ready(1);
 
-  await t.test("a driver's config, by validate, plan and run", async () => {
+  await t.test("validate, plan and run report errors in a driver's config", async () => {
     const file = stage.file(
       'bad.nomad.hcl',
       jobWith('command = "x"\n        arg = ["y"]\n        work_dir = 7'),
@@ -53,7 +53,7 @@ test('mistakes in jobs, plugin blocks and volumes are reported where the user ma
     }
   });
 
-  await t.test("a template's syntax, by validate", async () => {
+  await t.test('validate reports template syntax errors', async () => {
     const template = (name: string, rest = ''): string =>
       `template {\ndestination = "${name}"\ndata = "{{ nope }}"\n${rest}\n}\n`;
     const blocks = template('local/a') + template('local/b', 'left_delimiter = "[["');
@@ -67,7 +67,7 @@ test('mistakes in jobs, plugin blocks and volumes are reported where the user ma
     assert.doesNotMatch(stderr, /local\/b/);
   });
 
-  await t.test('every plugin block, by config validate', async () => {
+  await t.test('config validate reports errors in every plugin block', async () => {
     const docker = 'plugin "docker" {\n  config {\n    gc {\n      imag = true\n    }\n  }\n}\n';
     const exec = 'plugin "exec" {\n  config {\n    allow_caps = ["chown", "flying"]\n  }\n}\n';
     const client = `data_dir = "${stage.file('x', '')}.d"\nclient { enabled = true }\n`;
@@ -81,7 +81,7 @@ test('mistakes in jobs, plugin blocks and volumes are reported where the user ma
     assert.match(stderr, /bad\.hcl:10,28-36: .*"flying" in "allow_caps" in config of plugin exec/);
   });
 
-  await t.test('the root cause of a failed start, by job status and attention', async () => {
+  await t.test('job status and attention report the root cause of a failed start', async () => {
     await agent.ok(`job run -detach ${stage.file('web.nomad.hcl', jobWith('command = "/no/such/binary"'))}`);
     await agent.alloc('web', 'failed');
     const cause = 'command "/no/such/binary" was not found';

@@ -10,7 +10,7 @@ import { Stage } from './stage/stage.ts';
 
 const service = join(root, 'examples/jobs/service.nomad.hcl');
 
-test('jobs run on etcd, survive kill -9 of the agent, and move to files with the state', {
+test('jobs run on etcd, survive kill -9 of the agent, and migrate with the state to embedded storage', {
   skip: withoutEtcd,
 }, async (t) => {
   const stage = new Stage(t);

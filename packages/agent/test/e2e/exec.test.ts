@@ -25,7 +25,7 @@ const job = `job "web" {
 }
 `;
 
-test('a command runs in a task of another node, and dies with whoever looks at it', async (t) => {
+test('exec runs a command in a task on another node, and the command is killed when the caller disconnects', async (t) => {
   const stage = new Stage(t);
   const server = await stage.agent({ name: 'server', flags: ['-server', '-bootstrap-expect=1'] });
   const client = await stage.agent({

@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { type Result, runProgram } from './stage/program.ts';
 import { Stage } from './stage/stage.ts';
 
-test('flags win over files, wherever they stand on the line, and JSON is known by its content', async (t) => {
+test('flags override files in any argument order, and JSON is detected by content', async (t) => {
   const stage = new Stage(t);
   const address = stage.address();
   mkdirSync(join(stage.directory, 'conf.d'));
@@ -40,7 +40,7 @@ test('flags win over files, wherever they stand on the line, and JSON is known b
   assert.equal(stopped.code, 0);
 });
 
-test('config validate says what is wrong and where', async (t) => {
+test('config validate reports each error with its location', async (t) => {
   const stage = new Stage(t);
   const validate = (...paths: string[]): Promise<Result> =>
     runProgram(['config', 'validate', ...paths], { env: {}, cwd: stage.directory });
@@ -57,7 +57,7 @@ test('config validate says what is wrong and where', async (t) => {
   assert.equal((await validate('missing.hcl')).code, 1);
 });
 
-test('an agent that can not start says why and ends with 1', async (t) => {
+test('an agent that cannot start reports why and exits with code 1', async (t) => {
   const stage = new Stage(t);
   const agent = await stage.agent();
   const second = await runProgram(['agent', '-dev', '-config', 'agent.hcl'], {
@@ -70,7 +70,7 @@ test('an agent that can not start says why and ends with 1', async (t) => {
   await agent.ok('server members');
 });
 
-test('nothing listens: the error names the address and how to start an agent', async () => {
+test('when no agent is listening, the error names the address and explains how to start one', async () => {
   const result = await runProgram(['job', 'status'], { env: { NOMAD_ADDR: 'http://127.99.99.99:4646' } });
   assert.equal(result.code, 1);
   assert.equal(result.stdout, '');
@@ -114,7 +114,7 @@ test('version, init and fmt work without an agent', async (t) => {
   assert.match(broken.stderr, /broken\.nomad\.hcl:\d+/);
 });
 
-test('a reader that closes its end is no error', async (t) => {
+test('a closed stdout pipe is not reported as an error', async (t) => {
   const stage = new Stage(t);
   const agent = await stage.agent();
   const running = agent.follow('operator metrics');

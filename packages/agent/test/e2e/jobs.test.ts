@@ -10,7 +10,7 @@ import { jobs, Stage } from './stage/stage.ts';
 
 const example = (name: string): string => join(root, 'examples/jobs', `${name}.nomad.hcl`);
 
-test('a service, a batch and a system job run, are shown and end', async (t) => {
+test('a service, a batch and a system job run, report their status and stop', async (t) => {
   const agent = await new Stage(t).agent();
   await agent.ready();
 
@@ -50,7 +50,7 @@ test('a service, a batch and a system job run, are shown and end', async (t) => 
   assert.ok(!(await agent.ok('status')).includes('report'));
 });
 
-test('a task is followed, told something, restarted and stopped', async (t) => {
+test("a task's logs are followed while it is signaled and restarted, and the task is then stopped", async (t) => {
   const agent = await new Stage(t).agent();
   await agent.ready();
   await agent.ok(`job run ${jobs}trap.nomad.hcl`);
@@ -84,7 +84,7 @@ test('a task is followed, told something, restarted and stopped', async (t) => {
   assert.match(await agent.ok(`alloc logs ${replaced.ID}`), /bye\n$/);
 });
 
-test('Ctrl-C ends the following of a deployment, not the deployment', async (t) => {
+test('Ctrl-C stops monitoring a deployment without canceling it', async (t) => {
   const stage = new Stage(t);
   const agent = await stage.agent();
   await agent.ready();

@@ -9,7 +9,7 @@ import { eventually, waitTimeoutMs } from './stage/program.ts';
 import { Stage, type TestAgent } from './stage/stage.ts';
 import { filesOf, gossipKey, hcl, secondServer, serai } from './stage/two-servers.ts';
 
-test('a server that leaves or is removed is not waited for, and joins again when it comes back', {
+test('a server that leaves or is removed does not count toward quorum, and rejoins when it restarts', {
   skip: withoutEtcd,
 }, async (t) => {
   const stage = new Stage(t);
@@ -46,7 +46,7 @@ test('a server that leaves or is removed is not waited for, and joins again when
   assert.match(await serai(back, filesOf(stage, 's2'), 'namespace list'), /alone-again/);
 });
 
-test('a client finds its server by server_join; who has tried often enough ends', async (t) => {
+test('a client finds its server through server_join, and an agent exits after retry_max attempts', async (t) => {
   const stage = new Stage(t);
   const server = await stage.agent({
     name: 'server',

@@ -45,7 +45,7 @@ namespace "shop" { capabilities = ["submit-job", "read-job"] }`;
 
 const skip = globSync('/usr/bin/aiosmtpd').length === 0 && 'aiosmtpd is not installed';
 
-test('a rollback is announced once to its namespace, across a restart and a receiver that is down', {
+test('a rollback is notified once to its namespace, despite a restart and a receiver outage', {
   skip,
 }, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-notify-'));

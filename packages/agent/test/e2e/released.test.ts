@@ -73,7 +73,7 @@ async function isWhole(machine: OldMachine): Promise<void> {
   for (const [line, expected] of facts) assert.match(await machine.ok(line), expected, line);
 }
 
-test('a data directory of 0.1.0 opens whole, and its snapshot restores what was changed since', async (t) => {
+test('a 0.1.0 data directory loads intact, and restoring its snapshot reverts later changes', async (t) => {
   const machine = new OldMachine(t);
   await machine.ok('up');
   await isWhole(machine);
@@ -83,7 +83,7 @@ test('a data directory of 0.1.0 opens whole, and its snapshot restores what was 
   await isWhole(machine);
 });
 
-test('a state in etcd of 0.1.0 opens whole', { skip: withoutEtcd }, async (t) => {
+test('a 0.1.0 state in etcd loads intact', { skip: withoutEtcd }, async (t) => {
   const machine = new OldMachine(t);
   rmSync(join(machine.data, 'server/state'), { recursive: true });
   machine.unpack('etcd.tar.gz');

@@ -25,7 +25,7 @@ function answers(address: string): Promise<boolean> {
   });
 }
 
-test('a service is found, checked, restarted when its check fails, and gone when its job is stopped', async (t) => {
+test('a service is registered, checked, restarted when its check fails, and deregistered when its job stops', async (t) => {
   const stage = new Stage(t);
   const agent = await stage.agent();
   await agent.ready();
@@ -80,7 +80,7 @@ interface Registration {
   readonly Status?: string;
 }
 
-test('a killed agent finds its services registered as they were, and checks them again', async (t) => {
+test('after an agent is killed, its services stay registered and their checks resume', async (t) => {
   const stage = new Stage(t);
   const setup = { name: 'agent', address: stage.address() };
   let agent = await stage.agent(setup);

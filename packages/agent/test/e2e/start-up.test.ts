@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { eventually, waitTimeoutMs } from './stage/program.ts';
 import { Stage } from './stage/stage.ts';
 
-test('an agent answers soon, and its node is ready', async (t) => {
+test('an agent responds soon after startup, and its node is ready', async (t) => {
   const stage = new Stage(t);
   const address = stage.address();
   const start = performance.now();

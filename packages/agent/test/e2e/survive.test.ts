@@ -46,7 +46,7 @@ async function identities(agent: TestAgent, id: string): Promise<string[]> {
   return pids.map((pid) => processIdentity(Number(pid)));
 }
 
-test('tasks outlive their agent and are found again', async (t) => {
+test('tasks outlive their agent and are recovered', async (t) => {
   const stage = new Stage(t);
   const setup = { name: 'agent', address: stage.address() };
   let agent = await stage.agent(setup);
@@ -89,7 +89,7 @@ test('tasks outlive their agent and are found again', async (t) => {
   await agent.alloc('counter', 'complete');
 });
 
-test('commands and checks in a task have its token, also when another agent has started it', async (t) => {
+test("exec commands and checks get the task's token, even when a previous agent started the task", async (t) => {
   const stage = new Stage(t);
   const setup = { name: 'agent', address: stage.address() };
   let agent = await stage.agent(setup);

@@ -73,7 +73,7 @@ plugin "raw_exec" {
   }
 }`;
 
-test('templates follow variables, also over the death of the agent', async (t) => {
+test('templates update when variables change, even after the agent is killed', async (t) => {
   const stage = new Stage(t);
   const server = await stage.agent({ name: 'server', flags: ['-server', '-bootstrap-expect=1'], hcl: acl });
   const setup = {

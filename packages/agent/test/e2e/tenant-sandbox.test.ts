@@ -109,7 +109,7 @@ describe('tenants on one node', { skip: noContainers }, () => {
     rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
   });
 
-  test("neither another tenant nor a local user reaches a task's files", async () => {
+  test("neither another tenant nor a local user can access a task's files", async () => {
     await ok(job('web', { script: 'echo canary | tee /secrets/s /local/s /alloc/s /dev/shm/s' }), 'prod');
     const { allocDir, output: written } = await outcome('web', 'prod');
     assert.equal(written, 'canary\n');

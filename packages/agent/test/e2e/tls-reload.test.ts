@@ -109,14 +109,14 @@ const bad: readonly (readonly [string, () => Promise<Files>, RegExp])[] = [
   ],
 ];
 
-test('bad files: no start, and no change of an agent that runs', async (t) => {
+test('invalid TLS files prevent startup and leave a running agent unchanged', async (t) => {
   const stage = new Stage(t);
   const agent = await agentWithTls(stage);
   const who = await user(agent);
   t.after(() => who.close());
   const served = (await who.get('/v1/agent/tls')).serial;
   for (const [what, make, reason] of bad) {
-    await t.test(`files ${what}`, async () => {
+    await t.test(`a reload rejects invalid files: ${what}`, async () => {
       put(stage, await make());
       const answer = await who.send('PUT', '/v1/agent/reload');
       assert.equal(answer.status, 400, answer.text);
@@ -130,7 +130,7 @@ test('bad files: no start, and no change of an agent that runs', async (t) => {
   );
 
   for (const [what, make, reason] of bad.slice(0, 3)) {
-    await t.test(`an agent does not start with files ${what}`, async () => {
+    await t.test(`an agent does not start with invalid files: ${what}`, async () => {
       put(stage, await make());
       const second = stage.file('second.hcl', block(stage.directory));
       const result = await stage.start(['agent', '-dev', '-config', second]).ended;
@@ -140,7 +140,7 @@ test('bad files: no start, and no change of an agent that runs', async (t) => {
     });
   }
 
-  await t.test('good files count at once', async () => {
+  await t.test('valid files take effect immediately', async () => {
     put(stage, await issued());
     assert.equal((await who.send('PUT', '/v1/agent/reload')).status, 200);
     assert.notEqual((await who.get('/v1/agent/tls')).serial, served);

@@ -131,7 +131,7 @@ function readableForOthers(directory: string): string[] {
   });
 }
 
-test('one command makes a cluster that is secured, and later commands need no variables', async (t) => {
+test('one command creates a secured cluster, and later commands need no environment variables', async (t) => {
   const user = new Newcomer(t);
   const up = await user.ok(['up', ...user.place]);
   for (const fact of [/TLS, certificate needed/, /TLS, both ends verified/, /Node += [0-9a-f]{8}, ready/])
@@ -184,7 +184,7 @@ test('one command makes a cluster that is secured, and later commands need no va
     assert.equal(lstatSync(join(context, name)).mode & 0o777, 0o600, name);
 });
 
-test('profiles of a secured agent are for those who may write to agents', async (t) => {
+test('profiling a secured agent requires agent write permission', async (t) => {
   const user = new Newcomer(t);
   await user.ok(['up', ...user.place]);
   assert.match((await user.ok('operator api /v1/agent/pprof/heap')).stdout, /"head"/);
@@ -198,7 +198,7 @@ test('profiles of a secured agent are for those who may write to agents', async 
   assert.match(refused.stdout + refused.stderr, /Permission denied/);
 });
 
-test('whoever changes the root CA does not hold up the end of that, and commands go on working', async (t) => {
+test("the caller's own CLI certificate does not block finishing a root CA rotation, and commands keep working", async (t) => {
   const user = new Newcomer(t);
   await user.ok(['up', ...user.place, '-no-client']);
   await user.ok('operator snapshot save before.snap');
@@ -225,7 +225,7 @@ test('whoever changes the root CA does not hold up the end of that, and commands
   assert.equal((await user.serai(['cert', 'list'])).code, 1);
 });
 
-test('a lost machine comes back from a snapshot and its sealing key, though all tokens are gone', async (t) => {
+test('a lost machine is restored from a snapshot and its sealing key, even when all tokens are lost', async (t) => {
   const lost = new Newcomer(t);
   await lost.ok(['up', ...lost.place, '-no-client']);
   await lost.ok('var put app/db password=kept');
@@ -253,7 +253,7 @@ test('a lost machine comes back from a snapshot and its sealing key, though all 
   assert.equal((await user.ok('var get -item password app/db')).stdout.trim(), 'kept');
 });
 
-test('called again it says what runs; stopped, it takes its tasks over', async (t) => {
+test('a second up reports the running agent, and up after down recovers its tasks', async (t) => {
   const user = new Newcomer(t);
   await user.ok(['up', ...user.place]);
   const first = user.pid();
@@ -281,7 +281,7 @@ test('called again it says what runs; stopped, it takes its tasks over', async (
   assert.notEqual(processIdentity(await runningTask(user.data)), task, 'what is still wanted starts anew');
 });
 
-test('a pid file of another life stops nobody’s process', async (t) => {
+test('a stale pid file does not cause an unrelated process to be stopped', async (t) => {
   const user = new Newcomer(t);
   mkdirSync(user.data, { recursive: true });
   const { writeFileSync } = await import('node:fs');
@@ -291,7 +291,7 @@ test('a pid file of another life stops nobody’s process', async (t) => {
   assert.notEqual(user.pid(), process.pid);
 });
 
-test('a start that fails leaves neither process nor settings, and says why', async (t) => {
+test('a failed start reports the cause and leaves no process or settings behind', async (t) => {
   const user = new Newcomer(t);
   const other = new Newcomer(t);
   await user.ok(['up', ...user.place]);
@@ -310,7 +310,7 @@ test('a start that fails leaves neither process nor settings, and says why', asy
   assert.doesNotMatch((await user.ok('node status')).stdout, /second/);
 });
 
-test('another machine’s agent joins with a token, once', async (t) => {
+test('an agent on another machine joins with a single-use token', async (t) => {
   const user = new Newcomer(t);
   const joiner = new Newcomer(t);
   await user.ok(['up', ...user.place, '-name=one']);
@@ -362,7 +362,7 @@ test('a joined server explains how to replace a lost management token, and a use
   await user.ok('acl token self');
 });
 
-test('a second server joins, and leaves again: the first goes on alone, and back to files', {
+test('a second server joins and leaves, and the first continues alone and migrates back to embedded storage', {
   skip: withoutEtcd,
 }, async (t) => {
   const [user, joiner] = [new Newcomer(t), new Newcomer(t)];

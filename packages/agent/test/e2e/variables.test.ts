@@ -14,7 +14,7 @@ import { VaultProgram } from './stage/vault-program.ts';
 const vaultProgram = peerProgram('vault');
 const example = join(root, 'examples/jobs/identity.nomad.hcl');
 
-test('variables survive a rotation, and a task has identities that nobody else sees', async (t) => {
+test("variables survive a key rotation, and a task's workload identities are hidden from everyone else", async (t) => {
   const stage = new Stage(t);
   const address = stage.address();
   const issuer = `http://${address}:4646`;
@@ -94,7 +94,7 @@ function ask(directory: string, path: string, token: string): Promise<{ status: 
   return asked.finally(() => closeSync(fd));
 }
 
-test('a task reaches the API by its socket, with its identity and not without', async (t) => {
+test('a task reaches the API through its socket only with its workload identity', async (t) => {
   const stage = new Stage(t);
   const agent = await stage.agent();
   await agent.ready();

@@ -102,48 +102,55 @@ plugin "raw_exec" {
   };
 }
 
-test('the webapp job of the guide gets its password, and hears of the next one', options, async (t) => {
-  const { stage, vault, server, client, startClient, cli } = await scene(t, '');
-  const env = { VAULT_ADDR: vault.address, VAULT_TOKEN: vault.root.reveal() };
-  const setup = 'vault setup -fixed-keys -read secret/data/database -read secret/data/data/database';
-  assert.equal((await server.serai(`${setup} -check`, { env })).code, 1);
-  const old = await server.serai(`vault setup -jwks-url=${server.env['NOMAD_ADDR']}/.well-known/jwks.json`, {
-    env,
-  });
-  assert.match(old.stderr, /Vault can't get the keys of this cluster from .* -fixed-keys/, 'it is too old');
-  assert.match(await server.ok(setup, { env }), /role nomad-workloads: written/);
-  assert.doesNotMatch(await server.ok(`${setup} -check`, { env }), /written|missing|other/);
-  // As the guide writes it: that puts "data/" into the path twice.
-  cli('kv', 'put', 'secret/data/database', 'host=db.example.com', 'username=webapp', 'password=canary-one');
-  await server.ok(['job', 'run', '-detach', stage.file('webapp.nomad.hcl', webapp)]);
-  const { ID: id } = await server.alloc('webapp', 'running');
-  const seen = async (...lines: readonly string[]): Promise<void> => {
-    const expected = lines.map((line) => `start db.example.com ${line}\n`).join('');
-    await eventually(JSON.stringify(expected), waitTimeoutMs, async () =>
-      (await server.ok(`alloc fs ${id} web/local/seen`)) === expected ? true : undefined,
+test(
+  "the guide's webapp job gets its password and is updated when the password changes",
+  options,
+  async (t) => {
+    const { stage, vault, server, client, startClient, cli } = await scene(t, '');
+    const env = { VAULT_ADDR: vault.address, VAULT_TOKEN: vault.root.reveal() };
+    const setup = 'vault setup -fixed-keys -read secret/data/database -read secret/data/data/database';
+    assert.equal((await server.serai(`${setup} -check`, { env })).code, 1);
+    const old = await server.serai(
+      `vault setup -jwks-url=${server.env['NOMAD_ADDR']}/.well-known/jwks.json`,
+      {
+        env,
+      },
     );
-  };
-  await seen('canary-one');
-  const change = (password: string): string =>
-    cli(
-      'kv',
-      'put',
-      'secret/data/database',
-      'host=db.example.com',
-      'username=webapp',
-      `password=${password}`,
-    );
-  change('canary-two');
-  await seen('canary-one', 'canary-two');
+    assert.match(old.stderr, /Vault can't get the keys of this cluster from .* -fixed-keys/, 'it is too old');
+    assert.match(await server.ok(setup, { env }), /role nomad-workloads: written/);
+    assert.doesNotMatch(await server.ok(`${setup} -check`, { env }), /written|missing|other/);
+    // As the guide writes it: that puts "data/" into the path twice.
+    cli('kv', 'put', 'secret/data/database', 'host=db.example.com', 'username=webapp', 'password=canary-one');
+    await server.ok(['job', 'run', '-detach', stage.file('webapp.nomad.hcl', webapp)]);
+    const { ID: id } = await server.alloc('webapp', 'running');
+    const seen = async (...lines: readonly string[]): Promise<void> => {
+      const expected = lines.map((line) => `start db.example.com ${line}\n`).join('');
+      await eventually(JSON.stringify(expected), waitTimeoutMs, async () =>
+        (await server.ok(`alloc fs ${id} web/local/seen`)) === expected ? true : undefined,
+      );
+    };
+    await seen('canary-one');
+    const change = (password: string): string =>
+      cli(
+        'kv',
+        'put',
+        'secret/data/database',
+        'host=db.example.com',
+        'username=webapp',
+        `password=${password}`,
+      );
+    change('canary-two');
+    await seen('canary-one', 'canary-two');
 
-  await client.running.stop('SIGKILL');
-  assert.ok(processesOf(join(stage.directory, 'client')).length > 0, 'the task goes on');
-  change('canary-three');
-  const next = await startClient();
-  await seen('canary-one', 'canary-two', 'canary-three');
-  await nobodyElse(stage, { server, agents: [server, client, next], id });
-  await server.ok('job stop webapp');
-});
+    await client.running.stop('SIGKILL');
+    assert.ok(processesOf(join(stage.directory, 'client')).length > 0, 'the task goes on');
+    change('canary-three');
+    const next = await startClient();
+    await seen('canary-one', 'canary-two', 'canary-three');
+    await nobodyElse(stage, { server, agents: [server, client, next], id });
+    await server.ok('job stop webapp');
+  },
+);
 
 const tokenHolder = `job "web" {
   group "g" {
@@ -308,7 +315,7 @@ const byPolicy = `job "shop" {
 `;
 
 test(
-  'servers with a token make those of tasks, wait for a sealed vault, and revoke them',
+  'servers with a Vault token create task tokens, wait while Vault is sealed, and revoke the tokens',
   options,
   async (t) => {
     assert.ok(program);

@@ -64,7 +64,7 @@ EOT
 }
 `;
 
-test('the webapp job of the guide: three containers, each with the password of now', options, async (t) => {
+test("the guide's webapp job runs three containers, each with the current password", options, async (t) => {
   assert.ok(program);
   const image = daemon.imageRoot;
   copyFileSync('/bin/busybox', join(image, 'bin/busybox'));

@@ -25,7 +25,7 @@ function knowAll(pool: GossipPool, among: readonly PoolMember[]): boolean {
 const allSee = (pool: GossipPool, name: string, status: string): boolean =>
   pool.up().every((member) => member.name === name || pool.view(member, name) === status);
 
-test('a hundred and twenty members find each other, notice who fails and who leaves, and blame nobody else', () => {
+test('120 members discover each other and detect failures and departures without false positives', () => {
   const pool = poolOf(members, 1);
   const [, failing, leaving] = pool.members;
   assert.ok(failing && leaving);
@@ -48,7 +48,7 @@ test('a hundred and twenty members find each other, notice who fails and who lea
   assert.deepEqual([...blamed], [failing.name]);
 });
 
-test('a member that comes back is welcome again, with its new tags', () => {
+test('a failed member rejoins with its new tags', () => {
   const pool = poolOf(20, 2);
   const [first, second] = pool.members;
   assert.ok(first && second);
@@ -64,7 +64,7 @@ test('a member that comes back is welcome again, with its new tags', () => {
   );
 });
 
-test('two halves see each other fail, and find together again by themselves', () => {
+test('two partitions see each other as failed and merge again automatically', () => {
   const pool = poolOf(30, 3);
   const half = (member: PoolMember): boolean => pool.members.indexOf(member) < 15;
   pool.reaches = (from, to) => half(from) === half(to);
@@ -78,7 +78,7 @@ test('two halves see each other fail, and find together again by themselves', ()
   pool.runUntil('all know all again', () => knowAll(pool, pool.members), 3_600_000);
 });
 
-test('a tenth of all packets may be lost, and UDP blocked between two: nobody is taken for dead', () => {
+test('no member is declared dead with 10% packet loss and UDP blocked between two members', () => {
   const pool = poolOf(30, 4);
   const [a, b] = pool.members;
   assert.ok(a && b);
@@ -89,7 +89,7 @@ test('a tenth of all packets may be lost, and UDP blocked between two: nobody is
   assert.deepEqual(failed, []);
 });
 
-test('members of another kind are refused, and do not spread through others', () => {
+test('members with another role are rejected and are not propagated by others', () => {
   const pool = poolOf(10, 5);
   const [first] = pool.members;
   assert.ok(first);
@@ -101,7 +101,7 @@ test('members of another kind are refused, and do not spread through others', ()
   }
 });
 
-test('clusters that joined before they had names part as soon as they have them', () => {
+test('clusters that merged before they had names split as soon as they get them', () => {
   const pool = poolOf(8, 8);
   const cluster = (member: PoolMember): string => (pool.members.indexOf(member) < 5 ? 'one' : 'two');
   for (const member of pool.members) {
@@ -116,7 +116,7 @@ test('clusters that joined before they had names part as soon as they have them'
   assert.ok(parted());
 });
 
-test('a cluster that gets another name, server by server, stays together', () => {
+test('a cluster that is renamed server by server stays together', () => {
   const pool = poolOf(5, 9);
   const rename = (member: PoolMember, cluster: string): void => {
     pool.act(member, (serf) => serf.setTags({ role: 'nomad', cluster }));
@@ -159,7 +159,7 @@ function whoAnswers(pool: GossipPool, asker: PoolMember, meanwhile = (): void =>
   return answers;
 }
 
-test('a query is answered by all, an earlier intent to leave changes nothing', () => {
+test('every member responds to a query, and a live member refutes a leave intent', () => {
   const pool = poolOf(40, 6);
   const [first, second] = pool.members;
   assert.ok(first && second);
@@ -170,7 +170,7 @@ test('a query is answered by all, an earlier intent to leave changes nothing', (
   assert.ok(allSee(pool, second.name, 'alive'));
 });
 
-test('members answer although the one that asks, back after a failure, joins them once more', () => {
+test('members respond to a query from a recovered member that joins them again during the query', () => {
   const pool = poolOf(4, 7);
   const [first, second, third] = pool.members;
   assert.ok(first && second && third);

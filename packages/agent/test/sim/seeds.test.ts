@@ -32,7 +32,7 @@ const lastSeed = 100 + repetitions({ quick: 4, full: 20 });
 for (let seed = 101; seed <= lastSeed; seed++) {
   // Each tenth has hundreds of clients: one is enough here.
   const overrides = seed === 110 ? { ...short, nodes: 30, jobs: 8 } : short;
-  test(`seed ${seed} comes to rest with everything in its place`, () => holds(seed, overrides));
+  test(`seed ${seed} converges with all invariants intact`, () => holds(seed, overrides));
 }
 
 /** Each of these found a bug, which now has a unit test too. `npm test` runs only the first few. */
@@ -50,13 +50,13 @@ const found: readonly (readonly [number, SimOverrides, string])[] = [
   [68, {}, 'clients that were taken for disconnected reported again and again, thousands of times'],
 ];
 for (const [seed, overrides, what] of found.slice(0, repetitions({ quick: 4, full: found.length }))) {
-  test(`seed ${seed} found: ${what}`, () => holds(seed, overrides));
+  test(`regression seed ${seed}: ${what}`, () => holds(seed, overrides));
 }
 
-test('hundreds of clients come to rest', () =>
+test('a cluster with hundreds of clients converges', () =>
   holds(10, { minutes: 1, nodes: 200, jobs: 6, faults: ['client'] }));
 
-test('the same seed gives the same run, another seed another one', async () => {
+test('the same seed gives the same run, and a different seed gives a different one', async () => {
   const run = async (seed: number): Promise<string> =>
     (await simulate(seed, { minutes: 2, faults: ['network', 'server', 'client', 'disk'] })).hash;
   const first = await run(3);

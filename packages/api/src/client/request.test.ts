@@ -15,7 +15,7 @@ test('a path keeps the slashes of an id and encodes the rest', () => {
   assert.throws(() => buildPath('/v1/job/:id', { id: '' }), /is missing/);
 });
 
-test('a query holds what was given, by its names on the wire', () => {
+test('a query string contains the given parameters under their wire names', () => {
   assert.equal(
     buildQuery({ address: ['a', 'b'], follow: false, n: 0 }, { perPage: 5, nextToken: 'a&b', stale: true }),
     'stale=true&per_page=5&next_token=a%26b&address=a&address=b&follow=false&n=0',
@@ -23,7 +23,7 @@ test('a query holds what was given, by its names on the wire', () => {
   assert.equal(buildQuery({ empty: '', none: undefined }, { region: '', reverse: false, pretty: false }), '');
 });
 
-test('objects are cut out of a stream, however it is split', () => {
+test('JSON objects are extracted from a stream, however it is chunked', () => {
   const text = '{}{"a":"}{\\"\\\\"} \n[1,[2]]{"b":{"c":[]}}';
   const objects = ['{}', '{"a":"}{\\"\\\\"}', '[1,[2]]', '{"b":{"c":[]}}'];
   for (let size = 1; size <= text.length; size++) {
@@ -35,7 +35,7 @@ test('objects are cut out of a stream, however it is split', () => {
   }
 });
 
-test('an object without an end is known, one that is too long is refused', () => {
+test('an incomplete object is detected, and an oversized one is rejected', () => {
   const splitter = new JsonSplitter();
   assert.deepEqual(splitter.push('{"a":'), []);
   assert.equal(splitter.unfinished, true);
@@ -64,7 +64,7 @@ function recorder(answer: Partial<ApiResponse> & { body?: string }): {
 
 async function* none(): AsyncGenerator<never> {}
 
-test('a request is what the route declares', async () => {
+test("a request is built from the route's declaration", async () => {
   const { transport, requests } = recorder({ body: '{"EvalID":"e","Index":"x"}' });
   const client = new ApiClient({ namespace: 'n', headers: { 'X-Own': '1' } }, { transport });
   await assert.rejects(
@@ -81,7 +81,7 @@ test('a request is what the route declares', async () => {
   ]);
 });
 
-test('fields that the answer lacks have their zero value', async () => {
+test('fields missing from the response get their zero value', async () => {
   const { transport } = recorder({ body: '[{"ID":"a"},{}]', headers: { 'x-nomad-index': '12' } });
   const { value, meta } = await new ApiClient({}, { transport }).request(routes.nodes.list, {});
   assert.deepEqual([value?.[0]?.ID, value?.[1]?.Drain, value?.[1]?.Drivers], ['a', false, null]);
@@ -103,7 +103,7 @@ test('a route that takes no body sends none', async () => {
   assert.equal(requests[0]?.body, undefined);
 });
 
-test('what is followed is asked for again with the index of the last answer', async () => {
+test('follow repeats the request with the index of the last response', async () => {
   const indexes = [0, 0, 7, 7, 3, 4];
   const paths: string[] = [];
   const { transport } = recorder({ body: '[]' });

@@ -31,7 +31,7 @@ test('no path and method is declared twice', () => {
   assert.equal(new Set(seen).size, seen.length);
 });
 
-test('a route that reads no body has no use for a limit beyond what is thrown away', () => {
+test('every route that reads a body has a positive body limit', () => {
   for (const { name, request, security } of allRoutes)
     if (request.kind !== 'none') assert.ok(security.bodyLimitBytes > 0, name);
 });
@@ -52,7 +52,7 @@ const ownPermissions = '/v1/acl/may';
 /** Reports what the policy in the body would allow, so the response depends only on the request. */
 const policyCheck = '/v1/acl/check';
 
-test('whatever changes something asks who calls, and is recorded as a change', () => {
+test('every write route requires authentication and is audited, apart from listed exceptions', () => {
   for (const route of allRoutes) {
     const { name, path, methods, security } = route;
     if (methods.includes('GET') || [ownPermissions, policyCheck].includes(path)) continue;
@@ -72,7 +72,7 @@ test('blocking and paginated routes are reads', () => {
     if ((blocking || paginated) && !readByBody.includes(name)) assert.deepEqual(methods, ['GET'], name);
 });
 
-test('routes that anyone may call tell nothing about jobs or tasks', () => {
+test('public routes expose nothing about jobs or tasks', () => {
   assert.deepEqual(
     allRoutes
       .filter((route) => route.security.callers === 'anyone')
@@ -91,12 +91,12 @@ test('routes that anyone may call tell nothing about jobs or tasks', () => {
   );
 });
 
-test('answers have a zero value, so a client can decode a partial one', () => {
+test('responses have a zero value, so a client can decode a partial one', () => {
   for (const { name, response } of allRoutes)
     if (response.kind === 'json') assert.doesNotThrow(() => zero(response.schema), name);
 });
 
-test('types follow from the declaration', () => {
+test('types are inferred from the route declaration', () => {
   sameType<ParamsOf<'/v1/job/:id/plan'>, { readonly id: string }>(true);
   sameType<ParamsOf<'/v1/jobs'>, Readonly<Record<never, string>>>(true);
   type Logs = QueryOf<typeof routes.fs.logs.query>;

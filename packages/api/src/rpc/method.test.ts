@@ -15,7 +15,7 @@ const declared = Object.entries(rpc).filter(
     typeof entry[1] === 'object' && 'request' in entry[1],
 ) as [string, Declared][];
 
-test('constants are named as their methods, and no method is declared twice', () => {
+test('constants are named after their methods, and no method is declared twice', () => {
   assert.ok(declared.length > 60, `${declared.length} methods`);
   for (const [constant, { name }] of declared) {
     assert.match(name, /^[A-Z]\w+\.[A-Z]\w+$/);
@@ -33,7 +33,7 @@ test('every request names region, namespace and token at its top level', () => {
   }
 });
 
-test('only requests that can be blocked count as reads', () => {
+test('only methods that support blocking queries count as reads', () => {
   assert.equal(rpc.Job_List.effect, 'read');
   assert.equal(rpc.Status_Ping.effect, 'read');
   assert.equal(rpc.Job_Register.effect, 'write');
@@ -43,7 +43,7 @@ test('only requests that can be blocked count as reads', () => {
   }
 });
 
-test('calls that servers pass on to clients have the same shapes under both names', () => {
+test('calls that servers forward to clients have the same shapes under both names', () => {
   const byName = new Map(declared.map(([, method]) => [method.name, method]));
   for (const call of ['Restart', 'Signal', 'Stats', 'GarbageCollect', 'GarbageCollectAll']) {
     const [outer, inner] = [byName.get(`ClientAllocations.${call}`), byName.get(`Allocations.${call}`)];

@@ -17,7 +17,7 @@ const found = (path: string): unknown => {
   return match && [match.page.path, match.params];
 };
 
-test('an address finds its page, with ids as people name them', () => {
+test('a URL resolves to its page, with human-readable IDs', () => {
   assert.deepEqual(found(''), ['', {}]);
   assert.deepEqual(found('jobs/run'), ['jobs/run', {}]);
   assert.deepEqual(found('jobs/run@default'), [
@@ -36,7 +36,7 @@ test('an address finds its page, with ids as people name them', () => {
   assert.equal(found('nowhere'), undefined);
 });
 
-test('what is no valid encoding stays as it is', () => {
+test('invalid percent-encoding is left unchanged', () => {
   assert.deepEqual(found('jobs/50%@default'), [
     'jobs/:job*@:namespace',
     { job: '50%', namespace: 'default' },

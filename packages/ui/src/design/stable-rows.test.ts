@@ -8,18 +8,18 @@ const rows = (text: string): { id: string; state: string }[] =>
   text.split(' ').map((label) => ({ id: label[0] ?? '', state: label.slice(1) }));
 const keyOf = ({ id }: { id: string }): string => id;
 
-test('a held table shows new states in old places', () => {
+test('a table with a held order updates rows without moving them', () => {
   const { rows: now, held } = holdOrder(rows('a1 b1 c1'), rows('c2 a1 b1'), keyOf);
   assert.deepEqual(now, rows('a1 b1 c2'));
   assert.equal(held, 3);
 });
 
-test('new rows wait, and those that are gone stay', () => {
+test('a held order defers new rows and keeps removed ones', () => {
   const { rows: now, held } = holdOrder(rows('a1 b1'), rows('b2 x1'), keyOf);
   assert.deepEqual(now, rows('a1 b2'));
   assert.equal(held, 1);
 });
 
-test('nothing is held back while nothing moves', () => {
+test('no change is held back when the order is unchanged', () => {
   assert.equal(holdOrder(rows('a1 b1'), rows('a2 b2'), keyOf).held, 0);
 });

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { type ApiClient, routes } from '@serai/api';
 import { LiveCache } from './live-cache.ts';
 
-test('what a page shows first is asked for once, and events are wanted from there on', async (t) => {
+test("a page's initial data is requested once, and the event stream starts after its index", async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const page = {
     hidden: false,

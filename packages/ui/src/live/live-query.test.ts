@@ -54,7 +54,7 @@ function stage(answers: readonly (number | Error)[]): {
   return { reader, reads: () => reads, pass };
 }
 
-test('it is read again for its own events only, and gathers them', async () => {
+test('a query refetches only for its own events, and batches them', async () => {
   const { reader, reads, pass } = stage([1, 2]);
   await reader.retry();
   reader.handleEvents([eventOf('other', 11)]);
@@ -67,7 +67,7 @@ test('it is read again for its own events only, and gathers them', async () => {
   assert.equal(reader.state.value, 2);
 });
 
-test('a storm of changes is read once a second', async () => {
+test('a burst of changes causes one refetch per second', async () => {
   const { reader, reads, pass } = stage([1]);
   await reader.retry();
   for (let i = 0; i < 40; i++) {
@@ -77,7 +77,7 @@ test('a storm of changes is read once a second', async () => {
   assert.equal(reads(), 5);
 });
 
-test('a failure that passes is tried again and leaves the old answer', async () => {
+test('a transient failure is retried and keeps the previous response', async () => {
   const { reader, reads, pass } = stage([1, new Error('offline'), 3]);
   await reader.retry();
   await reader.retry();
@@ -87,14 +87,14 @@ test('a failure that passes is tried again and leaves the old answer', async () 
   assert.deepEqual([reads(), reader.state.value, reader.state.error], [3, 3, undefined]);
 });
 
-test('a refusal is not repeated', async () => {
+test('a denied request is not retried', async () => {
   const { reader, reads, pass } = stage([new Error('refused')]);
   await reader.retry();
   await pass(60_000);
   assert.equal(reads(), 1);
 });
 
-test('nothing is read while the page is hidden, and all at once when it is back', async () => {
+test('nothing is fetched while the page is hidden, and fetching resumes immediately when it is visible', async () => {
   const { reader, reads, pass } = stage([1]);
   await reader.retry();
   reader.pause();

@@ -41,7 +41,7 @@ const diff: JobDiff = {
   ],
 };
 
-test('only what changes is a line, with the effect on what runs', () => {
+test('only changes produce diff lines, annotated with their effect on allocations', () => {
   assert.deepEqual(
     diffLines(diff).map(({ depth, change, name, effects }) => [depth, change, name, ...effects]),
     [
@@ -55,7 +55,7 @@ test('only what changes is a line, with the effect on what runs', () => {
   assert.equal(changeCount(diff), 2);
 });
 
-test('a version is told in one line', () => {
+test('a version is summarized in one line', () => {
   assert.equal(diffSummary(diff), 'Priority 50 → 70, image ∅ → a b');
   assert.equal(diffSummary(diff, 1), 'Priority 50 → 70 +1');
 });

@@ -25,14 +25,14 @@ const namespace = (name: string, body: string): string => `namespace "${name}" {
 const path = (name: string, ...words: string[]): string =>
   `variables {\n path "${name}" { capabilities = ${JSON.stringify(words)} }\n}`;
 
-test('without policies nothing is allowed; a management token may do everything', () => {
+test('no policies allow nothing, and a management token allows everything', () => {
   for (const action of [on('default'), { on: 'agent', access: 'read' }, { on: 'management' }] as const) {
     assert.equal(denyAll.allows(action), false);
     assert.equal(managementAcl.allows(action), true);
   }
 });
 
-test('an exact name wins over patterns, the nearest pattern over others, and only one counts', () => {
+test('only one rule applies: an exact name wins over patterns, and the closest pattern over others', () => {
   const rights = acl(
     namespace('*', 'policy = "write"'),
     namespace('prod-*', 'capabilities = ["read-job"]'),
@@ -46,7 +46,7 @@ test('an exact name wins over patterns, the nearest pattern over others, and onl
   assert.equal(rights.allows(on('prod')), true, 'is not within prod-*');
 });
 
-test('policies about the same pattern add up, but one that denies ends it', () => {
+test('policies for the same pattern are merged, but a deny overrides them all', () => {
   const read = namespace('default', 'policy = "read"');
   const submit = namespace('default', 'capabilities = ["submit-job"]');
   assert.equal(acl(read, submit).allows(on('default', 'submit-job')), true);
@@ -54,7 +54,7 @@ test('policies about the same pattern add up, but one that denies ends it', () =
   assert.equal(acl(read, namespace('default', 'policy = "deny"'), submit).allows(on('default')), false);
 });
 
-test('a denied variable stays denied, whoever else grants it', () => {
+test('a denied variable stays denied even if another policy grants it', () => {
   const grant = namespace('default', path('app/db', 'read', 'write'));
   const refuse = namespace('default', path('app/db', 'deny'));
   assert.equal(acl(grant).allows(variable('app/db')), true);
@@ -63,7 +63,7 @@ test('a denied variable stays denied, whoever else grants it', () => {
   assert.equal(acl(grant, namespace('default', 'policy = "deny"')).allows(variable('app/db')), false);
 });
 
-test('a question about all namespaces asks whether there is one', () => {
+test('a check on the wildcard namespace passes if any namespace allows it', () => {
   const rights = acl(namespace('a', 'policy = "read"'), namespace('b', path('x/*', 'list')));
   assert.equal(rights.allows(on('*')), true);
   assert.equal(rights.allows(on('*', 'submit-job')), false);
@@ -76,7 +76,7 @@ test('a question about all namespaces asks whether there is one', () => {
   assert.equal(rights.allows(variable('*', 'read', '*')), false);
 });
 
-test('the gossip keyring goes with writing to the agent, unless a rule speaks of it', () => {
+test('agent write grants access to the gossip keyring, unless a keyring rule overrides it', () => {
   const agent = 'agent {\n policy = "write"\n}\n';
   const keyring = { on: 'keyring', access: 'read' } as const;
   assert.equal(acl(agent).allows(keyring), true);
@@ -85,7 +85,7 @@ test('the gossip keyring goes with writing to the agent, unless a rule speaks of
   assert.equal(acl('keyring {\n policy = "read"\n}').allows(keyring), true);
 });
 
-test('a task reads the variables of its job, group and self, and nothing else', () => {
+test('a task can read only the variables of its job, its group and itself', () => {
   const claims = { namespace: 'default', jobId: 'web', group: 'front', task: 'nginx' };
   const own = ['nomad/jobs', 'nomad/jobs/web', 'nomad/jobs/web/front', 'nomad/jobs/web/front/nginx'];
   const others = ['nomad', 'nomad/jobs/web-admin', 'nomad/jobs/we', 'nomad/jobs/web/back', 'app'];
@@ -107,7 +107,7 @@ test('a task reads the variables of its job, group and self, and nothing else', 
   );
 });
 
-test('an attached policy can add to the rights of a task and take them away', () => {
+test("an attached policy can extend or restrict a task's permissions", () => {
   const claims = { namespace: 'default', jobId: 'web' };
   const attached = (body: string): Acl =>
     workloadAcl(claims, [parsePolicy(namespace('default', body), { name: 'a' })]);

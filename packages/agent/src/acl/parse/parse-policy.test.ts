@@ -23,7 +23,7 @@ function mistakes(text: string): string[] {
   return [];
 }
 
-test('HCL and JSON say the same', () => {
+test('HCL and JSON policies are equivalent', () => {
   const hcl = parse(`
 namespace "default" {
   capabilities = ["submit-job"]
@@ -104,7 +104,7 @@ const wrong: readonly (readonly [text: string, ...errors: RegExp[]])[] = [
   ['{"agent": 5}', /JSON object is required/, /^p:1,2-9: Missing required argument/],
 ];
 
-test('mistakes are errors with their place', () => {
+test('policy errors include their source position', () => {
   for (const [text, ...errors] of wrong) {
     const found = mistakes(text);
     assert.equal(found.length, errors.length, `${text}\n${found.join('\n')}`);
@@ -114,7 +114,7 @@ test('mistakes are errors with their place', () => {
   }
 });
 
-test('a policy can not grow without bounds', () => {
+test('the size of a policy is limited', () => {
   assert.match(mistakes(`# ${'x'.repeat(100 * 1024)}`).join(), /File too large/);
   assert.notDeepEqual(mistakes('{"a":'.repeat(10_000)), []);
 });
@@ -123,7 +123,7 @@ const examples = new URL('../../../../../examples/acl/', import.meta.url);
 const example = (name: string): ParsedPolicy =>
   parsePolicy(readFileSync(fileURLToPath(new URL(name, examples)), 'utf8'), { name });
 
-test('the policies of the guides load; what is called otherwise here is named', () => {
+test("the guides' policies load, with warnings for nonstandard syntax", () => {
   assert.deepEqual(example('read-only-policy.hcl').warnings, []);
   const deployer = example('deployer-policy.hcl');
   assert.deepEqual(
@@ -144,7 +144,7 @@ test('the policies of the guides load; what is called otherwise here is named', 
   assert.equal(example('team-alpha-policy.hcl').warnings.length, 2);
 });
 
-test('a variable block outside of a namespace opens no namespace but default, and denies in all', () => {
+test('a variable block outside a namespace grants only in the default namespace, but denies in all', () => {
   const variables = (text: string): string[] =>
     shown(parse(text)).flatMap((line) => /path .*/.exec(line)?.[0] ?? []);
   const of = (...names: string[]): string =>

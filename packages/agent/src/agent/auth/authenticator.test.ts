@@ -32,7 +32,7 @@ function setUp(options: { readonly enabled?: boolean; readonly ttlMs?: number } 
 const denied = new AppError('denied', 'Permission denied');
 const away = new AppError('unavailable', 'No path to region');
 
-test('a client agent asks the servers once, and again after a while', async () => {
+test('a client agent caches a token lookup and repeats it after a while', async () => {
   const { clock, rpc, ask } = setUp();
   assert.equal((await ask()).accessorId, 'web');
   await ask();
@@ -47,7 +47,7 @@ test('a client agent asks the servers once, and again after a while', async () =
   assert.equal(rpc.calls.length, 4);
 });
 
-test('a deleted token is refused within a second, however long token_ttl is', async () => {
+test('a deleted token is denied within a second, regardless of token_ttl', async () => {
   const { clock, servers, ask } = setUp({ ttlMs: 30 * 86_400 * second });
   await ask();
   servers.failure = denied;
@@ -55,7 +55,7 @@ test('a deleted token is refused within a second, however long token_ttl is', as
   await assert.rejects(ask(), denied);
 });
 
-test('a refusal is kept by nobody, and takes the place of what was allowed before', async () => {
+test('a denial is not cached, and it evicts the earlier successful lookup', async () => {
   const { servers, ask } = setUp();
   await ask();
   servers.failure = denied;
@@ -65,7 +65,7 @@ test('a refusal is kept by nobody, and takes the place of what was allowed befor
   await ask();
 });
 
-test('without servers the last answer counts on; who never had one is refused', async () => {
+test('during a server outage, cached tokens keep working and uncached ones fail', async () => {
   const { clock, servers, ask } = setUp();
   await ask();
   servers.failure = away;
@@ -74,7 +74,7 @@ test('without servers the last answer counts on; who never had one is refused', 
   await assert.rejects(ask('unknown'), away);
 });
 
-test('a token that expires is refused then, servers or not', async () => {
+test('a token is denied once it expires, even during a server outage', async () => {
   const { clock, servers, ask } = setUp();
   servers.reply = { ...servers.reply, ExpirationTime: new Date(clock.nowMs() + 10 * second).toISOString() };
   await ask();
@@ -84,7 +84,7 @@ test('a token that expires is refused then, servers or not', async () => {
   await assert.rejects(ask(), away);
 });
 
-test('an agent without an acl block follows its servers', async () => {
+test("an agent without an acl block uses its servers' ACL setting", async () => {
   const { clock, servers, authenticator, rpc, ask } = setUp({ enabled: false });
   servers.failure = away;
   const learning = authenticator.learn(new AbortController().signal);

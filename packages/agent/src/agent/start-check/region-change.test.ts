@@ -8,7 +8,7 @@ import { TestCa } from '#testing';
 import type { AgentOptions } from '../options.ts';
 import { regionChangeError } from './region-change.ts';
 
-test('a server is kept from starting in another region than its state is from', async (t) => {
+test('a server does not start in a different region than its state belongs to', async (t) => {
   const dataDir = mkdtempSync(join(tmpdir(), 'serai-region-'));
   t.after(() => rmSync(dataDir, { recursive: true, force: true }));
   const server = {} as NonNullable<AgentOptions['server']>;

@@ -9,7 +9,7 @@ import { testConfig, VirtualClock } from '#testing';
 import { agentOptions } from '../from-config.ts';
 import { checkStart } from './start-check.ts';
 
-test('a typo that would leave a driver on is an error; plugins of Nomad are a warning', async () => {
+test('a typo that would leave a driver enabled is an error, and Nomad plugins cause a warning', async () => {
   const from = { version: { serai: '0', nomad: '0' }, random: seededRandom(1), cpus: 1 };
   const dataDir = join(tmpdir(), 'serai-never-created');
   for (const [text, error, warning] of [

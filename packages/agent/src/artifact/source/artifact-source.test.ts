@@ -12,7 +12,7 @@ const read = (source: string, options: Record<string, string> = {}): string => {
   return `${getter} ${url.href}${subdirectory === '' ? '' : ` > ${subdirectory}`} = ${fileName}${kind}`;
 };
 
-test('sources are read as people write them', () => {
+test('artifact sources are parsed in their common forms', () => {
   const cases: readonly [string, string][] = [
     ['https://x.test/a/app', 'http https://x.test/a/app = app'],
     [
@@ -37,7 +37,7 @@ test('sources are read as people write them', () => {
   for (const [source, expected] of cases) assert.equal(read(source), expected);
 });
 
-test('options count as those behind the question mark do', () => {
+test('options are equivalent to query parameters in the source', () => {
   const git = parseArtifactSource('github.com/a/b?ref=v1', { sshkey: 'k', depth: '1' });
   assert.deepEqual(
     [...git.options],
@@ -53,7 +53,7 @@ test('options count as those behind the question mark do', () => {
   assert.equal(read('https://x.test/a?x=1', { y: '2 3' }), 'http https://x.test/a?x=1&y=2+3 = a');
 });
 
-test('what is not supported is refused with the form that is, and without secrets', () => {
+test('an unsupported source is rejected with the supported form, and without leaking secrets', () => {
   const refusals: readonly [string, RegExp][] = [
     ['hg::https://x.test/r', /Mercurial/],
     ['gcs::https://www.googleapis.com/storage/v1/b/k', /s3::https:\/\/storage.googleapis.com/],
@@ -75,7 +75,7 @@ test('what is not supported is refused with the form that is, and without secret
   );
 });
 
-test('a checksum is found in the lists that projects publish', () => {
+test('a checksum is found in common checksum file formats', () => {
   const one = '1'.repeat(64);
   const two = '2'.repeat(64);
   for (const list of [
@@ -89,7 +89,7 @@ test('a checksum is found in the lists that projects publish', () => {
   assert.equal(findChecksum('<html>', 'app.zip'), undefined);
 });
 
-test('any text is a source or is refused', () => {
+test('any string is either parsed as a source or rejected', () => {
   const part = fc.oneof(
     fc.string(),
     fc.constantFrom(

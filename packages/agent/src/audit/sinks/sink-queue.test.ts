@@ -37,7 +37,7 @@ function make(enforced = true): {
   return { sink, clock, metrics, queue };
 }
 
-test('lines of one turn are written together, and synced once for all who wait for it', async () => {
+test('lines from one event loop turn are written together, with one sync for all waiters', async () => {
   const { sink, queue } = make();
   await Promise.all([queue.record('a', true), queue.record('b', false), queue.record('c', true)]);
   assert.deepEqual(sink.written, [['a', 'b', 'c']]);
@@ -53,7 +53,7 @@ test('lines from separate callbacks of one event loop turn share a write', async
   assert.deepEqual(sink.written, [['a', 'b']]);
 });
 
-test('a full disk refuses, keeps the lines, and writes them in order once there is room', async () => {
+test('on a full disk, writes fail but the lines are kept and written in order once space is free', async () => {
   const { sink, clock, metrics, queue } = make();
   sink.full = true;
   await assert.rejects(queue.record('a', false), { status: 503, code: 'unavailable' });
@@ -67,7 +67,7 @@ test('a full disk refuses, keeps the lines, and writes them in order once there 
   assert.equal(metrics.totals().counters.find(({ name }) => name === 'nomad.audit.failure')?.sum, 1);
 });
 
-test('what waits for a sink that is gone is limited', async () => {
+test('the queue for an unavailable sink is bounded', async () => {
   const { sink, metrics, queue } = make(false);
   sink.full = true;
   queue.add('x'.repeat(maxPendingLength + 1));

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '#testing';
 import { maxRateBuckets, RateLimiter } from './rate-limiter.ts';
 
-test('a caller may use ten seconds of its rate at once, then only what comes back', async () => {
+test('a caller can burst ten seconds of its rate, and is then limited to the refill rate', async () => {
   const clock = new VirtualClock();
   const limiter = new RateLimiter(10, { clock });
   for (let i = 0; i < 100; i++) assert.equal(limiter.take('a', 1), 0);
@@ -16,14 +16,14 @@ test('a caller may use ten seconds of its rate at once, then only what comes bac
   assert.equal(limiter.take('a', 1), 100);
 });
 
-test('what costs more than a full bucket is possible once it is full', async () => {
+test('a request that costs more than the bucket size is allowed once the bucket is full', async () => {
   const clock = new VirtualClock();
   const limiter = new RateLimiter(1, { clock });
   assert.equal(limiter.take('a', 50), 0);
   assert.equal(limiter.take('a', 50), 10_000);
 });
 
-test('no rate, no limit; and callers are forgotten before they fill the memory', async () => {
+test('no rate means no limit, and callers are evicted to bound memory', async () => {
   const clock = new VirtualClock();
   const open = new RateLimiter(0, { clock });
   assert.equal(open.take('a', 1e9), 0);

@@ -7,14 +7,14 @@ import { isResourceExhaustion, retryOnResourceExhaustion } from './resource-exha
 
 const system = (code: string): Error => Object.assign(new Error(`spawn ${code}`), { code });
 
-test('lack of processes, files, memory and room is a shortage, also as a cause', () => {
+test("running out of processes, files, memory or disk space counts as exhaustion, also as an error's cause", () => {
   for (const code of ['EAGAIN', 'ENOMEM', 'EMFILE', 'ENFILE', 'ENOSPC', 'EDQUOT'])
     assert.equal(isResourceExhaustion(new AppError('internal', 'x', { cause: system(code) })), true, code);
   for (const other of [system('ENOENT'), system('EACCES'), new AppError('limit', 'x'), 'EAGAIN', undefined])
     assert.equal(isResourceExhaustion(other), false, String(other));
 });
 
-test('it is tried again while the machine is short, and only then', async () => {
+test('an operation is retried only while resources are exhausted', async () => {
   const clock = new VirtualClock();
   const options = { clock, attempts: 3, pauseMs: 100 };
   const answers: (Error | number)[] = [system('EMFILE'), system('EMFILE'), 7];

@@ -6,7 +6,7 @@ import { KeyedSemaphore, Semaphore } from './semaphore.ts';
 const { signal: never } = new AbortController();
 const tick = () => new Promise<void>((resolve) => setImmediate(resolve));
 
-test('no more than so many at a time, the others in their order', async () => {
+test('concurrency is limited, and waiters run in order', async () => {
   const semaphore = new Semaphore(2);
   const log: string[] = [];
   const gates = Array.from({ length: 4 }, () => Promise.withResolvers<void>());
@@ -27,7 +27,7 @@ test('no more than so many at a time, the others in their order', async () => {
   assert.deepEqual(log.slice(4).toSorted(), ['+3', '-0', '-2', '-3']);
 });
 
-test('work that fails gives its place back', async () => {
+test('failed work releases its slot', async () => {
   const semaphore = new Semaphore(1);
   await assert.rejects(
     semaphore.run(never, () => Promise.reject(new Error('no'))),
@@ -36,7 +36,7 @@ test('work that fails gives its place back', async () => {
   assert.equal(await semaphore.run(never, async () => 'next'), 'next');
 });
 
-test('who gives up waiting takes no place', async () => {
+test('a canceled waiter takes no slot', async () => {
   const semaphore = new Semaphore(1);
   const gate = Promise.withResolvers<void>();
   const first = semaphore.run(never, () => gate.promise);
@@ -54,7 +54,7 @@ test('who gives up waiting takes no place', async () => {
   );
 });
 
-test('one key holds only its part of a keyed semaphore, and all keys only the total', async () => {
+test('a keyed semaphore enforces both the per-key limit and the total limit', async () => {
   const semaphore = new KeyedSemaphore({ total: 3, perKey: 2 });
   const gate = Promise.withResolvers<void>();
   const started: string[] = [];

@@ -8,12 +8,12 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { installPaths, installPathsOf, readBuildInfo } from './install-paths.ts';
 
-test('sources find what they need in the checkout', () => {
+test('install paths resolve in a source checkout', () => {
   const worker = fileURLToPath(installPaths.worker('jobspec/parse-worker'));
   for (const path of [installPaths.launcher, installPaths.native, worker]) assert.ok(existsSync(path), path);
 });
 
-test('an entry and a chunk of a bundle name the same files', () => {
+test("a bundle's entry point and its chunks resolve the same paths", () => {
   for (const module of ['/usr/lib/serai/dist/serai.mjs', '/usr/lib/serai/dist/chunks/chunk-A.mjs']) {
     const files = installPathsOf(module);
     assert.equal(files.root, '/usr/lib/serai');
@@ -24,7 +24,7 @@ test('an entry and a chunk of a bundle name the same files', () => {
   }
 });
 
-test('a build says where it came from; without that its folder tells', (t) => {
+test('the install method comes from the build info, or else from the install directory', (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-build-'));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const root = join(directory, 'node_modules/serai');

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { makeDirectory } from './make-directory.ts';
 
-test('makes what is missing, and ends where nothing can be made', (t) => {
+test('missing directories are created, and a path that cannot be created fails without looping', (t) => {
   const root = mkdtempSync(join(tmpdir(), 'serai-make-'));
   t.after(() => rmSync(root, { recursive: true, force: true }));
   makeDirectory(join(root, 'a/b/c'), 0o700);

@@ -90,7 +90,7 @@ test('strings are fixstr below 32 bytes, else str16 or str32, never str8', () =>
   assert.equal(read(str, hex(str, 'naïve ✓ 𝄞')), 'naïve ✓ 𝄞');
 });
 
-test('bytes travel in string containers and are base64 in memory', () => {
+test('bytes are encoded as msgpack strings and are base64 in memory', () => {
   assert.equal(hex(bytes, null), 'c0');
   assert.equal(hex(bytes, 'AAH/'), 'a30001ff');
   assert.equal(read(bytes, 'a30001ff'), 'AAH/');
@@ -99,14 +99,14 @@ test('bytes travel in string containers and are base64 in memory', () => {
   assert.equal(hex(rawBytes, Buffer.from([0, 1, 255])), 'a30001ff');
 });
 
-test('floats are float64, also when they are whole', () => {
+test('floats are encoded as float64, even whole numbers', () => {
   assert.equal(hex(float, 0), 'cb0000000000000000');
   assert.equal(read(float, 'cb4040000000000000'), 32);
   assert.equal(read(float, 'ca3fc00000'), 1.5);
   assert.equal(read(float, '07'), 7);
 });
 
-test('nil and empty lists and maps are told apart', () => {
+test('nil is distinguished from empty lists and maps', () => {
   assert.equal(hex(list(str), null), 'c0');
   assert.equal(hex(list(str), []), '90');
   assert.equal(hex(map(str), null), 'c0');
@@ -115,7 +115,7 @@ test('nil and empty lists and maps are told apart', () => {
   assert.deepEqual(read(list(str), '90'), []);
 });
 
-test('a Map is written as the object with its entries is', () => {
+test('a Map is encoded like an object with the same entries', () => {
   for (const record of [{}, { b: 1, a: 70_000 }])
     assert.equal(hex<unknown>(map(uint), new Map(Object.entries(record))), hex(map(uint), record));
 });
@@ -126,7 +126,7 @@ test('a struct writes all fields in order, zero ones too', () => {
   assert.equal(hex(shape, { A: 1, B: 'x', P: false }), '83a142a178a14101a150c2');
 });
 
-test('a struct with omitEmpty leaves zero fields out, also nested structs of nothing', () => {
+test('a struct with omitEmpty omits zero fields, including empty nested structs', () => {
   const shape = struct(
     {
       S: str,
@@ -172,14 +172,14 @@ test('unknown keys are skipped at any depth, missing ones are zero', () => {
   assert.deepEqual(read(shape, text), { I: { A: 5 }, S: '', T: '0001-01-01T00:00:00Z' });
 });
 
-test('two objects never share the zero of a nested struct', () => {
+test('two decoded objects never share the zero value of a nested struct', () => {
   const shape = struct({ I: struct({ A: int }) });
   const first = read(shape, '80') as { I: { A: number } };
   const second = read(shape, '80') as { I: { A: number } };
   assert.notEqual(first.I, second.I);
 });
 
-test('nil stands for zero, an array for a struct by position, str8 and bin for strings', () => {
+test('nil decodes as zero, an array as a positional struct, and str8 and bin as strings', () => {
   const shape = struct({ A: int, S: str });
   assert.deepEqual(read(shape, 'c0'), { A: 0, S: '' });
   assert.deepEqual(read(shape, '9305a17899'.replace('99', '01')), { A: 5, S: 'x' });
@@ -197,7 +197,7 @@ test('an unsigned field takes a signed container that is not negative', () => {
   assert.throws(() => read(uint, 'ff'), /assigning negative signed value/);
 });
 
-test('Go refuses floats for integers, and times that are none', () => {
+test('floats for integers and invalid times are rejected, as in Go', () => {
   assert.throws(() => read(uint, 'cb0000000000000000'), {
     message:
       'msgpack decode error [pos 0]: cannot decode unsigned integer: unrecognized descriptor byte: cb/float',
@@ -244,7 +244,7 @@ test('limit: a declared length beyond the message is an error before anything is
   }
 });
 
-test('limit: nesting ends at 100 levels', () => {
+test('limit: nesting is limited to 100 levels', () => {
   const deep = (levels: number): string => `${'91'.repeat(levels)}c0`;
   assert.doesNotThrow(() => read(any, deep(100)));
   assert.throws(() => read(any, deep(101)), /nested deeper than 100 levels/);
@@ -252,7 +252,7 @@ test('limit: nesting ends at 100 levels', () => {
   assert.throws(() => read(node, `${'81a14e'.repeat(200)}c0`), /nested deeper than 100 levels/);
 });
 
-test('limit: a short message can not become a host of values', () => {
+test('limit: a short message cannot expand into a huge number of values', () => {
   const wide = struct(Object.fromEntries(Array.from({ length: 50 }, (_, i) => [`F${i}`, int])));
   const count = 60_000;
   const message = Buffer.concat([Buffer.from([0xdc, count >> 8, count & 255]), Buffer.alloc(count, 0xc0)]);
@@ -265,7 +265,7 @@ test('integers beyond 64 bits saturate instead of failing the message', () => {
   assert.equal(hex(uint, 2 ** 64), 'cffffffffffffff800');
 });
 
-test('a value that does not fit its declaration names the place', () => {
+test('the error for a value that does not match its declaration names its location', () => {
   const shape = struct({ Inner: struct({ Count: int }) });
   assert.throws(() => encodeMsgpack(shape, { Inner: { Count: 1.5 } }), {
     name: 'MsgpackEncodeError',

@@ -15,13 +15,13 @@ function textOf(hex: string): string | undefined {
   return readGoTime(bytes, 0, bytes.length);
 }
 
-test('a recorded time reads and writes back to the same bytes', () => {
+test('a recorded time round-trips to the same bytes', () => {
   const hex = '010000000ee2943d101be2a407ffff';
   assert.equal(textOf(hex), '2026-11-22T01:32:00.467837959Z');
   assert.equal(bytesOf('2026-11-22T01:32:00.467837959Z'), hex);
 });
 
-test('the time nobody set is the first moment of year 1', () => {
+test('the zero time is the start of year 1', () => {
   assert.equal(bytesOf(zeroTimeText), '01000000000000000000000000ffff');
   assert.equal(textOf('01000000000000000000000000ffff'), zeroTimeText);
 });
@@ -30,7 +30,7 @@ test('a local zone that equals UTC reads as UTC', () => {
   assert.equal(textOf('010000000ee2943d0417b490ed0000'), '2026-11-22T01:31:48.397709549Z');
 });
 
-test('a zone keeps its offset, and the moment stays the same', () => {
+test('a time zone keeps its offset without changing the instant', () => {
   const text = '2026-11-22T03:02:00.5+01:30';
   const hex = bytesOf(text);
   assert.equal(hex.slice(-4), '005a');
@@ -42,7 +42,7 @@ test('the longer form with seconds in the offset is read', () => {
   assert.equal(textOf('020000000ee2943d101be2a407ffff00'), '2026-11-22T01:32:00.467837959Z');
 });
 
-test('what is no time is refused', () => {
+test('an invalid time is rejected', () => {
   assert.equal(textOf('030000000ee2943d101be2a407ffff'), undefined);
   assert.equal(textOf('017fffffffffffffff00000000ffff'), undefined);
   assert.equal(textOf('018000000000000000000000000000'), undefined);
@@ -51,7 +51,7 @@ test('what is no time is refused', () => {
   assert.equal(writeGoTime('yesterday', Buffer.alloc(15), 0), false);
 });
 
-test('property: every moment between the years 1 and 9999 survives', () => {
+test('property: every time between the years 1 and 9999 round-trips', () => {
   const moments = fc.date({
     min: new Date('0001-01-01T00:00:00Z'),
     max: new Date('9999-12-31T23:59:59Z'),

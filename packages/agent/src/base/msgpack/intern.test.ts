@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { decodeInterned } from './intern.ts';
 
-test('a text is what its bytes say, whatever was read before', () => {
+test('an interned string matches its bytes, whatever was decoded before', () => {
   const text = fc.oneof(
     fc.string({ maxLength: 20 }),
     fc.string({ unit: 'grapheme' }),

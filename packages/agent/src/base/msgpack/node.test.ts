@@ -9,14 +9,14 @@ import { MsgpackWriter } from './writer.ts';
 const nodes = (hex: string): MsgpackNode[] => decodeNodes(Buffer.from(hex.replace(/ /g, ''), 'hex'));
 const again = (hex: string): string => encodeNodes(nodes(hex)).toString('hex');
 
-test('several objects in a row', () => {
+test('several consecutive objects are decoded', () => {
   assert.deepEqual(
     nodes('c0 c3 05').map(({ type }) => type),
     ['nil', 'bool', 'int'],
   );
 });
 
-test('whole numbers are exact and keep their family', () => {
+test('integers are exact and keep their signedness', () => {
   assert.deepEqual(nodes('d318ea3a05ac7dbe7c'), [{ type: 'int', value: 1795311197503733372n, signed: true }]);
   assert.deepEqual(nodes('cfffffffffffffffff'), [{ type: 'int', value: 2n ** 64n - 1n, signed: false }]);
   for (const hex of [
@@ -37,17 +37,17 @@ test('both sizes of float keep their size', () => {
   assert.equal(again('cb3ff8000000000000'), 'cb3ff8000000000000');
 });
 
-test('raw bytes that are no text stay as they are', () => {
+test('raw bytes that are not valid text are preserved', () => {
   assert.equal(again('a4ff00fe80'), 'a4ff00fe80');
   assert.equal(again(`da0020${'ff'.repeat(32)}`), `da0020${'ff'.repeat(32)}`);
 });
 
-test('maps keep the order of their keys, keys may be anything', () => {
+test('maps keep their key order and allow keys of any type', () => {
   const hex = '83a162 01 a161 02 05 c0'.replace(/ /g, '');
   assert.equal(again(hex), hex);
 });
 
-test('extensions of all sizes', () => {
+test('extensions of all sizes are supported', () => {
   for (const hex of [
     'd40501',
     'd5050102',
@@ -78,7 +78,7 @@ test('large arrays and maps use wide headers', () => {
   assert.ok(encodeNodes(decodeNodes(bytes)).equals(bytes));
 });
 
-test('negative: cut, too deep, or no msgpack', () => {
+test('negative: truncated, too deeply nested and invalid input is rejected', () => {
   for (const hex of ['', '92c0', 'd4', 'd405', 'c705', 'cf00', 'c1', '81a161']) {
     if (hex === '') assert.deepEqual(nodes(hex), []);
     else assert.throws(() => nodes(hex), MsgpackError, hex);

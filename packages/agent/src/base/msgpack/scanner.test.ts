@@ -54,7 +54,7 @@ const tree: fc.Arbitrary<MsgpackNode> = fc.letrec<{ node: MsgpackNode }>((tie) =
   ),
 })).node;
 
-test('property: any tree reads back as it was, and skip passes over exactly its bytes', () => {
+test('property: any tree round-trips, and skip consumes exactly its bytes', () => {
   fc.assert(
     fc.property(tree, (node) => {
       const bytes = encodeNodes([node]);
@@ -66,7 +66,7 @@ test('property: any tree reads back as it was, and skip passes over exactly its 
   );
 });
 
-test('property: objects end at the same places however the bytes are cut', () => {
+test('property: object boundaries do not depend on how the bytes are chunked', () => {
   fc.assert(
     fc.property(fc.array(tree, { minLength: 1, maxLength: 4 }), fc.nat(), (nodes, seed) => {
       const whole = nodes.map((node) => encodeNodes([node]));
@@ -82,7 +82,7 @@ test('property: objects end at the same places however the bytes are cut', () =>
   );
 });
 
-test('limit: an object larger than allowed is refused when its length is seen, not when it has come', () => {
+test('limit: an oversized object is rejected from its declared length, before its body arrives', () => {
   const refuses = (hex: string): void => {
     const scanner = new MsgpackScanner({ maxBytes: 1_000, maxDepth: 10 });
     assert.throws(() => scanner.scan(Buffer.from(hex, 'hex'), 0), /message is larger than 1000 bytes/, hex);
@@ -94,7 +94,7 @@ test('limit: an object larger than allowed is refused when its length is seen, n
   refuses('c9ffffffff');
 });
 
-test('limit: many small pieces add up to the same limit', () => {
+test('limit: many small chunks count toward the same limit', () => {
   const scanner = new MsgpackScanner({ maxBytes: 1_000, maxDepth: 10 });
   scanner.scan(Buffer.from('dc03e0', 'hex'), 0);
   assert.throws(() => {
@@ -102,7 +102,7 @@ test('limit: many small pieces add up to the same limit', () => {
   }, /message is larger than 1000 bytes/);
 });
 
-test('limit: nesting', () => {
+test('limit: nesting depth is bounded', () => {
   const scanner = new MsgpackScanner({ maxBytes: 1_000, maxDepth: 10 });
   assert.throws(() => scanner.scan(Buffer.alloc(11, 0x91), 0), /nested deeper than 10 levels/);
 });
@@ -111,7 +111,7 @@ test('a byte that msgpack does not use is an error', () => {
   assert.throws(() => new MsgpackScanner(limits).scan(Buffer.from([0xc1]), 0), /c1\/unused/);
 });
 
-test('property: what any value encodes to is one object', () => {
+test('property: any encoded value scans as one object', () => {
   fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       const bytes = encodeMsgpack({ kind: 'any' }, value);

@@ -24,7 +24,7 @@ const shape: MsgpackShape = {
   },
 };
 
-test('the zero value of each kind', () => {
+test('each kind has a zero value', () => {
   assert.deepEqual(zeroValue(shape), {
     S: '',
     B: false,
@@ -72,6 +72,6 @@ test('lists, maps and bytes without content are empty', () => {
   assert.ok(isEmptyValue(str, undefined));
 });
 
-test('a shape that should have an element but has none is a bug', () => {
+test('a shape that lacks its required element type is reported as a bug', () => {
   assert.throws(() => elementOf({ kind: 'list' }), /"list" has no element/);
 });

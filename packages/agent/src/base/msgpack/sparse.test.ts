@@ -15,7 +15,7 @@ function sparse<T>(shape: MsgpackShape<T>, value: T): Buffer {
   return writer.finish();
 }
 
-test('an allocation without its zeros is read as the whole one, also when its job is remembered', () => {
+test('a sparsely encoded allocation decodes like the full one, also when its job is cached', () => {
   const alloc = mockAlloc();
   const whole = encodeMsgpack(Allocation, alloc);
   for (let time = 0; time < 4; time++) {
@@ -26,7 +26,7 @@ test('an allocation without its zeros is read as the whole one, also when its jo
   }
 });
 
-test('pointers to zero and empty lists are written, fields that are not declared never', () => {
+test('pointers to zero and empty lists are written, and undeclared fields are not', () => {
   const Shape = struct('Shape', {
     Text: str,
     Count: int,
@@ -38,7 +38,7 @@ test('pointers to zero and empty lists are written, fields that are not declared
   assert.deepEqual(new MsgpackReader(sparse(Shape, value)).any(), { Flag: false, Limit: 0, Names: [] });
 });
 
-test('what a writer has finished stays as it is while others write', () => {
+test('encoded output is not overwritten by later encodes', () => {
   const texts = ['first', 'x'.repeat(100_000), 'third', 'fourth'];
   const written = texts.map((text) => encodeMsgpack(str, text));
   assert.deepEqual(

@@ -6,21 +6,21 @@ import fc from 'fast-check';
 import { AppError } from '../errors.ts';
 import { splitSafePath } from './index.ts';
 
-test('slashes and dots that mean nothing are dropped', () => {
+test('redundant slashes and dots are removed', () => {
   assert.deepEqual(splitSafePath(''), []);
   assert.deepEqual(splitSafePath('/'), []);
   assert.deepEqual(splitSafePath('./a//b/./c/'), ['a', 'b', 'c']);
   assert.deepEqual(splitSafePath('a/...'), ['a', '...']);
 });
 
-test('the bounds are exact', () => {
+test('path limits are enforced exactly', () => {
   assert.equal(splitSafePath('é'.repeat(127)).length, 1);
   assert.throws(() => splitSafePath('é'.repeat(128)), AppError);
   assert.equal(splitSafePath('x/'.repeat(128)).length, 128);
   assert.throws(() => splitSafePath('x/'.repeat(129)), AppError);
 });
 
-test('every path gives harmless names or an error of ours', () => {
+test('any path yields safe components or a known error', () => {
   const part = fc.oneof(fc.string(), fc.constantFrom('..', '.', '', '/', '\0', 'a/../b', '../'));
   fc.assert(
     fc.property(fc.array(part), (parts) => {

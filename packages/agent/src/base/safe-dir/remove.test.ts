@@ -20,7 +20,7 @@ function makeRoot(t: TestContext): { root: string; outside: string; dir: SafeDir
   return { root, outside, dir: new SafeDir(root) };
 }
 
-test('a tree goes as a whole; links in it are removed, not followed', async (t) => {
+test('a tree is removed recursively, without following symlinks', async (t) => {
   const { root, outside, dir } = makeRoot(t);
   mkdirSync(join(root, 'tree/a/b'), { recursive: true });
   for (let i = 0; i < 50; i++) writeFileSync(join(root, 'tree/a', `f${i}`), '');
@@ -32,7 +32,7 @@ test('a tree goes as a whole; links in it are removed, not followed', async (t) 
   assert.deepEqual(readdirSync(outside), ['keep']);
 });
 
-test('names that are no UTF-8 go, too', async (t) => {
+test('names that are not UTF-8 are removed too', async (t) => {
   const { root, dir } = makeRoot(t);
   mkdirSync(join(root, 'tree'));
   const bad = Buffer.concat([Buffer.from(join(root, 'tree/')), Buffer.from([0xff, 0xfe, 0x80])]);
@@ -42,7 +42,7 @@ test('names that are no UTF-8 go, too', async (t) => {
   assert.deepEqual(readdirSync(root), []);
 });
 
-test('a tree deeper than any path can be long goes without an open file per level', async (t) => {
+test('a tree deeper than the maximum path length is removed without an open file per level', async (t) => {
   const { root, dir } = makeRoot(t);
   mkdirSync(join(root, 'tree'));
   // 600 levels of 9 characters: longer than PATH_MAX (4096), so the tree is built from the inside out
@@ -55,7 +55,7 @@ test('a tree deeper than any path can be long goes without an open file per leve
   assert.deepEqual(readdirSync(root), []);
 });
 
-test('what is mounted inside is not emptied', { skip: cannotMount() }, async (t) => {
+test('a mount inside the tree is not emptied', { skip: cannotMount() }, async (t) => {
   const { root, outside, dir } = makeRoot(t);
   const point = join(root, 'tree/volume');
   mkdirSync(point, { recursive: true });

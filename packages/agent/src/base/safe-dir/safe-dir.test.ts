@@ -56,7 +56,7 @@ function makeFifo(path: string): void {
   execFileSync('mkfifo', [path]);
 }
 
-test('a file is written, read, listed, told about and removed', async (t) => {
+test('a file can be written, read, listed, inspected with stat and removed', async (t) => {
   const { dir, root } = fixture(t);
   await dir.mkdir('a/b/c', { recursive: true, mode: 0o750 });
   await dir.writeFile('a/b/c/x', 'hello', { mode: 0o640 });
@@ -83,7 +83,7 @@ test('a file is written, read, listed, told about and removed', async (t) => {
   assert.deepEqual(readdirSync(root), []);
 });
 
-test('modes are given exactly, whatever the umask is', async (t) => {
+test('modes are set exactly, regardless of the umask', async (t) => {
   const { dir, root } = fixture(t);
   const old = process.umask(0o077);
   t.after(() => process.umask(old));
@@ -93,7 +93,7 @@ test('modes are given exactly, whatever the umask is', async (t) => {
   assert.equal(statSync(join(root, 'file')).mode & 0o777, 0o666);
 });
 
-test('opening for writing replaces, appends, updates or insists on a new file', async (t) => {
+test('a file can be opened to replace, append, update or create exclusively', async (t) => {
   const { dir } = fixture(t);
   const write = async (how: 'replace' | 'append' | 'exclusive' | 'update', text: string): Promise<void> => {
     await using file = await dir.openWrite('f', { how });
@@ -124,7 +124,7 @@ test('a listing is bounded', async (t) => {
   await failsWith('limit', dir.list('', { maxEntries: 4 }));
 });
 
-test('paths that leave the root or hide something are refused before anything is opened', async (t) => {
+test('paths that escape the root or are malformed are rejected before anything is opened', async (t) => {
   const { dir, outside } = fixture(t);
   for (const path of ['..', '../outside/secret', 'a/../../outside/secret', 'a/..', '/../outside/secret'])
     await failsWith('invalid', dir.readFile(path), /\.\./);
@@ -137,7 +137,7 @@ test('paths that leave the root or hide something are refused before anything is
   await failsWith('not-found', dir.readFile('/etc/passwd'));
 });
 
-test('a link planted in any place of the path is not followed, by no call', async (t) => {
+test('no operation follows a symlink planted anywhere in the path', async (t) => {
   const { dir, root, outside } = fixture(t);
   symlinkSync(outside, join(root, 'dirlink'));
   symlinkSync(join(outside, 'secret'), join(root, 'filelink'));
@@ -165,7 +165,7 @@ test('a link planted in any place of the path is not followed, by no call', asyn
   assert.equal(statSync(join(outside, 'secret')).mode & 0o777, 0o644);
 });
 
-test('a link is told, replaced and removed as itself', async (t) => {
+test('stat, replace and remove act on a symlink itself', async (t) => {
   const { dir, root, outside } = fixture(t);
   symlinkSync(join(outside, 'secret'), join(root, 'link'));
   assert.equal((await dir.stat('link')).kind, 'symlink');
@@ -180,7 +180,7 @@ test('a link is told, replaced and removed as itself', async (t) => {
   assert.equal(readFileSync(join(outside, 'secret'), 'utf8'), 'host secret');
 });
 
-test('links inside are followed only when asked for, and only inside', async (t) => {
+test('symlinks are followed only on request, and only within the root', async (t) => {
   const { following, dir, root, outside } = fixture(t);
   await dir.mkdir('releases/1', { recursive: true });
   await dir.writeFile('releases/1/conf', 'v1');
@@ -204,7 +204,7 @@ test('links inside are followed only when asked for, and only inside', async (t)
   await failsWith('denied', following.readFile('loop'), /too many symbolic links/);
 });
 
-test('a FIFO, a socket or a device is refused without being opened', async (t) => {
+test('a FIFO, a socket or a device is rejected without being opened', async (t) => {
   const { dir, root } = fixture(t);
   makeFifo(join(root, 'fifo'));
   await failsWith('invalid', dir.openRead('fifo'), /fifo, not a regular file/);
@@ -219,7 +219,7 @@ test('a FIFO, a socket or a device is refused without being opened', async (t) =
   await dir.remove('fifo');
 });
 
-test('missing things and things of the wrong kind have their own errors', async (t) => {
+test('missing entries and entries of the wrong type have distinct errors', async (t) => {
   const { dir } = fixture(t);
   await dir.writeFile('file', 'x');
   await dir.mkdir('full');
@@ -248,7 +248,7 @@ test('attributes are set on files and directories', async (t) => {
   assert.equal(statSync(join(root, 'd')).mode & 0o777, 0o711);
 });
 
-test('files are moved and linked inside', async (t) => {
+test('files can be moved and linked within the root', async (t) => {
   const { dir } = fixture(t);
   await dir.mkdir('d');
   await dir.writeFile('f', 'x');
@@ -258,7 +258,7 @@ test('files are moved and linked inside', async (t) => {
   assert.equal((await dir.stat('g')).inode, (await dir.stat('d/f')).inode);
 });
 
-test('disk usage counts blocks, not what links point to, and stops at its bound', async (t) => {
+test('disk usage counts blocks, ignores symlink targets and stops at its limit', async (t) => {
   const { dir, root, outside } = fixture(t);
   writeFileSync(join(outside, 'huge'), Buffer.alloc(1_000_000, 1));
   symlinkSync(outside, join(root, 'link'));
@@ -270,7 +270,7 @@ test('disk usage counts blocks, not what links point to, and stops at its bound'
   assert.equal((await dir.diskUsage('', { maxEntries: 1 })).complete, false);
 });
 
-test('no call leaves a file open, also when it fails', async (t) => {
+test('no operation leaks a file descriptor, even when it fails', async (t) => {
   const { dir, root, following } = fixture(t);
   await dir.mkdir('a/b', { recursive: true });
   await dir.writeFile('a/b/f', 'x');

@@ -49,7 +49,7 @@ function archiveOf(...files: readonly (Partial<TarEntry> & { readonly text?: str
   ]);
 }
 
-test('what was put in comes out, whatever the pieces and the names', async () => {
+test('entries round-trip with any chunk sizes and names', async () => {
   const name = fc
     .string({ minLength: 1, maxLength: 300, unit: 'grapheme' })
     .filter((text) => !text.includes('\0'));
@@ -77,7 +77,7 @@ test('what was put in comes out, whatever the pieces and the names', async () =>
   );
 });
 
-test('tar reads ours, and we read what tar writes', async (t) => {
+test('archives are compatible with the tar command in both directions', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-tar-'));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const long = `${'d'.repeat(90)}/${'e'.repeat(120)}`;
@@ -110,7 +110,7 @@ test('tar reads ours, and we read what tar writes', async (t) => {
   }
 });
 
-test('what is broken is an error, never a crash', async () => {
+test('a corrupt archive causes an error, never a crash', async () => {
   const whole = archiveOf({ text: 'x'.repeat(600) });
   await assert.rejects(read(whole.subarray(0, 900)), /ends too early/);
   await assert.rejects(read(Buffer.alloc(1024, 7)), /invalid number|not a tar archive/);

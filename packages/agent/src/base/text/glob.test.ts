@@ -4,13 +4,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Glob, matchesAnyGlob, matchesGlob } from './glob.ts';
 
-test('a pattern without a star is the name itself', () => {
+test('a pattern without a wildcard matches only itself', () => {
   assert.equal(matchesGlob('dc1', 'dc1'), true);
   assert.equal(matchesGlob('dc1', 'dc10'), false);
   assert.equal(matchesGlob('dc.', 'dc1'), false);
 });
 
-test('a star stands for any text', () => {
+test('a wildcard matches any string', () => {
   const rows: [string, string, boolean][] = [
     ['*', 'anything', true],
     ['*', '', true],
@@ -51,11 +51,11 @@ test('case is ignored only on request', () => {
   assert.equal(new Glob('').matches('a'), false);
 });
 
-test('many stars take no longer', () => {
+test('many wildcards do not slow down matching', () => {
   assert.equal(matchesGlob(`${'*a'.repeat(1000)}*b`, 'a'.repeat(20_000)), false);
 });
 
-test('one of several patterns is enough, none matches nothing', () => {
+test('a list matches if any pattern does, and an empty list matches nothing', () => {
   assert.equal(matchesAnyGlob(['x', 'dc*'], 'dc3'), true);
   assert.equal(matchesAnyGlob([], 'dc3'), false);
   assert.equal(matchesAnyGlob(null, 'dc3'), false);

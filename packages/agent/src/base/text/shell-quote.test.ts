@@ -5,7 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { shellQuote } from './shell-quote.ts';
 
-test('a shell reads back what was written, and runs none of it', () => {
+test('a shell reads quoted strings back unchanged and executes none of them', () => {
   const texts = [
     'web',
     'a b',

@@ -4,14 +4,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { closestMatch, didYouMean, editDistance } from './suggestion.ts';
 
-test('the distance counts slips of the finger', () => {
+test('the edit distance counts typos', () => {
   assert.equal(editDistance('', 'abc'), 3);
   assert.equal(editDistance('abc', 'abc'), 0);
   assert.equal(editDistance('abc', 'acb'), 1);
   assert.equal(editDistance('kitten', 'sitting'), 3);
 });
 
-test('only near names are suggested', () => {
+test('only similar names are suggested', () => {
   assert.equal(closestMatch('drvier', ['driver', 'config']), 'driver');
   assert.equal(closestMatch('jbo', ['job', 'node']), 'job');
   assert.equal(closestMatch('x', ['job']), undefined);
@@ -21,7 +21,7 @@ test('only near names are suggested', () => {
   assert.equal(closestMatch('x'.repeat(1000), ['x'.repeat(999)]), undefined);
 });
 
-test('the sentence is empty without a near name', () => {
+test('the suggestion is empty without a similar name', () => {
   assert.equal(didYouMean('drvier', ['driver']), ' Did you mean "driver"?');
   assert.equal(didYouMean('xyz', ['driver']), '');
 });

@@ -5,7 +5,7 @@ import { decodeTextFile, stripEnvCarriageReturns } from './text-file.ts';
 
 const utf16be = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16();
 
-test('the same text comes out however it was saved', () => {
+test('a file decodes to the same text however it was saved', () => {
   const text = 'name = "Jörg"\n';
   for (const bytes of [
     Buffer.from(text),
@@ -19,7 +19,7 @@ test('the same text comes out however it was saved', () => {
   for (const short of ['', 'a', 'ab', 'abc']) assert.equal(decodeTextFile(Buffer.from(short)), short);
 });
 
-test('other encodings are told with line, character and next step', () => {
+test('other encodings are reported with the line, the character and the fix', () => {
   assert.throws(() => decodeTextFile(Buffer.from('a\nbé "Jörg"\n', 'latin1')), {
     message:
       'it is not valid UTF-8: line 2 contains the byte 0xE9 ("é" in Latin-1 and Windows-1252); save the file as UTF-8',
@@ -31,7 +31,7 @@ test('other encodings are told with line, character and next step', () => {
   assert.throws(() => decodeTextFile(Buffer.from([0xff, 0xfe, 0x00, 0xd8])), /UTF-16 text, but is damaged/);
 });
 
-test('values that a file with Windows line ends put into the environment lose the end', () => {
+test('trailing carriage returns are stripped from Nomad and Serai environment variables', () => {
   const env = { NOMAD_TOKEN: 'secret\r', SERAI_CONTEXT: 'home', OTHER: 'x\r' };
   assert.deepEqual(stripEnvCarriageReturns(env), {
     NOMAD_TOKEN: 'secret',

@@ -6,7 +6,7 @@ import { ClockJumpDetector } from './clock-jump-detector.ts';
 
 const hour = 3_600_000;
 
-test('after the clock was set it takes an hour to be trusted with deletions', () => {
+test('after a clock jump, the clock counts as unstable for an hour', () => {
   const at = { wallMs: 0, monotonicMs: 0 };
   const clockJumps = new ClockJumpDetector({ nowMs: () => at.wallMs, monotonicMs: () => at.monotonicMs });
   const pass = (ms: number, jumpMs = 0): boolean => {

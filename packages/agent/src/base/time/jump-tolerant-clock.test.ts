@@ -34,7 +34,7 @@ class Machine extends VirtualClock {
   }
 }
 
-test('a clock that is two years off for a while changes nothing', async () => {
+test('a temporary clock jump of two years is ignored', async () => {
   const machine = new Machine();
   for (const stepMs of [2 * year, -2 * year]) {
     machine.stepMs = stepMs;
@@ -50,7 +50,7 @@ test('a clock that is two years off for a while changes nothing', async () => {
   assert.deepEqual(machine.jumps, [2 * year, -2 * year], 'each is told once');
 });
 
-test('a clock that stays where it was set is believed', async () => {
+test('a clock jump that persists is accepted', async () => {
   const machine = new Machine();
   machine.stepMs = year;
   assert.equal(machine.lateMs, 0);
@@ -60,7 +60,7 @@ test('a clock that stays where it was set is believed', async () => {
   assert.equal(machine.clock.hasPendingJump, false);
 });
 
-test('small steps, a sleep of the machine and the first setting after its start count at once', async () => {
+test('small steps, a suspend and the first clock adjustment after boot apply immediately', async () => {
   const machine = new Machine();
   machine.stepMs = -2_000;
   assert.equal(machine.lateMs, -2_000);

@@ -17,7 +17,7 @@ async function file(t: TestContext): Promise<string> {
 /** Processes that run, and what tells them from others of the same number. */
 const lives = (known: Record<number, string>) => (pid: number) => known[pid];
 
-test('the first line is the number, as other tools expect it', async (t) => {
+test('the first line is the PID, as other tools expect', async (t) => {
   const path = await file(t);
   const agent = { pid: 41, identity: '1000 boot-a' };
   await writePidFile(path, agent);
@@ -28,7 +28,7 @@ test('the first line is the number, as other tools expect it', async (t) => {
   assert.deepEqual(await readdir(join(path, '..')), [], 'no temporary file is left');
 });
 
-test('a number that was given to another process names nobody', async (t) => {
+test('a PID that another process has reused is ignored', async (t) => {
   const path = await file(t);
   await writePidFile(path, { pid: 41, identity: '1000 boot-a' });
   assert.equal(await runningProcess(path, lives({ 41: '9999 boot-a' })), undefined);
@@ -36,7 +36,7 @@ test('a number that was given to another process names nobody', async (t) => {
   assert.equal(await runningProcess(path, lives({})), undefined);
 });
 
-test('of two that start at once one is told about the other; a dead one is replaced', async (t) => {
+test("of two concurrent starts one reports the other, and a dead process's file is replaced", async (t) => {
   const path = await file(t);
   const first = { pid: 41, identity: '1000 boot-a' };
   const second = { pid: 42, identity: '1001 boot-a' };
@@ -49,7 +49,7 @@ test('of two that start at once one is told about the other; a dead one is repla
   assert.deepEqual(await runningProcess(path, both), second);
 });
 
-test('half a file, or somebody else’s, names nobody', async (t) => {
+test('a truncated or foreign PID file is ignored', async (t) => {
   const path = await file(t);
   for (const text of ['', '41', '41\n', 'x\n1 b\n', '41\n1 b', '99999999999\n1 b\n']) {
     await writeFile(path, text);
@@ -57,7 +57,7 @@ test('half a file, or somebody else’s, names nobody', async (t) => {
   }
 });
 
-test('this process has an identity, a number without a process has none', () => {
+test('the current process has an identity, and an unused PID has none', () => {
   const own = processIdentity(process.pid);
   assert.match(own ?? '', /^\d+ [0-9a-f-]{36}$/);
   assert.equal(processIdentity(process.pid), own);

@@ -27,7 +27,7 @@ async function filled(t: TestContext): Promise<CertificateFiles> {
   return files;
 }
 
-test('an empty directory holds nothing, and nothing is wrong with it', async (t) => {
+test('an empty directory yields no files and no problems', async (t) => {
   const files = new CertificateFiles(await directory(t));
   assert.deepEqual(await files.read(), {
     key: undefined,
@@ -38,7 +38,7 @@ test('an empty directory holds nothing, and nothing is wrong with it', async (t)
   });
 });
 
-test('what was written is read again', async (t) => {
+test('written files are read back', async (t) => {
   const files = await filled(t);
   const held = await files.read();
   assert.deepEqual(held.problems, []);
@@ -47,7 +47,7 @@ test('what was written is read again', async (t) => {
   assert.equal(held.rootId, 'r1');
 });
 
-test('nobody else can read it', async (t) => {
+test('other users cannot read the files', async (t) => {
   const path = await directory(t);
   const files = new CertificateFiles(path);
   await files.read();
@@ -58,7 +58,7 @@ test('nobody else can read it', async (t) => {
   for (const name of await readdir(path)) assert.equal(await mode(join(path, name)), 0o600, name);
 });
 
-test('half a file that a crash left behind is removed, and what it was to replace is used', async (t) => {
+test('a partial file left by a crash is removed, and the previous file is used', async (t) => {
   const files = await filled(t);
   const { certificate, ca: caFile, key } = files.paths;
   for (const path of [certificate, caFile, key]) {
@@ -75,7 +75,7 @@ test('half a file that a crash left behind is removed, and what it was to replac
   ]);
 });
 
-test('a crash between the files leaves a set that works: the CAs come first', async (t) => {
+test('CAs are written first, so a crash between files leaves a working set', async (t) => {
   const files = await filled(t);
   const other = await TestCa.create();
   // as writeIssued begins: the new bundle believes both roots
@@ -86,7 +86,7 @@ test('a crash between the files leaves a set that works: the CAs come first', as
 });
 
 for (const name of ['ca', 'certificate', 'key'] as const) {
-  test(`a ${name} file that is cut off is named, and the others are read`, async (t) => {
+  test(`a truncated ${name} file is reported, and the others are read`, async (t) => {
     const files = await filled(t);
     await truncate(files.paths[name], 60);
     const held = await files.read();
@@ -98,7 +98,7 @@ for (const name of ['ca', 'certificate', 'key'] as const) {
   });
 }
 
-test("a certificate that is not the key's is as good as none", async (t) => {
+test('a certificate that does not match the key is treated as missing', async (t) => {
   const files = await filled(t);
   await writeFile(files.paths.key, keyPem(newKey()).reveal());
   const held = await files.read();
@@ -106,7 +106,7 @@ test("a certificate that is not the key's is as good as none", async (t) => {
   assert.match(held.problems.join(), /does not belong to the key/);
 });
 
-test('what a server sends is checked before it replaces what works', async (t) => {
+test('a certificate from a server is validated before it replaces the working one', async (t) => {
   const files = await filled(t);
   const before = await files.read();
   await assert.rejects(
@@ -118,7 +118,7 @@ test('what a server sends is checked before it replaces what works', async (t) =
   assert.equal((await files.read()).certificate?.pem, before.certificate?.pem);
 });
 
-test('the life of a certificate begins when it was issued, not where its validity begins', async (t) => {
+test("a certificate's lifetime starts when it was issued, not at the start of its validity", async (t) => {
   const { certificatePem, keyPem: key } = await ca.issue({ notBeforeMs: -300_000, notAfterMs: 60_000 });
   const files = new CertificateFiles(await directory(t));
   await files.read();

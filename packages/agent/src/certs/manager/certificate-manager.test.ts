@@ -136,7 +136,7 @@ test('an agent joins once, with its token, and starts later without it', async (
   assert.deepEqual(it.asked, ['claim']);
 });
 
-test('it is renewed between half and four fifths of its life, again and again, with the same key', async (t) => {
+test('a certificate is repeatedly renewed with the same key, between half and four fifths of its lifetime', async (t) => {
   const it = await bench(t);
   await it.manager.obtain({ signal });
   const before = await it.files.read();
@@ -155,7 +155,7 @@ test('it is renewed between half and four fifths of its life, again and again, w
   assert.deepEqual(it.rpc.last(Pki_Renew)['DNSNames'], ['host-1']);
 });
 
-test('a renewal that fails is tried again until it works, long before the end', async (t) => {
+test('a failed renewal is retried until it succeeds, well before expiry', async (t) => {
   const it = await bench(t);
   await it.manager.obtain({ signal });
   const end = it.clock.nowMs() + lifeMs;
@@ -169,7 +169,7 @@ test('a renewal that fails is tried again until it works, long before the end', 
   assert.ok(it.lines.some(({ message }) => message === 'no new certificate'));
 });
 
-test('who slept past the expiry rejoins by the key of the machine, also after a restart', async (t) => {
+test('an agent suspended past expiry rejoins with its machine key, also after a restart', async (t) => {
   const it = await bench(t);
   await it.manager.obtain({ signal });
   await it.clock.advance(10 * lifeMs);
@@ -177,7 +177,7 @@ test('who slept past the expiry rejoins by the key of the machine, also after a 
   assert.deepEqual(it.asked, ['claim', 'rejoin']);
 });
 
-test('a rejoin that is refused falls back on a token, where there is one', async (t) => {
+test('a denied rejoin falls back to a join token, if there is one', async (t) => {
   const it = await bench(t);
   await it.manager.obtain({ signal });
   await it.clock.advance(10 * lifeMs);
@@ -186,7 +186,7 @@ test('a rejoin that is refused falls back on a token, where there is one', async
   assert.deepEqual(it.asked, ['claim', 'rejoin', 'claim']);
 });
 
-test('a new token for a CA that this machine does not know brings it back, while it runs and at its start', async (t) => {
+test('a new token for an unknown CA lets the machine rejoin, both while running and at startup', async (t) => {
   const it = await bench(t);
   await it.manager.obtain({ signal });
   const other = await createRoot(names, { clock: it.clock, random: systemRandom });
@@ -211,7 +211,7 @@ test('a new token for a CA that this machine does not know brings it back, while
   assert.deepEqual(it.asked.slice(3), ['claim'], 'used once');
 });
 
-test('who hears that the CA of its certificate was dropped rejoins at once, by its key', async (t) => {
+test("an agent whose certificate's CA was removed rejoins immediately with its key", async (t) => {
   const it = await bench(t);
   await it.manager.obtain({ signal });
   start(it);
@@ -223,7 +223,7 @@ test('who hears that the CA of its certificate was dropped rejoins at once, by i
   assert.deepEqual(it.asked, ['claim', 'rejoin']);
 });
 
-test('servers that do not answer are waited for, and the user is told', async (t) => {
+test('the agent waits for unreachable servers and notifies the user', async (t) => {
   const it = await bench(t);
   it.failures.push(new AppError('unavailable', 'connection refused'));
   let waited = 0;
@@ -235,7 +235,7 @@ test('servers that do not answer are waited for, and the user is told', async (t
   assert.deepEqual(it.asked, ['claim', 'claim']);
 });
 
-test('waiting ends with the signal', async (t) => {
+test('the abort signal cancels the wait', async (t) => {
   const it = await bench(t);
   it.failures.push(new AppError('unavailable', 'connection refused'));
   const stop = new AbortController();
@@ -243,19 +243,19 @@ test('waiting ends with the signal', async (t) => {
   await assert.rejects(obtained, /stopped/);
 });
 
-test('a refused token ends the start with the reason of the server', async (t) => {
+test("a rejected token fails the start with the server's reason", async (t) => {
   const it = await bench(t);
   it.failures.push(new AppError('denied', 'the join token was used already'));
   await assert.rejects(it.manager.obtain({ signal }), /used already/);
   assert.deepEqual(it.asked, ['claim']);
 });
 
-test('without token and certificate the text says how to get one', async (t) => {
+test('without a token or certificate, the error explains how to get one', async (t) => {
   const it = await bench(t, { token: false });
   await assert.rejects(it.manager.obtain({ signal }), /no certificate and no join token: run/);
 });
 
-test('a clock before the certificate waits for the clock', async (t) => {
+test("an agent whose clock is before its certificate's validity waits for the clock", async (t) => {
   const it = await bench(t);
   await it.manager.obtain({ signal });
   const early = new VirtualClock(Date.UTC(2024, 5, 1));
@@ -288,7 +288,7 @@ test('a clock before the certificate waits for the clock', async (t) => {
   assert.match(JSON.stringify(lines), /clock says 2024-06-01.*set the clock/);
 });
 
-test('a new root is moved to soon, and both CAs are believed at once', async (t) => {
+test('after a root rotation, both CAs are trusted immediately and the certificate is renewed soon', async (t) => {
   const it = await bench(t);
   await it.manager.obtain({ signal });
   start(it);
@@ -306,7 +306,7 @@ test('a new root is moved to soon, and both CAs are believed at once', async (t)
   assert.equal(it.changes.length, 2, 'the same bundle again changes nothing');
 });
 
-test('a root that changes again while the certificate of the one before is on its way is moved to as well', async (t) => {
+test('a second root rotation during the renewal for the first one triggers another renewal', async (t) => {
   const it = await bench(t);
   await it.manager.obtain({ signal });
   start(it);

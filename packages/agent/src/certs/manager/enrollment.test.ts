@@ -58,7 +58,7 @@ function stage(answers: Readonly<Record<string, FakeRpc | AppError>>) {
   return { enrollment, dialled, closed: () => closed };
 }
 
-test('a claim says who joins, to the first server that answers, and closes the channel', async () => {
+test("a claim sends the holder's details to the first reachable server and closes the channel", async () => {
   const good = new FakeRpc().on(Join_Claim, () => make(Join_Claim.reply, { Issued: issued }));
   const { enrollment, dialled, closed } = stage({ a: connectionError('dial', 'refused'), b: good });
   assert.equal((await enrollment.claim(token, key, signal)).Serial, 'S');
@@ -71,13 +71,13 @@ test('a claim says who joins, to the first server that answers, and closes the c
   );
 });
 
-test('a server that is not the pinned one gets nothing, and nobody else is asked', async () => {
+test('a server that does not match the pin receives nothing, and no other server is tried', async () => {
   const { enrollment, dialled } = stage({ a: new AppError('denied', 'other CA'), b: new FakeRpc() });
   await assert.rejects(enrollment.claim(token, key, signal), /a: other CA/);
   assert.deepEqual(dialled, ['a pin']);
 });
 
-test('a rejoin proves the key on this very connection', async () => {
+test('a rejoin proves possession of the key, bound to the current connection', async () => {
   const good = new FakeRpc().on(Join_Rejoin, () => make(Join_Rejoin.reply, { Issued: issued }));
   const { enrollment, dialled } = stage({ a: good });
   await enrollment.rejoin(key, 'ca', signal);
@@ -87,18 +87,18 @@ test('a rejoin proves the key on this very connection', async () => {
   assert.ok(!verifyKeyProof(key, { holder, binding: Buffer.from('another'), proof }));
 });
 
-test('a token for a server is no use to a client', async () => {
+test('a client cannot join with a server token', async () => {
   const { enrollment, dialled } = stage({ a: new FakeRpc() });
   const wrong = createJoinToken('server', pin, systemRandom);
   await assert.rejects(enrollment.claim(wrong, key, signal), /is for a server, and this agent is a client/);
   assert.deepEqual(dialled, []);
 });
 
-test('without servers the text says where to name them', async () => {
+test('without servers, the error explains where to configure them', async () => {
   await assert.rejects(stage({}).enrollment.claim(token, key, signal), /client \{ servers = /);
 });
 
-test('what may pass is waited for, a refusal is not', () => {
+test('transient errors are retryable, and rejections are not', () => {
   assert.ok(isRetryableEnrollmentError(connectionError('dial', 'refused')));
   assert.ok(isRetryableEnrollmentError(new AppError('unavailable', 'No cluster leader')));
   assert.ok(isRetryableEnrollmentError(new AppError('limit', 'too many joins')));
@@ -106,7 +106,7 @@ test('what may pass is waited for, a refusal is not', () => {
   assert.ok(!isRetryableEnrollmentError(new AppError('invalid', 'bad request')));
 });
 
-test('a token file that is missing, too large or no token is named, and never shown', async (t) => {
+test('a missing, oversized or invalid token file is reported without showing its content', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'serai-token-'));
   t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   const path = join(directory, 'token');

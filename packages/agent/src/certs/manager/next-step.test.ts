@@ -29,12 +29,12 @@ const view = (over: Partial<CertificateManagerState>): CertificateManagerState =
   ...over,
 });
 
-test('a fresh certificate waits until its point of renewal', () => {
+test('a fresh certificate waits until its renewal time', () => {
   assert.deepEqual(nextCertificateStep(view({})), { kind: 'wait', untilMs: 1_600_000 });
   assert.deepEqual(nextCertificateStep(view({ nowMs: 1_600_000 })), { kind: 'renew', why: 'age' });
 });
 
-test('nothing held: the token is shown; without one a person has to help', () => {
+test('without a certificate the agent joins with its token, or is stuck if it has none', () => {
   const none = { key: undefined, caPem: undefined, rootId: '', problems: [], certificate: undefined };
   assert.deepEqual(nextCertificateStep(view({ held: none, hasToken: true })), { kind: 'join' });
   const stuck = nextCertificateStep(view({ held: none }));
@@ -42,7 +42,7 @@ test('nothing held: the token is shown; without one a person has to help', () =>
   assert.match(stuck.kind === 'stuck' ? stuck.message : '', /serai join-token create.*join_token_file/);
 });
 
-test('an agent that slept past its expiry proves its machine, and does not waste a token', () => {
+test('an agent suspended past expiry rejoins with its machine key instead of using a token', () => {
   const step = nextCertificateStep(view({ nowMs: 2_000_000, hasToken: true }));
   assert.deepEqual(step, {
     kind: 'rejoin',
@@ -50,7 +50,7 @@ test('an agent that slept past its expiry proves its machine, and does not waste
   });
 });
 
-test('a damaged certificate is mended by the key that was certified', () => {
+test('a damaged certificate is replaced using the certified key', () => {
   const damaged = { ...held, certificate: undefined, problems: ['certificate.pem: is only half written'] };
   assert.deepEqual(nextCertificateStep(view({ held: damaged, hasToken: true })), {
     kind: 'rejoin',
@@ -58,7 +58,7 @@ test('a damaged certificate is mended by the key that was certified', () => {
   });
 });
 
-test('a damaged key or CA can only be replaced by joining anew', () => {
+test('a damaged key or CA can only be replaced by joining again', () => {
   for (const part of ['key', 'caPem'] as const) {
     const damaged = { ...held, [part]: undefined, problems: [`${part} is damaged`] };
     assert.equal(nextCertificateStep(view({ held: damaged, hasToken: true })).kind, 'join');
@@ -67,12 +67,12 @@ test('a damaged key or CA can only be replaced by joining anew', () => {
   }
 });
 
-test('a key that was made before a crash is not yet certified: joining goes on with it', () => {
+test('joining resumes with an uncertified key that was created before a crash', () => {
   const made = { ...held, caPem: undefined, certificate: undefined };
   assert.equal(nextCertificateStep(view({ held: made, hasToken: true })).kind, 'join');
 });
 
-test('a clock that is two years behind is named, and nothing is asked for by it', () => {
+test('a clock that is far behind is reported, and no certificate is requested', () => {
   const step = nextCertificateStep(view({ nowMs: 1 }));
   assert.equal(step.kind, 'clock');
   assert.match(
@@ -81,7 +81,7 @@ test('a clock that is two years behind is named, and nothing is asked for by it'
   );
 });
 
-test('another root is moved to at a random time, age notwithstanding', () => {
+test("a root rotation triggers a renewal at a random time, regardless of the certificate's age", () => {
   const moving = { activeRootId: 'r2', moveAtMs: 1_200_000 };
   assert.deepEqual(nextCertificateStep(view(moving)), { kind: 'wait', untilMs: 1_200_000 });
   assert.deepEqual(nextCertificateStep(view({ ...moving, nowMs: 1_200_000 })), {
@@ -90,16 +90,16 @@ test('another root is moved to at a random time, age notwithstanding', () => {
   });
 });
 
-test('before the servers said which root is active nobody moves', () => {
+test('no rotation starts before the servers report the active root', () => {
   assert.equal(nextCertificateStep(view({ activeRootId: '' })).kind, 'wait');
 });
 
-test('after a failure nothing is tried before the pause is over', () => {
+test('after a failure nothing is retried before the backoff ends', () => {
   const step = nextCertificateStep(view({ nowMs: 1_700_000, retryAtMs: 1_700_500 }));
   assert.deepEqual(step, { kind: 'wait', untilMs: 1_700_500 });
 });
 
-test('whatever the time is, a wait lies ahead and an expired certificate never waits', () => {
+test('a wait always ends in the future, and an expired certificate never waits', () => {
   fc.assert(
     fc.property(
       fc.record({
@@ -120,7 +120,7 @@ test('whatever the time is, a wait lies ahead and an expired certificate never w
   );
 });
 
-test('a failed renewal is said louder the less life is left', () => {
+test('a failed renewal is logged at a higher level as expiry approaches', () => {
   const at = (nowMs: number): string => renewalUrgency(lifetime, nowMs);
   assert.deepEqual([1_100_000, 1_600_000, 1_850_000, 1_960_000, 2_100_000].map(at), [
     'debug',
@@ -131,7 +131,7 @@ test('a failed renewal is said louder the less life is left', () => {
   ]);
 });
 
-test('holders move to a new root over a twentieth of a life, at most ten minutes', () => {
+test('renewals for a new root are spread over a twentieth of the lifetime, at most ten minutes', () => {
   assert.equal(rootRotationSpreadMs({ issuedMs: 0, notAfterMs: 60_000 }), 3_000);
   assert.equal(rootRotationSpreadMs({ issuedMs: 0, notAfterMs: 259_200_000 }), 600_000);
 });
@@ -143,7 +143,7 @@ function peakPercent(times: readonly number[], slotMs: number): number {
   return (100 * Math.max(...slots.values())) / times.length;
 }
 
-test('1,000 certificates of 60 s made at once are renewed without a peak: at most 10 % in any second', () => {
+test('renewals of 1,000 60-second certificates issued together are spread out: at most 10% in any second', () => {
   for (let seed = 1; seed <= 20; seed++) {
     const random = seededRandom(seed);
     const life = { issuedMs: 0, notAfterMs: 60_000 };

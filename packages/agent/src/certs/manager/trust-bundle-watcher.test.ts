@@ -67,7 +67,7 @@ function stage(t: TestContext) {
 
 const bundle = (over: Partial<TrustBundle>): TrustBundle => make(TrustBundle, { CAPEM: 'ca', ...over });
 
-test('each change is taken, and the next question waits for the one after it', async (t) => {
+test('each change is applied, and the next blocking query waits for the following one', async (t) => {
   const { follower, bundles, asked } = stage(t);
   await follower.start();
   const first = await asked();
@@ -81,7 +81,7 @@ test('each change is taken, and the next question waits for the one after it', a
   assert.deepEqual(bundles, ['r1', 'r2']);
 });
 
-test('a revoked holder is refused from then on, and its open connection is cut', async (t) => {
+test('a revoked certificate holder is denied from then on, and its open connection is closed', async (t) => {
   const { store, follower, asked } = stage(t);
   let destroyed = 0;
   store.sessions.track({
@@ -103,7 +103,7 @@ test('a revoked holder is refused from then on, and its open connection is cut',
   assert.equal(destroyed, 1);
 });
 
-test('after a failure it asks again after a pause, from the beginning', async (t) => {
+test('after a failure the watcher backs off and queries again from the start', async (t) => {
   const { clock, follower, asked } = stage(t);
   await follower.start();
   (await asked()).resolve({ Bundle: bundle({}), Index: 5 });
@@ -113,7 +113,7 @@ test('after a failure it asks again after a pause, from the beginning', async (t
   assert.equal((await asked()).args.MinQueryIndex, 0);
 });
 
-test('servers that know no such method are asked rarely', async (t) => {
+test('servers that lack the method are polled rarely', async (t) => {
   const { clock, follower, asked } = stage(t);
   await follower.start();
   (await asked()).reject(new AppError('unsupported', "rpc: can't find service Pki.Bundle"));
@@ -128,7 +128,7 @@ test('servers that know no such method are asked rarely', async (t) => {
   await next;
 });
 
-test('without a CA an answer that does not wait is not asked for in a tight loop', async (t) => {
+test('without a CA, a non-blocking response does not cause a tight polling loop', async (t) => {
   const { clock, follower, bundles, asked } = stage(t);
   await follower.start();
   (await asked()).resolve({ Bundle: null, Index: 0 });

@@ -30,7 +30,7 @@ const status = (over: Partial<AgentTlsStatus> = {}): AgentTlsStatus =>
   });
 const problems = (over: Partial<AgentTlsStatus>): string => tlsProblems(status(over), nowMs).join('\n');
 
-test('what fits together is not mentioned', () => {
+test('a consistent setup reports no problems', () => {
   assert.equal(problems({}), '');
 });
 
@@ -39,14 +39,14 @@ test('without TLS there is nothing to compare', () => {
   assert.equal(problems({ Ports: [plain], OnDisk: null, CAs: null }), '');
 });
 
-test('a file that was replaced and not yet read is a difference', () => {
+test('a replaced file that has not been reloaded is reported as a mismatch', () => {
   assert.match(
     problems({ OnDisk: facts({ Serial: 'BB', Fingerprint: 'bb' }) }),
     /^http 127\.0\.0\.1:4646 serves AA, but \/c\.pem holds BB: reload the agent/,
   );
 });
 
-test('an expired, an early and an almost expired certificate are named with their time', () => {
+test('expired, not yet valid and almost expired certificates are reported with their time', () => {
   const ends = (NotAfter: string): string => problems({ Ports: [http({ Served: facts({ NotAfter }) })] });
   assert.match(ends('2026-05-31T00:00:00Z'), /serves a certificate that expired at 2026-05-31/);
   assert.match(ends('2026-06-01T12:00:00Z'), /less than 5 % of its life left/);
@@ -55,7 +55,7 @@ test('an expired, an early and an almost expired certificate are named with thei
   assert.match(problems({ Ports: [early] }), /is not valid before 2026-06-02/);
 });
 
-test("the life of a certificate of the region's CA begins minutes after its validity", () => {
+test("backdating does not count toward the lifetime of a certificate from the region's CA", () => {
   const Served = facts({
     Holder: 'server/1',
     NotBefore: new Date(nowMs - 300_000).toISOString(),
@@ -64,7 +64,7 @@ test("the life of a certificate of the region's CA begins minutes after its vali
   assert.equal(problems({ Ports: [http({ Served })], OnDisk: Served }), '');
 });
 
-test('a CA that expires, a renewal that fails and a silent port are named', () => {
+test('an expiring CA, a failing renewal and an unresponsive port are reported', () => {
   assert.match(
     problems({ CAs: [facts({ NotAfter: '2026-05-31T00:00:00Z' })] }),
     /\/ca\.pem: the CA .*expired/,
@@ -73,7 +73,7 @@ test('a CA that expires, a renewal that fails and a silent port are named', () =
   assert.match(problems({ Ports: [http({ Served: null, Error: 'refused' })] }), /could be seen: refused/);
 });
 
-test('names that others would refuse are named', () => {
+test('certificate names that peers would reject are reported', () => {
   const Served = facts({ Names: ['web.example'] });
   assert.match(
     problems({ Ports: [http({ Served })], OnDisk: Served }),
@@ -84,7 +84,7 @@ test('names that others would refuse are named', () => {
   assert.match(problems({ Ports: [http({ Served: client })], OnDisk: client }), /not for server/);
 });
 
-test('one plain port among encrypted ones is named, and the upgrade mode as well', () => {
+test('a plaintext port among encrypted ones is reported, and so is the upgrade mode', () => {
   const rpc = make(TlsPortStatus, { Port: 'rpc', Address: '127.0.0.1:4647', Tls: 'off' });
   assert.match(problems({ Ports: [http(), rpc] }), /rpc 127\.0\.0\.1:4647 is not encrypted/);
   const both = http({ Port: 'rpc', Tls: 'both' });

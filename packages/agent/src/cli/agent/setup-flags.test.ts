@@ -21,7 +21,7 @@ const network = (...addresses: string[]): NetworkInfo => ({
 const placed = (argv: readonly string[], net = network('10.0.0.7')): AgentSettings =>
   settingsFromFlags(parseFlags(setupFlags, argv).flags, net);
 
-test('an agent listens where others reach it, on loopback only when there is nothing else', () => {
+test('an agent listens on a reachable address, and on loopback only as a last resort', () => {
   assert.deepEqual([placed([]).bind, placed([]).advertise], ['0.0.0.0', '']);
   const alone = placed([], network());
   assert.deepEqual([alone.bind, alone.advertise], ['127.0.0.1', '127.0.0.1']);
@@ -30,7 +30,7 @@ test('an agent listens where others reach it, on loopback only when there is not
   assert.equal(placed(['-bind=0.0.0.0'], network()).advertise, '127.0.0.1');
 });
 
-test('flags that can’t be meant are refused before anything is written', () => {
+test('invalid flags are rejected before anything is written', () => {
   const cases: readonly [string[], RegExp][] = [
     [['-bind=eth0'], /-bind takes an IP address/],
     [['-http-port=0'], /-http-port must be between 1 and 65535/],

@@ -17,7 +17,7 @@ const tokenFor = (role: 'server' | 'client'): string =>
   formatJoinToken(createJoinToken(role, pin, seededRandom(1))).reveal();
 const token = tokenFor('client');
 
-test('host and port of the server come behind the token', () => {
+test("the server's host and port follow the token", () => {
   assert.deepEqual(parseJoinTarget(`${token}@10.0.0.1`), { token, role: 'client', server: '10.0.0.1:4647' });
   assert.deepEqual(parseJoinTarget(`${token}@host.example:5647`), {
     token,
@@ -32,7 +32,7 @@ test('host and port of the server come behind the token', () => {
   assert.deepEqual(parseJoinTarget(`${token}@fd00::1`), { token, role: 'client', server: '[fd00::1]:4647' });
 });
 
-test('what is no token or names no host is refused without repeating it', () => {
+test('an invalid token or one without a host is rejected without being echoed', () => {
   const cases: readonly [string, RegExp][] = [
     [token, /must be followed by the server's host/],
     [`${token}@`, /no host after the @/],
@@ -72,7 +72,7 @@ async function run(
   return { code, ui, data };
 }
 
-test('a unit for systemd comes with its configuration, and starts nothing', async (t) => {
+test('-systemd prints a unit and writes the configuration without starting the agent', async (t) => {
   const { code, ui, data } = await run(t, ['join', '-systemd', '-data-dir=DATA', '-bind=127.0.0.1', '-']);
   assert.equal(code, 0, ui.err);
   assert.match(ui.out, /^ExecStart=\/opt\/serai\/serai up -foreground -data-dir=/m);
@@ -98,7 +98,7 @@ test('a server gets a configuration of its own', async (t) => {
   assert.match(text, /servers += \["10\.0\.0\.1:4647"\]/);
 });
 
-test('a data directory with an agent is not joined again', async (t) => {
+test('a data directory that already has an agent is not joined again', async (t) => {
   const home = await mkdtemp(join(tmpdir(), 'serai-join-'));
   t.after(() => rm(home, { recursive: true, force: true, maxRetries: 10 }));
   await writeFile(join(home, 'serai.hcl'), 'region = "global"\n');
@@ -130,7 +130,7 @@ test('existing state without serai.hcl gets a new file only on request, and only
   }
 });
 
-test('a client whose cluster has another CA by now comes back by a new token', async (t) => {
+test("a client rejoins with a new token after its cluster's CA was replaced", async (t) => {
   const { data } = await run(t, [
     'join',
     '-systemd',
@@ -171,7 +171,7 @@ test('a client whose cluster has another CA by now comes back by a new token', a
   assert.equal(await readFile(join(data, 'join-token'), 'utf8'), `${fresh}\n`);
 });
 
-test('wrong calls are told before anything is written', async (t) => {
+test('usage errors are reported before anything is written', async (t) => {
   const cases: readonly [string[], RegExp][] = [
     [['join', '-data-dir=DATA'], /takes one argument/],
     [['join', '-data-dir=DATA', 'x'], /must be followed by the server's host/],

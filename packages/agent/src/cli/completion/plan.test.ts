@@ -8,7 +8,7 @@ import { type CompletionPlan, planCompletion } from './plan.ts';
 
 const at = (line: string): Promise<CompletionPlan> => planCompletion(typedLine(line));
 
-test('a line is split as a shell does it', () => {
+test('a line is split into words as a shell would split it', () => {
   assert.deepEqual(typedLine('serai job  run "a b" c\\ d \'e'), {
     before: ['job', 'run', 'a b', 'c d'],
     current: 'e',
@@ -20,7 +20,7 @@ test('a line is split as a shell does it', () => {
   assert.deepEqual(typedLine('serai a ""'), { before: ['a'], current: '' });
 });
 
-test('the words of commands, hidden ones not', async () => {
+test('command names are completed, except hidden ones', async () => {
   const { words } = await at('serai ');
   assert.ok(words.includes('job') && words.includes('run') && words.includes('agent-info'));
   assert.ok(!words.includes('node-status') && !words.includes('client-config'));
@@ -30,14 +30,14 @@ test('the words of commands, hidden ones not', async () => {
   assert.deepEqual((await at('serai -auto')).words, ['-autocomplete-install', '-autocomplete-uninstall']);
 });
 
-test('the flags of a command, with the general ones', async () => {
+test("a command's flags are completed, including the general ones", async () => {
   const { words } = await at('serai job stop -n');
   assert.deepEqual(words, ['-namespace', '-no-color', '-no-shutdown-delay']);
   assert.ok(!(await at('serai job run -')).words.includes('-consul-token'), 'hidden');
   assert.ok(!(await at('serai fmt -')).words.includes('-address'), 'asks no agent');
 });
 
-test('arguments by what the usage line calls them', async () => {
+test('arguments are completed based on their names in the usage line', async () => {
   for (const [line, kind, prefix] of [
     ['serai job status we', 'jobs', 'we'],
     ['serai stop a b', 'jobs', 'b'],
@@ -55,7 +55,7 @@ test('arguments by what the usage line calls them', async () => {
   }
 });
 
-test('what is a file, or not known, is left to the shell', async () => {
+test('files and unknown arguments are left to the shell', async () => {
   for (const line of [
     'serai job run ',
     'serai fmt ',
@@ -66,7 +66,7 @@ test('what is a file, or not known, is left to the shell', async () => {
     assert.deepEqual(await at(line), { words: [], lead: '', settings: [] }, line);
 });
 
-test('values of flags, after a space or an equal sign', async () => {
+test('flag values are completed after a space or an equals sign', async () => {
   assert.deepEqual((await at('serai job status -namespace d')).objects, { kind: 'namespaces', prefix: 'd' });
   const glued = await at('serai eval list -job=we');
   assert.deepEqual([glued.objects, glued.lead], [{ kind: 'jobs', prefix: 'we' }, '-job=']);
@@ -75,12 +75,12 @@ test('values of flags, after a space or an equal sign', async () => {
   assert.deepEqual((await at('serai job restart -on-error ')).words, ['ask', 'fail']);
 });
 
-test('general flags that were typed go with the question', async () => {
+test('general flags on the line are passed to the completion query', async () => {
   const { settings } = await at('serai job status -address http://a:1 -namespace=b -verbose w');
   assert.deepEqual(settings, ['-address=http://a:1', '-namespace=b']);
 });
 
-test('no command makes it fail', async () => {
+test('completion does not fail for any command', async () => {
   for (const { name } of commandTable)
     for (const rest of ['', ' ', ' -', ' x ', ' -t=', ' -unknown ', ' -- '])
       await assert.doesNotReject(at(`serai ${name}${rest}`), name + rest);

@@ -19,13 +19,13 @@ function api(transport: FakeTransport, namespaceGiven = false): Api {
   };
 }
 
-test('a prefix is cut to an even number of digits, because the API takes whole bytes', () => {
+test('a prefix is truncated to an even number of digits, because the API takes whole bytes', () => {
   assert.equal(evenPrefix('abc'), 'ab');
   assert.equal(evenPrefix('abcd'), 'abcd');
   assert.equal(evenPrefix('ab120000-0'), 'ab120000-');
 });
 
-test('an id is found by its beginning, also by one of odd length and in capitals', async () => {
+test('an ID is found by prefix, including an odd-length or uppercase one', async () => {
   const transport = new FakeTransport().on('GET /v1/nodes', { body: ids.map((ID) => ({ ID })) });
   assert.equal((await findNode(api(transport), 'AB12')).ID, ids[0]);
   assert.equal((await findNode(api(transport), 'ab130')).ID, ids[1]);
@@ -43,14 +43,14 @@ test('several matches are listed', async () => {
   });
 });
 
-test('what can not be an id is refused before the agent is asked', async () => {
+test('an invalid ID is rejected before any request to the agent', async () => {
   const transport = new FakeTransport();
   await assert.rejects(async () => findNode(api(transport), 'a'), /at least two characters/);
   await assert.rejects(async () => findNode(api(transport), 'web'), /"web" is not a valid node ID/);
   assert.equal(transport.requests.length, 0);
 });
 
-test('an allocation is looked for in all namespaces, unless one was named', async () => {
+test('an allocation is looked up in all namespaces, unless one is specified', async () => {
   const transport = new FakeTransport().on('GET /v1/allocations', { body: [{ ID: ids[0] }] });
   await findAlloc(api(transport), 'ab');
   await findAlloc(api(transport, true), 'ab');
@@ -76,7 +76,7 @@ test('a token without list-jobs names a job by its exact ID', async () => {
   );
 });
 
-test('a job that is called exactly so wins over longer names', async () => {
+test('an exact job name match wins over longer names', async () => {
   const jobs = ['web', 'web-2'].map((ID) => ({
     ID,
     Namespace: 'default',
@@ -90,7 +90,7 @@ test('a job that is called exactly so wins over longer names', async () => {
   await assert.rejects(findJob(api(transport), 'x'), /No job\(s\) with prefix or ID "x" found/);
 });
 
-test('only a 404 means that there is no such thing', async () => {
+test('only a 404 is treated as not found', async () => {
   assert.equal(await undefinedIfNotFound(Promise.reject(new ApiError(404, ''))), undefined);
   await assert.rejects(undefinedIfNotFound(Promise.reject(new ApiError(500, ''))), ApiError);
   assert.equal(await undefinedIfNotFound(Promise.resolve(3)), 3);

@@ -25,7 +25,7 @@ function setup(answer: () => FakeHttpResponse): {
   return { send: async (request) => (await send(request)).status, transport, waits, ui };
 }
 
-test('a request is sent again after as long as the agent says, and the user is told once', async () => {
+test('a request is retried after the delay that the agent specifies, and the user is notified once', async () => {
   const answers: FakeHttpResponse[] = [
     { status: 429, headers: { 'retry-after': '3' } },
     { status: 429, headers: { 'retry-after': '1' } },
@@ -36,13 +36,13 @@ test('a request is sent again after as long as the agent says, and the user is t
   assert.equal(ui.err, 'Rate limit reached: retrying in 3 s\n');
 });
 
-test('it is given up after some attempts', async () => {
+test('retries stop after a limited number of attempts', async () => {
   const { send, transport } = setup(() => ({ status: 429, headers: { 'retry-after': '1' } }));
   assert.equal(await send(get), 429);
   assert.equal(transport.requests.length, 1 + maxBusyRetries);
 });
 
-test('no second attempt without a time, after a very long one, or with a body that is gone', async () => {
+test('a request is not retried without a valid Retry-After, with a very long one, or with a streamed body', async () => {
   const once = async (headers: Record<string, string>, request = get): Promise<void> => {
     const { send, transport } = setup(() => ({ status: 429, headers }));
     assert.equal(await send(request), 429);

@@ -41,7 +41,7 @@ async function cluster(t: TestContext) {
   return { directory, clock, ui, failures, asked, command };
 }
 
-test('a command learns of the other servers, and a later one turns to them', async (t) => {
+test('a command discovers the other servers, and a later command fails over to them', async (t) => {
   const { directory, clock, ui, failures, asked, command } = await cluster(t);
   await command()(get);
   assert.deepEqual(asked.splice(0), [`${first}/v1/jobs`, `${first}/v1/status/peers`]);
@@ -68,7 +68,7 @@ test('a command learns of the other servers, and a later one turns to them', asy
   assert.deepEqual(asked, [`${first}/v1/jobs`, `${first}/v1/status/peers`]);
 });
 
-test('what may have arrived is not sent to another server', async (t) => {
+test('a request that may have been delivered is not resent to another server', async (t) => {
   const { failures, command } = await cluster(t);
   await command()(get);
   failures.set(first, 'ECONNRESET');

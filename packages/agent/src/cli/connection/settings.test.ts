@@ -18,7 +18,7 @@ const noTls = {
 const settings = (argv: readonly string[], env: Record<string, string> = {}): ApiSettings =>
   apiSettings(parseFlags(apiFlags, argv).flags, env);
 
-test('without anything said it is the agent on this machine', () => {
+test('the default address is the local agent', () => {
   assert.deepEqual(settings([]), {
     address: 'http://127.0.0.1:4646',
     anyServer: true,
@@ -53,13 +53,13 @@ test('flags win over the environment', () => {
   });
 });
 
-test('an address without a scheme is http, an empty variable is none', () => {
+test('an address without a scheme uses http, and an empty variable counts as unset', () => {
   assert.equal(settings(['-address=host:4646']).address, 'http://host:4646');
   assert.equal(settings([], { NOMAD_ADDR: '' }).address, 'http://127.0.0.1:4646');
   assert.equal(settings(['-address=unix:///run/s.sock']).address, 'unix:///run/s.sock');
 });
 
-test('the settings of TLS come from flags and from the environment', () => {
+test('TLS settings come from flags and from the environment', () => {
   const env = {
     NOMAD_CACERT: 'ca.pem',
     NOMAD_CAPATH: 'cas',
@@ -96,7 +96,7 @@ test('the settings of TLS come from flags and from the environment', () => {
   assert.equal(settings(['-insecure']).tls.skipVerify, true);
 });
 
-test('a word that is no boolean does not switch verification off', () => {
+test('an invalid boolean does not disable TLS verification', () => {
   assert.throws(() => settings([], { NOMAD_SKIP_VERIFY: 'yes please' }), /neither true nor false/);
   assert.equal(settings([], { NOMAD_SKIP_VERIFY: 'false' }).tls.skipVerify, false);
 });
@@ -116,7 +116,7 @@ const saved: SavedContext = {
 const withSaved = (argv: readonly string[], env: Record<string, string> = {}): ApiSettings =>
   apiSettings(parseFlags(apiFlags, argv).flags, env, () => saved);
 
-test('a saved context counts where neither flags nor variables name an agent', () => {
+test('a saved context applies when neither flags nor environment variables specify an agent', () => {
   const found = withSaved([]);
   assert.equal(found.address, saved.address);
   assert.equal(found.saved, saved);
@@ -131,13 +131,13 @@ test('a saved context counts where neither flags nor variables name an agent', (
   assert.equal(withSaved(['-address=https://127.0.0.1:4646/']).tls.caCert, '/c/ca.pem');
 });
 
-test('it also counts for another name of the same port on this machine', () => {
+test('a saved context also applies to another local name for the same port', () => {
   for (const address of ['https://localhost:4646', 'https://LOCALHOST:4646/', 'https://127.0.0.1:4646'])
     assert.equal(withSaved([], { NOMAD_ADDR: address }).tls.caCert, '/c/ca.pem', address);
   assert.equal(withSaved([], { NOMAD_ADDR: 'https://localhost:4647' }).saved, undefined);
 });
 
-test('its certificates are not shown to any other agent, and its CA vouches for none', () => {
+test("a saved context's certificates and CA are not used for any other agent", () => {
   for (const [argv, env] of [
     [['-address=https://127.0.0.2:4646'], {}],
     [['-address=http://127.0.0.1:4646'], {}],
@@ -149,7 +149,7 @@ test('its certificates are not shown to any other agent, and its CA vouches for 
   }
 });
 
-test('files that are given replace those of the context in pairs', () => {
+test("explicit TLS files override the context's, with the certificate and key replaced as a pair", () => {
   assert.deepEqual(withSaved(['-ca-cert=/x.pem']).tls, {
     ...noTls,
     caCert: '/x.pem',
@@ -161,7 +161,7 @@ test('files that are given replace those of the context in pairs', () => {
   assert.equal(withSaved([], { NOMAD_CAPATH: '/cas' }).tls.caCert, '');
 });
 
-test('a damaged context stops nobody who names an agent without it', () => {
+test('a damaged context is ignored when an agent is specified explicitly', () => {
   const broken = (): never => assert.fail('reads');
   const flags = parseFlags(apiFlags, ['-address=http://127.0.0.1:4646']).flags;
   assert.equal(apiSettings(flags, {}, broken).address, 'http://127.0.0.1:4646');

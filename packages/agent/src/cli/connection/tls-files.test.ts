@@ -36,11 +36,11 @@ async function directory(t: TestContext): Promise<{ path: string; settings: TlsS
   return { path, settings };
 }
 
-test('what is not given is left to the defaults', async () => {
+test('unspecified TLS settings keep their defaults', async () => {
   assert.deepEqual(await transportTls(nothing), {});
 });
 
-test('files, names and the switch reach the connection', async (t) => {
+test('TLS files, the server name and the verification setting apply to the connection', async (t) => {
   const { settings } = await directory(t);
   const tls = await transportTls({ ...settings, serverName: 'server.global.nomad', skipVerify: true });
   assert.equal(tls.ca, `${ca.issuer.certificatePem.trimEnd()}\n`);
@@ -49,7 +49,7 @@ test('files, names and the switch reach the connection', async (t) => {
   assert.match(String(tls.key), /PRIVATE KEY/);
 });
 
-test('a directory of CAs is read, its other files are not', async (t) => {
+test('CA certificates are read from a directory, and its other files are ignored', async (t) => {
   const { path, settings } = await directory(t);
   await rm(settings.clientKey);
   await rm(settings.clientCert);
@@ -63,7 +63,7 @@ test('a directory of CAs is read, its other files are not', async (t) => {
   );
 });
 
-test('what is wrong with a file is told with its name', async (t) => {
+test('an error about a file includes its name', async (t) => {
   const { settings } = await directory(t);
   const alone = { ...settings, clientKey: '' };
   await assert.rejects(transportTls(alone), /-client-cert is given without -client-key/);
@@ -78,7 +78,7 @@ test('what is wrong with a file is told with its name', async (t) => {
   );
 });
 
-test('a wrong name is told with the names there are and two ways out', () => {
+test("a hostname mismatch is reported with the certificate's names and two fixes", () => {
   const error = Object.assign(new Error('x'), {
     code: 'ERR_TLS_CERT_ALTNAME_INVALID',
     host: '10.0.0.5',
@@ -94,7 +94,7 @@ test('a wrong name is told with the names there are and two ways out', () => {
   );
 });
 
-test('a closed connection is blamed on the certificate only where one is shown', () => {
+test('a reset connection is attributed to the client certificate only if one was presented', () => {
   const reset = Object.assign(new Error('x'), { code: 'ECONNRESET' });
   const asked = Object.assign(new Error('x'), { code: 'ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED' });
   assert.match(

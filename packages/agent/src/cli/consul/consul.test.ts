@@ -66,7 +66,7 @@ test('config write and delete fail if their check-and-set does', async (t) => {
   }
 });
 
-test('the certificates of the guide, with the flag that Consul never had', async (t) => {
+test("the guide's certificate commands work, with the nonstandard -d flag treated as -days", async (t) => {
   const cwd = directory(t);
   assert.equal((await run(['tls', 'ca', 'create'], { cwd })).code, 0);
   const made = await run(['tls', 'cert', 'create', '-server', '-d=3650'], { cwd });
@@ -110,7 +110,7 @@ test('an unsupported command says what to use instead, whatever follows it', asy
   }
 });
 
-test('old rules become those of today, and the rest of the text stays', async () => {
+test('legacy ACL rules are translated to the current syntax, and the remaining text is preserved', async () => {
   const old =
     '# for traefik\nkey "traefik" { policy = "write" }\nservice_prefix "a" { policy = "read" }\noperator = "read"';
   const { ui } = await run(['acl', 'translate-rules', old]);
@@ -121,7 +121,7 @@ test('old rules become those of today, and the rest of the text stays', async ()
   assert.deepEqual([wrong.code, wrong.ui.out], [1, '']);
 });
 
-test('a state file that is not there, or is none, is told as that', async (t) => {
+test('a missing or invalid state file is reported as such', async (t) => {
   const cwd = directory(t);
   writeFileSync(join(cwd, 'none.snap'), 'no archive');
   for (const name of ['missing.snap', 'none.snap']) {
@@ -130,12 +130,12 @@ test('a state file that is not there, or is none, is told as that', async (t) =>
   }
 });
 
-test('a key of gossip has 32 bytes', async () => {
+test('a gossip key has 32 bytes', async () => {
   const { ui } = await run(['keygen']);
   assert.equal(Buffer.from(ui.out.trim(), 'base64').length, 32);
 });
 
-test('the token goes into a header, from the flag before the environment, and the datacenter into the query', async () => {
+test('the token is sent as a header, preferring the flag to the environment, and the datacenter in the query', async () => {
   const env = { CONSUL_HTTP_TOKEN: 'from-env' };
   const [byEnv] = (await run(['catalog', 'datacenters'], { env })).requests;
   assert.deepEqual([byEnv?.headers['x-consul-token'], byEnv?.path], ['from-env', '/v1/catalog/datacenters']);
@@ -145,7 +145,7 @@ test('the token goes into a header, from the flag before the environment, and th
   assert.equal(byFlag?.path, '/v1/catalog/datacenters?dc=eu&stale=');
 });
 
-test('a key may hold what means something in a path', async () => {
+test('a key may contain characters that are special in URL paths', async () => {
   const { requests } = await run(['kv', 'delete', '/a b/ö?x#y']);
   assert.equal(requests[0]?.path, '/v1/kv/a%20b/%C3%B6%3Fx%23y');
 });

@@ -26,7 +26,7 @@ const facts = (at: string) => ({
   expiresMs: Date.UTC(2026, 0, 3),
 });
 
-test('the context lies where the user’s configuration lies, unless it is named', () => {
+test("the context is stored in the user's configuration directory, unless a path is specified", () => {
   assert.equal(contextDirectory({ HOME: '/home/ann' }), '/home/ann/.config/serai');
   assert.equal(contextDirectory({ HOME: '/home/ann', XDG_CONFIG_HOME: '/etc/ann' }), '/etc/ann/serai');
   assert.equal(
@@ -37,7 +37,7 @@ test('the context lies where the user’s configuration lies, unless it is named
   assert.equal(contextDirectory({}), undefined);
 });
 
-test('what was saved is read again, and nobody else can read it', async (t) => {
+test('a saved context is read back, and other users cannot read it', async (t) => {
   const at = await directory(t);
   const written = await writeContext(facts(at), texts);
   assert.deepEqual(readContext({ SERAI_CONTEXT: at }), written);
@@ -52,13 +52,13 @@ test('what was saved is read again, and nobody else can read it', async (t) => {
   assert.equal(readContext({ SERAI_CONTEXT: at })?.address, 'https://10.0.0.1:4646');
 });
 
-test('no context is no error', async (t) => {
+test('a missing context is not an error', async (t) => {
   assert.equal(readContext({}), undefined);
   assert.equal(readContext({ SERAI_CONTEXT: await directory(t) }), undefined);
   assert.equal(readContext({ SERAI_CONTEXT: '/dev/null/x' }), undefined);
 });
 
-test('a context that others can write is refused: they could choose who gets the commands', async (t) => {
+test('a context that other users can write is rejected, because they could redirect commands', async (t) => {
   const at = await directory(t);
   await writeContext(facts(at), texts);
   for (const mode of [0o620, 0o602, 0o666]) {
@@ -67,7 +67,7 @@ test('a context that others can write is refused: they could choose who gets the
   }
 });
 
-test('a damaged context is told with its path and the way out', async (t) => {
+test('a damaged context is reported with its path and the fix', async (t) => {
   const at = await directory(t);
   await mkdir(at);
   const good = JSON.stringify({

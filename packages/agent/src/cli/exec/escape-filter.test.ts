@@ -17,7 +17,7 @@ function typed(keys: readonly string[], escapeKey = '~'): string {
   return out + filter.end().toString('latin1');
 }
 
-test('the escape character means something at the beginning of a line only', () => {
+test('the escape character is recognized only at the start of a line', () => {
   assert.equal(typed(['~.']), '|');
   assert.equal(typed(['~', '.']), '|');
   assert.equal(typed(['ls\r~.']), 'ls\r|');
@@ -29,14 +29,14 @@ test('the escape character means something at the beginning of a line only', () 
   assert.equal(typed(['~']), '~', 'at the end of the input it is itself');
 });
 
-test('another character, or none', () => {
+test('the escape character can be changed or disabled', () => {
   assert.equal(typed(['~.%.'], '%'), '~.%.');
   assert.equal(typed(['%.'], '%'), '|');
   assert.equal(typed(['~.\r~.'], 'none'), '~.\r~.');
   for (const bad of ['', 'ab', 'ü']) assert.throws(() => new EscapeFilter(bad), /single character/);
 });
 
-test('how the keys are cut into pieces changes nothing, and nothing is lost', () => {
+test('chunking of the input does not change the result or lose bytes', () => {
   const key = fc.constantFrom('~', '.', '\r', '\n', 'x');
   fc.assert(
     fc.property(fc.array(key, { maxLength: 30 }), (keys) => {

@@ -19,7 +19,7 @@ const program = `
   terminal.release();
 `;
 
-test('in raw mode neither keys nor output are changed; afterwards the terminal is as before', (t) => {
+test('raw mode passes input and output unchanged, and the terminal is restored afterward', (t) => {
   const command = `"${process.execPath}" --input-type=module --eval "$PROGRAM"`;
   const shown = spawnSync('script', ['-qec', command, '/dev/null'], {
     encoding: 'utf8',

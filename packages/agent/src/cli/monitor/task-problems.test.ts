@@ -6,7 +6,7 @@ import { mockTask, mockTaskGroup } from '#testing';
 import { missingDriverAdvice } from './missing-drivers.ts';
 import { taskProblems } from './task-problems.ts';
 
-test('the events of tasks say once why they fail', () => {
+test('each failure reason in task events is reported once', () => {
   const events = [
     { Type: 'Received' },
     { Type: 'Driver Failure', DisplayMessage: 'no such program "x"' },
@@ -23,7 +23,7 @@ test('the events of tasks say once why they fail', () => {
   ]);
 });
 
-test('a driver that is off, or that nobody has, is named with the way on', () => {
+test('a disabled or unavailable driver is reported with the fix', () => {
   const group = (Driver: string) => mockTaskGroup({ Name: Driver, Tasks: [mockTask({ Name: 't', Driver })] });
   const job = { TaskGroups: [group('raw_exec'), group('docker')] };
   const driver = (Healthy: boolean) => ({

@@ -27,7 +27,7 @@ test('without a flag nothing is printed', async () => {
   assert.deepEqual(await shown([]), { done: false, out: '' });
 });
 
-test('-json is the object, -t what the template makes of it', async () => {
+test('-json prints the object, and -t prints the rendered template', async () => {
   assert.deepEqual(await shown(['-json']), { done: true, out: `${JSON.stringify(job, null, 4)}\n` });
   assert.deepEqual(await shown(['-t', '{{.ID}} {{.Priority}} {{len .Meta}}']), {
     done: true,
@@ -37,14 +37,14 @@ test('-json is the object, -t what the template makes of it', async () => {
   assert.equal(rows.out, 'web web \n');
 });
 
-test('a field that the object can not have is an error with its place', async () => {
+test('an unknown field in a template is an error with its position', async () => {
   await assert.rejects(
     shown(['-t', '{{.Nope}}']),
     /template: format:1:3: .*can't evaluate field Nope in type \*api\.Job/,
   );
 });
 
-test('what does not go together, or can not be read, is told before anything is asked', async () => {
+test('conflicting or invalid output flags are reported before any request', async () => {
   await assert.rejects(check('-json', '-t', '{{.}}'), /Both json and template formatting are not allowed/);
   await assert.rejects(check('-t', ''), /template needs to be specified in golang's text\/template format/);
   await assert.rejects(check('-t', '{{.ID'), /template: format:1:6: unclosed action/);
@@ -52,7 +52,7 @@ test('what does not go together, or can not be read, is told before anything is 
   await assert.doesNotReject(check('-json'));
 });
 
-test('the schema of an answer is known', () => {
+test("a route's response schema can be looked up", () => {
   assert.equal(schemaOf(routes.jobs.get)?.name, 'Job');
   assert.equal(schemaOf(routes.fs.cat), undefined);
 });

@@ -23,11 +23,11 @@ test('an age has at most its two largest units', () => {
   assert.equal(age(400 * day), '1y1mo ago');
 });
 
-test('an age in the future is now: clocks differ', () => {
+test('an age in the future is shown as now, to tolerate clock skew', () => {
   assert.equal(formatAge(5 * second, 0), 'now');
 });
 
-test('a time to come is counted in the same way', () => {
+test('a future time is formatted with the same units', () => {
   assert.equal(formatUntil(90 * second, 0), '1m30s from now');
   assert.equal(formatUntil(0, 90 * second), 'now');
   assert.equal(formatUntil(10 * 365 * day - minute, 0), '10y from now');
@@ -35,14 +35,14 @@ test('a time to come is counted in the same way', () => {
   assert.equal(formatUntil(364 * day, 0), '1y from now');
 });
 
-test('a time that nobody set is empty', () => {
+test('an unset time is formatted as an empty string', () => {
   assert.equal(formatTime(0), '');
   assert.equal(formatTime(Number.NaN), '');
   assert.equal(formatTime(Date.parse('0001-01-01T00:00:00Z')), '');
   assert.equal(formatUnixNano(0), '');
 });
 
-test('a time is RFC 3339 with whole seconds, and means the same moment', () => {
+test('a time is formatted as RFC 3339 with whole seconds and denotes the same instant', () => {
   const ms = Date.UTC(2026, 10, 22, 2, 0, 5, 700);
   const text = formatTime(ms);
   assert.match(text, /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(Z|[+-]\d\d:\d\d)$/);
@@ -60,7 +60,7 @@ test('sizes keep three digits at most', () => {
   assert.equal(formatBytes(2 ** 60), '1024 PiB');
 });
 
-test('ids are cut to eight characters unless all is wanted', () => {
+test('IDs are truncated to eight characters unless the full ID is requested', () => {
   const id = '12345678-0000-4000-8000-000000000000';
   assert.equal(shortId(id), '12345678');
   assert.equal(shortId(id, true), id);

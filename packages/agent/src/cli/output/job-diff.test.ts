@@ -34,7 +34,7 @@ const diff = make(JobDiff, {
   ],
 });
 
-test('what was added, deleted and edited has its mark, the texts beside each other in one column', () => {
+test('added, deleted and edited entries have markers, and their text is aligned', () => {
   assert.equal(
     formatJobDiff(diff, plain),
     [
@@ -52,7 +52,7 @@ test('what was added, deleted and edited has its mark, the texts beside each oth
   );
 });
 
-test('what did not change stands below the text of what did, as in the plans of Nomad', () => {
+test("unchanged entries are aligned with the text of changed ones, as in Nomad's plans", () => {
   const config = {
     Type: 'Edited',
     Name: 'Config',
@@ -93,11 +93,11 @@ test('what did not change stands below the text of what did, as in the plans of 
   );
 });
 
-test('with -verbose an added task is shown whole', () => {
+test('with -verbose an added task is shown in full', () => {
   assert.match(formatJobDiff(diff, { ...plain, verbose: true }), /\+ {3}Task: "new"\n {4}\+ Driver: "exec"/);
 });
 
-test('marks are coloured on a terminal', () => {
+test('markers are colored on a terminal', () => {
   const text = formatJobDiff(diff, { ui: { color: true }, verbose: false });
   assert.ok(text.includes('\u001b[33m+/-\u001b[0m'));
   assert.ok(text.includes('\u001b[32m+\u001b[0m'));

@@ -15,7 +15,7 @@ test('columns are aligned, two spaces apart, without trailing space', () => {
   );
 });
 
-test('colours do not count as width', () => {
+test('color codes do not count toward width', () => {
   const painted = paint({ color: true }, 'green', 'up');
   assert.equal(
     formatList([
@@ -28,7 +28,7 @@ test('colours do not count as width', () => {
   );
 });
 
-test('keys and values with the equal signs below each other', () => {
+test('key-value pairs are aligned on the equals sign', () => {
   assert.equal(
     formatKeyValue([
       ['ID', 'web'],
@@ -39,7 +39,7 @@ test('keys and values with the equal signs below each other', () => {
   );
 });
 
-test('colour only on a terminal, unless forced', () => {
+test('color is used only on a terminal, unless forced', () => {
   const sink = { write: () => true };
   const terminal = { ...sink, isTTY: true, columns: 120 };
   const ui = (out: typeof terminal | typeof sink, noColor = false, forceColor = false): TerminalUi =>

@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { formatList } from './ui.ts';
 import { truncateToWidth, visibleLength } from './width.ts';
 
-test('wide letters and emoji take two columns, marks and colours none', () => {
+test('wide characters and emoji take two columns, and combining marks and color codes take none', () => {
   for (const [text, columns] of [
     ['', 0],
     ['abc', 3],
@@ -26,7 +26,7 @@ test('wide letters and emoji take two columns, marks and colours none', () => {
     assert.equal(visibleLength(text), columns, JSON.stringify(text));
 });
 
-test('tables with wide letters stay aligned', () => {
+test('tables with wide characters stay aligned', () => {
   const rows = formatList([
     ['名前', 'x'],
     ['ab', 'y'],
@@ -34,7 +34,7 @@ test('tables with wide letters stay aligned', () => {
   assert.deepEqual(rows, ['名前  x', 'ab    y']);
 });
 
-test('what is too long ends with an ellipsis, and its colour ends too', () => {
+test('overlong text is truncated with an ellipsis, and its color is reset', () => {
   assert.equal(truncateToWidth('abcdef', 6), 'abcdef');
   assert.equal(truncateToWidth('abcdef', 5), 'abcd…');
   assert.equal(truncateToWidth('日本語', 4), '日…');
@@ -43,7 +43,7 @@ test('what is too long ends with an ellipsis, and its colour ends too', () => {
   assert.equal(truncateToWidth('abc', 0), '');
 });
 
-test('whatever the text, it fits', () => {
+test('any truncated text fits the width', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), fc.integer({ min: 0, max: 40 }), (text, columns) => {
       assert.ok(visibleLength(truncateToWidth(text, columns)) <= columns);

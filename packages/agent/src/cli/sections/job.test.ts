@@ -9,7 +9,7 @@ import { reschedulingText } from './job.ts';
 const nowMs = Date.parse('2026-01-02T03:04:05Z');
 const shown = { verbose: false, ui: { color: false }, nowMs };
 
-test('groups that are placed again later are named, with the time', () => {
+test('groups awaiting a reschedule are listed with its time', () => {
   const later = make(Evaluation, {
     ID: '0ce2a21e-1111',
     Status: 'pending',

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { AllocMetric, make } from '@serai/api';
 import { failedGroups, hasPlacementFailures, placementFailures } from './placement-failures.ts';
 
-test('each reason has its line', () => {
+test('each failure reason gets its own line', () => {
   const metric = make(AllocMetric, {
     NodesEvaluated: 4,
     NodesAvailable: { dc1: 4, dc2: 0 },
@@ -28,11 +28,11 @@ test('each reason has its line', () => {
   ]);
 });
 
-test('an empty cluster is said to be empty', () => {
+test('an empty cluster is reported as empty', () => {
   assert.deepEqual(placementFailures(make(AllocMetric, {})), ['* No nodes were eligible for evaluation']);
 });
 
-test('groups by name, with the number of allocations that could not be placed', () => {
+test('groups are listed by name with the number of allocations that could not be placed', () => {
   const failed = { b: make(AllocMetric, { CoalescedFailures: 2 }), a: make(AllocMetric, {}) };
   assert.deepEqual(
     failedGroups(failed).map(({ title }) => title),
@@ -43,7 +43,7 @@ test('groups by name, with the number of allocations that could not be placed', 
   assert.ok(!hasPlacementFailures({ FailedTGAllocs: null }));
 });
 
-test('a driver that is missing is named where the job is known', () => {
+test('a missing driver is named when the job is known', () => {
   const failed = {
     web: make(AllocMetric, { NodesEvaluated: 2, ConstraintFiltered: { 'missing drivers': 2 } }),
   };

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { AllocListStub, make, TaskEvent, TaskState } from '@serai/api';
 import { waitingTasksText } from './waiting-tasks.ts';
 
-test('tasks that wait for their templates are named, those that run are not', () => {
+test('tasks that wait for their templates are listed, and running tasks are not', () => {
   const state = (State: string, ...types: readonly string[]): TaskState =>
     make(TaskState, {
       State,

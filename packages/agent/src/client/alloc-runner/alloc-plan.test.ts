@@ -136,12 +136,12 @@ test('a stop kills the leader first, then the others, then runs poststop', () =>
   assert.equal(steps([{ ...leader, ...ended }, { ...follower, ...ended }, clean], true), 'start clean');
 });
 
-test('a stop before anything ran ends everything, poststop included', () => {
+test('a stop before any task has run ends all tasks, including poststop', () => {
   assert.equal(steps([main, clean], true), 'kill main');
   assert.equal(steps([{ ...main, state: 'dead' }, clean], true), 'kill clean');
 });
 
-test('poststop that runs is left alone by a stop', () => {
+test('a stop does not kill a running poststop task', () => {
   assert.equal(
     steps(
       [
@@ -154,7 +154,7 @@ test('poststop that runs is left alone by a stop', () => {
   );
 });
 
-test('it is over when all are dead', () => {
+test('an allocation is finished when all its tasks are dead', () => {
   assert.equal(isAllocFinished([{ ...main, ...ended }, clean]), false);
   assert.equal(
     isAllocFinished([
@@ -194,7 +194,7 @@ function play(tasks: TaskView[], outcome: (name: string) => boolean): { order: s
   return { order, end: now };
 }
 
-test('whatever fails: everything ends, nothing starts twice, and the order holds', () => {
+test('with any failures, all tasks end, none starts twice, and the lifecycle order holds', () => {
   const phase = fc.constantFrom('prestart', 'main', 'poststart', 'poststop') as fc.Arbitrary<
     TaskView['phase']
   >;

@@ -12,7 +12,7 @@ import { ClientHarness, fakeAlloc, fakeTask, mockUpdate, restartPolicy } from '#
 const second = 1_000_000_000;
 const hook = (Hook: string, Sidecar = false) => ({ Lifecycle: { Hook, Sidecar } });
 
-test('a task starts, is reported as running, and ends when the servers say so', async (t) => {
+test('a task starts, is reported as running, and stops when the servers request it', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web', { KillSignal: 'SIGTERM', KillTimeout: 7 * second })]);
   bench.server.put(alloc);
@@ -46,7 +46,7 @@ test('the driver gets the interpolated configuration, a complete environment and
   assert.ok(!request.paths.stateDir.startsWith(join(bench.dir, 'alloc')), 'out of the sight of tasks');
 });
 
-test('lifecycle: prestart, main, poststart, then sidecars end and poststop runs', async (t) => {
+test('lifecycle: prestart, main and poststart run in order, then sidecars stop and poststop runs', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc(
     [
@@ -89,7 +89,7 @@ test('a failed prestart keeps the main task from ever starting', async (t) => {
   assert.equal(bench.state(alloc.ID, 'web').Failed, false);
 });
 
-test('a failure ends the siblings, the end of the leader ends its followers', async (t) => {
+test("a failed task stops its siblings, and the leader's exit stops its followers", async (t) => {
   const bench = await ClientHarness.create(t);
   const failing = fakeAlloc([fakeTask('a'), fakeTask('b')]);
   bench.server.put(failing);
@@ -106,7 +106,7 @@ test('a failure ends the siblings, the end of the leader ends its followers', as
   assert.ok(bench.events(led.ID, 'follow').includes('Leader Task Dead'));
 });
 
-test('a task that fails is started again by its policy, with events that say so', async (t) => {
+test('a failed task is restarted according to its restart policy, with matching events', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web', { RestartPolicy: restartPolicy() })]);
   bench.server.put(alloc);
@@ -128,7 +128,7 @@ test('a task that fails is started again by its policy, with events that say so'
   assert.match(state.Events?.at(-1)?.DisplayMessage ?? '', /Exceeded allowed attempts 2 in interval 1m0s/);
 });
 
-test('a start that can not work is an error on the task; one that may is tried again', async (t) => {
+test('an unrecoverable start error fails the task, and a recoverable one is retried', async (t) => {
   const bench = await ClientHarness.create(t);
   const bad = fakeAlloc([fakeTask('web', { Config: { bad: 1 }, RestartPolicy: restartPolicy() })]);
   bench.server.put(bad);
@@ -201,7 +201,7 @@ for (const where of ['group', 'task'])
     assert.ok(bench.clock.nowMs() - beganMs < 5_000);
   });
 
-test('shutdown delays of group and task come before the signal, and can be left out', async (t) => {
+test('group and task shutdown delays precede the signal, and can be skipped', async (t) => {
   const bench = await ClientHarness.create(t);
   const make = (skip: boolean) =>
     fakeAlloc([fakeTask('web', { ShutdownDelay: 2 * second })], {
@@ -236,7 +236,7 @@ test('shutdown delays of group and task come before the signal, and can be left 
   assert.equal(bench.events(hasty.ID, 'web').filter((type) => type === 'Skipping shutdown delay').length, 2);
 });
 
-test('kill_timeout is cut down to what the client allows', async (t) => {
+test("kill_timeout is capped at the client's maximum", async (t) => {
   const bench = await ClientHarness.create(t, { maxKillTimeoutMs: 1_000 });
   const alloc = fakeAlloc([fakeTask('web', { KillTimeout: 60 * second })]);
   bench.server.put(alloc);
@@ -246,7 +246,7 @@ test('kill_timeout is cut down to what the client allows', async (t) => {
   assert.equal(bench.tasks.of('web').stopped?.timeoutMs, 1_000);
 });
 
-test('health: told once after min_healthy_time, or as unhealthy with a reason', async (t) => {
+test('health is reported once: healthy after min_healthy_time, or unhealthy with a reason', async (t) => {
   const bench = await ClientHarness.create(t);
   const group = { Update: mockUpdate({ MinHealthyTime: 5 * second, HealthyDeadline: 60 * second }) };
   const good = fakeAlloc([fakeTask('web')], { group, alloc: { DeploymentID: 'd1' } });
@@ -261,7 +261,7 @@ test('health: told once after min_healthy_time, or as unhealthy with a reason', 
   await bench.until(() => bench.server.last(bad.ID)?.DeploymentStatus?.Healthy === false);
 });
 
-test('a sticky disk moves to the successor, after the predecessor has ended', async (t) => {
+test('a sticky disk moves to the replacement after the previous allocation has stopped', async (t) => {
   const bench = await ClientHarness.create(t);
   const group = { EphemeralDisk: { Sticky: true, SizeMB: 10, Migrate: false } };
   const first = fakeAlloc([fakeTask('web')], { group });
@@ -281,7 +281,7 @@ test('a sticky disk moves to the successor, after the predecessor has ended', as
   assert.ok(!existsSync(join(bench.dir, 'alloc', first.ID, 'alloc/data/db')));
 });
 
-test('a successor that is stopped while it waits ends without having run', async (t) => {
+test('a replacement that is stopped while waiting ends without running', async (t) => {
   const bench = await ClientHarness.create(t);
   const first = fakeAlloc([fakeTask('web')]);
   bench.server.put(first);
@@ -305,7 +305,7 @@ test('an allocation that can not be set up fails with the reason', async (t) => 
   );
 });
 
-test('what the servers forget is ended and all traces go', async (t) => {
+test('an allocation that the servers removed is stopped and fully cleaned up', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web', { ShutdownDelay: 3_600 * second })]);
   bench.server.put(alloc);

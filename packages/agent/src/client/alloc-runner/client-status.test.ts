@@ -16,7 +16,7 @@ function status(...tasks: readonly string[]): string {
   ).status;
 }
 
-test('tasks add up to a status', () => {
+test('the client status is derived from the task states', () => {
   assert.equal(status('pending', 'pending'), 'pending');
   assert.equal(status('pending', 'running'), 'running');
   assert.equal(status('dead', 'running'), 'running');
@@ -29,13 +29,13 @@ test('one failure fails the allocation at once', () => {
   assert.equal(status('failed', 'pending/poststop'), 'failed');
 });
 
-test('waiting for poststop is still running', () => {
+test('an allocation that waits for poststop counts as running', () => {
   assert.equal(status('dead', 'pending/poststop'), 'running');
   assert.equal(status('pending', 'pending/poststop'), 'pending');
   assert.equal(status('dead', 'dead/poststop'), 'complete');
 });
 
-test("descriptions are Nomad's", () => {
+test("status descriptions match Nomad's", () => {
   const of = (State: string, Failed = false) =>
     clientStatusOf([{ phase: 'main', state: { State, Failed } }]).description;
   assert.equal(of('running'), 'Tasks are running');
@@ -44,7 +44,7 @@ test("descriptions are Nomad's", () => {
   assert.equal(of('dead', true), 'Failed tasks');
 });
 
-test('the lifecycle block says when a task runs', () => {
+test('the lifecycle block determines when a task runs', () => {
   const of = (Hook: string, Sidecar: boolean) => phaseOf({ Lifecycle: { Hook, Sidecar } });
   assert.deepEqual(phaseOf({ Lifecycle: null }), { phase: 'main', sidecar: false });
   assert.deepEqual(of('prestart', true), { phase: 'prestart', sidecar: true });

@@ -23,17 +23,17 @@ function verdict(tasks: HealthInput['tasks'], afterSeconds: number, checks: Heal
   return healthVerdict({ policy, tasks, checks, beganMs, nowMs: beganMs + afterSeconds * 1000 });
 }
 
-test('healthy after min_healthy_time of running', () => {
+test('an allocation is healthy after running for min_healthy_time', () => {
   assert.deepEqual(verdict([task('running', 2)], 5), { kind: 'unknown', againAtMs: beganMs + 12_000 });
   assert.deepEqual(verdict([task('running', 2)], 12), { kind: 'healthy' });
 });
 
-test('the task that started last counts, so a restart begins anew', () => {
+test('min_healthy_time counts from the latest task start, so a restart resets it', () => {
   assert.equal(verdict([task('running', 0), task('running', 20)], 25).kind, 'unknown');
   assert.equal(verdict([task('running', 0), task('running', 20)], 30).kind, 'healthy');
 });
 
-test('a failed or ended task is unhealthy at once', () => {
+test('a failed or exited task is unhealthy immediately', () => {
   const failed = task('dead', 0, { state: make(TaskState, { State: 'dead', Failed: true }) });
   assert.deepEqual(verdict([failed], 1), { kind: 'unhealthy', reason: 'Unhealthy because of failed task' });
   assert.deepEqual(verdict([task('dead')], 1), {
@@ -42,7 +42,7 @@ test('a failed or ended task is unhealthy at once', () => {
   });
 });
 
-test('the deadline ends the wait, with what was missing', () => {
+test('the deadline ends the wait and reports what was missing', () => {
   assert.equal(verdict([task('pending')], 59).kind, 'unknown');
   assert.deepEqual(verdict([task('pending')], 60), {
     kind: 'unhealthy',
@@ -54,7 +54,7 @@ test('the deadline ends the wait, with what was missing', () => {
   });
 });
 
-test('checks have to pass for min_healthy_time as well, all of them', () => {
+test('all checks must also pass for min_healthy_time', () => {
   const passing = (sinceSeconds: number) => ({ healthySinceMs: beganMs + sinceSeconds * 1000 });
   const waiting = { healthySinceMs: undefined };
   assert.equal(verdict([task('running')], 30, [waiting]).kind, 'unknown');
@@ -74,7 +74,7 @@ test('checks have to pass for min_healthy_time as well, all of them', () => {
   });
 });
 
-test('one-shot tasks need not stay, sidecars must', () => {
+test('one-shot tasks may exit, but sidecars must keep running', () => {
   const done = task('dead', 0, { phase: 'prestart' });
   const sidecar = task('pending', 0, { phase: 'prestart', sidecar: true });
   const later = task('pending', 0, { phase: 'poststop' });
@@ -82,7 +82,7 @@ test('one-shot tasks need not stay, sidecars must', () => {
   assert.equal(verdict([sidecar, task('running')], 10).kind, 'unknown');
 });
 
-test('who asks for health: deployments by update, other service allocations by migrate', () => {
+test('the health policy comes from update in deployments, and from migrate for other service allocations', () => {
   const group = mockTaskGroup({ Update: mockUpdate({ MinHealthyTime: 3 * second }) });
   const job = mockJob({ TaskGroups: [group] });
   const alloc = mockAlloc({ Job: job });

@@ -20,7 +20,7 @@ const context = {
 
 const networkStatus = make(AllocNetworkStatus, { InterfaceName: 'eth0', Address: '172.26.0.5' });
 
-test('what a hook sets up is kept, and told to the servers instead of what they said', async () => {
+test("a hook's setup result is kept and reported to the servers in place of their value", async () => {
   const bridge: AllocHook = { name: 'bridge', prerun: async () => ({ networkStatus }) };
   const silent: AllocHook = { name: 'silent', prerun: async () => ({}) };
   const setup = await prerun([bridge, silent, { name: 'none' }], context, emptySetup);
@@ -33,7 +33,7 @@ test('what a hook sets up is kept, and told to the servers instead of what they 
   assert.deepEqual(update.NetworkStatus, networkStatus);
 });
 
-test('a hook that fails on the way out does not keep the others from running', async () => {
+test('a hook that fails during teardown does not keep the others from running', async () => {
   const ran: string[] = [];
   const hook = (name: string): AllocHook => ({
     name,

@@ -7,7 +7,7 @@ import { followProgress } from './progress.ts';
 
 const mib = 1024 * 1024;
 
-test('a long download is told after 10, 30 and 90 seconds, also when nothing comes', async () => {
+test('progress of a long download is reported after 10, 30 and 90 seconds, even if no data arrives', async () => {
   const clock = new VirtualClock();
   const told: string[] = [];
   const { update, stop } = followProgress('x', { clock, report: (text) => told.push(text) });

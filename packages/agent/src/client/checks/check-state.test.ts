@@ -33,8 +33,8 @@ const kinds = (results: string, overrides: Partial<ServiceCheck> = {}): string =
     .map(({ kind }) => (kind === 'pending' ? '-' : kind[0]))
     .join('');
 
-describe('the state of a check', () => {
-  test('begins as its initial_status says, else pending', () => {
+describe('check state', () => {
+  test('starts in its initial_status, or else pending', () => {
     const first = (InitialStatus: string) => initialCheckState(mockCheck({ InitialStatus }), 7);
     assert.deepEqual([first('').kind, first('').healthySinceMs], ['pending', undefined]);
     assert.deepEqual([first('passing').kind, first('passing').healthySinceMs], ['passing', 7]);
@@ -46,26 +46,26 @@ describe('the state of a check', () => {
     assert.equal(kinds('pcwp'), 'pcwp');
   });
 
-  test('needs as many passing results in a row as success_before_passing says', () => {
+  test('needs success_before_passing consecutive passing results', () => {
     const overrides = { SuccessBeforePassing: 3 };
     assert.equal(kinds('pppp', overrides), '--pp');
     assert.equal(kinds('ppcppp', overrides), '--cccp');
   });
 
-  test('needs as many failures in a row as failures_before_critical says', () => {
+  test('needs failures_before_critical consecutive failures', () => {
     const overrides = { FailuresBeforeCritical: 2 };
     assert.equal(kinds('pcpcc', overrides), 'ppppc');
     assert.equal(kinds('cc', overrides), '-c');
   });
 
-  test('is healthy since it first passed, and anew after a failure', () => {
+  test('is healthy from its first pass, and resets that time after a failure', () => {
     assert.deepEqual(
       states('ppcpp').map(({ healthySinceMs }) => healthySinceMs),
       [1000, 1000, undefined, 4000, 4000],
     );
   });
 
-  test('a warning is healthy for those who ignore warnings only', () => {
+  test('treats a warning as healthy only if warnings are ignored', () => {
     const since = (OnUpdate: string) => states('w', { OnUpdate })[0]?.healthySinceMs;
     assert.deepEqual([since('require_healthy'), since('ignore_warnings')], [undefined, 1000]);
     assert.deepEqual(
@@ -74,7 +74,7 @@ describe('the state of a check', () => {
     );
   });
 
-  test('is never healthy without having passed as often as asked', () => {
+  test('is never healthy without the required number of passes', () => {
     const results = fc.string({ unit: fc.constantFrom('p', 'w', 'c'), maxLength: 30 });
     fc.assert(
       fc.property(results, fc.integer({ min: 0, max: 5 }), fc.integer({ min: 0, max: 5 }), (text, s, f) => {
@@ -105,7 +105,7 @@ describe('check_restart', () => {
     });
   }
 
-  test('asks after so many bad states in a row, not counting the grace after a start', () => {
+  test('requests a restart after the limit of consecutive failures, excluding the grace period', () => {
     assert.deepEqual(restarts('cccccccccc', policy), [7, 10]);
     assert.deepEqual(restarts('cccccccccc', { ...policy, Grace: 0 }), [3, 6, 9]);
     assert.deepEqual(restarts('ccpccpccc', { ...policy, Grace: 0 }), [9]);
@@ -117,7 +117,7 @@ describe('check_restart', () => {
     assert.deepEqual(restarts('wcw', { ...policy, Grace: 0, IgnoreWarnings: true }), []);
   });
 
-  test('never asks without a limit, nor for a task that does not run', () => {
+  test('never requests a restart without a limit or for a task that is not running', () => {
     assert.deepEqual(restarts('cccccc', null), []);
     assert.deepEqual(restarts('cccccc', { ...policy, Grace: 0, Limit: 0 }), []);
     const check = mockCheck({ CheckRestart: { ...policy, Grace: 0, Limit: 1 } });

@@ -93,7 +93,7 @@ async function results(bench: ClientHarness, alloc: Allocation): Promise<CheckQu
 const healthy = (bench: ClientHarness, alloc: Allocation): boolean | null | undefined =>
   bench.server.last(alloc.ID)?.DeploymentStatus?.Healthy;
 
-test('a check waits, runs at its interval in the task, and tells what it found', async (t) => {
+test('a check waits, runs at its interval in the task, and reports its result', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = withChecks([script({ Args: ['${NOMAD_TASK_NAME}-x', '${NOMAD_GROUP_NAME}'] })]);
   bench.server.put(alloc);
@@ -121,7 +121,7 @@ test('a check waits, runs at its interval in the task, and tells what it found',
   assert.equal(scripts(bench)[0]?.killed, true, 'nothing is left behind');
 });
 
-test('initial_status counts until the first result; on_update ignore is readiness', async (t) => {
+test('initial_status applies until the first result, and on_update ignore marks a readiness check', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = withChecks([
     script({ Name: 'a', InitialStatus: 'passing' }),
@@ -173,7 +173,7 @@ test('a script check stays pending while its task is recovered after an agent re
   await bench.until(() => scripts(bench).length === 2);
 });
 
-test('checks end with the allocation: a script that runs is killed, nothing more is started', async (t) => {
+test('checks stop with the allocation: a running script is killed and no more are started', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = withChecks([script()]);
   bench.server.put(alloc);
@@ -186,7 +186,7 @@ test('checks end with the allocation: a script that runs is killed, nothing more
   assert.deepEqual(await results(bench, alloc), []);
 });
 
-test('a script that takes too long is killed and counts as a failure', async (t) => {
+test('a script that times out is killed and counts as a failure', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = withChecks([script({ Timeout: second })]);
   bench.server.put(alloc);
@@ -220,7 +220,7 @@ test('checks that never pass make the allocation unhealthy at the deadline', asy
   assert.equal(unhealthy?.DisplayMessage, 'Services not healthy by deadline');
 });
 
-test('what deployments do not wait for: readiness checks, warnings that are ignored, task_states', async (t) => {
+test('deployments do not wait for readiness checks, ignored warnings, or any checks with task_states', async (t) => {
   const cases = [
     { checks: [script({ OnUpdate: 'ignore' })], exitCode: 2, update: {} },
     { checks: [script({ OnUpdate: 'ignore_warnings' })], exitCode: 1, update: {} },
@@ -235,7 +235,7 @@ test('what deployments do not wait for: readiness checks, warnings that are igno
   }
 });
 
-test('check_restart starts the task again, by its restart policy, until that is used up', async (t) => {
+test('check_restart restarts the task under its restart policy until the attempts are exhausted', async (t) => {
   const bench = await ClientHarness.create(t);
   const CheckRestart = { Limit: 2, Grace: 3 * second, IgnoreWarnings: false };
   const alloc = withChecks([script({ CheckRestart })], { attempts: 1 });
@@ -252,7 +252,7 @@ test('check_restart starts the task again, by its restart policy, until that is 
   assert.equal(bench.state(alloc.ID, 'web').Failed, true);
 });
 
-test('check_restart leaves a task alone that recovers, or whose warnings are ignored', async (t) => {
+test('check_restart does not restart a task that recovers or whose warnings are ignored', async (t) => {
   for (const [exitCode, IgnoreWarnings] of [
     [0, false],
     [1, true],
@@ -267,7 +267,7 @@ test('check_restart leaves a task alone that recovers, or whose warnings are ign
   }
 });
 
-test('an update of something else does not begin a check anew, a changed check is another one', async (t) => {
+test('an unrelated update does not reset a check, and a changed check counts as a new one', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = withChecks([script()]);
   bench.server.put(alloc);

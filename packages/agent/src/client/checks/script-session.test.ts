@@ -11,7 +11,7 @@ const session = (): FakeExec =>
 const { signal: never } = new AbortController();
 const tick = () => new Promise<void>((resolve) => setImmediate(resolve));
 
-test('both outputs and the exit code; input is at its end, and nothing is left', async () => {
+test('a script returns both outputs and its exit code, with stdin closed and nothing left behind', async () => {
   const exec = session();
   const result = scriptResult(exec, never);
   exec.stdout.write('out\n');
@@ -23,7 +23,7 @@ test('both outputs and the exit code; input is at its end, and nothing is left',
   assert.equal(exec.killed, true);
 });
 
-test('a script that says too much is read to its end, but not kept', async () => {
+test('excess script output is drained but not kept', async () => {
   const exec = session();
   const result = scriptResult(exec, never);
   for (let i = 0; i < 50; i++) {
@@ -35,14 +35,14 @@ test('a script that says too much is read to its end, but not kept', async () =>
   assert.equal(output, 'x'.repeat(maxCheckOutputBytes));
 });
 
-test('one whose end nobody knows has failed', async () => {
+test('a script with an unknown exit status counts as failed', async () => {
   const exec = session();
   const result = scriptResult(exec, never);
   exec.exit(0, { error: 'the helper was killed' });
   assert.equal((await result).exitCode, -1);
 });
 
-test('it is killed when the check gives up, before or while it runs', async () => {
+test('a script is killed when the check is aborted, before or while it runs', async () => {
   const exec = session();
   const end = new AbortController();
   const result = scriptResult(exec, end.signal);

@@ -50,7 +50,7 @@ async function texts(stream: RpcStream): Promise<string[]> {
   return out;
 }
 
-test('tasks can be restarted: one, all that run, and unknown ones are named', async (t) => {
+test('one task or all running tasks can be restarted, and an unknown task is reported', async (t) => {
   const { bench, alloc, call } = await setUp(t, [fakeTask('web'), fakeTask('side')]);
   await bench.until(() => bench.tasks.has('side'));
   await call(Allocations_Restart, { AllocID: alloc.ID, TaskName: 'web' });
@@ -78,7 +78,7 @@ test('tasks can be restarted: one, all that run, and unknown ones are named', as
   );
 });
 
-test('restarting all tasks runs the allocation again in its order', async (t) => {
+test('restarting all tasks reruns the allocation in lifecycle order', async (t) => {
   const init = fakeTask('init', { Lifecycle: { Hook: 'prestart', Sidecar: false } });
   const { bench, alloc, call } = await setUp(t, [init, fakeTask('web')]);
   await bench.until(() => bench.tasks.has('init'));
@@ -94,7 +94,7 @@ test('restarting all tasks runs the allocation again in its order', async (t) =>
   assert.equal(bench.tasks.names().at(-1), 'web');
 });
 
-test('signals reach one task or all; what does not run is an error', async (t) => {
+test('a signal can be sent to one task or all, and a task that is not running is an error', async (t) => {
   const { bench, alloc, call } = await setUp(t);
   await call(Allocations_Signal, { AllocID: alloc.ID, Task: 'web', Signal: 'SIGHUP' });
   await call(Allocations_Signal, { AllocID: alloc.ID, Signal: 'SIGUSR1' });
@@ -111,7 +111,7 @@ test('signals reach one task or all; what does not run is an error', async (t) =
   );
 });
 
-test('statistics of an allocation and of the machine', async (t) => {
+test('allocation and host statistics are returned', async (t) => {
   const { bench, alloc, call } = await setUp(t);
   const { Stats } = await call(Allocations_Stats, { AllocID: alloc.ID });
   assert.deepEqual(Object.keys(Stats?.Tasks ?? {}), ['web']);
@@ -124,7 +124,7 @@ test('statistics of an allocation and of the machine', async (t) => {
   assert.ok(sampled.includes('nomad.client.client_stats.stats 2'), 'failures count, too');
 });
 
-test('only ended allocations can be collected', async (t) => {
+test('only terminal allocations can be garbage collected', async (t) => {
   const { bench, alloc, call } = await setUp(t);
   await assert.rejects(
     call(Allocations_GarbageCollect, { AllocID: alloc.ID }),
@@ -138,7 +138,7 @@ test('only ended allocations can be collected', async (t) => {
   assert.equal(bench.client.allocationCount, 0);
 });
 
-test('an allocation that is not here, or none at all, is said to be so', async (t) => {
+test('an unknown or unspecified allocation is reported as such', async (t) => {
   const { call, stream } = await setUp(t);
   for (const method of [
     Allocations_Restart,
@@ -186,7 +186,7 @@ test('files are listed, described and read, with offset, limit and origin', asyn
   assert.match(await read({ Path: '../../client/secret-id' }), /400: path .* must not contain/);
 });
 
-test('a followed file: data, then a heartbeat while it is quiet, then its end', async (t) => {
+test('following a file sends data, then heartbeats while it is idle, then its end', async (t) => {
   const { bench, alloc, stream, dir } = await setUp(t);
   const path = join(dir, 'alloc/data/f');
   await writeFile(path, 'abc');
@@ -216,7 +216,7 @@ test('a followed file: data, then a heartbeat while it is quiet, then its end', 
   assert.equal(all.at(-1), '{"Offset":6,"File":"alloc/data/f","FileEvent":"file deleted"}');
 });
 
-test('logs: what is asked for wrongly is said, also that a task has not started', async (t) => {
+test('logs: invalid requests and a task that has not started are reported', async (t) => {
   const later = fakeTask('later', { Lifecycle: { Hook: 'poststop', Sidecar: false } });
   const { alloc, stream, dir } = await setUp(t, [fakeTask('web'), later]);
   const ask = async (args: Record<string, unknown>): Promise<string[]> =>
@@ -240,7 +240,7 @@ test('logs: what is asked for wrongly is said, also that a task has not started'
   assert.deepEqual(await ask({ Origin: 'end', Offset: 6 }), ['e\n', 'two\n']);
 });
 
-test('followed logs see new lines soon and end when the reader goes', async (t) => {
+test('followed logs deliver new lines promptly and end when the reader disconnects', async (t) => {
   const { bench, alloc, stream, dir } = await setUp(t);
   const path = join(dir, 'alloc/logs/web.stdout.0');
   await writeFile(path, 'one\n');

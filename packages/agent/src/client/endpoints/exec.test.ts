@@ -52,7 +52,7 @@ async function framesOf(stream: RpcStream): Promise<unknown[]> {
 const input = (more: Record<string, unknown>) => ({ Setup: null, Stdin: null, TtySize: null, ...more });
 const data = (text: string): string => Buffer.from(text).toString('base64');
 
-test('a program runs in the surroundings of its task, and its output and end come back', async (t) => {
+test("a command runs in its task's environment, and its output and exit status are returned", async (t) => {
   const { started } = await setUp(t);
   const { stream, program } = await started();
   assert.deepEqual(program.request.command, ['sh', '-l']);
@@ -72,7 +72,7 @@ test('a program runs in the surroundings of its task, and its output and end com
   assert.equal(frames.filter((frame) => JSON.stringify(frame).includes('"close":true')).length, 2);
 });
 
-test('zeros of the result are left out, a signal is told', async (t) => {
+test('zero fields are omitted from the exit result, and a signal is reported', async (t) => {
   const { started } = await setUp(t);
   const first = await started();
   first.program.exit(0);
@@ -85,7 +85,7 @@ test('zeros of the result are left out, a signal is told', async (t) => {
   });
 });
 
-test('input, its end, sizes and heartbeats reach the program', async (t) => {
+test('input, EOF and terminal size changes reach the command, and heartbeats are accepted', async (t) => {
   const { bench, started } = await setUp(t);
   const { stream, program } = await started({ Tty: true });
   assert.deepEqual(program.request.terminal, { rows: 24, columns: 80 });
@@ -105,7 +105,7 @@ test('input, its end, sizes and heartbeats reach the program', async (t) => {
   await framesOf(stream);
 });
 
-test('output is cut into frames, and a caller that does not read holds the program up', async (t) => {
+test('output is split into frames, and a caller that does not read applies backpressure', async (t) => {
   const { bench, started } = await setUp(t);
   const { stream, program } = await started();
   const chunk = Buffer.alloc(maxExecFrameBytes + 1, 'x');
@@ -131,14 +131,14 @@ test('output is cut into frames, and a caller that does not read holds the progr
   assert.equal(bytes, pieces * chunk.length);
 });
 
-test('a caller that goes away takes the program with it', async (t) => {
+test('the command is killed when the caller disconnects', async (t) => {
   const { bench, started } = await setUp(t);
   const { stream, program } = await started({ Tty: true });
   stream.close();
   await bench.until(() => program.killed);
 });
 
-test('an action runs what the job says, whatever the caller sends', async (t) => {
+test('an action runs the command from the job, whatever the caller sends', async (t) => {
   const { alloc, started, exec } = await setUp(t);
   const { stream, program } = await started({ Action: 'migrate', JobID: alloc.JobID, Cmd: ['rm', '-rf'] });
   assert.deepEqual(program.request.command, ['/bin/migrate', '--now']);
@@ -153,7 +153,7 @@ test('an action runs what the job says, whatever the caller sends', async (t) =>
   );
 });
 
-test('after a restart of the agent the surroundings are made again from the job', async (t) => {
+test("after an agent restart, exec still uses the task's user and environment", async (t) => {
   const { bench, alloc } = await setUp(t);
   await bench.restart();
   await bench.until(() => bench.client.allocationCount === 1);
@@ -173,7 +173,7 @@ test('after a restart of the agent the surroundings are made again from the job'
   await framesOf(stream);
 });
 
-test('what can not be run says why, with the status that belongs to it', async (t) => {
+test('a command that cannot run fails with the reason and the matching status code', async (t) => {
   const { bench, alloc, exec } = await setUp(t);
   const answer = async (args: Record<string, unknown>) => framesOf(await exec(args));
   assert.deepEqual(await answer({ AllocID: '' }), ['400: must provide a valid alloc id']);
@@ -191,7 +191,7 @@ test('what can not be run says why, with the status that belongs to it', async (
   assert.deepEqual(await answer({}), ['404: task "web" is not running.']);
 });
 
-test('a client whose owner does not want it runs nothing', async (t) => {
+test('a client with remote exec disabled runs nothing', async (t) => {
   const { bench, exec } = await setUp(t, { disableRemoteExec: true });
   assert.deepEqual(await framesOf(await exec()), ['403: Permission denied']);
   assert.deepEqual(bench.tasks.of('web').execs, []);
@@ -213,7 +213,7 @@ test('a namespace gets only its share of the exec sessions, and one that ends fr
   await started();
 });
 
-test('an agent that stops ends the programs of callers that do not even read', async (t) => {
+test('stopping the agent ends exec commands even if their callers do not read', async (t) => {
   const { bench, alloc } = await setUp(t);
   const caller = new LocalCaller({}, { router: bench.router, clock: bench.clock, log: nullLogger });
   await caller.stream(Allocations_Exec, { AllocID: alloc.ID, Task: 'web', Cmd: ['yes'] });

@@ -18,7 +18,7 @@ async function allocDir(t: TestContext): Promise<string> {
   return dir;
 }
 
-test('listing and stat tell what is there', async (t) => {
+test('list and stat describe the existing files', async (t) => {
   const dir = await allocDir(t);
   await writeFile(join(dir, 'web/local/a.txt'), 'hello', { mode: 0o644 });
   await writeFile(join(dir, 'web/local/b.bin'), Buffer.from([0, 1]));
@@ -39,7 +39,7 @@ test('listing and stat tell what is there', async (t) => {
   assert.deepEqual([root.Name, root.IsDir], ['/', true]);
 });
 
-test('secrets are not for reading, not by name and not through a link of the task', async (t) => {
+test('secrets cannot be read, either directly or through a symlink that the task created', async (t) => {
   const dir = await allocDir(t);
   await writeFile(join(dir, 'web/secrets/token'), 'canary');
   await symlink('../secrets/token', join(dir, 'web/local/peek'));
@@ -84,7 +84,7 @@ test('links inside the allocation are followed for reading', async (t) => {
   assert.equal(await file.readFile('utf8'), 'content');
 });
 
-test('a follower reads in bounded pieces, then sees what is added, cut off and removed', async (t) => {
+test('following a file reads bounded chunks, then detects appends, truncation and removal', async (t) => {
   const path = join(await allocDir(t), 'alloc/data/f');
   await writeFile(path, 'x'.repeat(maxChunkBytes + 10));
   const follower = new FileFollower(await open(path, 'r'), 0, systemClock);
@@ -109,7 +109,7 @@ test('a follower reads in bounded pieces, then sees what is added, cut off and r
   assert.equal((await follower.next()).kind, 'deleted');
 });
 
-test('a wait ends when the reader goes away', async (t) => {
+test('a wait ends when the reader disconnects', async (t) => {
   const path = join(await allocDir(t), 'alloc/data/f');
   await writeFile(path, '');
   const follower = new FileFollower(await open(path, 'r'), 0, systemClock);
@@ -157,7 +157,7 @@ test('the log directory is not listed again for each file', async (t) => {
   assert.equal(list.mock.callCount(), 2);
 });
 
-test('following goes from one file to the next without losing what was written last', async (t) => {
+test('following continues across a rotation without losing the last output', async (t) => {
   const dir = await allocDir(t);
   const log = (n: number): string => join(dir, 'alloc/logs', `web.stdout.${n}`);
   await writeFile(log(0), 'one ');
@@ -190,7 +190,7 @@ test('following goes from one file to the next without losing what was written l
   await reading;
 });
 
-test('who follows a task that will write no more gets all of it, and the end', async (t) => {
+test('following a finished task returns all output and then ends', async (t) => {
   const dir = await allocDir(t);
   await writeFile(join(dir, 'alloc/logs/web.stdout.0'), 'all ');
   await writeFile(join(dir, 'alloc/logs/web.stdout.1'), 'of it');
@@ -198,7 +198,7 @@ test('who follows a task that will write no more gets all of it, and the end', a
   assert.equal(await readAll(logOptions(dir, { follow: true, isOver: () => true, type: 'stderr' })), '');
 });
 
-test('a log that does not exist yet is waited for', async (t) => {
+test('following waits for a log that does not exist yet', async (t) => {
   const dir = await allocDir(t);
   const controller = new AbortController();
   const lines = readLog(logOptions(dir, { follow: true }), systemClock, controller.signal);
@@ -212,7 +212,7 @@ test('a log that does not exist yet is waited for', async (t) => {
   await lines.return(undefined);
 });
 
-test('frames: plain bytes, or JSON objects without empty members', async () => {
+test('frames are plain bytes, or JSON objects without empty fields', async () => {
   const sent: string[] = [];
   const stream = {
     send: async (frame: unknown) => {

@@ -8,7 +8,7 @@ import { findPosition, logFilesOf } from './log-files.ts';
 
 const entry = (name: string, sizeBytes = 10) => ({ name, sizeBytes });
 
-test("a task's log files are found among others and put in order", () => {
+test("a task's log files are selected and sorted", () => {
   const entries = [
     'web.stdout.10',
     'web.stdout.9',
@@ -28,7 +28,7 @@ test("a task's log files are found among others and put in order", () => {
   );
 });
 
-test('offsets count over all files, from both ends', () => {
+test('offsets span all files, from either end', () => {
   const files = logFilesOf(
     [entry('t.stdout.3', 10), entry('t.stdout.4', 20), entry('t.stdout.5', 5)],
     't',
@@ -48,7 +48,7 @@ test('offsets count over all files, from both ends', () => {
   assert.equal(findPosition([], 'start', 0), undefined);
 });
 
-test('from the start or from the end: the same byte', () => {
+test('equivalent offsets from the start and from the end resolve to the same byte', () => {
   fc.assert(
     fc.property(fc.array(fc.nat(50), { minLength: 1, maxLength: 5 }), fc.nat(300), (sizes, raw) => {
       const files = sizes.map((sizeBytes, index) => ({ name: `t.stdout.${index}`, index, sizeBytes }));
@@ -65,7 +65,7 @@ test('from the start or from the end: the same byte', () => {
   );
 });
 
-test('modes are written as Go writes them', () => {
+test('file modes are formatted as in Go', () => {
   assert.equal(formatFileMode('file', 0o644), '-rw-r--r--');
   assert.equal(formatFileMode('directory', 0o777), 'drwxrwxrwx');
   assert.equal(formatFileMode('directory', 0o1777), 'dtrwxrwxrwx');
@@ -75,7 +75,7 @@ test('modes are written as Go writes them', () => {
   assert.equal(formatFileMode('socket', 0o700), 'Srwx------');
 });
 
-test('content is text or bytes, never something a browser runs', () => {
+test('the content type is text or binary, never one that a browser executes', () => {
   assert.equal(sniffContentType(Buffer.from('<html><script>')), 'text/plain; charset=utf-8');
   assert.equal(sniffContentType(Buffer.from('')), 'text/plain; charset=utf-8');
   assert.equal(sniffContentType(Buffer.from([0x7f, 0x45, 0])), 'application/octet-stream');

@@ -44,7 +44,7 @@ function setUp(options: {
   return { clock, manager, drivers, changes, changed: () => changed };
 }
 
-test('one that fails leaves the others alone and keeps its last result', async () => {
+test('a failing fingerprinter keeps its last result and does not affect the others', async () => {
   let fails = false;
   let count = 0;
   const flaky: Fingerprinter = {
@@ -69,7 +69,7 @@ test('one that fails leaves the others alone and keeps its last result', async (
   await manager.stop();
 });
 
-test('networks of several are added to each other', async () => {
+test('networks from several fingerprinters are merged', async () => {
   const network = (name: string): Fingerprinter => ({
     name,
     periodMs: 0,
@@ -88,7 +88,7 @@ test('networks of several are added to each other', async () => {
   await manager.stop();
 });
 
-test('deny and allow lists leave fingerprinters and drivers out, under old names as well', async () => {
+test('deny and allow lists exclude fingerprinters and drivers, also under their old names', async () => {
   const item = (name: string): Fingerprinter => ({
     name,
     periodMs: 0,
@@ -115,7 +115,7 @@ test('deny and allow lists leave fingerprinters and drivers out, under old names
   assert.ok(!nameFilter({ 'driver.blacklist': ' raw_exec , x' }, 'driver')('raw_exec'));
 });
 
-test('a driver that gets ill is told as an event and loses its attribute; the time moves only with a change', async () => {
+test('a driver that becomes unhealthy emits an event and loses its attribute, and only changes update its time', async () => {
   const driver = new FakeDriver('one');
   const { clock, manager, changes, changed } = setUp({ drivers: [driver] });
   await manager.start();
@@ -137,7 +137,7 @@ test('a driver that gets ill is told as an event and loses its attribute; the ti
   await manager.stop();
 });
 
-test('a driver that throws or never answers is unhealthy and holds nobody up', async () => {
+test('a driver that throws or hangs is unhealthy and does not block the others', async () => {
   const broken = new FakeDriver('broken');
   broken.fingerprint = () => Promise.reject(new AppError('internal', 'exploded'));
   const stuck = new FakeDriver('stuck');

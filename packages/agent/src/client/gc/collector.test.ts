@@ -21,7 +21,7 @@ async function endedAllocs(bench: ClientHarness, names: readonly string[]): Prom
   return ids;
 }
 
-test('a full disk takes ended allocations, oldest first, until there is room again', async (t) => {
+test('on a full disk, terminal allocations are collected, oldest first, until there is enough space', async (t) => {
   const bench = await ClientHarness.create(t);
   const ids = await endedAllocs(bench, ['a', 'b', 'c']);
   const running = fakeAlloc([fakeTask('d')]);
@@ -38,7 +38,7 @@ test('a full disk takes ended allocations, oldest first, until there is room aga
   assert.deepEqual((await readdir(join(bench.dir, 'alloc'))).toSorted(), [ids[2], running.ID].toSorted());
 });
 
-test('a disk that stays full never costs a running allocation, and ends', async (t) => {
+test('on a disk that stays full, collection ends without removing a running allocation', async (t) => {
   const bench = await ClientHarness.create(t);
   await endedAllocs(bench, ['a']);
   const running = fakeAlloc([fakeTask('d')]);
@@ -52,7 +52,7 @@ test('a disk that stays full never costs a running allocation, and ends', async 
   assert.equal(bench.tasks.of('d').stopped, undefined);
 });
 
-test('processes that nobody knows are ended, and only they', async (t) => {
+test('only orphaned processes are killed', async (t) => {
   const root = await mkdtemp(join(tmpdir(), 'serai-orphans-'));
   t.after(() => rm(root, { recursive: true, force: true, maxRetries: 10 }));
   for (const path of ['known/web', 'lost/web', 'lost/done', 'empty'])
@@ -80,7 +80,7 @@ test('processes that nobody knows are ended, and only they', async (t) => {
   await new OrphanReaper({ supervisor: undefined, log: nullLogger }).reap(join(root, 'known/web'));
 });
 
-test('a notifier wakes all who wait, once, and those who gave up are forgotten', async () => {
+test('a notifier wakes all waiters once and drops canceled ones', async () => {
   const notifier = new Notifier();
   const gone = new AbortController();
   const woken: string[] = [];

@@ -32,7 +32,7 @@ async function setUp(t: TestContext) {
   return { machine, bench, alloc };
 }
 
-test('the tasks of a group start in one network, the servers learn its address, and it ends with them', async (t) => {
+test("a group's tasks share one network, which is reported to the servers and removed when they stop", async (t) => {
   const { machine, bench, alloc } = await setUp(t);
   bench.driver.capabilities = { ...bench.driver.capabilities, mounts: true };
   bench.server.put(alloc);
@@ -53,7 +53,7 @@ test('the tasks of a group start in one network, the servers learn its address, 
   await bench.until(() => !isLeft(machine));
 });
 
-test('tasks go on in their network while the agent is away; in one that was lost they start again', async (t) => {
+test('tasks keep their network while the agent is down, and restart if it was lost', async (t) => {
   const { machine, bench, alloc } = await setUp(t);
   bench.server.put(alloc);
   await bench.until(() => bench.tasks.has('web') && bench.tasks.has('log'));
@@ -68,7 +68,7 @@ test('tasks go on in their network while the agent is away; in one that was lost
   assert.equal(machine.leases.size, 1);
 });
 
-test('what was not taken down while no agent ran is swept up by the next one', async (t) => {
+test('networks left behind while the agent was down are cleaned up after the restart', async (t) => {
   const { machine, bench, alloc } = await setUp(t);
   bench.server.put(alloc);
   await bench.until(() => bench.tasks.has('web') && bench.tasks.has('log'));
@@ -77,7 +77,7 @@ test('what was not taken down while no agent ran is swept up by the next one', a
   await bench.until(() => !isLeft(machine));
 });
 
-test('a network that can not be made fails the allocation with the reason, and leaves nothing', async (t) => {
+test('a failed network setup fails the allocation with the reason and leaves nothing behind', async (t) => {
   const { machine, bench, alloc } = await setUp(t);
   machine.answers.set('ADD bridge', { exitCode: 1, stdout: '{"code":7,"msg":"no room"}', stderr: '' });
   bench.server.put(alloc);

@@ -37,7 +37,7 @@ function requestOf(
   return networkRequest({ alloc, job, group: of, node: mockNode(), region: 'global', drivers });
 }
 
-test('the driver that can not join makes the namespace, the others come to it', () => {
+test('a driver that cannot join a network namespace creates it, and the other drivers join it', () => {
   assert.equal(requestOf({ Mode: 'bridge' }, ['exec', 'exec'])?.driver, null);
   assert.equal(requestOf({ Mode: 'bridge' }, ['exec', 'docker', 'docker'])?.driver, 'docker');
   assert.throws(
@@ -50,7 +50,7 @@ test('the driver that can not join makes the namespace, the others come to it', 
   });
 });
 
-test('a group on the network of the host needs nothing, unless it has resolvers of its own', () => {
+test('a group on the host network needs no setup, unless it has its own resolvers', () => {
   assert.equal(requestOf({ Mode: 'host' }, ['bare']), undefined);
   assert.equal(requestOf({ Mode: '' }, ['bare']), undefined);
   const dns = { Servers: ['192.0.2.1'], Searches: null, Options: null };
@@ -58,7 +58,7 @@ test('a group on the network of the host needs nothing, unless it has resolvers 
   assert.throws(() => requestOf({ Mode: 'host', Hostname: 'x' }, ['exec']), /needs a network of its own/);
 });
 
-test('names may refer to the allocation; what becomes of them is checked again', () => {
+test('the hostname can use allocation variables, and is validated after interpolation', () => {
   const request = requestOf({ Mode: 'bridge', Hostname: 'web-${NOMAD_ALLOC_INDEX}' }, ['exec']);
   assert.equal(request?.hostname, 'web-0');
   assert.equal(requestOf({ Mode: 'bridge' }, ['exec'])?.hostname, '1495040a');
@@ -70,7 +70,7 @@ test('names may refer to the allocation; what becomes of them is checked again',
   );
 });
 
-test('names that one task adds to its hosts are there for the whole group', () => {
+test('extra hosts of one task apply to the whole group', () => {
   const task = (extra_hosts: string[]) => fakeTask('t', { Driver: 'docker', Config: { extra_hosts } });
   const hostsOf = (...hosts: string[]) => {
     const group = { Networks: [make(NetworkResource, { Mode: 'bridge' })] };
@@ -84,7 +84,7 @@ test('names that one task adds to its hosts are there for the whole group', () =
   assert.throws(() => hostsOf('db'), /extra_hosts of task "t": "db" is not <name>:<address>/);
 });
 
-test('services that are reached at the address of the allocation open their ports to others', () => {
+test("services on the allocation's address have their ports opened", () => {
   const service = (AddressMode: string, PortLabel: string): Service =>
     make(Service, { AddressMode, PortLabel });
   const services = [service('alloc', '9100'), service('alloc', 'http'), service('auto', '9200')];

@@ -15,7 +15,7 @@ async function file(t: TestContext): Promise<string> {
   return join(dir, 'node-meta.json');
 }
 
-test('what is set lies over the configuration; null takes away', async (t) => {
+test('dynamic metadata overrides the configuration, and null removes a key', async (t) => {
   const meta = new DynamicMeta({ path: await file(t), fixed: { rack: 'r1', zone: 'a' } });
   await meta.load();
   assert.deepEqual([meta.merged, meta.dynamic], [{ rack: 'r1', zone: 'a' }, {}]);
@@ -27,7 +27,7 @@ test('what is set lies over the configuration; null takes away', async (t) => {
   assert.equal(await meta.apply({ nothing: null }), false);
 });
 
-test('it is still there after a restart, in a file for the owner alone', async (t) => {
+test('dynamic metadata survives a restart, in a file that only its owner can access', async (t) => {
   const path = await file(t);
   const fixed = { rack: 'r1' };
   const before = new DynamicMeta({ path, fixed });
@@ -38,7 +38,7 @@ test('it is still there after a restart, in a file for the owner alone', async (
   assert.deepEqual(JSON.parse(await readFile(path, 'utf8')), { a: '1', b: '2', rack: null });
 });
 
-test('a file with something else is named', async (t) => {
+test('a file with invalid content is reported by name', async (t) => {
   const path = await file(t);
   for (const text of ['{', '[]', '{"a":1}', 'null']) {
     await writeFile(path, text);
@@ -49,7 +49,7 @@ test('a file with something else is named', async (t) => {
   }
 });
 
-test('bad changes are refused and change nothing', async (t) => {
+test('invalid changes are rejected and have no effect', async (t) => {
   const meta = new DynamicMeta({ path: await file(t), fixed: {} });
   await assert.rejects(meta.apply({}), { status: 400, message: 'missing required Meta object' });
   for (const key of ['', 'a b', 'a..b', '${x}', 'a"b', '.a'])
@@ -65,7 +65,7 @@ test('bad changes are refused and change nothing', async (t) => {
   ]);
 });
 
-test('the node registers again with it, also after a restart of the agent', async (t) => {
+test('the node re-registers with the new metadata, also after an agent restart', async (t) => {
   const bench = await ClientHarness.create(t, { meta: { rack: 'r1' } });
   await bench.until(() => bench.server.heartbeats > 0);
   const answer = await bench.call(NodeMeta_Apply, {

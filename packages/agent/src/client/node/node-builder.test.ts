@@ -11,7 +11,7 @@ import { loadNodeIdentity } from './node-identity.ts';
 
 const identity = { nodeId: '1'.repeat(8), secretId: 's' };
 
-test('a node is made of configuration, identity and what was detected', () => {
+test('a node is built from its configuration, identity and fingerprint', () => {
   const node = buildNode({
     identity,
     instance: 'this-start',
@@ -76,7 +76,7 @@ async function tempDir(t: TestContext): Promise<string> {
   return dir;
 }
 
-test('id and secret are made once, readable for the owner only', async (t) => {
+test('the ID and secret are generated once and are readable only by the owner', async (t) => {
   const dir = join(await tempDir(t), 'client');
   const first = await loadNodeIdentity(dir, seededRandom(1));
   assert.deepEqual(await loadNodeIdentity(dir, seededRandom(2)), first);
@@ -87,7 +87,7 @@ test('id and secret are made once, readable for the owner only', async (t) => {
   assert.equal(await readFile(join(dir, 'client-id'), 'utf8'), first.nodeId);
 });
 
-test('a secret that others could read is closed again', async (t) => {
+test('the permissions of a secret that others could read are tightened', async (t) => {
   const dir = await tempDir(t);
   await loadNodeIdentity(dir, seededRandom(1));
   const path = join(dir, 'secret-id');
@@ -98,7 +98,7 @@ test('a secret that others could read is closed again', async (t) => {
   assert.equal((await stat(path)).mode & 0o777, 0o600);
 });
 
-test('a file without an id is an error that says what to do, not a new node', async (t) => {
+test('a file without an ID causes an error with the fix, not a new node', async (t) => {
   const dir = await tempDir(t);
   await writeFile(join(dir, 'client-id'), 'garbage');
   await assert.rejects(

@@ -54,7 +54,7 @@ test('a dev node registers and is ready without waiting', async (t) => {
   });
 });
 
-test('heartbeats follow the TTL that the servers give, at exactly that time', async (t) => {
+test('heartbeats are sent exactly at the TTL that the servers return', async (t) => {
   const { clock, server, registration } = await setUp(t);
   await registration.start();
   await clock.advance(9_999);
@@ -66,7 +66,7 @@ test('heartbeats follow the TTL that the servers give, at exactly that time', as
   assert.equal(server.heartbeats, 5);
 });
 
-test('the first registration carries no token, the heartbeat the secret', async (t) => {
+test('the first registration carries no token, and heartbeats carry the node secret', async (t) => {
   const { clock, server, registration } = await setUp(t);
   await registration.start();
   await clock.advance(1);
@@ -75,7 +75,7 @@ test('the first registration carries no token, the heartbeat the secret', async 
   assert.equal(server.rpc.last(Node_UpdateStatus)['Status'], 'ready');
 });
 
-test('registration is tried until it works; nobody goes ahead before', async (t) => {
+test('registration is retried until it succeeds, and waiters block until then', async (t) => {
   const { clock, server, registration } = await setUp(t, { devMode: false });
   server.failures.set('Node.Register', [
     new AppError('unavailable', 'no servers'),
@@ -93,7 +93,7 @@ test('registration is tried until it works; nobody goes ahead before', async (t)
   assert.ok(open);
 });
 
-test('what changes while the node is being registered is told afterwards', async (t) => {
+test('changes made during registration are sent afterward', async (t) => {
   const { clock, server, registration, change } = await setUp(t, { devMode: false });
   const started = registration.start();
   assert.equal(registration.status.registered, false);
@@ -106,7 +106,7 @@ test('what changes while the node is being registered is told afterwards', async
   );
 });
 
-test('what somebody waits for is told at once, everything else together with what follows', async (t) => {
+test('an awaited node change is sent immediately, and other changes are batched', async (t) => {
   const { clock, server, registration, change } = await setUp(t, { devMode: false });
   await registration.start();
   await clock.advance(1 * second);
@@ -118,7 +118,7 @@ test('what somebody waits for is told at once, everything else together with wha
   assert.equal(server.nodes.length, 2);
 });
 
-test('waiting for the registration can be given up', async (t) => {
+test('waiting for the registration can be canceled', async (t) => {
   const { registration } = await setUp(t);
   const controller = new AbortController();
   const waiting = registration.untilRegistered(controller.signal);
@@ -126,7 +126,7 @@ test('waiting for the registration can be given up', async (t) => {
   await assert.rejects(waiting);
 });
 
-test('a node that the servers forgot registers again and is ready at once', async (t) => {
+test('a node that the servers no longer know re-registers and is ready immediately', async (t) => {
   const { clock, server, registration } = await setUp(t, { devMode: false });
   await registration.start();
   await clock.advance(1 * second);
@@ -137,7 +137,7 @@ test('a node that the servers forgot registers again and is ready at once', asyn
   assert.equal(server.rpc.last(Node_Register)['AuthToken'], 's1', 'known by now');
 });
 
-test('told from elsewhere that it is unknown, it does the same', async (t) => {
+test('a node also re-registers when another component reports that it is unknown', async (t) => {
   const { clock, server, registration } = await setUp(t);
   await registration.start();
   await clock.advance(1);
@@ -146,7 +146,7 @@ test('told from elsewhere that it is unknown, it does the same', async (t) => {
   assert.equal(server.nodes.length, 2);
 });
 
-test('a refused secret is left out the next time', async (t) => {
+test('a rejected secret is omitted from the next registration', async (t) => {
   const { clock, server, registration } = await setUp(t);
   await registration.start();
   await clock.advance(1);
@@ -157,7 +157,7 @@ test('a refused secret is left out the next time', async (t) => {
   assert.equal(server.nodes.length, 2);
 });
 
-test('changes of the node within seconds become one registration, and heartbeats keep their time', async (t) => {
+test('node changes within seconds are batched into one registration, without shifting heartbeats', async (t) => {
   const { clock, server, registration, change } = await setUp(t, { devMode: false });
   await registration.start();
   await clock.advance(1 * second);
@@ -174,7 +174,7 @@ test('changes of the node within seconds become one registration, and heartbeats
   assert.equal(server.heartbeats, 2);
 });
 
-test('a change that could not be told is told later', async (t) => {
+test('a change that could not be sent is retried', async (t) => {
   const { clock, server, registration, change } = await setUp(t);
   await registration.start();
   await clock.advance(1);
@@ -184,7 +184,7 @@ test('a change that could not be told is told later', async (t) => {
   assert.deepEqual(server.nodes.at(-1)?.Meta, { a: '1' });
 });
 
-test('a lost heartbeat is repeated soon, not after the next TTL', async (t) => {
+test('a failed heartbeat is retried soon, not after the next TTL', async (t) => {
   const { clock, server, registration } = await setUp(t, { devMode: false });
   await registration.start();
   await clock.advance(1 * second);
@@ -195,7 +195,7 @@ test('a lost heartbeat is repeated soon, not after the next TTL', async (t) => {
   assert.equal(server.heartbeats, 2);
 });
 
-test('a heartbeat that found the node marked as gone is told, the first one is not', async (t) => {
+test('a heartbeat that finds the node marked down triggers a notification, unless it is the first one', async (t) => {
   const { clock, server, registration, returns } = await setUp(t);
   server.heartbeatIndex = 7;
   await registration.start();
@@ -209,7 +209,7 @@ test('a heartbeat that found the node marked as gone is told, the first one is n
   assert.deepEqual([server.heartbeats, returns()], [3, 1]);
 });
 
-test("the servers' addresses are handed on", async (t) => {
+test('the server addresses are passed on', async (t) => {
   const { clock, server, servers, registration } = await setUp(t);
   server.rpc.on(Node_UpdateStatus, () =>
     make(Node_UpdateStatus.reply, {
@@ -224,7 +224,7 @@ test("the servers' addresses are handed on", async (t) => {
   assert.deepEqual(servers, [['10.0.0.1:4647']]);
 });
 
-test('node events are collected, sent together, and kept when that fails; the oldest go first', async (t) => {
+test('node events are batched and kept on failure, and the oldest are dropped first', async (t) => {
   const { clock, server } = await setUp(t);
   const events = new NodeEvents(
     { region: 'global', nodeId: 'n1', secretId: 's1' },

@@ -6,12 +6,12 @@ import { firstHeartbeatMs, heartbeatRetryMs, jitteredMs, retryBackoffMs } from '
 const low = { float: () => 0 };
 const high = { float: () => 0.999 };
 
-test('a wait is between its base and twice that', () => {
+test('a jittered delay is between its base and twice its base', () => {
   assert.equal(jitteredMs(1000, low), 1000);
   assert.ok(jitteredMs(1000, high) < 2000);
 });
 
-test('after a failed heartbeat: soon while the TTL can still be kept or was just missed', () => {
+test('a failed heartbeat is retried soon while the TTL can still be met or was just missed', () => {
   const at = (expiresMs: number | undefined, random = high) =>
     heartbeatRetryMs({ expiresMs, nowMs: 100_000, random });
   assert.ok(at(99_000) <= 2_000, 'just missed');
@@ -22,14 +22,14 @@ test('after a failed heartbeat: soon while the TTL can still be kept or was just
   assert.ok(at(undefined, low) >= 15_000, 'never had one');
 });
 
-test('who failed once tries again at once, who goes on failing waits longer and longer', () => {
+test('the first retry is immediate, and later retries back off', () => {
   assert.deepEqual(
     [1, 2, 3, 7, 100].map((failures) => retryBackoffMs(30_000, failures)),
     [500, 1_000, 2_000, 30_000, 30_000],
   );
 });
 
-test('first heartbeats of a large cluster are spread over ten seconds, a small one does not wait', () => {
+test('first heartbeats are spread over ten seconds in a large cluster, and not delayed in a small one', () => {
   assert.ok(firstHeartbeatMs(1, high) < 20);
   assert.ok(firstHeartbeatMs(100_000, high) < 10_000);
   assert.ok(firstHeartbeatMs(100_000, high) > 9_000);

@@ -32,7 +32,7 @@ async function setUp(t: TestContext, options: { registered?: boolean } = {}) {
   return { clock, server, sync, until, release: () => gate.resolve() };
 }
 
-test('nothing is said before the node is registered', async (t) => {
+test('nothing is sent before the node is registered', async (t) => {
   const { clock, server, sync, until, release } = await setUp(t, { registered: false });
   sync.set(alloc.ID, [one('a')]);
   await clock.advance(10_000);
@@ -41,7 +41,7 @@ test('nothing is said before the node is registered', async (t) => {
   await until(() => server.services.size === 1);
 });
 
-test('what does not change is said once', async (t) => {
+test('an unchanged registration is sent once', async (t) => {
   const { clock, server, sync, until } = await setUp(t);
   sync.set(alloc.ID, [one('a')]);
   await until(() => server.services.size === 1);
@@ -53,7 +53,7 @@ test('what does not change is said once', async (t) => {
   assert.equal(sync.size, 2);
 });
 
-test('everything is said again now and then: what the servers lost comes back', async (t) => {
+test('a periodic full sync restores registrations that the servers lost', async (t) => {
   const { clock, server, sync, until } = await setUp(t);
   sync.set(alloc.ID, [one('a')]);
   await until(() => server.services.size === 1);
@@ -69,7 +69,7 @@ test('everything is said again now and then: what the servers lost comes back', 
   assert.equal(server.serviceCalls.length, said, 'who has nothing to say is silent');
 });
 
-test('what comes and goes before it was said is only taken back', async (t) => {
+test('a service that is added and removed before the sync is only deregistered', async (t) => {
   const { server, sync, until } = await setUp(t);
   sync.set(alloc.ID, [one('a')]);
   sync.set(alloc.ID, []);
@@ -77,7 +77,7 @@ test('what comes and goes before it was said is only taken back', async (t) => {
   assert.match(server.serviceCalls[0] ?? '', /^-/);
 });
 
-test('the services of one allocation are none of another', async (t) => {
+test("removing one allocation's services does not affect another's", async (t) => {
   const { server, sync, until } = await setUp(t);
   const other = mockAlloc();
   sync.set(alloc.ID, [one('a')]);
@@ -91,7 +91,7 @@ test('the services of one allocation are none of another', async (t) => {
   );
 });
 
-test('many travel in several calls, large ones in more', async (t) => {
+test('many registrations are split across calls, and large ones across more calls', async (t) => {
   const { server, sync, until } = await setUp(t);
   let calls = 0;
   const failures: AppError[] = [];
@@ -113,7 +113,7 @@ test('many travel in several calls, large ones in more', async (t) => {
   assert.equal(calls, 6);
 });
 
-test('waiting for a removal ends with it, or with the caller', async (t) => {
+test('waiting for a deregistration ends when it completes or the caller aborts', async (t) => {
   const { server, sync, until } = await setUp(t);
   const { signal } = new AbortController();
   await sync.untilRemoved(alloc.ID, signal);
@@ -144,7 +144,7 @@ test('a removal that fails with "ACL token not found" is retried', async (t) => 
   assert.equal(server.serviceCalls.filter((call) => call.startsWith('-')).length, 1);
 });
 
-test('servers that refuse a removal are not asked for ever', async (t) => {
+test('a deregistration that the servers reject is not retried forever', async (t) => {
   const { clock, server, sync, until } = await setUp(t);
   sync.set(alloc.ID, [one('a')]);
   await until(() => server.services.size === 1);

@@ -50,44 +50,44 @@ function at(overrides: Partial<AddressInput>): string {
   return `${address}:${port}`;
 }
 
-test('a label is the port of the host', () => {
+test('a port label resolves to the host port', () => {
   assert.equal(at({}), '10.0.0.2:8000');
   assert.equal(at({ mode: 'host' }), '10.0.0.2:8000');
   assert.equal(at({ portLabel: 'bare' }), '10.0.0.1:8001');
 });
 
-test('a number is a port as it is; no port is port 0', () => {
+test('a numeric port is used as is, and a missing port is 0', () => {
   assert.equal(at({ portLabel: '9090' }), '10.0.0.1:9090');
   assert.equal(at({ portLabel: '' }), '10.0.0.1:0');
 });
 
-test('without a network it is the node that is meant', () => {
+test("without a network the node's address is used", () => {
   assert.equal(at({ alloc: { ...alloc, AllocatedResources: null }, portLabel: '9090' }), '192.168.0.1:9090');
 });
 
-test('a service of a task sees the ports of its own network first', () => {
+test("a task's service resolves ports in the task's own network first", () => {
   assert.equal(at({ task: 'web', portLabel: 'old' }), '10.0.0.9:7000');
   assert.equal(at({ task: 'web' }), '10.0.0.2:8000');
   assert.throws(() => at({ portLabel: 'old' }), /invalid port: "old": port label not found/);
 });
 
-test('an address of its own counts in mode auto', () => {
+test('an explicit address is used in mode auto', () => {
   assert.equal(at({ address: 'api.example.com' }), 'api.example.com:8000');
   assert.equal(at({ address: 'api.example.com', mode: 'host' }), '10.0.0.2:8000');
 });
 
-test("mode alloc is the address inside the allocation's network, with the port there", () => {
+test("mode alloc uses the address and port inside the allocation's network", () => {
   assert.equal(at({ mode: 'alloc', alloc: inBridge }), '172.26.0.5:80');
   assert.equal(at({ mode: 'alloc', alloc: inBridge, portLabel: '9090' }), '172.26.0.5:9090');
   assert.equal(at({ mode: 'alloc', alloc: inBridge, portLabel: '' }), '172.26.0.5:0');
   assert.throws(() => at({ mode: 'alloc' }), /no allocation network status reported/);
 });
 
-test('mode driver is refused with what to do instead', () => {
+test('mode driver is rejected with an alternative', () => {
   assert.throws(() => at({ mode: 'driver' }), /no driver network exists; use "host" or "auto"/);
 });
 
-test('mode driver is the address of the container, with the port at which it listens', () => {
+test("mode driver uses the container's address and listening port", () => {
   const driverNetwork = { address: '10.5.0.3', advertised: false, ports: { old: 71 } };
   const driver = (more: Partial<AddressInput>) => at({ mode: 'driver', driverNetwork, ...more });
   assert.equal(driver({}), '10.5.0.3:80');
@@ -97,7 +97,7 @@ test('mode driver is the address of the container, with the port at which it lis
   assert.equal(driver({ portLabel: '' }), '10.5.0.3:0');
 });
 
-test('mode auto takes it when its network is meant for others', () => {
+test("mode auto uses the container's address when the driver advertises its network", () => {
   const driverNetwork = { address: '10.5.0.3', advertised: true, ports: {} };
   assert.equal(at({ driverNetwork }), '10.5.0.3:80');
   assert.equal(at({ driverNetwork: { ...driverNetwork, advertised: false } }), '10.0.0.2:8000');
@@ -105,7 +105,7 @@ test('mode auto takes it when its network is meant for others', () => {
   assert.equal(at({ driverNetwork, mode: 'host' }), '10.0.0.2:8000');
 });
 
-test('what is no port is refused', () => {
+test('an invalid port is rejected', () => {
   for (const portLabel of ['none', '0', '65536', '1e3', '-1', ' 80'])
     assert.throws(() => at({ portLabel }), /port label not found/, portLabel);
 });

@@ -44,20 +44,20 @@ const service = (overrides: Partial<Service> = {}) => mockService({ PortLabel: '
 const checkOf = (check: Partial<ServiceCheck>, of: Partial<Service> = {}, given: Given = {}) =>
   only({ ...given, group: [service({ ...of, Checks: [mockCheck(check)] })] }).checks[0];
 
-test('ids say whose service it is', () => {
+test('a service ID identifies its owner', () => {
   assert.equal(only({ group: [service()] }).registration.ID, '_nomad-task-a1-group-web-api-8080');
   const ofTask = only({ task: [service({ Name: 'db', PortLabel: '' })] });
   assert.equal(ofTask.registration.ID, '_nomad-task-a1-web-db-');
   assert.deepEqual([ofTask.task, only({ group: [service()] }).task], ['web', undefined]);
 });
 
-test('variables of node, group and task are filled in where they are known', () => {
+test('node, group and task variables are interpolated where they are known', () => {
   const text = '${attr.cpu.arch}-${NOMAD_GROUP_NAME}-${COLOUR}';
   assert.deepEqual(only({ task: [service({ Tags: [text] })] }).registration.Tags, ['arm64-web-blue']);
   assert.deepEqual(only({ group: [service({ Tags: [text] })] }).registration.Tags, ['arm64-web-${COLOUR}']);
 });
 
-test('a name that is none after that is refused, with what came out', () => {
+test('a name that is invalid after interpolation is rejected with the resulting value', () => {
   assert.throws(
     () => plan({ group: [service({ Name: 'x-${NOPE}' })] }),
     /service "x-\$\{NOPE\}": its name is/,
@@ -65,7 +65,7 @@ test('a name that is none after that is refused, with what came out', () => {
   assert.throws(() => plan({ group: [service({ Name: 'a'.repeat(64) })] }), /may have 63 letters/);
 });
 
-test('canary tags count while the allocation is a canary, where there are any', () => {
+test('canary tags, if there are any, apply while the allocation is a canary', () => {
   const tagged = { Tags: ['live'], CanaryTags: ['canary'] };
   assert.deepEqual(only({ group: [service(tagged)] }).registration.Tags, ['live']);
   assert.deepEqual(only({ group: [service(tagged)], canary: true }).registration.Tags, ['canary']);
@@ -73,11 +73,11 @@ test('canary tags count while the allocation is a canary, where there are any', 
   assert.deepEqual(only({ group: [service(without)], canary: true }).registration.Tags, ['live']);
 });
 
-test('services of Consul are left out', () => {
+test('Consul services are skipped', () => {
   assert.deepEqual(plan({ group: [service({ Provider: 'consul' })] }), []);
 });
 
-test('a check goes where the service is, unless it says otherwise', () => {
+test("a check uses its service's address, unless it overrides it", () => {
   const at = (check: Partial<ServiceCheck>, of: Partial<Service> = {}) => {
     const planned = checkOf(check, of);
     return `${planned?.address}:${planned?.port}`;
@@ -90,14 +90,14 @@ test('a check goes where the service is, unless it says otherwise', () => {
   assert.equal(at({ Type: 'script' }), ':0');
 });
 
-test('which task a check is about: its own, that of the service, or all', () => {
+test("a check applies to its own task, else to its service's task, else to all tasks", () => {
   assert.equal(checkOf({})?.target, '');
   assert.equal(checkOf({}, { TaskName: 'web' })?.target, 'web');
   assert.equal(checkOf({ TaskName: 'web' }, { TaskName: 'other' })?.target, 'web');
   assert.equal(only({ task: [service({ Checks: [mockCheck()] })] }).checks[0]?.target, 'web');
 });
 
-test('the id of a check changes with anything in it, and with nothing else', () => {
+test("a check's ID changes with any of its fields, and with nothing else", () => {
   const base = checkOf({})?.id;
   assert.match(base ?? '', /^[0-9a-f]{32}$/);
   assert.equal(checkOf({}, { Tags: ['other'] })?.id, base);

@@ -23,13 +23,13 @@ const group = (...tasks: TaskView[]) => isServiceReady({ tasks, task: undefined,
 const own = (task: TaskView, stopping = none) =>
   isServiceReady({ tasks: [task, view('b')], task: 'a', stopping });
 
-test('a group is ready once every task that lasts has run', () => {
+test('a group is ready once every long-running task has run', () => {
   assert.equal(group(view('a'), view('b')), true);
   assert.equal(group(view('a'), view('b', { state: 'pending', started: false })), false);
   assert.equal(group(), false);
 });
 
-test('one-shot tasks and those at the end are not waited for, sidecars are', () => {
+test('readiness waits for sidecars, but not for one-shot or poststop tasks', () => {
   const ended = { state: 'dead' } as const;
   const not = { state: 'pending', started: false } as const;
   assert.equal(group(view('a'), view('i', { phase: 'prestart', ...ended })), true);
@@ -37,7 +37,7 @@ test('one-shot tasks and those at the end are not waited for, sidecars are', () 
   assert.equal(group(view('a'), view('s', { phase: 'poststart', sidecar: true, ...not })), false);
 });
 
-test('a group is ready while one of its main tasks runs, so not while its only one waits for its next start', () => {
+test('a group is ready while one of its main tasks runs, but not while its only one awaits a restart', () => {
   const side = view('s', { phase: 'prestart', sidecar: true });
   assert.equal(group(view('a', { state: 'pending' })), false);
   assert.equal(group(view('a', { state: 'pending' }), side), false);
@@ -50,11 +50,11 @@ test('a group is ready while one of its main tasks runs, so not while its only o
   assert.equal(group(view('a', { state: 'dead' }), view('b', { state: 'dead' })), false);
 });
 
-test('a group is not ready any more from the first kill on', () => {
+test('a group stops being ready at the first kill', () => {
   assert.equal(group(view('a', { killed: true }), view('b')), false);
 });
 
-test('a task is ready while it runs and nobody is about to end it', () => {
+test('a task is ready while it runs and is not about to be stopped', () => {
   assert.equal(own(view('a')), true);
   assert.equal(own(view('a', { state: 'pending' })), false);
   assert.equal(own(view('a', { state: 'dead' })), false);

@@ -36,7 +36,7 @@ const names = (bench: ClientHarness): string[] =>
     .map(({ ServiceName }) => ServiceName)
     .sort();
 
-test('a service is registered once its group runs, with address, tags and names filled in', async (t) => {
+test('a service is registered once its group runs, with its address, tags and names resolved', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = ofGroup([
     mockService({ Name: 'api-${NOMAD_ALLOC_INDEX}', Tags: ['v=${NOMAD_META_elb_check_type}', 'a'] }),
@@ -66,7 +66,7 @@ test('a service is registered once its group runs, with address, tags and names 
   assert.equal(service.NodeID, bench.client.nodeId);
 });
 
-test('a group waits for all its lasting tasks, a service of a task for that one', async (t) => {
+test('a group service waits for all long-running tasks, and a task service for its own task', async (t) => {
   const bench = await ClientHarness.create(t);
   const tasks = [
     fakeTask('init', hook('prestart')),
@@ -82,7 +82,7 @@ test('a group waits for all its lasting tasks, a service of a task for that one'
   assert.ok(bench.tasks.has('side'));
 });
 
-test('services go before the tasks are told to end, and stay away', async (t) => {
+test('services are deregistered before the tasks are signaled to stop, and stay deregistered', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = ofGroup(
     [mockService()],
@@ -97,7 +97,7 @@ test('services go before the tasks are told to end, and stay away', async (t) =>
   assert.equal(bench.server.serviceCalls.length, 4);
 });
 
-test('servers that do not answer hold a stop up for a moment only', async (t) => {
+test('unresponsive servers delay a stop only briefly', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = ofGroup([mockService()]);
   bench.server.put(alloc);
@@ -110,7 +110,7 @@ test('servers that do not answer hold a stop up for a moment only', async (t) =>
   await bench.until(() => names(bench).length === 0);
 });
 
-test('a restart of a task takes its own service away and brings it back; that of the group stays', async (t) => {
+test("a task restart deregisters and re-registers its own service, and the group's stays registered", async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = ofGroup(
     [mockService({ Name: 'group' })],
@@ -124,7 +124,7 @@ test('a restart of a task takes its own service away and brings it back; that of
   assert.deepEqual(names(bench), ['group']);
 });
 
-test('an update in place changes services without starting anything again', async (t) => {
+test('an in-place update changes services without restarting tasks', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = ofGroup([mockService(), mockService({ Name: 'old' })]);
   bench.server.put(alloc);
@@ -154,7 +154,7 @@ test('a canary has its own tags until it is promoted', async (t) => {
   assert.equal(bench.server.serviceCalls.filter((call) => call.startsWith('-')).length, 0);
 });
 
-test('a restart of the agent leaves services alone: nothing is taken back meanwhile', async (t) => {
+test('an agent restart does not deregister services', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = ofGroup([mockService()]);
   bench.server.put(alloc);
@@ -170,7 +170,7 @@ test('a restart of the agent leaves services alone: nothing is taken back meanwh
   await bench.until(() => names(bench).length === 0);
 });
 
-test('servers that lost sight of the node are told everything again', async (t) => {
+test('all services are sent again to servers that lost track of the node', async (t) => {
   const bench = await ClientHarness.create(t);
   bench.server.put(ofGroup([mockService()]));
   await bench.until(() => names(bench).length === 1);
@@ -181,7 +181,7 @@ test('servers that lost sight of the node are told everything again', async (t) 
   await advanceUntil(bench.clock, () => names(bench).length === 1, { stepMs: 20, maxSteps: 1_000 });
 });
 
-test('a node that was purged registers again, and its services as well', async (t) => {
+test('a purged node re-registers, along with its services', async (t) => {
   const bench = await ClientHarness.create(t);
   bench.server.put(ofGroup([mockService()]));
   await bench.until(() => names(bench).length === 1);
@@ -190,7 +190,7 @@ test('a node that was purged registers again, and its services as well', async (
   await advanceUntil(bench.clock, () => names(bench).length === 1, { stepMs: 20, maxSteps: 1_000 });
 });
 
-test('a failed registration is tried again; one that is refused does not stop the others', async (t) => {
+test('a failed registration is retried, and a rejected one does not block the others', async (t) => {
   const bench = await ClientHarness.create(t);
   bench.server.failures.set('ServiceRegistration.Upsert', [
     new AppError('unavailable', 'no servers'),
@@ -202,7 +202,7 @@ test('a failed registration is tried again; one that is refused does not stop th
   assert.deepEqual(names(bench), ['b']);
 });
 
-test('what ends by itself offers nothing any more', async (t) => {
+test('services are deregistered when their tasks exit on their own', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = ofGroup([mockService()]);
   bench.server.put(alloc);
@@ -212,7 +212,7 @@ test('what ends by itself offers nothing any more', async (t) => {
   await bench.until(() => names(bench).length === 0);
 });
 
-test('services of Consul are none of ours: the task runs without them', async (t) => {
+test('without a catalog, Consul services are not registered and the task still runs', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = ofGroup([mockService({ Provider: 'consul' })]);
   bench.server.put(alloc);
@@ -221,7 +221,7 @@ test('services of Consul are none of ours: the task runs without them', async (t
   assert.deepEqual(bench.server.serviceCalls, []);
 });
 
-test('a region with a catalog hears of them, too, and that a check has not passed yet', async (t) => {
+test('with a catalog, Consul services are registered, with checks critical until they pass', async (t) => {
   const bench = await ClientHarness.create(t, { catalog: true });
   const check = mockCheck({ Name: 'up', Type: 'tcp', Interval: second, Timeout: second });
   const service = mockService({ Provider: 'consul', Address: '127.0.0.1', PortLabel: '1', Checks: [check] });
@@ -231,7 +231,7 @@ test('a region with a catalog hears of them, too, and that a check has not passe
   assert.deepEqual(states, [['consul', 'critical']]);
 });
 
-test('a service that can not be offered fails the allocation before its tasks start', async (t) => {
+test('an invalid service fails the allocation before its tasks start', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = ofGroup([mockService({ AddressMode: 'alloc' })]);
   bench.server.put(alloc);
@@ -244,7 +244,7 @@ test('a service that can not be offered fails the allocation before its tasks st
   assert.equal(bench.tasks.started.length, 0);
 });
 
-test('a container is offered at its own address, which is another one after a restart', async (t) => {
+test("a container's service is registered at the container's address, which changes after a restart", async (t) => {
   const bench = await ClientHarness.create(t);
   let last = 1;
   bench.driver.network = async () => ({ address: `10.5.0.${++last}`, advertised: last > 2, ports: {} });
@@ -261,7 +261,7 @@ test('a container is offered at its own address, which is another one after a re
   await bench.until(() => addresses() === 'auto 10.5.0.3:9999,own 10.5.0.3:9999');
 });
 
-test('a container without an address of its own offers what does not need one, and says so', async (t) => {
+test('a container without its own address registers only services that need none, and reports the others', async (t) => {
   const bench = await ClientHarness.create(t);
   bench.driver.network = async () => 'it is on the network of the host';
   const Services = [mockService({ Name: 'own', AddressMode: 'driver' }), mockService({ Name: 'auto' })];
@@ -277,7 +277,7 @@ test('a container without an address of its own offers what does not need one, a
   );
 });
 
-test('a driver without networks can not offer an address of its own', async (t) => {
+test('a driver without network support cannot provide a service address', async (t) => {
   const bench = await ClientHarness.create(t);
   const Services = [mockService({ AddressMode: 'driver' })];
   const alloc = served(fakeAlloc([fakeTask('web', { Services })]));

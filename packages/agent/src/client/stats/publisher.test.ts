@@ -9,7 +9,7 @@ import type { ClientOptions } from '../options.ts';
 import type { HostStatsCollector } from './host-stats.ts';
 import { endedCountersMs, StatsPublisher } from './publisher.ts';
 
-test('series of an allocation go when it has ended, its counters after a scraper could read them', async (t) => {
+test("an allocation's series are removed when it ends, and its counters only after they could be scraped", async (t) => {
   const clock = new VirtualClock();
   const metrics = new MetricsRegistry({ nowMs: () => clock.nowMs() });
   const alloc = mockAlloc();

@@ -9,7 +9,7 @@ import { sumUsage } from './alloc-stats.ts';
 import { cpuPercent, parseCpuTimes } from './cpu-times.ts';
 import { HostStatsCollector } from './host-stats.ts';
 
-test('host statistics: percentages are of the time since the sample before', async () => {
+test('host statistics: percentages cover the time since the previous sample', async () => {
   const host = new FakeHost();
   const clock = new VirtualClock();
   const collector = new HostStatsCollector({ allocDir: '/a', totalMhz: () => 5200 }, { host, clock });
@@ -40,7 +40,7 @@ test('host statistics: percentages are of the time since the sample before', asy
   assert.equal(await collector.latest(), stats);
 });
 
-test('a machine that tells nothing gives zeros', async () => {
+test('a machine without readable statistics reports zeros', async () => {
   const host = new FakeHost();
   host.files.clear();
   const collector = new HostStatsCollector(
@@ -53,7 +53,7 @@ test('a machine that tells nothing gives zeros', async () => {
   assert.equal(stats.Uptime, 0);
 });
 
-test('cpu times: a counter that went back gives no nonsense', () => {
+test('CPU times: a counter that decreases does not produce invalid values', () => {
   const times = parseCpuTimes('cpu 1 2 3\ncpu0 10 0 10 80\nintr 1\n').get('cpu0');
   assert.ok(times);
   assert.deepEqual(times, { user: 10, system: 10, idle: 80, total: 100 });
@@ -62,7 +62,7 @@ test('cpu times: a counter that went back gives no nonsense', () => {
   assert.ok(odd.user >= 0 && odd.user <= 100);
 });
 
-test('meminfo of old kernels has no MemAvailable', () => {
+test('meminfo without MemAvailable, as on old kernels, is supported', () => {
   assert.deepEqual(parseMemInfo('MemTotal: 100 kB\nMemFree: 10 kB\nBuffers: 5 kB\nCached: 20 kB\n'), {
     total: 102_400,
     free: 10_240,
@@ -70,7 +70,7 @@ test('meminfo of old kernels has no MemAvailable', () => {
   });
 });
 
-test('mounts: the deepest one holds a path, names may have spaces', () => {
+test('mounts: a path belongs to the deepest mount, and names may contain spaces', () => {
   const mounts = parseMountInfo(
     [
       '1 0 8:1 / / rw - ext4 /dev/sda1 rw',

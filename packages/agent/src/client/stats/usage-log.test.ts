@@ -53,7 +53,7 @@ test('the history of an allocation stays under 20 KB, and is restored whole', ()
   assert.deepEqual(restored.ofJob(job, 'hour', end), log.ofJob(job, 'hour', end));
 });
 
-test('a job counts a replaced allocation once, and nothing of its namesakes', () => {
+test("a job's usage counts a replaced allocation once, and excludes other jobs with the same name", () => {
   const log = new UsageLog();
   for (let at = 0; at < 10; at++) {
     const now = start + at * 20;

@@ -54,7 +54,7 @@ async function loadedIndex(stateDir: string): Promise<number | undefined> {
   return (await new AllocStore({ stateDir }, { log: nullLogger }).load()).records[0]?.alloc.ModifyIndex;
 }
 
-test('what is written is read back as it was', async (t) => {
+test('a saved record is read back unchanged', async (t) => {
   const { store, stateDir, allocs } = await open(t);
   const one = record({
     deploymentStatus: { Healthy: true, Timestamp: '2026-01-01T00:00:00Z', Canary: false, ModifyIndex: 3 },
@@ -71,7 +71,7 @@ test('what is written is read back as it was', async (t) => {
   assert.equal((await stat(join(allocs, `${one.alloc.ID}.json`))).mode & 0o777, 0o600);
 });
 
-test('a record of 0.1.0 says nothing of what was set up for it and its tasks', () => {
+test('a record from 0.1.0 loads without setup data for the allocation and its tasks', () => {
   const { alloc, tasks } = record();
   const { web } = tasks;
   const driverTask = { id: 'a/web/1', driver: 'raw_exec', handle: { pid: 5 } };
@@ -81,7 +81,7 @@ test('a record of 0.1.0 says nothing of what was set up for it and its tasks', (
   assert.deepEqual(read.tasks['web']?.driverTask, { ...driverTask, setup: undefined });
 });
 
-test('of many saves at once the last one wins, and each resolves once the next agent would find it', async (t) => {
+test('the last of many concurrent saves wins, and each resolves once it would survive an agent restart', async (t) => {
   const { store, allocs } = await open(t);
   const base = record();
   const versions = Array.from({ length: 50 }, (_, i) => ({
@@ -102,7 +102,7 @@ test('of many saves at once the last one wins, and each resolves once the next a
   assert.equal(await loadedIndex(next.stateDir), 49);
 });
 
-test('a removed allocation is gone, also when a save of it still waits', async (t) => {
+test('a removed allocation stays removed, even if a save of it is pending', async (t) => {
   const { store, allocs } = await open(t);
   const one = record();
   const saves = [store.save(one), store.save({ ...one })];
@@ -114,7 +114,7 @@ test('a removed allocation is gone, also when a save of it still waits', async (
   assert.deepEqual(await readdir(allocs), [`${one.alloc.ID}.json`]);
 });
 
-test('a corrupt file is put aside with a clear error, the others are read', async (t) => {
+test('a corrupt file is moved aside with a clear error, and the others are read', async (t) => {
   const { store, stateDir, allocs } = await open(t);
   const [good, bad] = [record(), record()];
   await store.save(good);
@@ -143,7 +143,7 @@ test('a corrupt file is put aside with a clear error, the others are read', asyn
   );
 });
 
-test('leftovers of a crash in the middle of a write are cleared, other files stay', async (t) => {
+test('leftovers of a crash during a write are removed, and other files are kept', async (t) => {
   const { stateDir, store, allocs } = await open(t);
   const one = record();
   await store.save(one);
@@ -193,7 +193,7 @@ test('sequence numbers continue after a restart', async (t) => {
   assert.equal(decodeStoredRecord(await readFile(path, 'utf8')).sequence, 42);
 });
 
-test('a file under the name of another allocation is not believed', async (t) => {
+test('a file named after a different allocation is rejected', async (t) => {
   const { stateDir, allocs } = await open(t);
   const [one, other] = [record(), record()];
   await writeFile(join(allocs, `${other.alloc.ID}.json`), encodeRecord(one));
@@ -202,7 +202,7 @@ test('a file under the name of another allocation is not believed', async (t) =>
   assert.match(corrupt[0]?.error.message ?? '', /it holds allocation/);
 });
 
-test('any damage to a record is found out', () => {
+test('any corruption of a record is detected', () => {
   const text = encodeRecord(record());
   fc.assert(
     fc.property(fc.nat(text.length - 2), fc.integer({ min: 1, max: 127 }), (at, change) => {

@@ -31,7 +31,7 @@ async function startSync(t: TestContext, registered: () => Promise<void> = async
   return { clock, server, sync, sent };
 }
 
-test('an urgent change is sent at once, together with what waits', async (t) => {
+test('an urgent update is sent immediately, together with pending ones', async (t) => {
   const { clock, server, sync, sent } = await startSync(t);
   sync.update(update('a', 'pending'), false);
   await clock.advance(10);
@@ -42,7 +42,7 @@ test('an urgent change is sent at once, together with what waits', async (t) => 
   assert.deepEqual(server.batches, [2]);
 });
 
-test('other changes wait for a tick, of several of one allocation the last is sent', async (t) => {
+test('other updates wait for a tick, and only the latest one per allocation is sent', async (t) => {
   const { clock, sync, sent } = await startSync(t);
   sync.update(update('a', 'pending'), false);
   sync.update(update('a', 'running'), false);
@@ -52,7 +52,7 @@ test('other changes wait for a tick, of several of one allocation the last is se
   assert.deepEqual(sent(), ['a running']);
 });
 
-test('what the servers know is not sent again', async (t) => {
+test('a state that the servers already have is not sent again', async (t) => {
   const { clock, sync, sent } = await startSync(t);
   sync.update(update('a', 'running'), true);
   await clock.advance(5);
@@ -62,7 +62,7 @@ test('what the servers know is not sent again', async (t) => {
   assert.equal(sync.pendingCount, 0);
 });
 
-test('updates outlive an error, and only their newest state is sent then', async (t) => {
+test('updates are retried after an error, with only their latest state', async (t) => {
   const { clock, server, sync, sent } = await startSync(t);
   server.failures.set('Node.UpdateAlloc', [new AppError('unavailable', 'No cluster leader')]);
   sync.update(update('a', 'running'), true);
@@ -73,7 +73,7 @@ test('updates outlive an error, and only their newest state is sent then', async
   assert.deepEqual(sent(), ['a failed']);
 });
 
-test('the first try after an error comes soon, later ones take their time', async (t) => {
+test('the first retry after an error comes soon, and later retries back off', async (t) => {
   const { clock, server, sync, sent } = await startSync(t);
   const away = Array.from({ length: 6 }, () => new AppError('unavailable', 'No cluster leader'));
   server.failures.set('Node.UpdateAlloc', [new AppError('unavailable', 'broken pipe')]);
@@ -88,7 +88,7 @@ test('the first try after an error comes soon, later ones take their time', asyn
   assert.deepEqual(sent(), ['a running', 'a failed']);
 });
 
-test('an update that can never be delivered does not hold up the others', async (t) => {
+test('an undeliverable update does not block the others', async (t) => {
   const { clock, server, sync, sent } = await startSync(t);
   const call = server.rpc.call.bind(server.rpc);
   server.rpc.call = async (method, args, options) => {
@@ -122,7 +122,7 @@ test('nothing is sent before the node is registered', async (t) => {
   assert.deepEqual(sent(), ['a running']);
 });
 
-test('a change that comes while one is sent is sent after it', async (t) => {
+test('an update that arrives during a send is sent after it', async (t) => {
   const { clock, server, sync, sent } = await startSync(t);
   const gate = Promise.withResolvers<void>();
   const call = server.rpc.call.bind(server.rpc);
@@ -143,7 +143,7 @@ test('a change that comes while one is sent is sent after it', async (t) => {
   assert.deepEqual(sent(), ['a running', 'a complete']);
 });
 
-test('a call holds a bounded number of allocations', async (t) => {
+test('a call contains a bounded number of allocations', async (t) => {
   const { clock, server, sync } = await startSync(t);
   for (let i = 0; i < maxUpdatesPerCall + 10; i++) sync.update(update(`a${i}`, 'running'), true);
   await clock.advance(20);
@@ -164,7 +164,7 @@ test('the final state of a collected allocation is delivered once the servers ac
   assert.deepEqual(sent(), ['a failed', 'a failed']);
 });
 
-test('a forgotten allocation is not reported any more', async (t) => {
+test('a removed allocation is no longer reported', async (t) => {
   const { clock, sync, sent } = await startSync(t);
   sync.update(update('a', 'running'), false);
   sync.forget('a');
@@ -205,7 +205,7 @@ async function startWatcher(t: TestContext) {
   return { clock, server, watcher, applied, here, forgotten: () => forgotten, rewound: () => rewound };
 }
 
-test('new, changed and forgotten allocations arrive without waiting', async (t) => {
+test('new, changed and removed allocations arrive without delay', async (t) => {
   const { clock, server, watcher, applied } = await startWatcher(t);
   const alloc = mockAlloc();
   await watcher.start();
@@ -223,7 +223,7 @@ test('new, changed and forgotten allocations arrive without waiting', async (t) 
   assert.deepEqual(applied.at(-1)?.diff.removed, [alloc.ID]);
 });
 
-test('servers that are back at an earlier state are told everything again', async (t) => {
+test('everything is reported again to servers that were restored to an earlier state', async (t) => {
   const { clock, server, watcher, here, rewound } = await startWatcher(t);
   const alloc = mockAlloc();
   server.put(alloc);
@@ -248,7 +248,7 @@ test('servers that are back at an earlier state are told everything again', asyn
   assert.equal(rewound(), 3, 'the same index, late in a blocking query');
 });
 
-test('a restored state with a newer index is known by its older allocations, once', async (t) => {
+test('a restore to a higher index is detected once, from its older allocations', async (t) => {
   const { clock, server, watcher, here, rewound } = await startWatcher(t);
   const alloc = mockAlloc();
   server.put(alloc);
@@ -267,7 +267,7 @@ test('a restored state with a newer index is known by its older allocations, onc
   assert.equal(here.size, 2);
 });
 
-test('the first question goes to the leader, so that an old answer stops nothing', async (t) => {
+test('the first query goes to the leader, so that a stale response stops no allocation', async (t) => {
   const { clock, server, watcher } = await startWatcher(t);
   server.put(mockAlloc());
   await watcher.start();
@@ -283,7 +283,7 @@ test('the first question goes to the leader, so that an old answer stops nothing
   assert.equal(server.rpc.last(Alloc_GetAllocs)['MinQueryIndex'], 1);
 });
 
-test('an allocation that is listed but can not be fetched yet is asked for again', async (t) => {
+test('an allocation that is listed but cannot be fetched yet is requested again', async (t) => {
   const { clock, server, watcher, applied } = await startWatcher(t);
   const alloc = mockAlloc();
   let misses = 1;
@@ -301,7 +301,7 @@ test('an allocation that is listed but can not be fetched yet is asked for again
   assert.deepEqual(applied.at(-1)?.diff.added, [alloc.ID]);
 });
 
-test('after an error the list is asked for again within a second; a refused identity registers again', async (t) => {
+test('after an error the list is requested again within a second, and a rejected node re-registers', async (t) => {
   const { clock, server, watcher, applied, forgotten } = await startWatcher(t);
   server.failures.set('Node.GetClientAllocs', [
     new AppError('internal', 'boom'),

@@ -7,7 +7,7 @@ import { shutdownDelayMs, stopParameters } from './kill-options.ts';
 
 const second = 1_000_000_000;
 
-test('signal and timeout of the task, cut down to what the client allows', () => {
+test("the task's kill signal and timeout are used, capped at the client's maximum", () => {
   const task = mockTask({ KillSignal: 'SIGTERM', KillTimeout: 60 * second });
   assert.deepEqual(stopParameters(task, 30_000), { signal: 'SIGTERM', timeoutMs: 30_000 });
   assert.deepEqual(stopParameters(task, 90_000), { signal: 'SIGTERM', timeoutMs: 60_000 });
@@ -19,12 +19,12 @@ test('signal and timeout of the task, cut down to what the client allows', () =>
   assert.deepEqual(stopParameters(undefined, 1_000), { signal: '', timeoutMs: 1_000 });
 });
 
-test('shutdown_delay in milliseconds, none when absent', () => {
+test('shutdown_delay is converted to milliseconds, and there is no delay by default', () => {
   assert.equal(shutdownDelayMs(mockTask({ ShutdownDelay: 2 * second })), 2_000);
   assert.equal(shutdownDelayMs(undefined), 0);
 });
 
-test('a group may ask to be stopped when the servers are silent', () => {
+test('a group can opt in to being stopped when the servers are unreachable', () => {
   const alloc = (limit: number | null) =>
     mockAlloc({ Job: mockJob({ TaskGroups: [mockTaskGroup({ StopAfterClientDisconnect: limit })] }) });
   assert.equal(disconnectLimitMs(alloc(null)), undefined);
@@ -33,7 +33,7 @@ test('a group may ask to be stopped when the servers are silent', () => {
   assert.equal(mustStop(alloc(5 * second), 5_001), true);
 });
 
-test('the disconnect block says the same, and goes before the older key', () => {
+test('the disconnect block sets the same limit, and takes precedence over the legacy key', () => {
   const alloc = (StopOnClientAfter: number | null, older: number | null) =>
     mockAlloc({
       Job: mockJob({

@@ -134,7 +134,7 @@ async function setUp(options: SetUpOptions) {
   return { clock, driver, runner, running, until, events, reaped, allocDir, isOver: () => over };
 }
 
-test('nothing starts before it is its turn; a kill before that ends it quietly', async (t) => {
+test('a task does not start before it is released, and a kill before that ends it quietly', async (t) => {
   const { runner, running, driver, clock, events } = await setUp({ dir: await tempDir(t) });
   await clock.advance(10_000);
   assert.equal(driver.tasks.started.length, 0);
@@ -185,7 +185,7 @@ test('an event names the variables in the config that are not set', async (t) =>
   );
 });
 
-test('a record with a handle is taken back without a new event or start time', async (t) => {
+test('a task with a stored handle is recovered without a new event or start time', async (t) => {
   const dir = await tempDir(t);
   const first = await setUp({ dir });
   first.runner.release();
@@ -206,7 +206,7 @@ test('a record with a handle is taken back without a new event or start time', a
   await next.running;
 });
 
-test('an end that is wished for while the driver looks for the process comes true', async (t) => {
+test('a kill requested while the driver recovers the process takes effect', async (t) => {
   const dir = await tempDir(t);
   const first = await setUp({ dir });
   first.runner.release();
@@ -229,7 +229,7 @@ test('an end that is wished for while the driver looks for the process comes tru
   assert.equal(next.runner.state.State, 'dead');
 });
 
-test('without a handle, what a start may have left behind is ended first', async (t) => {
+test('without a handle, leftovers of an earlier start are stopped first', async (t) => {
   const record = {
     state: (await setUp({ dir: await tempDir(t) })).runner.state,
     driverTask: null,
@@ -242,7 +242,7 @@ test('without a handle, what a start may have left behind is ended first', async
   await running;
 });
 
-test('a kill while the driver starts the process ends it as soon as it exists', async (t) => {
+test('a kill while the driver starts the process stops it as soon as it exists', async (t) => {
   const driver = new FakeDriver();
   const gate = Promise.withResolvers<void>();
   const start = driver.start.bind(driver);
@@ -262,7 +262,7 @@ test('a kill while the driver starts the process ends it as soon as it exists', 
   assert.deepEqual(events().slice(-3), ['Killing', 'Terminated', 'Killed']);
 });
 
-test('its turn may come while it waits to be started again: it starts, and does not end', async (t) => {
+test('a task that is requeued and released during its restart delay starts instead of ending', async (t) => {
   const { runner, running, until, driver, events } = await setUp({ dir: await tempDir(t) });
   runner.release();
   await until(() => runner.isRunning);
@@ -275,7 +275,7 @@ test('its turn may come while it waits to be started again: it starts, and does 
   await running;
 });
 
-test('all tasks start again while the driver starts this one: it gives way and waits for its turn', async (t) => {
+test('a task that is requeued while the driver starts it stops and waits to be released again', async (t) => {
   const driver = new FakeDriver();
   const gate = Promise.withResolvers<void>();
   const start = driver.start.bind(driver);
@@ -316,7 +316,7 @@ test('the handle is on disk before the task counts as running', async (t) => {
   await bench.running;
 });
 
-test('a full disk does not end a running task', async (t) => {
+test('a full disk does not stop a running task', async (t) => {
   const { runner, running, until, driver } = await setUp({
     dir: await tempDir(t),
     onChange: () => Promise.reject(new AppError('limit', 'no space left')),
@@ -329,7 +329,7 @@ test('a full disk does not end a running task', async (t) => {
   await running;
 });
 
-test('shutdown_delay is cut short when there is no time for it', async (t) => {
+test('a kill that skips shutdown_delay ends a delay in progress', async (t) => {
   const { runner, running, until, driver } = await setUp({
     dir: await tempDir(t),
     task: { ShutdownDelay: 3_600 * second },
@@ -344,7 +344,7 @@ test('shutdown_delay is cut short when there is no time for it', async (t) => {
   assert.ok(driver.tasks.of('web').stopped);
 });
 
-test('users that the operator denies do not run tasks of checked drivers', async (t) => {
+test('denied users cannot run tasks with checked drivers', async (t) => {
   const driver = new FakeDriver('exec');
   driver.capabilities = { ...driver.capabilities, fsIsolation: 'chroot' };
   const { runner, running, events } = await setUp({
@@ -369,7 +369,7 @@ test('an unknown user is an error that names it', async (t) => {
   assert.match(runner.state.Events?.at(-2)?.DisplayMessage ?? '', /unknown user "no-such-user-here"/);
 });
 
-test('secrets belong to the user of the task', { skip: process.getuid?.() !== 0 }, async (t) => {
+test("secrets are owned by the task's user", { skip: process.getuid?.() !== 0 }, async (t) => {
   const { runner, running, until, allocDir } = await setUp({
     dir: await tempDir(t),
     task: { User: 'nobody' },
@@ -385,7 +385,7 @@ test('secrets belong to the user of the task', { skip: process.getuid?.() !== 0 
 
 type Move = 'exit 0' | 'exit 1' | 'restart' | 'signal' | 'kill' | 'wait' | 'start error';
 
-test('whatever comes in whatever order: one process at a time, and a kill always ends it', async (t) => {
+test('for any sequence of events, at most one process runs and a kill always ends the task', async (t) => {
   const dir = await tempDir(t);
   const moves = fc.array(
     fc.constantFrom<Move>('exit 0', 'exit 1', 'restart', 'signal', 'kill', 'wait', 'start error'),
@@ -455,7 +455,7 @@ function signingRpc(): FakeRpc {
   }));
 }
 
-test('identities are there before the task starts, and renewed while it runs', async (t) => {
+test('identities exist before the task starts, and are renewed while it runs', async (t) => {
   const rpc = signingRpc();
   const bank = { Name: 'bank', Audience: ['b'], Env: true, File: true, TTL: 600 * second };
   const task = {
@@ -513,7 +513,7 @@ test("an agent's restart does not restart a task for an identity that is not due
   await next.running;
 });
 
-test('after the agent came back a program beside the task has what the task was started with', async (t) => {
+test('after an agent restart, an exec command gets the environment and user that the task started with', async (t) => {
   const dir = await tempDir(t);
   const task = { User: userInfo().username, Identity: { Name: 'default', Env: true, File: false } };
   const first = await setUp({ dir, task, rpc: signingRpc() });
@@ -550,7 +550,7 @@ test('after the agent came back a program beside the task has what the task was 
 const withoutIds = (env: Readonly<Record<string, string>> = {}) =>
   Object.fromEntries(Object.entries(env).filter(([name]) => !/ALLOC|JOB|_DIR$/.test(name)));
 
-test('without the identity that it asks for a task does not start', async (t) => {
+test('a task does not start without the identity that it requests', async (t) => {
   const rpc = new FakeRpc().on(Alloc_SignIdentities, () => {
     throw new AppError('denied', 'Permission denied');
   });
@@ -562,7 +562,7 @@ test('without the identity that it asks for a task does not start', async (t) =>
   assert.ok(events().includes('Driver Failure'));
 });
 
-test('a task that is known from the disk and does not run here waits for the word of the servers', async (t) => {
+test('a restored task that is not running waits for confirmation from the servers', async (t) => {
   const dir = await tempDir(t);
   const first = await setUp({ dir });
   first.runner.release();
@@ -583,7 +583,7 @@ test('a task that is known from the disk and does not run here waits for the wor
   await copy.until(copy.isOver);
 });
 
-test('while it waits for that word it can be ended', async (t) => {
+test('a task can be killed while it waits for confirmation from the servers', async (t) => {
   const dir = await tempDir(t);
   const first = await setUp({ dir });
   first.runner.release();
@@ -601,7 +601,7 @@ test('while it waits for that word it can be ended', async (t) => {
   assert.equal(copy.runner.state.State, 'dead');
 });
 
-test('a task that runs elsewhere ends here, and comes back with the word of the servers', async (t) => {
+test('a suspended task stops, and restarts after confirmation from the servers', async (t) => {
   const words = [Promise.withResolvers<void>()];
   const on = await setUp({ dir: await tempDir(t), confirmed: () => words[0]?.promise ?? Promise.resolve() });
   on.runner.release();

@@ -8,7 +8,7 @@ import { Redactor } from '../task/redactor.ts';
 import { taskEvents } from '../task/task-events.ts';
 import { TaskStateMachine } from './task-state.ts';
 
-test('what happens to a task is in its state and in the log', () => {
+test("task events are recorded in the task's state and in the log", () => {
   const clock = new VirtualClock();
   const hub = new LogHub(clock);
   const lines: string[] = [];

@@ -43,7 +43,7 @@ const expected = {
   'web/tmp': '1777',
 };
 
-test('a new allocation gets its directories, secrets closed, whatever the umask', async (t) => {
+test('a new allocation gets its directories, with private secrets, regardless of the umask', async (t) => {
   const { make } = await setUp(t);
   const before = process.umask(0o077);
   try {
@@ -68,7 +68,7 @@ test('only tasks that see the host as another user need a traversable allocation
   assert.deepEqual([deps('chroot'), deps('image'), deps('none', { defaultUser: '' })], [false, false, false]);
 });
 
-test('what a task removed is made again before its next start', async (t) => {
+test('directories that a task removed are recreated before its next start', async (t) => {
   const { make } = await setUp(t);
   const dir = make();
   await dir.build(['web']);
@@ -79,7 +79,7 @@ test('what a task removed is made again before its next start', async (t) => {
   assert.deepEqual(await modes(dir.path), expected);
 });
 
-test('a directory that is there from before is completed and its files stay', async (t) => {
+test('an existing directory is completed and keeps its files', async (t) => {
   const { make } = await setUp(t);
   const dir = make('11111111-2222-3333-4444-555555555555');
   await dir.build(['web']);
@@ -89,7 +89,7 @@ test('a directory that is there from before is completed and its files stay', as
   assert.deepEqual(await modes(dir.path), { ...expected, 'web/local/keep': '644' });
 });
 
-test('a link that a task put in the place of a directory is not followed', async (t) => {
+test('a symlink that a task put in place of a directory is not followed', async (t) => {
   const { root, make } = await setUp(t);
   const outside = join(root, 'outside');
   await mkdir(outside);
@@ -103,7 +103,7 @@ test('a link that a task put in the place of a directory is not followed', async
   assert.deepEqual(await readdir(outside), []);
 });
 
-test("payloads go to the task's own and the shared directory, nowhere else", async (t) => {
+test("payloads can be written only to the task's directory and the shared directory", async (t) => {
   const { make } = await setUp(t);
   const dir = make();
   await dir.build(['web']);
@@ -115,7 +115,7 @@ test("payloads go to the task's own and the shared directory, nowhere else", asy
     await assert.rejects(dir.writeLocalFile('web', path, Buffer.from('x')), AppError, path);
 });
 
-test('names that mean something else are no task names, ids must be ids', async (t) => {
+test('reserved task names and invalid IDs are rejected', async (t) => {
   const { make } = await setUp(t);
   for (const name of ['alloc', 'secrets', 'tmp', 'local', 'private', '..', '.', '', 'a/b', '.hidden'])
     await assert.rejects(make().build([name]), AppError, name);
@@ -123,7 +123,7 @@ test('names that mean something else are no task names, ids must be ids', async 
     assert.throws(() => make(id), AppError);
 });
 
-test('data of a predecessor moves over, and only real directories do', async (t) => {
+test("the previous allocation's data is moved, but only real directories", async (t) => {
   const { root, make } = await setUp(t);
   const [previous, next] = [make(), make()];
   await previous.build(['web', 'side']);
@@ -140,7 +140,7 @@ test('data of a predecessor moves over, and only real directories do', async (t)
   assert.deepEqual(await readdir(join(next.path, 'side/local')), []);
 });
 
-test('destroy removes everything of it and nothing that it points to', async (t) => {
+test('destroy removes the whole allocation directory, but no symlink targets', async (t) => {
   const { root, options, make } = await setUp(t);
   const dir = make();
   await dir.build(['web']);
@@ -153,7 +153,7 @@ test('destroy removes everything of it and nothing that it points to', async (t)
   await dir.destroy();
 });
 
-test('mounts that Nomad has left go with the allocation, and what is in them stays', {
+test('mounts that Nomad left behind are unmounted with the allocation, and their content is kept', {
   skip: cannotMount(),
 }, async (t) => {
   const { root, options } = await setUp(t);

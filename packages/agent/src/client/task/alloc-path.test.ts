@@ -10,7 +10,7 @@ const onNode = { allocDir: '/a/id/alloc', taskDir: '/a/id/web/local', secretsDir
 const place = (path: string, visible = inRoot): string =>
   resolveAllocPath(path, { taskName: 'web', visible });
 
-test('paths are taken as the task sees its directories', () => {
+test("paths are resolved from the task's view of its directories", () => {
   const cases: readonly [string, string][] = [
     ['local/', 'web/local/'],
     ['x/./y', 'web/x/y'],
@@ -39,7 +39,7 @@ test('alloc/ is the shared directory only for a task in a chroot, as in Nomad', 
   assert.equal(place('alloc/x', onNode), 'web/alloc/x');
 });
 
-test('nothing leads to another task or out of the allocation', () => {
+test('no path leads to another task or out of the allocation', () => {
   for (const path of ['..', '../other/local', '/local/../../other', '../../x', 'x/../../..', 'a\0b'])
     assert.throws(() => place(path), /is outside the task directory/, path);
   const part = fc.constantFrom('..', '.', '', 'web', 'alloc', 'local', '/alloc', '/local', 'x', '\0');

@@ -95,7 +95,7 @@ test('names that are not UTF-8 are migrated byte for byte', async (t) => {
   assert.equal(readFileSync(latin1(to, 'café'), 'utf8'), 'kept');
 });
 
-test('an archive of a node in wrong hands writes nowhere else, and makes no program that runs as root', async (t) => {
+test('an archive from a compromised node cannot write elsewhere or create a setuid root binary', async (t) => {
   const { dir, path } = await disk(t);
   const refused = async (...entries: readonly Partial<TarEntry>[]): Promise<void> => {
     await assert.rejects(dir.unpackDisk(archive(...entries), ['db']), { name: 'AppError' });

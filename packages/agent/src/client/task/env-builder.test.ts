@@ -30,7 +30,7 @@ function input(overrides: Partial<TaskEnvInput> = {}): TaskEnvInput {
   };
 }
 
-test('a task is told who it is and where its directories are', () => {
+test("a task's environment contains its identifiers and directory paths", () => {
   const { env } = buildTaskEnv(input());
   const expected = {
     NOMAD_ALLOC_DIR: '/a/alloc',
@@ -57,7 +57,7 @@ test('a task is told who it is and where its directories are', () => {
   assert.ok(!('NOMAD_CPU_CORES' in env));
 });
 
-test("nothing of the agent's own environment gets in", () => {
+test("the agent's own environment is not inherited", () => {
   process.env['SERAI_TEST_CANARY'] = 'secret';
   try {
     const { env } = buildTaskEnv(input());
@@ -69,7 +69,7 @@ test("nothing of the agent's own environment gets in", () => {
   }
 });
 
-test('reserved cores, memory_max and the parent job are told when there are any', () => {
+test('reserved cores, memory_max and the parent job are set when present', () => {
   const base = input();
   const alloc = {
     ...base.alloc,
@@ -92,7 +92,7 @@ test('reserved cores, memory_max and the parent job are told when there are any'
   assert.equal(env['NOMAD_JOB_PARENT_ID'], 'parent');
 });
 
-test('meta of job, group and task are merged, given as written and in capitals', () => {
+test('job, group and task meta are merged, and set both as written and in uppercase', () => {
   const task = mockTask({ Meta: { owner: 'task', 'my-key': '${attr.kernel.name}' } });
   const group = mockTaskGroup({ Tasks: [task], Meta: { owner: 'group', tier: 'front' } });
   const { env } = buildTaskEnv(input({ task, group }));
@@ -103,7 +103,7 @@ test('meta of job, group and task are merged, given as written and in capitals',
   assert.equal(env['NOMAD_META_my_key'], 'linux');
 });
 
-test("the task's env block wins over ours, its names stay as written and its values interpolated", () => {
+test("the task's env block overrides built-in variables, keeps its names as written and interpolates its values", () => {
   const task = mockTask({
     Meta: { port: '1' },
     Env: {
@@ -122,13 +122,13 @@ test("the task's env block wins over ours, its names stay as written and its val
   assert.equal(env['unknown'], '${NOMAD_PORT_nope}');
 });
 
-test('what is added to an environment later can be referred to', () => {
+test('variables that are added to the environment later can be interpolated', () => {
   const of = input({ task: mockTask({ Env: { A: 'task' } }) });
   const { replace } = taskEnv({ ...buildTaskEnv(of).env, TOKEN: 't' }, of);
   assert.equal(replace('${TOKEN} ${A} ${node.datacenter}'), `t task ${of.node.Datacenter}`);
 });
 
-test('driver configuration and user see node, meta, attributes and variables', () => {
+test('the driver configuration and user can interpolate node, meta, attribute and environment variables', () => {
   const task = mockTask({ Env: { 'A.B': 'dotted' } });
   const { replace } = buildTaskEnv(input({ task }));
   assert.deepEqual(
@@ -149,7 +149,7 @@ test('driver configuration and user see node, meta, attributes and variables', (
   );
 });
 
-test('an optional key of a dispatch that was left out is empty', () => {
+test('an omitted optional dispatch meta key is empty', () => {
   const base = input();
   const ParameterizedJob = { Payload: '', MetaRequired: null, MetaOptional: ['size', 'colour'] };
   const job = { ...base.job, Dispatched: true, ParameterizedJob, Meta: { colour: 'red' } };
@@ -161,7 +161,7 @@ test('an optional key of a dispatch that was left out is empty', () => {
   assert.equal(replace('arg:${NOMAD_META_size}'), 'arg:');
 });
 
-test('names that every object has are not variables', () => {
+test('properties of the object prototype are not variables', () => {
   const { replace } = buildTaskEnv(input());
   assert.equal(
     replace('${constructor}${meta.toString}${attr.__proto__}'),
@@ -169,7 +169,7 @@ test('names that every object has are not variables', () => {
   );
 });
 
-test("ports of the group and of siblings' own networks are told", () => {
+test("the environment includes the ports of the group and of sibling tasks' networks", () => {
   const base = input();
   const own = make(NetworkResource, {
     IP: '10.0.0.1',

@@ -12,7 +12,7 @@ const host = {
 };
 const container = { allocDir: '/alloc', taskDir: '/local', secretsDir: '/secrets' };
 
-test('a path leads to the same place by every name that the task has for it', () => {
+test('every path by which a task can refer to a location resolves to the same place', () => {
   for (const visible of [host, container])
     for (const [path, expected] of [
       ['local/a', 'web/local/a'],

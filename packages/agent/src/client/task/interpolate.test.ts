@@ -13,14 +13,14 @@ const lookup = (name: string): string | undefined =>
     ['empty', ''],
   ]).get(name);
 
-test('known names are replaced wherever they stand', () => {
+test('known variables are replaced at any position', () => {
   assert.equal(interpolate('${attr.kernel.name}:${NOMAD_PORT_http}', lookup), 'linux:8080');
   assert.equal(interpolate('x${ NOMAD_PORT_http }y', lookup), 'x8080y');
   assert.equal(interpolate('${env["a.b"]}', lookup), 'quoted');
   assert.equal(interpolate('[${empty}]', lookup), '[]');
 });
 
-test('what is unknown or no reference stays as it is written', () => {
+test('unknown variables and text that is not a reference are left unchanged', () => {
   for (const text of ['${nope}', '$NOMAD_PORT_http', '${', '${a b}', '${}', '$${', 'plain', ''])
     assert.equal(interpolate(text, lookup), text);
 });
@@ -35,21 +35,21 @@ test('a driver is given ${ for $${', () => {
   ]);
 });
 
-test('a value is not looked into again, so it can not refer on', () => {
+test('substituted values are not interpolated again', () => {
   assert.equal(
     interpolate('${a}', (name) => (name === 'a' ? '${b}' : 'deep')),
     '${b}',
   );
 });
 
-test('strings of a value are replaced at any depth, keys and other types stay', () => {
+test('strings are interpolated at any depth, and keys and other types are unchanged', () => {
   const value = { '${empty}': ['${NOMAD_PORT_http}', 1, null, true, { deep: '${attr.kernel.name}' }] };
   assert.deepEqual(interpolateValue(value, lookup), {
     '${empty}': ['8080', 1, null, true, { deep: 'linux' }],
   });
 });
 
-test('a text can not be blown up without end by long values', () => {
+test('long values cannot expand a string without limit', () => {
   const long = 'x'.repeat(maxInterpolatedLength / 4);
   assert.equal(interpolate('${v}'.repeat(4), () => long).length, maxInterpolatedLength);
   assert.throws(() => interpolate('${v}'.repeat(5), () => long), /interpolating \$\{v\} exceeds the limit/);
@@ -67,7 +67,7 @@ test('names with a key in brackets are split', () => {
   assert.equal(indexedName('meta.x'), undefined);
 });
 
-test('texts without a reference never change', () => {
+test('strings without a reference never change', () => {
   fc.assert(
     fc.property(fc.string(), (text) => {
       fc.pre(!text.includes('${'));

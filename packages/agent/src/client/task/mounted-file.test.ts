@@ -12,7 +12,7 @@ import type { TaskContext } from '../task-runner/task-hook.ts';
 import { AllocDir } from './alloc-dir.ts';
 import { isMountedAlone } from './mounted-file.ts';
 
-test('a file that a container mounts by itself is known from the configuration of its driver', () => {
+test('a file that a container mounts individually is detected from its driver configuration', () => {
   const mounts = (Config: Record<string, unknown> | null, path = 'local/x'): boolean =>
     isMountedAlone(
       {

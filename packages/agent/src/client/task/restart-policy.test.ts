@@ -44,7 +44,7 @@ function historyAfter(decision: RestartDecision): RestartHistory {
   return decision.kind === 'restart' ? decision.history : noRestarts;
 }
 
-test('a failure within the policy restarts after the delay, stretched by up to a quarter', () => {
+test('a failure within the policy restarts after the delay, plus up to 25% jitter', () => {
   assert.deepEqual(decide(), {
     kind: 'restart',
     delayMs: 11_250,
@@ -91,12 +91,12 @@ test('mode delay waits for the rest of the interval', () => {
   });
 });
 
-test('a new interval counts from the start', () => {
+test('a new interval resets the attempt count', () => {
   const decision = decide({ history: { count: 2, startedMs: 0 }, nowMs: 60_001 });
   assert.deepEqual(historyAfter(decision), { count: 1, startedMs: 60_001 });
 });
 
-test('success ends what does not run for ever', () => {
+test('a successful exit ends a task that does not restart on success', () => {
   const outcome = { kind: 'exited', success: true } as const;
   assert.deepEqual(decide({ outcome, restartOnSuccess: false }), {
     kind: 'end',
@@ -121,7 +121,7 @@ test('no attempts in mode fail means no restart; in mode delay it means waiting'
   assert.equal(decide({ policy: null }).kind, 'end');
 });
 
-test('a start that can not work is not tried again; one that may is', () => {
+test('an unrecoverable start error is not retried, and a recoverable one is', () => {
   assert.deepEqual(decide({ outcome: { kind: 'start-failed', recoverable: false } }), {
     kind: 'end',
     failed: true,
@@ -130,7 +130,7 @@ test('a start that can not work is not tried again; one that may is', () => {
   assert.equal(decide({ outcome: { kind: 'start-failed', recoverable: true } }).kind, 'restart');
 });
 
-test('a restart that was asked for is at once and does not count', () => {
+test('a requested restart is immediate and does not count as an attempt', () => {
   const history = { count: 2, startedMs: 5 };
   assert.deepEqual(decide({ outcome: { kind: 'requested' }, history }), {
     kind: 'restart',
@@ -140,7 +140,7 @@ test('a restart that was asked for is at once and does not count', () => {
   });
 });
 
-test('which tasks start again after success', () => {
+test('the job type and lifecycle determine whether a task restarts after success', () => {
   const hook = (Hook: string, Sidecar: boolean) => ({ Hook, Sidecar });
   assert.equal(restartsOnSuccess('service', null), true);
   assert.equal(restartsOnSuccess('system', null), true);
@@ -152,7 +152,7 @@ test('which tasks start again after success', () => {
   assert.equal(restartsOnSuccess('service', hook('poststop', true)), false);
 });
 
-test('quick failures: as many restarts as attempts, then one wait for the rest of the interval, then again', () => {
+test('rapid failures use up the attempts, wait for the rest of the interval, and then restart again', () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 5 }), fc.integer({ min: 1, max: 30 }), (attempts, failures) => {
       const given = policy({ Mode: 'delay', Delay: 0, Attempts: attempts });

@@ -46,7 +46,7 @@ function scene(t: TestContext, shared = mkdtempSync('/dev/shm/serai-test-')) {
 
 const seesMachine = { sizeMb: 1, seesMachine: true };
 
-test('without mounts secrets are in the memory of the machine, for the user of the task, until its end', async (t) => {
+test("without mounts, secrets are kept in shared memory, owned by the task's user, until the task ends", async (t) => {
   const { shared, allocRoot, allocId, agent } = scene(t);
   const { dir } = agent();
   await dir.build(['web']);
@@ -73,7 +73,7 @@ test('without mounts secrets are in the memory of the machine, for the user of t
   assert.ok(statSync(next.dir.taskPaths('web').secretsDir).isDirectory());
 });
 
-test('what a killed agent left in memory goes at the next start', async (t) => {
+test('secrets that a killed agent left in shared memory are removed at the next start', async (t) => {
   const { shared, agent } = scene(t);
   const { dir } = agent();
   await dir.build(['web']);
@@ -84,7 +84,7 @@ test('what a killed agent left in memory goes at the next start', async (t) => {
   assert.equal(readdirSync(shared, { recursive: true }).length, 1);
 });
 
-test('containers, a disk at /dev/shm and a folder of somebody else leave secrets where they were', async (t) => {
+test('secrets stay on disk for containers, without a usable /dev/shm, or if others can write to its directory', async (t) => {
   const onDisk = async (of: ReturnType<typeof scene>, seen = true): Promise<boolean> => {
     const { dir } = of.agent();
     await dir.build(['web']);

@@ -12,7 +12,7 @@ import {
 
 const shown = (event: TaskEventDraft): string => `${event.type}: ${event.fields.DisplayMessage}`;
 
-test("texts are Nomad's", () => {
+test("event messages match Nomad's", () => {
   const exit = { exitCode: 130, signal: 2, oomKilled: false, message: '' };
   const table: [TaskEventDraft, string][] = [
     [taskEvents.received(), 'Received: Task received by client'],
@@ -50,7 +50,7 @@ test("texts are Nomad's", () => {
   for (const [event, text] of table) assert.equal(shown(event), text);
 });
 
-test('details carry what the text says, as strings', () => {
+test("event details contain the message's values as strings", () => {
   const event = taskEvents.terminated({ exitCode: 3, signal: 0, oomKilled: false, message: 'lost' });
   assert.deepEqual(event.fields.Details, {
     exit_code: '3',
@@ -62,7 +62,7 @@ test('details carry what the text says, as strings', () => {
   assert.equal(taskEvents.killing(5_000).fields.KillTimeout, 5_000_000_000);
 });
 
-test('the last ten events are kept, and the state given stays as it was', () => {
+test('the last ten events are kept, and the input state is not mutated', () => {
   const first = make(TaskState, { State: 'pending', Events: [] });
   let state = first;
   for (let i = 0; i < 15; i++) state = appendEvent(state, taskEvents.signaling(`SIG${i}`), i);

@@ -8,7 +8,7 @@ import { defaultTemplateSettings, waitOf } from './settings.ts';
 
 const second = 1_000_000_000;
 
-test('a restart makes signals and scripts needless; equal signals are sent once', () => {
+test('a restart supersedes signals and scripts, and identical signals are sent once', () => {
   const signal = make(Template, { ChangeMode: 'signal', ChangeSignal: 'sighup', Splay: 2 * second });
   const noop = make(Template, { ChangeMode: 'noop', Splay: 9 * second });
   const plan = planChange([signal, { ...signal, ChangeSignal: 'SIGHUP' }, noop]);
@@ -22,7 +22,7 @@ test('a restart makes signals and scripts needless; equal signals are sent once'
   });
 });
 
-test('the wait of a job counts within the bounds of the agent', () => {
+test("a job's wait is clamped to the agent's bounds", () => {
   const settings = defaultTemplateSettings;
   const bounded = { ...settings, waitBounds: { minMs: 1_000, maxMs: 10_000 } };
   assert.deepEqual(waitOf(null, settings), { minMs: 5_000, maxMs: 240_000 });

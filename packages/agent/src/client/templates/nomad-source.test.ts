@@ -14,7 +14,7 @@ const dependency = {
   region: 'global',
 } as const;
 
-test('a variable is asked for with the token of the task, which is signed anew when it is refused', async () => {
+test("a variable is requested with the task's token, which is signed again if it is rejected", async () => {
   const rpc = new FakeRpc();
   const asked: unknown[] = [];
   rpc.on(Variables_Read, ({ AuthToken, Namespace, Path, MinQueryIndex }) => {
@@ -43,7 +43,7 @@ test('a variable is asked for with the token of the task, which is signed anew w
   ]);
 });
 
-test('who may not read it gets the refusal', async () => {
+test('a task without read permission gets the denial', async () => {
   const rpc = new FakeRpc();
   rpc.on(Variables_Read, () => {
     throw new AppError('denied', 'Permission denied');
@@ -57,7 +57,7 @@ test('who may not read it gets the refusal', async () => {
   }, /^AppError: Permission denied: the task may read it after `echo 'namespace "\w+" \{ variables \{ path "[^"]+" \{ capabilities = \["read"\] \} \} \}' \| serai acl policy apply -namespace prod -job app prod-app-reads -`/);
 });
 
-test('many variables are followed by a list', async (t) => {
+test('many variables are watched through a list query', async (t) => {
   const rpc = new FakeRpc();
   const count = maxOpenVariables + 5;
   const indexes = new Map(Array.from({ length: count }, (_, i) => [`nomad/jobs/app/${i}`, 10 + i]));

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RenderTimes } from './render-times.ts';
 
-test('data that never rests is rendered once in the longest wait', () => {
+test('constantly changing data is rendered once per maximum wait', () => {
   const times = new RenderTimes(new Map([['a', { minMs: 2_000, maxMs: 10_000 }]]));
   const rendered: number[] = [];
   for (let nowMs = 0; nowMs <= 35_000; nowMs += 500)
@@ -12,7 +12,7 @@ test('data that never rests is rendered once in the longest wait', () => {
   assert.deepEqual(rendered, [10_000, 20_500, 31_000]);
 });
 
-test('data at rest is rendered after the shortest wait, and what is not waited for at once', () => {
+test('stable data is rendered after the minimum wait, and a template without a wait immediately', () => {
   const times = new RenderTimes(new Map([['a', { minMs: 2_000, maxMs: 10_000 }]]));
   const dirty = new Map([
     ['a', 1],

@@ -150,7 +150,7 @@ function vaultsOf(
 const countOf = (vault: FakeVault, path: string): number =>
   vault.calls.filter((each) => each.path === path).length;
 
-test('a task has its token in a file of its own and in a variable; renewing tells it nothing', async (t) => {
+test('a task gets its token in a file and an environment variable, and renewals do not notify it', async (t) => {
   const { clock, vault, file, told, agent, start, whileRunning, context } = scene(t);
   const { hook } = agent();
   const env = await start(hook);
@@ -167,7 +167,7 @@ test('a task has its token in a file of its own and in a variable; renewing tell
   assert.deepEqual([vault.tokens.has(token), countOf(vault, 'auth/token/renew-self')], [false, renewed]);
 });
 
-test('a vault that is sealed for hours changes nothing until there is a new token', async (t) => {
+test('a Vault that is sealed for hours does not affect the task until there is a new token', async (t) => {
   const { clock, vault, file, told, agent, start, whileRunning } = scene(t);
   const { hook } = agent();
   const before = (await start(hook))['VAULT_TOKEN'];
@@ -185,7 +185,7 @@ test('a vault that is sealed for hours changes nothing until there is a new toke
   assert.equal((await start(hook))['VAULT_TOKEN'], after, 'the next start has it');
 });
 
-test('a task that starts while its vault is away waits and says so', async (t) => {
+test('a task that starts while Vault is unavailable waits and reports it', async (t) => {
   const { clock, vault, events, agent, start } = scene(t);
   const { hook } = agent();
   vault.failure = away();
@@ -211,7 +211,7 @@ test('a task that starts while its vault is away waits and says so', async (t) =
   await assert.rejects(killed);
 });
 
-test('the next agent goes on with the token of the task', async (t) => {
+test("the task's token is reused after an agent restart", async (t) => {
   const { clock, vault, told, agent, start, whileRunning } = scene(t, {
     ChangeMode: 'signal',
     ChangeSignal: 'SIGUSR1',
@@ -230,7 +230,7 @@ test('the next agent goes on with the token of the task', async (t) => {
   assert.deepEqual([told, countOf(vault, 'auth/jwt-nomad/login')], [['SIGUSR1'], 2]);
 });
 
-test('a token that can not be renewed is replaced in time, or runs out where the job says so', async (t) => {
+test('a token that cannot be renewed is replaced in time, or expires if the job allows that', async (t) => {
   const one = scene(t);
   one.vault.renewable = false;
   const { hook } = one.agent();

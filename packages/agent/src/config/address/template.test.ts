@@ -79,7 +79,7 @@ const mistakes: Readonly<Record<string, RegExp>> = {
 };
 
 for (const [template, pattern] of Object.entries(mistakes)) {
-  test(`${template} is refused`, () => {
+  test(`${template} is rejected`, () => {
     assert.throws(() => expandAddressTemplate(template, network), {
       name: 'TemplateError',
       message: pattern,
@@ -87,7 +87,7 @@ for (const [template, pattern] of Object.entries(mistakes)) {
   });
 }
 
-test('kinds of addresses', () => {
+test('addresses are classified as private, link-local, loopback, unspecified or public', () => {
   assert.equal(isPrivate('172.31.0.1') && isPrivate('fd12::1') && isPrivate('100.64.1.1'), true);
   assert.equal(isPrivate('172.32.0.1') || isPrivate('8.8.8.8') || isPrivate('name'), false);
   assert.equal(isLinkLocal('169.254.1.1') && isLinkLocal('fe80::1'), true);
@@ -96,7 +96,7 @@ test('kinds of addresses', () => {
   assert.equal(isPublic('8.8.8.8') && !isPublic('10.0.0.1'), true);
 });
 
-test('host and port in all notations', () => {
+test('host and port are parsed in all notations', () => {
   assert.deepEqual(splitHostPort('a:1'), { host: 'a', port: 1 });
   assert.deepEqual(splitHostPort('a'), { host: 'a', port: undefined });
   assert.deepEqual(splitHostPort('fd00::1'), { host: 'fd00::1', port: undefined });

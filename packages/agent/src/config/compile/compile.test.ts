@@ -43,7 +43,7 @@ function good(text: string, flags: AgentFlags = base, info = network): NonNullab
   return config;
 }
 
-test('defaults are those of the reference', () => {
+test('the defaults match the reference', () => {
   const config = good('');
   assert.equal(config.region, 'global');
   assert.equal(config.datacenter, 'dc1');
@@ -101,7 +101,7 @@ test('defaults are those of the reference', () => {
   assert.equal(tls.tlsMinVersion, 'tls12');
 });
 
-test('addresses: bind, several for HTTP, what others are told', () => {
+test('bind and advertise addresses are resolved, with several bind addresses for HTTP', () => {
   const config = good(
     'bind_addr = "0.0.0.0"\naddresses {\n http = "127.0.0.1 {{ GetInterfaceIP \\"eth0\\" }}"\n serf = "{{ GetPrivateIP }}"\n}\nports {\n rpc = 5000\n}\n',
   );
@@ -125,7 +125,7 @@ test('advertise takes host, host and port, IPv6 and templates', () => {
   );
 });
 
-test('addresses that nobody can reach are refused', () => {
+test('unreachable addresses are rejected', () => {
   assert.match(
     errors('bind_addr = "127.0.0.1"\n'),
     /a\.hcl:1,1-24: .*Defaulting advertise to localhost is unsafe, please set advertise manually/,
@@ -154,7 +154,7 @@ test('an explicit loopback address is fine', () => {
   assert.equal(config.advertised.http, '127.0.0.1:4646');
 });
 
-test('a client alone does not gossip', () => {
+test('a client-only agent does not gossip', () => {
   assert.equal(good('', { client: true, 'data-dir': '/d' }).advertised.serf, '');
 });
 
@@ -330,10 +330,10 @@ const refused: Readonly<Record<string, readonly [string, AgentFlags, RegExp]>> =
 };
 
 for (const [name, [text, flags, pattern]] of Object.entries(refused)) {
-  test(`refused: ${name}`, () => assert.match(errors(text, flags), pattern));
+  test(`rejected: ${name}`, () => assert.match(errors(text, flags), pattern));
 }
 
-test('all mistakes are shown at once, from top to bottom', () => {
+test('all errors are reported together, in source order', () => {
   const raw = loadConfig(
     { paths: ['f'], flags: base },
     {
@@ -351,7 +351,7 @@ test('all mistakes are shown at once, from top to bottom', () => {
   );
 });
 
-test('warnings do not stop anything', () => {
+test('warnings do not fail the configuration', () => {
   const text =
     'enable_debug = true\nserver {\n bootstrap_expect = 2\n protocol_version = 1\n}\nclient {\n template {\n  function_blacklist = ["x"]\n }\n}\n';
   const { warnings, config } = compile(text);
@@ -374,7 +374,7 @@ test('a host network with an invalid cidr causes a warning', () => {
     assert.doesNotMatch(warned(cidr), /is not a network/);
 });
 
-test('an emptied deny list denies nothing, one that is left out what it always does', () => {
+test('an empty deny list denies nothing, and an omitted one uses the default', () => {
   const denied = (line: string): readonly string[] =>
     good(`client {\n template {\n  ${line}\n }\n}\n`).client.template.functionDenylist;
   assert.deepEqual(denied('function_denylist = []'), []);
@@ -390,7 +390,7 @@ test('only a server warns that its catalog is open', () => {
   assert.deepEqual([warns(true), warns(false)], [true, false]);
 });
 
-test('old keys to join still work', () => {
+test('legacy join keys still work', () => {
   const { join } = good(
     'server {\n retry_join = ["a"]\n retry_interval = "7s"\n}\nclient {\n server_join {\n  retry_join = ["b"]\n  retry_max = 3\n }\n}\n',
   );
@@ -398,7 +398,7 @@ test('old keys to join still work', () => {
   assert.deepEqual(join.client, { startJoin: [], retryJoin: ['b'], retryMax: 3, retryIntervalMs: 30_000 });
 });
 
-test('lists of ports', () => {
+test('port lists are parsed', () => {
   assert.deepEqual(parsePorts('22, 80,90-92,80'), [22, 80, 90, 91, 92]);
   assert.deepEqual(parsePorts(''), []);
   assert.equal(typeof parsePorts('0'), 'string');
@@ -436,7 +436,7 @@ function sample(shape: Shape, depth = 0): string {
     .join('');
 }
 
-test('every key of the tables can be written and read', () => {
+test('every key in the schema tables can be written and read', () => {
   const text = sample(agentShape);
   const files = { kind: () => 'file' as const, list: () => [], read: () => Buffer.from(text) };
   const raw = loadConfig({ paths: ['all.hcl'] }, files);

@@ -62,7 +62,7 @@ test("the guides' auto_encrypt blocks mean tls.auto on the agent's own side", ()
   assert.equal(tlsOf('client {\n enabled = true\n auto_encrypt {\n tls = true\n }\n}\n').auto, true);
 });
 
-test('auto_encrypt of a mode that is not enabled means nothing', () => {
+test('auto_encrypt has no effect for a mode that is not enabled', () => {
   assert.equal(tlsOf(`${client}server {\n auto_encrypt {\n allow_registration = true\n }\n}\n`).auto, false);
   assert.equal(tlsOf(`${server}client {\n auto_encrypt {\n tls = true\n }\n}\n`).auto, false);
 });
@@ -72,7 +72,7 @@ test('without tls.auto nothing is turned on', () => {
   assert.deepEqual([tls.auto, tls.http, tls.rpc, tls.tlsMinVersion], [false, false, false, 'tls12']);
 });
 
-test('files that are given win over auto, and the agent says so', () => {
+test('explicit certificate files override auto, and the agent reports it', () => {
   const files = ' ca_file = "ca"\n cert_file = "c"\n key_file = "k"\n';
   const { config, warnings } = compile(`${server}tls {\n auto = true\n rpc = true\n${files}}\n`);
   assert.equal(config?.tls.auto, false);
@@ -80,14 +80,14 @@ test('files that are given win over auto, and the agent says so', () => {
   assert.match(warnings.map(({ detail }) => detail).join('\n'), /files, so they are used as they are/);
 });
 
-test('a leaf_ttl without room for failed renewals is refused, unless a test lowers the floor', () => {
+test('a leaf_ttl too short to allow for failed renewals is rejected, unless a test lowers the minimum', () => {
   const text = `${server}tls {\n auto = true\n leaf_ttl = "60s"\n}\n`;
   assert.match(compile(text).errors[0]?.detail ?? '', /leaf_ttl must be between 300 seconds and 365 days/);
   assert.equal(compile(text, 10_000).config?.tls.leafTtlMs, 60_000);
   assert.match(compile(text.replace('60s', '10000h')).errors[0]?.detail ?? '', /365 days/);
 });
 
-test('a join token without tls.auto is said to have no effect', () => {
+test('a join token without tls.auto is reported as having no effect', () => {
   const { warnings } = compile(`${client}tls {\n join_token_file = "/t"\n}\n`);
   assert.match(warnings.map(({ detail }) => detail).join('\n'), /join_token_file has no effect/);
 });

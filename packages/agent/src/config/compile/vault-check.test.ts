@@ -22,7 +22,7 @@ function warnings(vault: string): string {
     .join('\n');
 }
 
-test('a token and identities at once: told that identities win, and what the rest still counts for', () => {
+test('configuring both a token and identities warns that identities win and what the token settings still affect', () => {
   const token = 'token = "s.x"\n  allow_unauthenticated = false';
   const both = warnings(`${token}\n  default_identity {\n    aud = ["vault.io"]\n  }`);
   assert.match(

@@ -102,7 +102,7 @@ test('lists are appended or replaced, maps and named blocks merged', () => {
   assert.deepEqual({ ...config.plugin['raw_exec']?.config }, { enabled: true, a: 2 });
 });
 
-test('bools that are no pointers can only be turned on, and that is said', () => {
+test('non-pointer booleans can only be turned on, and this is reported', () => {
   const files = { 'a.hcl': 'leave_on_terminate = true\n', 'b.hcl': 'leave_on_terminate = false\n' };
   const result = check({ files, flags: { server: true, 'data-dir': '/d' } });
   assert.equal(result.config?.leaveOnTerminate, true);
@@ -112,7 +112,7 @@ test('bools that are no pointers can only be turned on, and that is said', () =>
   );
 });
 
-test('bools that are pointers can be turned off', () => {
+test('pointer booleans can be turned off', () => {
   const files = {
     'a.hcl': 'vault {\n enabled = true\n}\nui {\n enabled = true\n}\n',
     'b.hcl': 'vault {\n enabled = false\n}\nui {\n enabled = false\n}\n',
@@ -133,7 +133,7 @@ test('an empty value does not override', () => {
   assert.equal(config.client.gcMaxAllocs, 5);
 });
 
-test('zero counts where the original tells it from nothing', () => {
+test('an explicit zero applies where Nomad distinguishes it from unset', () => {
   const config = good({
     files: {
       'a.hcl':
@@ -146,7 +146,7 @@ test('zero counts where the original tells it from nothing', () => {
   assert.equal(config.server.jobMaxSourceSizeBytes, 0);
 });
 
-test('a directory gives its .hcl and .json files in lexical order', () => {
+test("a directory's .hcl and .json files are loaded in lexical order", () => {
   const files = {
     'd/20.hcl': 'region = "twenty"\n',
     'd/10.json': '{"region": "ten", "datacenter": "ten"}',
@@ -175,7 +175,7 @@ test('an empty directory is a warning, a missing path an error', () => {
   );
 });
 
-test('JSON is found by content, whatever the file is called', () => {
+test('JSON is detected by content, regardless of the file name', () => {
   const native = good({
     files: {
       'x.hcl':
@@ -204,7 +204,7 @@ test('blocks may also be written as objects', () => {
   assert.match(errors({ files: { 'a.hcl': 'tls = true\n' } }).join(), /tls is a block: write tls \{ … \}/);
 });
 
-test('repeated blocks in a file add up', () => {
+test('repeated blocks in a file are merged', () => {
   const config = good({
     files: { 'a.hcl': 'server {\n bootstrap_expect = 3\n}\nserver {\n heartbeat_grace = "1h"\n}\n' },
   });
@@ -212,7 +212,7 @@ test('repeated blocks in a file add up', () => {
   assert.equal(config.server.heartbeatGraceMs, 3_600_000);
 });
 
-test('unknown keys are errors with place and suggestion', () => {
+test('unknown keys are errors with a position and a suggestion', () => {
   assert.deepEqual(
     errors({
       files: {
@@ -247,7 +247,7 @@ test('some blocks let unknown keys pass with a warning', () => {
   );
 });
 
-test('wrong values are errors with their place', () => {
+test('invalid values are errors with their position', () => {
   const text =
     'ports {\n http = "many"\n rpc = 70000\n}\nserver {\n heartbeat_grace = "soon"\n raft_multiplier = 11\n default_scheduler_config {\n  scheduler_algorithm = "best"\n }\n}\nleave_on_terminate = "maybe"\nclient {\n servers = "a"\n artifact {\n  http_max_size = "big"\n }\n}\n';
   const found = errors({ files: { 'a.hcl': text }, flags: { server: true, 'data-dir': '/d' } });
@@ -304,7 +304,7 @@ test('flags win over files', () => {
   assert.equal(config.consul.ssl, true);
 });
 
-test('mistakes in flags name the flag', () => {
+test('errors in flags name the flag', () => {
   const flags = { server: true, 'data-dir': '/d', 'bootstrap-expect': 'three', meta: ['novalue'] };
   const found = errors({ flags }).join('\n');
   assert.match(found, /the option -bootstrap-expect:1,1-6: Incorrect attribute value type/);
@@ -312,7 +312,7 @@ test('mistakes in flags name the flag', () => {
   assert.throws(() => errors({ flags: { nonsense: true } }), /the agent has no option -nonsense/);
 });
 
-test('every flag leads to a key', () => {
+test('every flag maps to a configuration key', () => {
   for (const name of Object.keys(configFlags)) {
     const list = ['join', 'retry-join'].includes(name);
     const number = ['bootstrap-expect', 'network-speed', 'raft-protocol', 'retry-max'].includes(name);
@@ -322,7 +322,7 @@ test('every flag leads to a key', () => {
   }
 });
 
-test('-retry-join is for whichever mode the agent has', () => {
+test('-retry-join applies to whichever mode the agent runs in', () => {
   const client = check({
     flags: { client: true, 'data-dir': '/d', 'retry-join': ['a'], 'retry-max': '2' },
   }).config;
@@ -337,7 +337,7 @@ test('-retry-join is for whichever mode the agent has', () => {
   });
 });
 
-test('the environment feeds the defaults, files win over it', () => {
+test('the environment provides defaults, and files override it', () => {
   const environment = {
     CONSUL_HTTP_ADDR: 'env:1',
     VAULT_TOKEN: 's.token',
@@ -364,7 +364,7 @@ test('-dev-consul and -dev-vault each configure workload identity', () => {
   );
 });
 
-test('a token for the catalog in the environment does not send services to a Consul', () => {
+test('a catalog token in the environment does not send services to an external Consul', () => {
   const environment = { CONSUL_HTTP_TOKEN: 'of-the-shell' };
   const catalog = 'catalog {\n enabled = true\n}\n';
   assert.equal(good({ environment, files: { 'a.hcl': catalog } }).usesConsul, false);
@@ -372,7 +372,7 @@ test('a token for the catalog in the environment does not send services to a Con
   assert.equal(good({ environment }).usesConsul, true);
 });
 
-test('-dev is a whole configuration, under files and flags', () => {
+test('-dev is a complete configuration that files and flags override', () => {
   const { config, errors: found } = check({ flags: { dev: true } });
   assert.deepEqual(found, []);
   assert.ok(config);
@@ -414,7 +414,7 @@ test('real files and directories are read', (t: TestContext) => {
   );
 });
 
-test('a file of a directory is read whatever the case of its ending, or there is a word about it', () => {
+test('file extensions in a directory are case-insensitive, and a skipped configuration file causes a warning', () => {
   const acl = 'acl {\n enabled = true\n}\n';
   for (const name of ['acl.HCL', 'acl.Json', 'ACL.hcl'])
     assert.ok(
@@ -440,18 +440,18 @@ test('a file of a directory is read whatever the case of its ending, or there is
   assert.match(warnings('acl.hcl', '').join(), /is empty/);
 });
 
-test('a link that leads nowhere is an error, not one setting less', () => {
+test('a dangling symlink is an error, not a silently skipped file', () => {
   const files = memoryFiles({ 'd/a.hcl': '' });
   const broken: ConfigFiles = { ...files, list: () => ['a.hcl', 'acl.hcl'] };
   assert.throws(() => configFilesOf('d', broken), /d\/acl\.hcl is a link to a file that does not exist/);
 });
 
-test('a directory may not hold any number of files', () => {
+test('the number of files in a directory is limited', () => {
   const files = Object.fromEntries(Array.from({ length: 1001 }, (_, i) => [`d/${i}.hcl`, '']));
   assert.throws(() => configFilesOf('d', memoryFiles(files)), /1000 are allowed/);
 });
 
-test('named clusters of consul and vault are kept beside the default one', () => {
+test('named consul and vault clusters are kept alongside the default one', () => {
   const config = good({
     files: {
       'a.hcl':

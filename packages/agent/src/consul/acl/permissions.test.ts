@@ -12,7 +12,7 @@ import { namedResources, type Rule } from './rule.ts';
 const permissions = (...texts: string[]) =>
   compileAuthorizer(texts.map((text, i) => parseRules(text, `p${i}`)));
 
-test('each level holds those below it; a list of keys takes more than reading one', () => {
+test('each access level includes the lower ones, and listing keys needs more than read', () => {
   const levels: readonly AccessLevel[] = ['deny', 'read', 'list', 'write'];
   const held = levels.map((has) =>
     (['read', 'list', 'write'] as const).filter((needed) => allows(has, needed)),
@@ -20,7 +20,7 @@ test('each level holds those below it; a list of keys takes more than reading on
   assert.deepEqual(held, [[], ['read'], ['read', 'list'], ['read', 'list', 'write']]);
 });
 
-test('HCL and JSON say the same', () => {
+test('HCL and JSON rules are equivalent', () => {
   const hcl = parseRules(
     `node_prefix "" { policy = "read" }
      service "web" { policy = "write" intentions = "read" }
@@ -38,7 +38,7 @@ test('HCL and JSON say the same', () => {
   assert.equal(hcl.rules.length, 4);
 });
 
-test('the exact name wins over the longest start, and that over shorter ones', () => {
+test('an exact name wins over prefixes, and a longer prefix over a shorter one', () => {
   const acl = permissions(`
     service_prefix "" { policy = "read" }
     service_prefix "web" { policy = "deny" }
@@ -50,7 +50,7 @@ test('the exact name wins over the longest start, and that over shorter ones', (
   assert.equal(acl.node('db'), 'deny');
 });
 
-test('of the same rule in several policies deny wins, then write, then list, then read', () => {
+test('for the same rule in several policies, the precedence is deny, write, list, read', () => {
   const level = (...words: string[]) =>
     permissions(...words.map((word) => `key "a/b" { policy = "${word}" }`)).key('a/b');
   assert.equal(level('read', 'list'), 'list');
@@ -58,14 +58,14 @@ test('of the same rule in several policies deny wins, then write, then list, the
   assert.equal(level('write', 'deny', 'write'), 'deny');
 });
 
-test('a tree of keys is as open as its least open place', () => {
+test('a key prefix has the most restrictive access of any key below it', () => {
   const acl = permissions(
     'key_prefix "a/" { policy = "write" } key_prefix "a/b/" { policy = "read" } key "a/c" { policy = "write" }',
   );
   assert.deepEqual(['a/', 'a/c', 'a/b/x', ''].map(acl.keyPrefix), ['read', 'write', 'read', 'deny']);
 });
 
-test('where no rule speaks of it the default decides', () => {
+test('the default applies when no rule matches', () => {
   const policy = parseRules('node "x" { policy = "deny" }', 'p');
   const open = compileAuthorizer([policy], allowAll);
   assert.deepEqual(
@@ -76,7 +76,7 @@ test('where no rule speaks of it the default decides', () => {
   assert.equal(compileAuthorizer([]).operator(), 'deny');
 });
 
-test('the rules of the guides are taken as they stand, and it says what they match and what was meant', () => {
+test("the guides' rules apply literally, with warnings about what they match and the likely intent", () => {
   const { warnings, rules } = parseRules(
     `key "traefik" { policy = "write" }
 session "" { policy = "write" }
@@ -100,7 +100,7 @@ const warned: readonly (readonly [string, RegExp])[] = [
   ['service "web" { policy = "read" intention = "read" }', /intention has no effect.* "intentions"/],
 ];
 for (const [text, message] of warned) {
-  test(`said about ${text}`, () => {
+  test(`warns about ${text}`, () => {
     const { warnings } = parseRules(text, 'p');
     assert.equal(warnings.length, 1);
     assert.match(warnings[0] ?? '', message);
@@ -118,7 +118,7 @@ const rejected: readonly (readonly [string, RegExp])[] = [
   ['node_prefix "" { policy = "write"', /^Failed to parse ACL rules: /],
 ];
 for (const [text, message] of rejected) {
-  test(`refused as by Consul: ${text}`, () => {
+  test(`rejected as in Consul: ${text}`, () => {
     assert.throws(
       () => parseRules(text, 'p'),
       (error) => error instanceof AppError && error.status === 500 && message.test(error.message),
@@ -126,11 +126,11 @@ for (const [text, message] of rejected) {
   });
 }
 
-test('an empty text grants nothing', () => {
+test('an empty policy grants nothing', () => {
   assert.deepEqual(parseRules('', 'p'), { name: 'p', rules: [], warnings: [] });
 });
 
-test('identities: what an instance and what an agent need', () => {
+test('service and node identities grant what an instance and an agent need', () => {
   const web = compileAuthorizer([serviceIdentity('web')]);
   assert.deepEqual(['web', 'web-sidecar-proxy', 'db'].map(web.service), ['write', 'write', 'read']);
   assert.deepEqual([web.node('n'), web.key('a'), web.acl()], ['read', 'deny', 'deny']);
@@ -145,7 +145,7 @@ test('an explanation names the rule and its policy', () => {
   assert.deepEqual(acl.decide('key', 'b'), { level: 'deny' });
 });
 
-test('rules decide as the slow way does: look at each, take the nearest', () => {
+test('rule matching agrees with a linear scan for the closest rule', () => {
   const name = fc.constantFrom('', 'a', 'ab', 'abc', 'b', 'a/b');
   const level = fc.constantFrom<AccessLevel>('deny', 'read', 'write');
   const rule = fc.record({

@@ -6,13 +6,13 @@ import { httpAccess } from './http-access.ts';
 
 const far = '192.0.2.9';
 
-test('what is blocked is answered to nobody, everything else is', () => {
+test('blocked endpoints are denied to everyone, and all others are served', () => {
   const admit = httpAccess({ blocked: ['/v1/agent'], writers: [] });
   assert.throws(() => admit({ path: '/v1/agent/self', writes: false, from: '127.0.0.1' }), /is blocked/);
   admit({ path: '/v1/kv/:key', writes: true, from: far });
 });
 
-test('only the named networks change something; all may read', () => {
+test('only the allowed networks can write, and everyone can read', () => {
   const admit = httpAccess({ blocked: [], writers: ['127.0.0.0/8'] });
   admit({ path: '/v1/kv/:key', writes: true, from: '::ffff:127.0.0.1' });
   admit({ path: '/v1/kv/:key', writes: false, from: far });

@@ -68,7 +68,7 @@ async function stage(
 
 const ttl = (fields: Partial<CheckDefinition> = {}) => make(CheckDefinition, { TTL: 10 * second, ...fields });
 
-test('a service and its checks are told to the servers, and taken back', async (t) => {
+test('a service and its checks are registered with the servers, and deregistered', async (t) => {
   const { known, local, until, register } = await stage(t);
   await register({ Name: 'web', Checks: [ttl(), ttl({ Status: 'passing' })] });
   assert.deepEqual(Object.fromEntries(known), {
@@ -82,14 +82,14 @@ test('a service and its checks are told to the servers, and taken back', async (
   await assert.rejects(local.deregisterService('web'), /Unknown service ID "web"/);
 });
 
-test('servers that are away hear of it later', async (t) => {
+test('registrations are synced once unreachable servers return', async (t) => {
   const { known, failures, until, register } = await stage(t);
   failures.push(new AppError('unavailable', 'no servers'), new AppError('unavailable', 'no servers'));
   await register({ Name: 'web' });
   await until(() => known.has('web'));
 });
 
-test('a check without a word within its time is critical; then its service goes, if asked for', async (t) => {
+test('a check whose TTL expires is critical, and its service is then deregistered if configured', async (t) => {
   const { clock, known, local, until, register } = await stage(t);
   const Check = ttl({ DeregisterCriticalServiceAfter: second });
   await register({ Name: 'web', Check });
@@ -104,7 +104,7 @@ test('a check without a word within its time is critical; then its service goes,
   assert.equal(local.service('web'), undefined);
 });
 
-test('registrations outlive the agent, with what their checks found', async (t) => {
+test('registrations and their check results survive an agent restart', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'local-catalog-'));
   const path = join(directory, 'deep', 'registrations.json');
   const first = await stage(t, { path });
@@ -118,7 +118,7 @@ test('registrations outlive the agent, with what their checks found', async (t) 
   await second.until(() => second.known.get('service:web') === 'passing');
 });
 
-test('what left the configuration is taken back, also while the agent was off; what came over the API stays', async (t) => {
+test('services removed from the configuration are deregistered, even across a restart, and API ones are kept', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'local-catalog-'));
   const path = join(directory, 'registrations.json');
   const service = (Name: string, Check?: CheckDefinition) =>
@@ -149,7 +149,7 @@ test('what left the configuration is taken back, also while the agent was off; w
   assert.deepEqual(ids(second.local), ['given', 'web']);
 });
 
-test('where only the configuration may have scripts, those of others do not run, nor what is left of them', async (t) => {
+test('with only local script checks enabled, scripts from the API do not run, even previously registered ones', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'local-catalog-'));
   const path = join(directory, 'registrations.json');
   const script = (Name: string) =>
@@ -165,7 +165,7 @@ test('where only the configuration may have scripts, those of others do not run,
   await assert.rejects(after.register({ Name: 'x', Check: script('more') }), /Scripts are disabled/);
 });
 
-test('what can not be registered is refused, in the words of Consul', async (t) => {
+test("an invalid registration is rejected with Consul's error message", async (t) => {
   const { local } = await stage(t);
   const rejected = async (fields: Partial<ServiceDefinition>, text: RegExp) =>
     await assert.rejects(local.registerService(make(ServiceDefinition, fields)), text);
@@ -182,7 +182,7 @@ test('what can not be registered is refused, in the words of Consul', async (t) 
   assert.deepEqual(local.services(), []);
 });
 
-test('an http check follows the status of the answer', async (t) => {
+test('an HTTP check follows the response status', async (t) => {
   let status = 200;
   const server = createServer((_request, response) => response.writeHead(status).end('how it is'));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -199,7 +199,7 @@ test('an http check follows the status of the answer', async (t) => {
   await until(() => known.get('service:web') === 'critical');
 });
 
-test('maintenance is a critical check', async (t) => {
+test('maintenance mode is a critical check', async (t) => {
   const { known, local, until, register } = await stage(t);
   await register({ Name: 'web' });
   const on = local.maintain(true, { service: 'web', reason: 'new disk' });

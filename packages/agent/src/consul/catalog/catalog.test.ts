@@ -11,7 +11,7 @@ import { checkTemplate, renderQuery } from './query-template.ts';
 
 const bytes = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
 
-test('keys are read whatever their case and underscores; unknown ones are named', () => {
+test('keys are matched regardless of case and underscores, and unknown keys are reported', () => {
   const { Name, EnableTagOverride } = decodeStrict(
     ServiceDefinition,
     bytes({ name: 'web', enable_tag_override: true }),
@@ -24,7 +24,7 @@ test('keys are read whatever their case and underscores; unknown ones are named'
   assert.throws(() => decodeStrict(ServiceDefinition, Buffer.from('{"Name"')), /unexpected EOF/);
 });
 
-test('whatever comes is read or refused', () => {
+test('arbitrary input is either decoded or rejected', () => {
   const schema = struct('Any', { Name: str });
   fc.assert(
     fc.property(fc.uint8Array(), (input) => {
@@ -37,7 +37,7 @@ test('whatever comes is read or refused', () => {
   );
 });
 
-test('the nearest come first, the unknown last', () => {
+test('nodes are sorted by distance, with unknown ones last', () => {
   const at = (x: number) => make(Coordinate, { Vec: [x], Height: 0.1 });
   assert.equal(distance(at(1), at(3)), 2.2);
   const coordinates = [
@@ -50,7 +50,7 @@ test('the nearest come first, the unknown last', () => {
   assert.deepEqual(byDistance(['far', 'near'], 'nowhere', of), ['far', 'near']);
 });
 
-test('a template takes parts of the name', () => {
+test('a prepared query template interpolates parts of the query name', () => {
   const base = make(PreparedQuery, {});
   const query: PreparedQuery = {
     ...base,

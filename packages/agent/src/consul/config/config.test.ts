@@ -9,7 +9,7 @@ import { translateConsul } from './translate.ts';
 
 const parse = (text: string): PlainObject => parseConsul({ name: 'c', text }).config;
 
-test('the blocks of the guide: both syntaxes, old keys, a colon and a comma too many', () => {
+test("the guide's blocks parse in both syntaxes, with legacy keys, a stray colon and a stray comma", () => {
   const config = {
     ...parse('encrypt: "cg8StVXbQJ0gPvMd9o7yrg=="'),
     ...parse(`{
@@ -57,7 +57,7 @@ test('the blocks of the guide: both syntaxes, old keys, a colon and a comma too 
   assert.deepEqual((catalog['acl'] as PlainObject)['tokens'], { default: 'a', agent: 'b' });
 });
 
-test('flags change what they name, and nothing beside it in the files', () => {
+test('flags override only their own keys, not neighboring keys from files', () => {
   const files = parse('ports { dns = -1 }\nrecursors = ["10.0.0.1"]');
   assert.deepEqual(merge(files, { ports: { http: 9500 }, recursors: ['10.0.0.2'] }), {
     ports: { dns: -1, http: 9500 },
@@ -65,7 +65,7 @@ test('flags change what they name, and nothing beside it in the files', () => {
   });
 });
 
-test('who is kept out by http_config stays out', () => {
+test('the access restrictions of http_config are preserved', () => {
   const { config, warnings } = translateConsul(
     parse('{"http_config": {"block_endpoints": ["/v1/agent"], "allow_write_http_from": ["127.0.0.0/8"]}}'),
   );
@@ -76,7 +76,7 @@ test('who is kept out by http_config stays out', () => {
   });
 });
 
-test('what a running Consul has in its files is taken, and what has no effect is said', () => {
+test('an existing Consul configuration is accepted, and keys without effect are reported', () => {
   const { errors, warnings, config } = translateConsul(
     parse(`{"rejoin_after_leave": true, "log_rotate_bytes": 1000, "enable_local_script_checks": true,
       "disable_keyring_file": true, "unix_sockets": {"mode": "700"}, "config_entries": {"bootstrap": []},
@@ -94,7 +94,7 @@ test('the ID of a node is a UUID', () => {
   assert.match(translateConsul(parse('node_id = "web1"')).errors[0] ?? '', /"web1" is not a UUID/);
 });
 
-test('a client asks the servers that it is to join, and runs no jobs', () => {
+test('a client uses its join addresses as servers, and runs no jobs', () => {
   const { config } = translateConsul(
     parse('retry_join = ["10.0.0.2"]\nnode_meta { rack = "a" }\nclient_addr = "0.0.0.0"'),
   );
@@ -112,7 +112,7 @@ test('a client asks the servers that it is to join, and runs no jobs', () => {
   });
 });
 
-test('clients leave when they end, servers come back; a client shows a certificate', () => {
+test('clients leave on shutdown but servers do not, and a TLS client needs a certificate', () => {
   const leaves = (text: string): unknown[] => {
     const { config } = translateConsul(parse(text));
     return [config['leave_on_terminate'], config['leave_on_interrupt']];
@@ -125,25 +125,25 @@ test('clients leave when they end, servers come back; a client shows a certifica
   assert.deepEqual(translateConsul(parse(`${bare}cert_file = "/c.pem"`)).errors, []);
 });
 
-test('agents on loopback addresses of their own have their own API there', () => {
+test('agents on separate loopback addresses each serve their own API there', () => {
   const { config } = translateConsul(parse('bind_addr = "127.0.0.2"\nserver = true'));
   assert.deepEqual(config['addresses'], { http: '127.0.0.2' });
   assert.deepEqual(config['advertise'], { http: '127.0.0.2', rpc: '127.0.0.2', serf: '127.0.0.2' });
 });
 
-test('a key that Consul does not know is refused with a near name', () => {
+test('a key that Consul does not know is rejected with a suggestion', () => {
   const { errors } = translateConsul(parse('{"retry_jion": []}'));
   assert.deepEqual(errors, ['invalid config key retry_jion. Did you mean "retry_join"?']);
 });
 
-test('a mistake in a file is told with its line, and no secret', () => {
+test('an error in a file is reported with its line, and without secrets', () => {
   assert.throws(
     () => parse('encrypt = "cg8StVXbQJ0gPvMd9o7yrg=="\nacl {'),
     (error) => error instanceof AppError && /c:2/.test(error.message) && !error.message.includes('cg8St'),
   );
 });
 
-test('what stands in quotes is left alone by the tidying', () => {
+test('tidying does not change quoted strings', () => {
   const text = '{"a": "http://x/,]", "b": ["#", "}"]}';
   assert.deepEqual(tidyConfig(text), { text, warnings: [] });
   const { text: tidied, warnings } = tidyConfig('{"a": 1, // one\n "b": [1,],\n}');
@@ -151,7 +151,7 @@ test('what stands in quotes is left alone by the tidying', () => {
   assert.equal(warnings.length, 2);
 });
 
-test('services of files have the names of the API', () => {
+test("services in configuration files get the API's field names", () => {
   const [web, api] = readConsulServices({
     name: 's.hcl',
     text: `service {

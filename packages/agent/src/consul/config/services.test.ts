@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readConsulServices } from './services.ts';
 
-test('keys of the user stay as written, however the field that holds them is spelt', () => {
+test('user-defined keys stay as written, however the containing field is spelled', () => {
   for (const [meta, tagged] of [
     ['meta', 'tagged_addresses'],
     ['Meta', 'TaggedAddresses'],

@@ -164,11 +164,11 @@ for (const [name, type, ...expected] of cases) {
   });
 }
 
-test('with only_passing a warning is as bad as a failure', async () => {
+test('with only_passing a warning is treated as a failure', async () => {
   assert.deepEqual(await shown('weak.service.consul', 'a', { settings: { onlyPassing: true } }), ['3']);
 });
 
-test('an alternative domain is answered in that domain', async () => {
+test('a query in the alternative domain is answered in that domain', async () => {
   const settings = { domains: ['consul', 'cluster.local', 'local'] } as const;
   assert.deepEqual(await shown('_web._v1.service.cluster.local', 'srv', { settings }), [
     '0',
@@ -179,7 +179,7 @@ test('an alternative domain is answered in that domain', async () => {
   ]);
 });
 
-test('who may see nothing is told that there is nothing', async () => {
+test('a caller without read permission is told that the name does not exist', async () => {
   const source = new MemoryCatalog(instances);
   source.token = 'secret';
   assert.deepEqual(await shown('web.service.consul', 'a', { source }), ['3']);
@@ -189,7 +189,7 @@ test('who may see nothing is told that there is nothing', async () => {
   assert.deepEqual(await shown('web.service.consul', 'a', { source }), ['2']);
 });
 
-test('a prepared query keeps its order and brings its own time to live', async () => {
+test('a prepared query keeps its order and uses its own TTL', async () => {
   const source = new MemoryCatalog(instances);
   const Nodes = source.instancesKnown.slice(0, 2);
   source.queries.set('near.web', {
@@ -207,12 +207,12 @@ test('a prepared query keeps its order and brings its own time to live', async (
   assert.deepEqual(await shown('other.query.consul', 'a', { source }), ['3']);
 });
 
-test('aliases that lead in a circle end', async () => {
+test('resolving a loop of aliases terminates', async () => {
   const source = new MemoryCatalog([{ node: 'n', service: 'a', address: 'a.service.consul' }]);
   assert.equal((await shown('a.service.consul', 'a', { source })).length, 5);
 });
 
-test('the order of instances changes, and each address stands once', async () => {
+test('the order of instances is shuffled, and each address appears once', async () => {
   const source = new MemoryCatalog(
     [1, 2, 3, 4, 4].map((i) => ({ node: `n${i}`, nodeAddress: `10.0.0.${i}`, service: 'web', port: i })),
   );
@@ -238,7 +238,7 @@ test('the order of instances changes, and each address stands once', async () =>
   assert.equal(firsts.size, 4);
 });
 
-test('the time to live of a service: its name, the longest start, everything', () => {
+test("a service's TTL comes from its exact name, then the longest prefix, then the wildcard", () => {
   const settings = { ...defaultDnsSettings, serviceTtl: { web: 1, 'we*': 2, 'w*': 3, '*': 4 } };
   assert.deepEqual(
     ['web', 'wet', 'wall', 'db'].map((name) => serviceTtl(settings, name)),

@@ -61,7 +61,7 @@ async function answered(
   return { ...decodeMessage(bytes), bytes: bytes.length };
 }
 
-test('over UDP an answer is as long as the client takes, and TCP gets all', async () => {
+test("a UDP response fits the client's size limit, and a TCP response is complete", async () => {
   const { responder } = setUp(many(40));
   const a = (extension?: EdnsOptions) => query('web.service.consul', recordType.a, extension);
   const srv = (extension?: EdnsOptions) => query('web.service.consul', recordType.srv, extension);
@@ -75,7 +75,7 @@ test('over UDP an answer is as long as the client takes, and TCP gets all', asyn
   assert.equal((await answered(responder, srv(), { transport: 'tcp' })).answers.length, 40);
 });
 
-test('thousands of instances give a cut answer, never none', async () => {
+test('thousands of instances produce a truncated response, never an empty one', async () => {
   const { responder } = setUp(many(5_000));
   const packet = query('web.service.consul', recordType.srv);
   const all = await answered(responder, packet, { transport: 'tcp' });
@@ -83,12 +83,12 @@ test('thousands of instances give a cut answer, never none', async () => {
   assert.equal((await answered(responder, packet)).answers.length, 3);
 });
 
-test('with enable_truncate a client is told that there is more', async () => {
+test('with enable_truncate the response signals that there are more records', async () => {
   const { responder } = setUp(many(40), { settings: { ...defaultDnsSettings, enableTruncate: true } });
   assert.equal((await answered(responder, query('web.service.consul', recordType.a))).truncated, true);
 });
 
-test('a stranger gets a short answer and is sent to TCP: nobody is flooded with our answers', async () => {
+test('an untrusted source gets a short truncated UDP response, which prevents amplification', async () => {
   const { responder } = setUp(many(200));
   const packet = query('web.service.consul', recordType.any, edns(4096));
   const short = await answered(responder, packet, { from: stranger });
@@ -97,7 +97,7 @@ test('a stranger gets a short answer and is sent to TCP: nobody is flooded with 
   assert.equal((await answered(responder, packet)).answers.length, 200);
 });
 
-test('above its rate an address hears only that it may come over TCP, and half of that', async () => {
+test('above its rate limit, an address gets empty truncated responses to half of its queries', async () => {
   const { responder } = setUp(many(9), { ratePerAddress: 1 });
   const packet = query('web.service.consul', recordType.a, edns(1232));
   for (let i = 0; i < 10; i++) assert.equal((await answered(responder, packet)).answers.length, 9);
@@ -108,19 +108,19 @@ test('above its rate an address hears only that it may come over TCP, and half o
   assert.equal((await answered(responder, packet, { from: '10.9.9.8' })).answers.length, 9);
 });
 
-test('without recursors other names are refused, for everybody', async () => {
+test('without recursors, queries for other domains are refused for everyone', async () => {
   const { responder } = setUp([]);
   assert.equal((await answered(responder, query('example.com', recordType.a))).code, responseCode.refused);
 });
 
-test('with recursors strangers are refused all the same', async () => {
+test('with recursors, queries from untrusted sources are still refused', async () => {
   const recursors = { ...options.recursors, addresses: ['127.0.0.1:1'] };
   const { responder } = setUp([], { recursors });
   const packet = query('example.com', recordType.a);
   assert.equal((await answered(responder, packet, { from: stranger })).code, responseCode.refused);
 });
 
-test('what is no question is not answered, what can not be read gets a header', async () => {
+test('a packet that is not a query is ignored, and a malformed query gets a header-only response', async () => {
   const { responder } = setUp([]);
   const answer = query('web.service.consul', recordType.a);
   answer[2] = 0x80;
@@ -141,7 +141,7 @@ test('what is no question is not answered, what can not be read gets a header', 
   assert.equal(newer.code, responseCode.badVersion & 15);
 });
 
-test('bytes of any kind are read, or refused with a WireError, and answered without a crash', async () => {
+test('arbitrary bytes are parsed or rejected with a WireError, and handled without a crash', async () => {
   const { responder } = setUp(many(3));
   const samples = [
     query('web.service.consul', recordType.srv, edns(1232)),
@@ -175,7 +175,7 @@ test('bytes of any kind are read, or refused with a WireError, and answered with
   );
 });
 
-test('what is asked often comes from memory, follows changes, and outlives the servers', async () => {
+test('frequent queries are served from a cache that follows changes and survives a server outage', async () => {
   const { clock, source, responder } = setUp(many(1));
   const packet = query('web.service.consul', recordType.a, edns(1232));
   const ask = async (): Promise<number> => (await answered(responder, packet)).answers.length;

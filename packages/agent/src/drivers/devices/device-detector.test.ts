@@ -45,7 +45,7 @@ const tesla = '0, GPU-fef8089b-0001, Tesla T4, 15360, 00000000:3B:00.0, 550.90.1
 const scout = (plugins: ConstructorParameters<typeof DeviceDetector>[0], smi?: string) =>
   new DeviceDetector(plugins, { machine: machine(smi), log: nullLogger });
 
-test('cards are found with model, memory and what programs open', async () => {
+test('GPUs are detected with their model, memory and device nodes', async () => {
   const [nvidia, amd, ...others] = await scout({}, tesla).find();
   assert.deepEqual(nvidia, {
     vendor: 'nvidia',
@@ -70,7 +70,7 @@ test('cards are found with model, memory and what programs open', async () => {
   assert.deepEqual(others, []);
 });
 
-test('a card of NVIDIA without its driver is what the kernel says; what is ignored or turned off is not offered', async () => {
+test('an NVIDIA GPU without its driver is detected from the kernel, and ignored or disabled GPUs are omitted', async () => {
   const ids = async (
     plugins: ConstructorParameters<typeof DeviceDetector>[0],
     smi?: string,
@@ -86,7 +86,7 @@ test('a card of NVIDIA without its driver is what the kernel says; what is ignor
   assert.deepEqual(await ids({ devices: { cards: false } }, tesla), []);
 });
 
-test('an operator may name files below /dev, and nothing else', async () => {
+test('an operator can configure only files below /dev', async () => {
   const found = await scout({ devices: { cards: false, nodes: ['/dev/ttyUSB*'] } }).find();
   assert.deepEqual(
     found.map(({ vendor, type, id, nodes }) => [vendor, type, id, ...nodes]),

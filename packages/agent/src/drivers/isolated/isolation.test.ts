@@ -10,7 +10,7 @@ import { containerLimitsOf } from './task-resources.ts';
 
 const usual = { allowed: defaultCapabilities, add: [], drop: [], isRoot: false, mayBeRoot: true };
 
-test('who is not root gets ports below 1024 and what the job adds; root gets what is allowed', () => {
+test("a non-root task gets net_bind_service plus the job's additions, and root gets the allowed capabilities", () => {
   assert.deepEqual(sandboxCapabilities(usual, 'exec'), ['net_bind_service']);
   assert.deepEqual(sandboxCapabilities({ ...usual, drop: ['ALL'], add: ['CAP_Chown'] }, 'exec'), ['chown']);
   assert.deepEqual(sandboxCapabilities({ ...usual, allowed: [] }, 'exec'), []);
@@ -54,7 +54,7 @@ test("the agent's files are masked wherever a host directory would show them", (
   ]);
 });
 
-test('the bounding set is read by its bits', () => {
+test('the capability bounding set is parsed from its bit mask', () => {
   const set = boundingSet('Name:\tx\nCapBnd:\t000001fffeffffff\n');
   assert.equal(set.has('sys_resource'), false);
   assert.equal(set.has('checkpoint_restore'), true);
@@ -62,7 +62,7 @@ test('the bounding set is read by its bits', () => {
   assert.equal(boundingSet('').size, 0);
 });
 
-test('what is mounted below a folder is mounted again in the task', () => {
+test('mounts below a directory are mounted again in the task', () => {
   const points = ['/', '/usr', '/usr/local', '/usr/local', '/etc/hosts', '/usrlocal'];
   const mounts = withMountsBelow(
     [
@@ -82,7 +82,7 @@ test('what is mounted below a folder is mounted again in the task', () => {
   );
 });
 
-test('names resolve also where /etc/resolv.conf is a link to another folder', () => {
+test('names resolve even if /etc/resolv.conf is a symlink to another directory', () => {
   const directories = [
     ['/etc', '/etc'],
     ['/run/systemd/resolve', '/run/systemd/resolve'],
@@ -96,7 +96,7 @@ test('names resolve also where /etc/resolv.conf is a link to another folder', ()
   assert.deepEqual(resolverTargetMount('/run/NetworkManager/resolv.conf', [['/usr', '/usr']]), []);
 });
 
-test('a limit on memory is the most a task may have; what it asked for is what it is pushed back to', () => {
+test("the memory limit is a task's hard maximum, and its requested memory is the soft limit", () => {
   const of = (CpuShares: number, MemoryMB: number, MemoryMaxMB: number) =>
     containerLimitsOf(
       make(AllocatedTaskResources, {

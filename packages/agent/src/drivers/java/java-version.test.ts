@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseJavaVersion } from './java-version.ts';
 
-test('version, runtime and VM are found in the words of several makers, whatever else they say', () => {
+test("version, runtime and VM are parsed from several vendors' output, ignoring extra text", () => {
   const openJdk = `openjdk version "17.0.15" 2025-04-15
 OpenJDK Runtime Environment (build 17.0.15+6-Debian-1deb12u1)
 OpenJDK 64-Bit Server VM (build 17.0.15+6-Debian-1deb12u1, mixed mode, sharing)
@@ -28,7 +28,7 @@ JCL      - 32d2c409a33)\r
   assert.match(found?.vm ?? '', /^Eclipse OpenJ9 VM/);
 });
 
-test('what says no version is no Java', () => {
+test('output without a version is not detected as Java', () => {
   for (const text of ['', 'java: command not found', 'Error: could not find libjava.so'])
     assert.equal(parseJavaVersion(text), undefined);
 });

@@ -58,7 +58,7 @@ async function begin(config: Record<string, unknown>) {
   return { clock, driver, task, id: task.id, handle, result, mark, ended: () => ended };
 }
 
-test('it runs exactly as long as it was told', async () => {
+test('a mock task runs for exactly the configured time', async () => {
   const { clock, result, ended } = await begin({ run_for: '5s', exit_code: 3 });
   await clock.advance(5 * seconds - 1);
   assert.equal(ended(), false);
@@ -66,7 +66,7 @@ test('it runs exactly as long as it was told', async () => {
   assert.deepEqual(await result, { exitCode: 3, signal: 0, oomKilled: false });
 });
 
-test('it can seem to die of a signal, or of something nobody knows', async () => {
+test('a mock task can simulate an exit by a signal or by an unknown cause', async () => {
   assert.deepEqual(await (await begin({ exit_signal: 11 })).result, {
     exitCode: 139,
     signal: 11,
@@ -76,7 +76,7 @@ test('it can seem to die of a signal, or of something nobody knows', async () =>
   assert.equal(unknown.error, 'lost it');
 });
 
-test('a start can fail for good or for now, and can take its time', async () => {
+test('a start can fail permanently or temporarily, and can be delayed', async () => {
   const clock = new VirtualClock();
   const driver = newDriver(clock);
   for (const [recoverable, code] of [
@@ -97,7 +97,7 @@ test('a start can fail for good or for now, and can take its time', async () => 
   }
 });
 
-test('it takes as long to stop as kill_after says, but not longer than the timeout', async () => {
+test('a mock task takes kill_after to stop, but no longer than the timeout', async () => {
   const slow = await begin({ run_for: '1h', kill_after: '3s' });
   const stopped = slow.driver.stop(slow.id, { signal: 'SIGTERM', timeoutMs: 10 * seconds });
   await slow.clock.advance(2999);
@@ -119,13 +119,13 @@ test('a signal can fail', async () => {
   await assert.rejects(driver.signal(id, 'SIGHUP'), /not today/);
 });
 
-test('its plugin can crash', async () => {
+test('the mock plugin can simulate a crash', async () => {
   const { clock, result } = await begin({ run_for: '1h', plugin_exit_after: '5s' });
   await clock.advance(5 * seconds);
   assert.equal((await result).error, 'plugin has shut down');
 });
 
-test('after a recovery it ends when it would have ended anyway', async () => {
+test('a recovered mock task exits at its original time', async () => {
   const { clock, task, handle, id } = await begin({ run_for: '10s', exit_code: 7 });
   await clock.advance(4 * seconds);
   const second = newDriver(clock);
@@ -162,7 +162,7 @@ async function until(read: () => string, text: string): Promise<void> {
   while (read() !== text) await new Promise((resolve) => setImmediate(resolve));
 }
 
-test('it prints again and again', async (t) => {
+test('a mock task can print repeatedly', async (t) => {
   const base = allocDirectory(t);
   const clock = new VirtualClock();
   const driver = newDriver(clock);
@@ -184,7 +184,7 @@ test('it prints again and again', async (t) => {
   await driver.destroy(task.id);
 });
 
-test('it does not print through a planted link, and that is a warning', async (t) => {
+test('a mock task does not write through a planted symlink, and a warning is logged', async (t) => {
   const base = allocDirectory(t);
   symlinkSync(join(base, 'outside'), join(base, 'alloc/logs/web.stderr.0'));
   const warned = Promise.withResolvers<string>();
@@ -194,7 +194,7 @@ test('it does not print through a planted link, and that is a warning', async (t
   assert.throws(() => readFileSync(join(base, 'outside')));
 });
 
-test('options of the wrong type are refused by name', () => {
+test('options of the wrong type are rejected by name', () => {
   const driver = newDriver(new VirtualClock());
   assert.throws(
     () => driver.parseConfig({ run_for: 'long' }),

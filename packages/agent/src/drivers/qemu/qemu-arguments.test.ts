@@ -21,14 +21,14 @@ function lineOf(config: Readonly<Record<string, unknown>>, more: Partial<Virtual
   }).join(' ');
 }
 
-test('a machine without wishes is a plain one', () => {
+test('a VM without options gets the default command line', () => {
   assert.equal(
     lineOf({}),
     '/usr/bin/qemu-system-x86_64 -machine pc -accel tcg -name guest=vm -m 256M -drive file=/data/x.img,if=ide -nographic',
   );
 });
 
-test('what the job says of machine and accelerator is not said twice', () => {
+test("the job's machine and accelerator settings are not passed twice", () => {
   assert.match(lineOf({ args: ['-machine', 'microvm'] }), /^\S+ -accel tcg .* -machine microvm$/);
   assert.match(lineOf({ args: ['-M', 'q35,accel=tcg'] }), /^\S+ -name .* -M q35,accel=tcg$/);
   assert.match(
@@ -48,7 +48,7 @@ test('common arguments that name no file are allowed by default', () => {
   );
 });
 
-test('ports of the group lead into the machine', () => {
+test("the group's ports are forwarded to the VM", () => {
   const ports = [{ Label: 'ssh', Value: 22_001, To: 2222, HostIP: '192.0.2.1' }];
   const config = { port_map: [{ ssh: 22 }] };
   assert.match(
@@ -59,17 +59,17 @@ test('ports of the group lead into the machine', () => {
   assert.throws(() => lineOf(config), /add port "ssh" \{\} to the network block/);
 });
 
-test('a comma in a name is part of the name', () => {
+test('a comma in a file name is escaped', () => {
   assert.match(lineOf({}, { image: { path: '/data/a,if=none.img' } }), /file=\/data\/a,,if=none\.img,if=ide/);
 });
 
-test('sockets are where only the user of the task gets to them', () => {
+test("sockets are placed where only the task's user can access them", () => {
   const line = lineOf({ graceful_shutdown: true, guest_agent: 'true' });
   assert.match(line, /-monitor unix:secrets\/qemu-monitor\.sock,server=on,wait=off/);
   assert.match(line, /path=secrets\/qemu-agent\.sock/);
 });
 
-test('what makes no sense or is not allowed is refused by name', () => {
+test('invalid or disallowed options are rejected by name', () => {
   const refused = (config: Readonly<Record<string, unknown>>, pattern: RegExp, on = {}): void => {
     assert.throws(() => readQemuConfig({ image_path: 'x', ...config }, readQemuPlugin(on)), pattern);
   };

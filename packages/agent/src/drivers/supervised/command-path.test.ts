@@ -27,14 +27,14 @@ function fixture(t: TestContext): {
   };
 }
 
-test('an absolute path is taken as it is', async (t) => {
+test('an absolute path is used as is', async (t) => {
   const { find, put } = fixture(t);
   const path = put('bin/tool');
   assert.equal(await find(path), path);
   await assert.rejects(find(`${path}x`), /^AppError: command ".*toolx" was not found$/);
 });
 
-test('the first place that has it wins: local, task directory, PATH in its order', async (t) => {
+test('the first match wins: local, then the task directory, then PATH in order', async (t) => {
   const { find, put, base } = fixture(t);
   const env = { PATH: `${base}/bin:${base}/bin2` };
   const places = ['bin2/tool', 'bin/tool', 'task/tool', 'task/local/tool'];
@@ -59,7 +59,7 @@ test('a path with a slash is relative to the task, never to the agent, and not l
   assert.equal(await find('sub/tool'), path);
 });
 
-test('relative and empty parts of PATH are passed over', async (t) => {
+test('relative and empty PATH entries are skipped', async (t) => {
   const { find, put, base } = fixture(t);
   const path = put('bin2/tool');
   put('task/other');
@@ -72,7 +72,7 @@ test('without a PATH the usual directories are searched', async (t) => {
   assert.match(await find('sh', { PATH: '' }), /\/sh$/);
 });
 
-test('what is found but not executable is told, unless a later place has it', async (t) => {
+test('a match that is not executable is reported, unless a later directory has an executable one', async (t) => {
   const { find, put, base } = fixture(t);
   const env = { PATH: `${base}/bin:${base}/bin2` };
   put('bin/tool', 0o644);
@@ -81,7 +81,7 @@ test('what is found but not executable is told, unless a later place has it', as
   assert.equal(await find('tool', env), path);
 });
 
-test('directories and dangling links are no programs', async (t) => {
+test('directories and dangling symlinks are not executables', async (t) => {
   const { find, base } = fixture(t);
   mkdirSync(join(base, 'bin', 'tool'));
   symlinkSync('/no/such', join(base, 'bin', 'link'));

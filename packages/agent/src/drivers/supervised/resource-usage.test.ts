@@ -6,7 +6,7 @@ import { type CpuSample, resourceUsage } from './resource-usage.ts';
 
 const start: CpuSample = { atMs: 1000, userMs: 0, systemMs: 0, byPid: new Map() };
 
-test('CPU is told for the time since the last look, in percent of a core and in MHz', () => {
+test('CPU usage is reported since the last sample, in percent of a core and in MHz', () => {
   const tree = {
     processes: [
       { pid: 5, rssBytes: 100, userMs: 300, systemMs: 100 },
@@ -32,7 +32,7 @@ test('CPU is told for the time since the last look, in percent of a core and in 
   assert.equal(again.usage.Pids?.['5']?.CpuStats?.Percent, 0);
 });
 
-test('time that stands still or CPU time that falls gives no negative or endless numbers', () => {
+test('zero elapsed time or decreasing CPU time yields no negative or infinite values', () => {
   const tree = { processes: [], rssBytes: 0, userMs: 10, systemMs: 0 };
   const still = resourceUsage(tree, { atMs: 1000, nowNs: 0, last: start, coreMhz: 1 });
   assert.equal(still.usage.ResourceUsage?.CpuStats?.Percent, 0);

@@ -60,7 +60,7 @@ async function crashed(t: TestContext): Promise<{ directory: string; log: string
   return { directory: copy, log, end };
 }
 
-test('directory is 0700 and every file 0600, also when the directory was open to all', async (t) => {
+test('the directory is 0700 and every file 0600, even if the directory was world-accessible', async (t) => {
   const directory = await tempDirectory(t);
   const first = await opened(t, directory);
   await fill(first, 3);
@@ -73,7 +73,7 @@ test('directory is 0700 and every file 0600, also when the directory was open to
   }
 });
 
-test('a second engine on the directory is refused with pid and directory, and can open after the first closed', async (t) => {
+test('a second engine on the directory is rejected with the PID and path, and can open after the first closes', async (t) => {
   const directory = await tempDirectory(t);
   const first = await opened(t, directory);
   await assert.rejects(
@@ -85,7 +85,7 @@ test('a second engine on the directory is refused with pid and directory, and ca
   assert.deepEqual(await rowsOf(await opened(t, directory)), { key0: 'value 0' });
 });
 
-test('a directory that is a file is a clear error', async (t) => {
+test('a file in place of the directory is a clear error', async (t) => {
   const directory = await tempDirectory(t);
   await writeFile(directory, 'not a directory');
   await assert.rejects(
@@ -94,7 +94,7 @@ test('a directory that is a file is a clear error', async (t) => {
   );
 });
 
-test('a batch cut short by a crash is dropped, what was acknowledged stays', async (t) => {
+test('a batch truncated by a crash is dropped, and acknowledged batches are kept', async (t) => {
   const { directory, log, end } = await crashed(t);
   await truncate(log, end - 3);
   const engine = await opened(t, directory);
@@ -106,7 +106,7 @@ test('a batch cut short by a crash is dropped, what was acknowledged stays', asy
   assert.equal(await again.committedIndex(), 5);
 });
 
-test('a last batch of which only a part reached the disk is dropped', async (t) => {
+test('a partially written last batch is dropped', async (t) => {
   const { directory, log, end } = await crashed(t);
   const bytes = await readFile(log);
   bytes.fill(0, end - 20, end);
@@ -114,7 +114,7 @@ test('a last batch of which only a part reached the disk is dropped', async (t) 
   assert.equal(await (await opened(t, directory)).committedIndex(), 4);
 });
 
-test('zeros after the last batch are space written ahead', async (t) => {
+test('zeros after the last batch are treated as preallocated space', async (t) => {
   const { directory, log } = await crashed(t);
   await truncate(log, (await stat(log)).size + 100_000);
   assert.equal(await (await opened(t, directory)).committedIndex(), 5);
@@ -126,7 +126,7 @@ for (const [what, at] of [
   ['a payload', 30],
   ['the middle', 150],
 ] as const) {
-  test(`damage of ${what} before other batches is an error that names the file, and nothing is changed`, async (t) => {
+  test(`corruption of ${what} before other batches is an error that names the file, and nothing is changed`, async (t) => {
     const { directory, log } = await crashed(t);
     const bytes = await readFile(log);
     bytes[at] = (bytes[at] ?? 0) ^ 0xff;
@@ -141,7 +141,7 @@ for (const [what, at] of [
   });
 }
 
-test('damage of the last batch of a log that was closed in order is an error', async (t) => {
+test('corruption of the last batch of a cleanly closed log is an error', async (t) => {
   const directory = await tempDirectory(t);
   const engine = await opened(t, directory);
   await fill(engine, 2);
@@ -160,7 +160,7 @@ test('a missing log is an error that names it', async (t) => {
   await assert.rejects(opened(t, directory), /log-0000000000000000\.log" is missing: put it back/);
 });
 
-test('an emptied log is not taken for a new state', async (t) => {
+test('an emptied log is not mistaken for a new state', async (t) => {
   const directory = await tempDirectory(t);
   const engine = await opened(t, directory, { checkpointBytes: 300 });
   await fill(engine, 30);
@@ -172,7 +172,7 @@ test('an emptied log is not taken for a new state', async (t) => {
   await assert.rejects(opened(t, directory), /is missing/);
 });
 
-test('a directory of another format version is refused', async (t) => {
+test('a directory with another format version is rejected', async (t) => {
   const { directory } = await crashed(t);
   await writeFile(`${directory}/format.json`, '{"format":"serai-state","version":99}');
   await assert.rejects(opened(t, directory), /format version 99, this program reads 1/);
@@ -191,7 +191,7 @@ test('a damaged checkpoint is an error that names it', async (t) => {
   await assert.rejects(opened(t, directory), new RegExp(`${name}" is damaged`));
 });
 
-test('checkpoints replace logs, and old files go', async (t) => {
+test('checkpoints replace logs, and old files are deleted', async (t) => {
   const directory = await tempDirectory(t);
   const engine = await opened(t, directory, { checkpointBytes: 500 });
   for (let i = 0; i < 200; i++) await put(engine, `key${i % 10}`, `value ${i}`);
@@ -209,7 +209,7 @@ test('checkpoints replace logs, and old files go', async (t) => {
   assert.equal(await again.committedIndex(), 200);
 });
 
-test('no checkpoint is written while the log holds mostly new rows; it is once they are overwritten', async (t) => {
+test('a checkpoint is not written while the log holds mostly new rows, only once they are overwritten', async (t) => {
   const directory = await tempDirectory(t);
   const engine = await opened(t, directory, { checkpointBytes: 500 });
   const value = Buffer.alloc(1_000, 'x');
@@ -226,7 +226,7 @@ test('no checkpoint is written while the log holds mostly new rows; it is once t
   assert.equal(Object.keys(await rowsOf(engine)).length, 50);
 });
 
-test('a large checkpoint is written in a thread, and everything is there', async (t) => {
+test('a large checkpoint is written in a worker thread without losing data', async (t) => {
   const directory = await tempDirectory(t);
   const engine = await opened(t, directory, { checkpointBytes: 9 * 1024 * 1024 });
   const filler = 'x'.repeat(1024 * 1024);
@@ -245,7 +245,7 @@ test('a large checkpoint is written in a thread, and everything is there', async
   assert.equal(after['key0'], `11 ${filler}`);
 });
 
-test('an engine that closes while a thread writes a checkpoint leaves the logs', async (t) => {
+test('closing the engine while a thread writes a checkpoint loses no data', async (t) => {
   const directory = await tempDirectory(t);
   const engine = await opened(t, directory, { checkpointBytes: 9 * 1024 * 1024 });
   for (let i = 0; i < 10; i++) await put(engine, `key${i}`, `${i} ${'x'.repeat(1024 * 1024)}`);
@@ -253,7 +253,7 @@ test('an engine that closes while a thread writes a checkpoint leaves the logs',
   assert.equal(Object.keys(await rowsOf(await opened(t, directory))).length, 10);
 });
 
-test('a full disk refuses the write, keeps the rest and goes on when there is room', async (t) => {
+test('a full disk fails the write, keeps existing data and recovers once space is free', async (t) => {
   const directory = await tempDirectory(t);
   const disk = new FaultyDisk(nodeDisk);
   const engine = await opened(t, directory, { disk });
@@ -276,7 +276,7 @@ test('a full disk refuses the write, keeps the rest and goes on when there is ro
   });
 });
 
-test('a failed flush refuses the write, and the write does not come back at the next start', async (t) => {
+test('a failed flush fails the write, and the write does not reappear at the next start', async (t) => {
   const directory = await tempDirectory(t);
   const disk = new FaultyDisk(nodeDisk);
   const engine = await opened(t, directory, { disk });
@@ -288,7 +288,7 @@ test('a failed flush refuses the write, and the write does not come back at the 
   assert.deepEqual(await rowsOf(await opened(t, directory)), { key0: 'value 0', after: 'y' });
 });
 
-test('when the log can not be repaired no more writes are taken, until a restart', async (t) => {
+test('when the log cannot be repaired, writes are rejected until a restart', async (t) => {
   const directory = await tempDirectory(t);
   const disk = new FaultyDisk(nodeDisk);
   const engine = await opened(t, directory, { disk });
@@ -306,7 +306,7 @@ test('when the log can not be repaired no more writes are taken, until a restart
   assert.equal(await put(again, 'c', 'z'), 'committed');
 });
 
-test('a checkpoint that fails leaves the logs in place and is tried again later', async (t) => {
+test('a failed checkpoint leaves the logs in place and is retried later', async (t) => {
   const directory = await tempDirectory(t);
   const disk = new FaultyDisk(nodeDisk);
   const engine = await opened(t, directory, { disk, checkpointBytes: 400 });
@@ -349,7 +349,7 @@ test('an unfinished restore leaves an empty log that is ignored', async (t) => {
   );
 });
 
-test('a snapshot that nobody reads is given up without trace', async (t) => {
+test('the engine keeps accepting writes after an unread snapshot is destroyed', async (t) => {
   const directory = await tempDirectory(t);
   const engine = await opened(t, directory);
   await fill(engine, 1);
@@ -370,7 +370,7 @@ function flagsOfLog(directory: string): number {
   return Number.parseInt(/^flags:\s+(\d+)/m.exec(info)?.[1] ?? '', 8);
 }
 
-test('the log is written through to the disk, new and opened again', async (t) => {
+test('the log is opened for synchronous writes, both when new and when reopened', async (t) => {
   const directory = await tempDirectory(t);
   for (const index of [1, 2]) {
     const engine = await opened(t, directory);

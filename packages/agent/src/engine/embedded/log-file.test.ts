@@ -36,7 +36,7 @@ async function read(path: string): Promise<{ index: number; batches: CommittedBa
   }
 }
 
-test('batches of any size are read back, while space is written ahead between them', async (t) => {
+test('batches of any size are read back while space is preallocated between them', async (t) => {
   const { log, path } = await newLog(t);
   const random = seededRandom(7);
   const sizes: number[] = [];
@@ -56,7 +56,7 @@ test('batches of any size are read back, while space is written ahead between th
   }
 });
 
-test('space is written ahead in the background, and a disk too full for it does not matter', async (t) => {
+test('space is preallocated in the background, and a disk too full for that is tolerated', async (t) => {
   const { log, path, disk } = await newLog(t);
   await log.append(batch(1, 10));
   await log.close({ mark: false });
@@ -72,7 +72,7 @@ test('space is written ahead in the background, and a disk too full for it does 
   assert.equal((await read(second.path)).index, second.log.index);
 });
 
-test('an append that fails leaves the log as it was, byte for byte in use', async (t) => {
+test('a failed append leaves the used part of the log unchanged', async (t) => {
   const { log, path, disk } = await newLog(t);
   await log.append(batch(1, 500));
   const { end } = log;

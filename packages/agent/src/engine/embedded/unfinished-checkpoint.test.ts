@@ -37,7 +37,7 @@ class Bench {
 
 for (const goesOn of [false, true]) {
   const when = goesOn ? 'also when later ones could' : 'when it is the last one';
-  test(`a log that could not be begun is not taken for one that was lost, ${when}`, async () => {
+  test(`a log that could not be created is not mistaken for a lost one, ${when}`, async () => {
     const bench = new Bench();
     const disk = new FaultyDisk(bench.disk.mount(() => {}));
     const engine = await bench.opened(disk);
@@ -54,7 +54,7 @@ for (const goesOn of [false, true]) {
   });
 }
 
-test('the power may fail at every single write of many checkpoints', async () => {
+test('the engine survives a power loss at every write of many checkpoints', async () => {
   // The first 125 rounds crash at each write once; further ones repeat that with other seeds.
   const rounds = repetitions({ quick: 125, full: 250 });
   for (let at = 1; at <= rounds; at++) {

@@ -31,7 +31,7 @@ function harness() {
 
 const minute = 60_000;
 
-test('versions are kept for five minutes', async () => {
+test('revisions are kept for five minutes', async () => {
   const { compaction, pass, told } = harness();
   compaction.wrote(10, 1);
   await pass(0);
@@ -47,7 +47,7 @@ test('versions are kept for five minutes', async () => {
   assert.deepEqual(told, [10, 20], 'nothing new, nothing to do');
 });
 
-test('much that was written shortens that, and a full etcd ends it', async () => {
+test('heavy writes shorten the retention, and a full etcd is compacted immediately', async () => {
   const { compaction, pass, told } = harness();
   compaction.wrote(10, 600 * 1024 * 1024);
   await pass(0);
@@ -59,7 +59,7 @@ test('much that was written shortens that, and a full etcd ends it', async () =>
   assert.deepEqual(told, [10, 99], 'whoever wrote last');
 });
 
-test('a full etcd is told by servers that do not lead, and have written nothing', async () => {
+test('a full etcd is also compacted by a follower that has written nothing', async () => {
   const { compaction, clock, told } = harness();
   const stop = new AbortController();
   const running = compaction.run(() => false, stop.signal);

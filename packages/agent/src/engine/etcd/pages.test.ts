@@ -35,7 +35,7 @@ async function read(keys: readonly string[], { prefix = 'p/', fitting = Number.P
   return { found, walked, wanted: stored.map(({ key }) => key).filter((key) => key.startsWith(prefix)) };
 }
 
-test('each key below the prefix comes once and in order, whatever its characters', async () => {
+test('each key below the prefix is returned once and in order, whatever its characters', async () => {
   const name = fc.string({ unit: fc.constantFrom(...'ab/\0~\x7fä\uffff😀'), maxLength: 5 });
   const key = fc.tuple(fc.constantFrom('ü/', 'ü/a', 'ü/ab/', 'ü0', 'ü'), name).map((parts) => parts.join(''));
   await fc.assert(
@@ -51,7 +51,7 @@ test('each key below the prefix comes once and in order, whatever its characters
   );
 });
 
-test('etcd does not walk over all the keys that are left for every page', async () => {
+test('etcd does not scan all remaining keys for every page', async () => {
   const random = seededRandom(1);
   const keys = Array.from({ length: 30_000 }, () => `p/allocs/${random.uuid()}`);
   // Some 500 pages, as with two million rows.

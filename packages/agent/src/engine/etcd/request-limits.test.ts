@@ -36,7 +36,7 @@ function largest(limits: RequestLimits, prefix: string): { bytes: number; operat
   });
 }
 
-test('no batch that is taken makes a request that etcd refuses, or can not read again', () => {
+test('no accepted batch produces a request that etcd rejects or cannot read back', () => {
   const given: RequestLimits[] = [
     defaultRequestLimits,
     managedRequestLimits,
@@ -56,11 +56,11 @@ test('no batch that is taken makes a request that etcd refuses, or can not read 
   }
 });
 
-test('an etcd with defaults takes more than 120 rows and a megabyte at once', () => {
+test('an etcd with default settings accepts more than 120 rows and a megabyte at once', () => {
   const { maxChanges, maxBytes } = batchLimits(defaultRequestLimits, 'serai/global/');
   assert.ok(maxChanges >= 120 && maxBytes >= 1024 ** 2);
 });
 
-test('what is too long is not sent', () => {
+test('an oversized request is rejected before it is sent', () => {
   assert.throws(() => checkRequest(new Uint8Array(10 * 1024 ** 2)), { code: 'limit' });
 });

@@ -50,13 +50,13 @@ export function packLzw(plain: Uint8Array): Buffer {
   return Buffer.from(out);
 }
 
-test('what was packed comes out again, also with a code that is not complete yet', () => {
+test('compressed data round-trips, including a code that is used before its table entry is complete', () => {
   for (const text of ['', 'a', 'aaaaaaaaaaaaaaaa', 'abababababababab', 'one two one two one two three']) {
     assert.equal(unpackLzw(packLzw(Buffer.from(text)), 1000).toString(), text);
   }
 });
 
-test('limit: what grows beyond the allowed size is refused on the way', () => {
+test('limit: decompression fails as soon as the output exceeds the maximum size', () => {
   const bomb = packLzw(Buffer.alloc(200_000));
   assert.ok(bomb.length < 2000);
   assert.throws(
@@ -66,7 +66,7 @@ test('limit: what grows beyond the allowed size is refused on the way', () => {
   assert.equal(unpackLzw(bomb, 200_000).length, 200_000);
 });
 
-test('cut off or damaged data is an error', () => {
+test('truncated or corrupt data is an error', () => {
   const packed = packLzw(Buffer.from('hello hello hello'));
   assert.throws(() => unpackLzw(packed.subarray(0, 4), 100), /ends too early/);
   assert.throws(() => unpackLzw(Buffer.from([0x00, 0xff, 0xff, 0xff]), 100), /damaged/);

@@ -59,7 +59,7 @@ function namesOf(decoded: Decoded): string[] {
 
 const ours: Readonly<Record<string, string>> = { ackResp: 'ack', nackResp: 'nack', errResp: 'error' };
 
-test('every recorded datagram is opened and holds the messages it should', () => {
+test('every recorded datagram decodes to the expected messages', () => {
   const datagrams = packets.filter(({ transport }) => transport === 'udp');
   assert.ok(datagrams.length > 60);
   for (const { name, packet, label, decoded } of datagrams) {
@@ -73,7 +73,7 @@ test('every recorded datagram is opened and holds the messages it should', () =>
   }
 });
 
-test('what is written again is read the same', () => {
+test('re-encoded messages decode to the same values', () => {
   for (const { name, packet, label, transport } of packets) {
     if (transport !== 'udp') continue;
     for (const message of messagesOf(envelope(label ?? '').openPacket(Buffer.from(packet, 'base64')))) {
@@ -84,7 +84,7 @@ test('what is written again is read the same', () => {
   }
 });
 
-test('every recorded exchange is opened with its members and its state', () => {
+test('every recorded exchange decodes with its members and state', () => {
   const exchanges = packets.filter(
     ({ transport, decoded }) => transport === 'tcp' && decoded.inner?.name === 'pushPull',
   );

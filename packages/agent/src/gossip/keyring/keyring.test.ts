@@ -20,7 +20,7 @@ const [a, b, c] = [16, 24, 32].map((size) => new GossipKey(random.bytes(size))) 
   GossipKey,
 ];
 
-test('keys have 16, 24 or 32 bytes, and never show themselves', () => {
+test('keys are 16, 24 or 32 bytes long and are redacted when printed', () => {
   assert.deepEqual([a.cipher, b.cipher, c.cipher], ['aes-128-gcm', 'aes-192-gcm', 'aes-256-gcm']);
   assert.throws(() => new GossipKey(new Uint8Array(20)), /key size must be 16, 24 or 32 bytes/);
   for (const text of ['', 'no key', 'abc', '=AAA'])
@@ -30,7 +30,7 @@ test('keys have 16, 24 or 32 bytes, and never show themselves', () => {
   assert.ok(!shown.includes(a.text.reveal()) && !shown.includes(Buffer.from(a.bytes).toString('hex')));
 });
 
-test('a key is installed, used and removed; each step may be repeated', () => {
+test('installing, using and removing a key are idempotent', () => {
   const installed = new Keyring([a]).install(b);
   assert.equal(installed.install(b), installed);
   assert.ok(installed.primary.equals(a));
@@ -43,14 +43,14 @@ test('a key is installed, used and removed; each step may be repeated', () => {
   assert.throws(() => removed.use(a), /not in the keyring/);
 });
 
-test('limit: a ring holds so many keys and no more', () => {
+test('limit: a keyring holds a maximum number of keys', () => {
   let ring = new Keyring([a]);
   for (let i = 1; i < maxKeys; i++) ring = ring.install(GossipKey.generate(random));
   assert.throws(() => ring.install(GossipKey.generate(random)), /remove old ones first/);
   assert.throws(() => new Keyring([]), /needs a key/);
 });
 
-test('the file is for its owner only, has the key in use first, and damaged ones are refused', async (t) => {
+test('the keyring file is owner-only and lists the primary key first, and a corrupt file is rejected', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'serai-keyring-'));
   t.after(() => rm(directory, { recursive: true, maxRetries: 10 }));
   const path = join(directory, 'server', 'serf.keyring');
@@ -71,7 +71,7 @@ test('the file is for its owner only, has the key in use first, and damaged ones
   }
 });
 
-test('a report says who failed, who has which key, and who did not answer', async () => {
+test('a report lists which members failed, which have each key, and which did not respond', async () => {
   let ring = new Keyring([a]);
   const store = {
     get ring() {

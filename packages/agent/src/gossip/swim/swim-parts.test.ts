@@ -16,7 +16,7 @@ import {
 const budget = { bytes: 100, overhead: 2, limit: 2, messages: 10 };
 const texts = (messages: readonly Buffer[]): string[] => messages.map((message) => message.toString());
 
-test('what is due runs in order, what was cancelled does not, and time never goes back', () => {
+test('due timers run in order, canceled ones do not run, and time is monotonic', () => {
   const timers = new TimerQueue();
   const ran: string[] = [];
   for (const [name, delayMs] of [
@@ -37,7 +37,7 @@ test('what is due runs in order, what was cancelled does not, and time never goe
   assert.equal(timers.nextMs(), 30);
 });
 
-test('news that was sent least goes first, and is dropped when it was sent often enough', () => {
+test('the least-transmitted broadcast is sent first and is dropped at the retransmit limit', () => {
   const queue = new BroadcastQueue(10);
   const told: string[] = [];
   queue.add(Buffer.from('old'), { onSent: () => told.push('old') });
@@ -50,7 +50,7 @@ test('news that was sent least goes first, and is dropped when it was sent often
   assert.deepEqual(queue.take(budget), []);
 });
 
-test('news about the same member replaces the older; what does not fit waits', () => {
+test('a broadcast replaces an older one about the same member, and one that does not fit stays queued', () => {
   const queue = new BroadcastQueue(10);
   queue.add(Buffer.from('a is alive'), { about: 'a' });
   queue.add(Buffer.from('a is dead'), { about: 'a' });
@@ -59,7 +59,7 @@ test('news about the same member replaces the older; what does not fit waits', (
   assert.deepEqual(texts(queue.take(budget)), ['a is dead']);
 });
 
-test('limit: a full queue drops what was sent most', () => {
+test('limit: a full queue drops the most-transmitted broadcast', () => {
   const queue = new BroadcastQueue(2);
   queue.add(Buffer.from('1'));
   queue.take(budget);
@@ -69,7 +69,7 @@ test('limit: a full queue drops what was sent most', () => {
   assert.deepEqual(texts(queue.take(budget)), ['3', '2']);
 });
 
-test('each new accuser shortens a suspicion, the same one does not', () => {
+test('a confirmation from a new member shortens the suspicion timeout, and a repeated one does not', () => {
   const timers = new TimerQueue();
   let expiredMs = 0;
   const options = { minMs: 1000, maxMs: 10_000, confirmations: 3, accuser: 'a' };
@@ -88,7 +88,7 @@ test('each new accuser shortens a suspicion, the same one does not', () => {
   assert.equal(expiredMs, 5000);
 });
 
-test('intervals grow with the pool as in memberlist', () => {
+test('intervals scale with the pool size as in memberlist', () => {
   assert.equal(suspicionMinMs(wideAreaTiming, 3), 30_000);
   assert.equal(suspicionMinMs(localAreaTiming, 100), 8000);
   assert.equal(retransmitLimit(4, 9), 4);

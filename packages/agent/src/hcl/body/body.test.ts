@@ -69,21 +69,21 @@ function report(text: string, read: (body: Body) => void, options: FixtureOption
 }
 
 for (const [syntax, text] of Object.entries({ native, json })) {
-  test(`a body in ${syntax} syntax is read by its schema`, () => {
+  test(`a body in ${syntax} syntax is decoded according to its schema`, () => {
     const { body, diagnostics } = fixture(text);
     assert.deepEqual(shape(body), expected);
     assert.deepEqual(diagnostics.list, []);
   });
 }
 
-test('JSON holds several blocks of one kind in arrays', () => {
+test('JSON represents repeated blocks of one type as arrays', () => {
   const text =
     '{"task": [{"web": {"driver": "docker"}}, {"db": [{"driver": "exec", "logs": [{"max": 5}]}]}], "region": "eu", "count": 2}';
   assert.deepEqual(shape(fixture(text).body), expected);
   assert.deepEqual(shape(fixture(`[${text}]`).body), expected);
 });
 
-test('what the schema does not name is reported with its place and a near name', () => {
+test('a name that is not in the schema is reported with its position and a suggestion', () => {
   assert.deepEqual(
     report('regin = 1\nzzz = 2\ntsk "a" {}\nlogs {}\n', (body) => body.content(root)),
     [
@@ -101,7 +101,7 @@ test('what the schema does not name is reported with its place and a near name',
   );
 });
 
-test('an argument where a block is meant, and the other way round', () => {
+test('an argument used in place of a block is reported, and vice versa', () => {
   assert.deepEqual(
     report('task = 1\nregion {\n}\n', (body) => body.content(root)),
     [
@@ -111,14 +111,14 @@ test('an argument where a block is meant, and the other way round', () => {
   );
 });
 
-test('a partial read leaves the rest alone', () => {
+test('a partial decode ignores the remaining items', () => {
   assert.deepEqual(
     report('other = 1\nx {}\nregion = "a"\n', (body) => body.partialContent(root)),
     [],
   );
 });
 
-test('labels are counted', () => {
+test('missing and extra block labels are reported', () => {
   assert.deepEqual(
     report('task {\n}\ntask "a" "b" {\n}\n', (body) => body.content(root)),
     [
@@ -140,7 +140,7 @@ test('labels are counted', () => {
   );
 });
 
-test('required arguments are missed at the end of the block', () => {
+test('a missing required argument is reported at the end of the block', () => {
   const schema = { attributes: [{ name: 'driver', required: true }], blocks: [] };
   assert.deepEqual(
     report('a = 1\n', (body) => body.partialContent(schema)),
@@ -150,21 +150,21 @@ test('required arguments are missed at the end of the block', () => {
   );
 });
 
-test('a second block where one is allowed names the first', () => {
+test('the error for a duplicate block points to the first one', () => {
   const read = (body: Body): unknown => body.content(task).block('logs');
   assert.deepEqual(report('logs {\n}\nlogs {\n}\n', read), [
     'test.hcl:3,1-5: Duplicate logs block; Only one logs block is allowed. Another was defined at test.hcl:1,1-5.',
   ]);
 });
 
-test('blocks are an error where only attributes belong', () => {
+test('a block is an error where only attributes are allowed', () => {
   assert.deepEqual(
     report('a = 1\nb {\n}\n', (body) => body.justAttributes()),
     ['test.hcl:2,1-2: Unexpected "b" block; Blocks are not allowed here.'],
   );
 });
 
-test('the same argument twice', () => {
+test('a duplicate argument is an error', () => {
   assert.match(
     report('{"a": 1, "a": 2}', (body) => body.justAttributes()).join(),
     /Duplicate argument; The argument "a" was already set/,
@@ -178,7 +178,7 @@ test('"//" is a comment in JSON', () => {
   assert.deepEqual(diagnostics.list, []);
 });
 
-test('strings of JSON are templates', () => {
+test('JSON strings are evaluated as templates', () => {
   const { body } = fixture(
     '{"a": "x${1 + 1}", "b": ["${node.class}", "\\"${upper(\\"q\\")}\\""], "c": "plain"}',
     { unknown: 'text' },
@@ -187,7 +187,7 @@ test('strings of JSON are templates', () => {
   assert.deepEqual(values, ['x2', ['${node.class}', '"Q"'], 'plain']);
 });
 
-test('mistakes in templates of JSON strings point into the string', () => {
+test('a template error in a JSON string points to its position in the string', () => {
   assert.match(
     report('{\n  "a": "x${1 +}"\n}', (body) => body.justAttributes()).join(),
     /test\.hcl:2,15-16: Invalid expression/,
@@ -198,7 +198,7 @@ test('mistakes in templates of JSON strings point into the string', () => {
   );
 });
 
-test('getters convert, report, and tell null from wrong', () => {
+test('getters convert values, report errors, and distinguish null from invalid', () => {
   const text = 'n = "5"\nf = 1.5\nb = "true"\ns = 5\nl = ["a", 1]\nm = { a = 1 }\nz = null\nw = [1]\n';
   const { body, diagnostics } = fixture(text);
   const get = (name: string): NonNullable<ReturnType<ReturnType<Body['justAttributes']>['get']>> => {
@@ -224,7 +224,7 @@ test('getters convert, report, and tell null from wrong', () => {
   ]);
 });
 
-test('a wrong value is reported once', () => {
+test('an invalid value is reported once', () => {
   const { body, diagnostics } = fixture('a = nothing\n');
   const attribute = body.justAttributes().get('a');
   attribute?.evaluate();
@@ -233,7 +233,7 @@ test('a wrong value is reported once', () => {
   assert.equal(diagnostics.list.length, 1);
 });
 
-test('dynamic blocks stand for a block per element', () => {
+test('a dynamic block expands to one block per element', () => {
   const text = `
 dynamic "task" {
   for_each = { a = "docker", b = "exec" }
@@ -277,7 +277,7 @@ dynamic "task" {
   ]);
 });
 
-test('a dynamic block over an empty collection is nothing', () => {
+test('a dynamic block over an empty collection produces no blocks', () => {
   const { body, diagnostics } = fixture('dynamic "logs" {\n for_each = []\n content {}\n}\n', {
     dynamicBlocks: true,
   });
@@ -304,7 +304,7 @@ const dynamicMistakes: readonly (readonly [string, RegExp])[] = [
   ['dynamic {\n for_each = [1]\n content {}\n}', /Missing type for dynamic/],
 ];
 
-test('mistakes in dynamic blocks are reported', () => {
+test('errors in dynamic blocks are reported', () => {
   for (const [text, pattern] of dynamicMistakes) {
     assert.match(
       report(text, (body) => body.content(task), { dynamicBlocks: true }).join('\n'),
@@ -324,7 +324,7 @@ test('mistakes in dynamic blocks are reported', () => {
   );
 });
 
-test('dynamic is a block like any other where nobody asked for it', () => {
+test('"dynamic" is an unexpected block type unless expansion is enabled', () => {
   assert.match(
     report('dynamic "logs" {}\n', (body) => body.content(task)).join(),
     /Blocks of type "dynamic" are not expected/,
@@ -362,7 +362,7 @@ auth = { user = "u" }
   });
 });
 
-test('an opaque body in JSON is its JSON', () => {
+test('an opaque body in JSON syntax evaluates to its JSON value', () => {
   assert.deepEqual(plain(opaqueValue(fixture('{"a": {"b": [1, {"c": null}]}, "d": "${1}"}').body)), {
     a: { b: [1, { c: null }] },
     d: 1,
@@ -384,7 +384,7 @@ test('an object expression can be read as a body', () => {
   assert.throws(() => objectBody(computed), /name of an argument must be plain text/);
 });
 
-test('a body can be given other names', () => {
+test('a body can be evaluated in a different scope', () => {
   const { body } = fixture('a = later\n');
   const scope = body.scope.child({ later: 5 as Value });
   assert.equal(body.withScope(scope).justAttributes().get('a')?.number(), 5);

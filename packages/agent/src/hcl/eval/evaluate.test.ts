@@ -43,7 +43,7 @@ function fails(expression: string, pattern: RegExp): void {
   assert.throws(() => evaluateText(expression, { variables }), pattern, expression);
 }
 
-test('literals are what they say', () => {
+test('literals evaluate to their values', () => {
   same('null', null);
   same('true', true);
   same('false', false);
@@ -69,14 +69,14 @@ test('arithmetic follows precedence and associates to the left', () => {
   same('--5', 5);
 });
 
-test('fractions carry no binary noise', () => {
+test('decimal fractions have no floating-point rounding errors', () => {
   same('0.1 + 0.2', 0.3);
   same('0.1 * 3', 0.3);
   same('1.1 - 1', 0.1);
   same('9007199254740991 - 1', 9007199254740990);
 });
 
-test('numbers in text are converted where a number is needed', () => {
+test('numeric strings are converted where a number is required', () => {
   same('"5" + 3', 8);
   same('"1.5" * "2"', 3);
   same('"10" > 9', true);
@@ -86,7 +86,7 @@ test('numbers in text are converted where a number is needed', () => {
   fails('1 + [1]', /right operand: a number is required/);
 });
 
-test('comparison and equality', () => {
+test('comparison and equality operators evaluate correctly', () => {
   same('1 < 2', true);
   same('2 <= 2', true);
   same('3 > 4', false);
@@ -107,7 +107,7 @@ test('values of different types are never equal', () => {
   same('var.set == ["a", "b"]', false);
 });
 
-test('logic takes bools and stops early', () => {
+test('logical operators require bools and short-circuit', () => {
   same('true && false', false);
   same('true || false', true);
   same('!true', false);
@@ -121,16 +121,16 @@ test('logic takes bools and stops early', () => {
   fails('"True" && true', /use lowercase "true"/);
 });
 
-test('division by zero is an error at the divisor', () => {
+test('division by zero is reported at the divisor', () => {
   fails('1 / 0', /test\.hcl:1,9-10: Division by zero/);
   fails('1 % 0', /Division by zero/);
 });
 
-test('results that no number can hold are an error', () => {
+test('a result outside the numeric range is an error', () => {
   fails('1e308 * 10', /Operation failed/);
 });
 
-test('conditionals choose and ignore errors of the other side', () => {
+test('a conditional selects one branch and ignores errors in the other', () => {
   same('true ? "a" : "b"', 'a');
   same('var.count > 2 ? "many" : "few"', 'many');
   same('false ? nothing.there : "ok"', 'ok');
@@ -141,14 +141,14 @@ test('conditionals choose and ignore errors of the other side', () => {
   fails('null ? 2 : 3', /condition value is null/);
 });
 
-test('both results of a conditional get one type', () => {
+test('both results of a conditional are converted to a common type', () => {
   same('true ? 1 : "x"', '1');
   same('false ? "x" : true', 'true');
   fails('true ? 1 : [1]', /Inconsistent conditional result types/);
   fails('true ? 1 : false', /Inconsistent conditional result types/);
 });
 
-test('attributes and elements', () => {
+test('attribute access and indexing return the selected value', () => {
   same('var.name', 'web');
   same('var["name"]', 'web');
   same('var.list[1]', 'b');
@@ -163,7 +163,7 @@ test('attributes and elements', () => {
   same('var[join("", ["na", "me"])]', 'web');
 });
 
-test('what is not there is named, with the nearest name', () => {
+test('an undefined name is reported with the closest match', () => {
   fails(
     'var.nme',
     /Unsupported attribute; This object does not have an attribute named "nme"\. Did you mean "name"\?/,
@@ -193,7 +193,7 @@ test('splats take an attribute of every element', () => {
   fails('var.items[*].tags[0]', /Invalid index/);
 });
 
-test('a splat makes a list of anything that is none', () => {
+test('a splat wraps a non-list value in a list', () => {
   same('var.name[*]', ['web']);
   same('var.none[*]', []);
   same('var.map[*].a', [2]);
@@ -203,7 +203,7 @@ test('splats nest', () => {
   same('[{ a = [{ b = 1 }, { b = 2 }] }, { a = [] }][*].a[*].b', [[1, 2], []]);
 });
 
-test('for builds tuples', () => {
+test('a for expression builds tuples', () => {
   same('[for x in var.list : upper(x)]', ['A', 'B', 'C']);
   same('[for i, x in var.list : "${i}${x}"]', ['0a', '1b', '2c']);
   same('[for k, v in var.map : "${k}=${v}"]', ['a=2', 'z=1']);
@@ -217,7 +217,7 @@ test('for builds tuples', () => {
   ]);
 });
 
-test('for builds objects', () => {
+test('a for expression builds objects', () => {
   same('{for x in var.list : x => upper(x)}', { a: 'A', b: 'B', c: 'C' });
   same('{for i, x in var.list : x => i if i > 0}', { b: 1, c: 2 });
   same('{for x in var.list : length(x) => x...}', { '1': ['a', 'b', 'c'] });
@@ -226,7 +226,7 @@ test('for builds objects', () => {
   fails('{for x in [[1]] : x => 1}', /Invalid object key/);
 });
 
-test('for iterates collections only and hides outer names inside', () => {
+test('a for expression iterates only over collections, and its variables shadow outer names', () => {
   fails('[for x in "text" : x]', /Iteration over non-iterable value; A value of type string/);
   fails('[for x in null : x]', /Iteration over null value/);
   same('[for var in [1] : var]', [1]);
@@ -238,7 +238,7 @@ test('a for expression may span lines', () => {
   same('{\n  for x in var.list :\n  x => 1\n}', { a: 1, b: 1, c: 1 });
 });
 
-test('object keys are words, text or expressions', () => {
+test('object keys are identifiers, strings or expressions', () => {
   same('{ a = 1, "b c" = 2, (var.name) = 3, "${var.name}-x" = 4, 5 = 6 }', {
     '5': 6,
     a: 1,
@@ -253,7 +253,7 @@ test('object keys are words, text or expressions', () => {
   fails('{ ([1]) = 1 }', /Incorrect key type/);
 });
 
-test('keys that mean something to JavaScript are keys like any other', () => {
+test('keys that are special in JavaScript are treated as ordinary keys', () => {
   const value = evaluateText('{ __proto__ = 1, constructor = 2, toString = 3 }') as Record<string, unknown>;
   assert.deepEqual(Object.keys(value), ['__proto__', 'constructor', 'toString']);
   same('{ a = 1 }.a', 1);

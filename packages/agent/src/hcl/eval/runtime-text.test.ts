@@ -15,7 +15,7 @@ function fails(expression: string, pattern: RegExp): void {
   assert.throws(() => evaluateText(expression, options), pattern, expression);
 }
 
-test('names that nothing defines stay as they were written', () => {
+test('undefined names are preserved as written', () => {
   same('"${node.class}"', '${node.class}');
   same('"${attr.kernel.name}"', '${attr.kernel.name}');
   same('"${meta.x}"', '${meta.x}');
@@ -30,13 +30,13 @@ test('names that nothing defines stay as they were written', () => {
   same('"http://${NOMAD_ADDR_web}/"', 'http://${NOMAD_ADDR_web}/');
 });
 
-test('a bare name is kept, too', () => {
+test('a bare undefined name is also preserved', () => {
   same('node.class', '${node.class}');
   same('[node.class, "x"]', ['${node.class}', 'x']);
   same('{ a = attr.x }', { a: '${attr.x}' });
 });
 
-test('known and unknown names mix', () => {
+test('defined and undefined names can be mixed', () => {
   same('"${var.key}-${node.class}"', 'rack-${node.class}');
   same('"%{ if true }${meta.x}%{ endif }"', '${meta.x}');
   same('[for i in [1, 2] : "${i}-${NOMAD_ALLOC_INDEX}"]', [
@@ -46,7 +46,7 @@ test('known and unknown names mix', () => {
   same('<<EOF\n${var.key} ${NOMAD_TASK_DIR}\nEOF', 'rack ${NOMAD_TASK_DIR}\n');
 });
 
-test('function arguments hold the text', () => {
+test('functions receive an undefined name as its interpolation string', () => {
   same('format("%s/x", NOMAD_TASK_DIR)', '${NOMAD_TASK_DIR}/x');
   same('join(",", [node.class, "a"])', '${node.class},a');
   same('base64encode(node.class)', Buffer.from('${node.class}').toString('base64'));
@@ -54,32 +54,32 @@ test('function arguments hold the text', () => {
   same('try(node.class, "x")', '${node.class}');
 });
 
-test('computed keys of unknown names are put into the text', () => {
+test('computed keys of undefined names are substituted into the preserved string', () => {
   same('"${meta[var.key]}"', '${meta["rack"]}');
   same('"${env[1]}"', '${env[1]}');
   same('"${meta["${var.key}_x"]}"', '${meta["rack_x"]}');
 });
 
-test('splats and further steps of unknown names stay text', () => {
+test('splats and further traversals of undefined names are preserved as strings', () => {
   same('"${node.list[*].id}"', '${node.list[*].id}');
   same('"${meta[var.key].more}"', '${meta[var.key].more}');
 });
 
-test('equality works on the text, as in the original', () => {
+test('equality compares the preserved string, as in Nomad', () => {
   same('node.class == "x"', false);
   same('node.class == "${node.class}"', true);
 });
 
-test('calculating with what is known at run time only says why it fails', () => {
+test('computing with a runtime-only value fails with an explanation', () => {
   fails('attr.cpu.numcores + 1', /\$\{attr\.cpu\.numcores\} is only known when the job runs/);
   fails('attr.x ? 1 : 2', /only known when the job runs/);
   fails('max(attr.cpu.numcores, 1)', /only known when the job runs/);
 });
 
-test('names that are defined are never kept', () => {
+test('defined names are never preserved as strings', () => {
   fails('var.missing', /does not have an attribute named "missing"/);
 });
 
-test('doubled markers give the same text as an unknown name', () => {
+test('an escaped interpolation produces the same string as an undefined name', () => {
   same('"$${node.class}"', '${node.class}');
 });

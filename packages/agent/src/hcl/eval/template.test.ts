@@ -24,7 +24,7 @@ function fails(expression: string, pattern: RegExp): void {
   assert.throws(() => evaluateText(expression, { variables }), pattern, expression);
 }
 
-test('interpolations become text within text', () => {
+test('interpolated values are converted to strings inside a template', () => {
   same('"${name}-${count}"', 'web-3');
   same('"a${1 + 1}b"', 'a2b');
   same('"${name}${name}"', 'webweb');
@@ -43,13 +43,13 @@ test('a lone interpolation keeps the type of its value', () => {
   same('"${"${count}"}"', 3);
 });
 
-test('only text, numbers and bools fit into text', () => {
+test('only strings, numbers and bools can be interpolated into a string', () => {
   fails('"x${list}"', /Invalid template interpolation value; .*type tuple/);
   fails('"x${map}"', /type object/);
   fails('"x${nothing}"', /The expression result is null/);
 });
 
-test('doubled markers stand for themselves', () => {
+test('escaped template markers are literal', () => {
   same('"$${name}"', '${name}');
   same('"%%{if}"', '%{if}');
   same('"$$${name}"', '$${name}');
@@ -58,7 +58,7 @@ test('doubled markers stand for themselves', () => {
   same('"a$"', 'a$');
 });
 
-test('directives choose and repeat', () => {
+test('if and for directives select and repeat text', () => {
   same('"%{ if count > 2 }many%{ else }few%{ endif }"', 'many');
   same('"%{ if count > 5 }many%{ else }few%{ endif }"', 'few');
   same('"%{ if false }x%{ endif }"', '');
@@ -68,7 +68,7 @@ test('directives choose and repeat', () => {
   same('"%{ for a in list }%{ for b in list }${a}${b} %{ endfor }%{ endfor }"', 'aa ab ba bb ');
 });
 
-test('directives that do not fit together are reported', () => {
+test('mismatched directives are reported', () => {
   fails('"%{ if true }x"', /Unterminated template directive; .* %\{ endif \}/);
   fails('"%{ for x in list }x"', /%\{ endfor \}/);
   fails('"x%{ endif }"', /Unexpected endif directive/);
@@ -82,7 +82,7 @@ test('directives that do not fit together are reported', () => {
   fails('"%{ if "q" }%{ endif }"', /must be of type bool/);
 });
 
-test('strip markers take the white space beside them', () => {
+test('strip markers remove adjacent whitespace', () => {
   same('"a  ${~ name ~}  b"', 'awebb');
   same('"a  ${~ name }  b"', 'aweb  b');
   same('"a  ${name ~}  b"', 'a  webb');
@@ -103,7 +103,7 @@ test('the closing marker of a heredoc may be indented', () => {
   same('<<EOF\n  x\n    EOF', '  x\n');
 });
 
-test('a dash takes away the common indentation', () => {
+test('an indented heredoc strips the common indentation', () => {
   same('<<-EOF\n    one\n      two\n    three\n  EOF', 'one\n  two\nthree\n');
   same('<<-EOF\n    one\n\n    two\n    EOF', 'one\n\ntwo\n');
   same('<<-EOF\n\t\tone\n\t\ttwo\n\tEOF', 'one\ntwo\n');
@@ -128,7 +128,7 @@ test('Windows line endings work', () => {
   same('<<EOF\r\none\r\nEOF\r\n', 'one\r\n');
 });
 
-test('mistakes in templates point at their place', () => {
+test('template errors report their position', () => {
   fails('"${}"', /1,8-9: Invalid expression/);
   fails('"${name"', /Extra characters|Unclosed|Unterminated/);
   fails('"${name name}"', /1,13-17: Extra characters after interpolation expression/);

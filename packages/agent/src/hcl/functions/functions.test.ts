@@ -501,7 +501,7 @@ const files: FileAccess = {
   expandHome: (path) => path.replace('~', '/home/u'),
 };
 
-test('file functions go through the given access', () => {
+test('file functions use the provided file access', () => {
   assert.equal(evaluateText('file("text")', { files }), 'héllo');
   assert.equal(evaluateText('filebase64("binary")', { files }), '/0E=');
   assert.equal(evaluateText('fileexists("text")', { files }), true);
@@ -516,7 +516,7 @@ test('file functions go through the given access', () => {
   );
 });
 
-test('without an access, file functions say so', () => {
+test('file functions report an error when no file access is provided', () => {
   for (const call of [
     'file("x")',
     'filebase64("x")',
@@ -529,7 +529,7 @@ test('without an access, file functions say so', () => {
   }
 });
 
-test('bcrypt hashes with the cost asked for', () => {
+test('bcrypt hashes with the requested cost', () => {
   const hash = evaluateText('bcrypt("secret", 4)');
   assert.match(String(hash), /^\$2a\$04\$[./A-Za-z0-9]{53}$/);
   assert.throws(() => evaluateText('bcrypt("secret", 3)'), /cost must be a whole number/);
@@ -537,7 +537,7 @@ test('bcrypt hashes with the cost asked for', () => {
   assert.throws(() => evaluateText(`bcrypt("${'x'.repeat(73)}", 4)`), /72 bytes/);
 });
 
-test('rsadecrypt opens what was encrypted for its key', () => {
+test('rsadecrypt decrypts data that was encrypted for its key', () => {
   const { privateKey, publicKey } = generateKeyPairSync('rsa', { modulusLength: 1024 });
   const pem = privateKey.export({ type: 'pkcs1', format: 'pem' }).toString();
   const sealed = publicEncrypt(
@@ -549,7 +549,7 @@ test('rsadecrypt opens what was encrypted for its key', () => {
   assert.throws(() => evaluateText(`rsadecrypt("${sealed}", "no key")`), /not a PEM key/);
 });
 
-test('uuidv4 comes from the given randomness', () => {
+test('uuidv4 uses the provided random source', () => {
   assert.match(
     String(evaluateText('uuidv4()')),
     /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/,

@@ -27,7 +27,7 @@ function plain(node: JsonNode): unknown {
   }
 }
 
-test('every document gives what JavaScript reads in it', () => {
+test('every document parses to the same value as with JSON.parse', () => {
   fc.assert(
     fc.property(fc.json(), (text) => {
       assert.deepEqual(plain(parse(text)), JSON.parse(text));
@@ -35,7 +35,7 @@ test('every document gives what JavaScript reads in it', () => {
   );
 });
 
-test('what JavaScript refuses is refused with a place', () => {
+test('input that JSON.parse rejects is rejected with a position', () => {
   fc.assert(
     fc.property(
       fc.json(),
@@ -60,7 +60,7 @@ test('what JavaScript refuses is refused with a place', () => {
   );
 });
 
-test('places are those of the text', () => {
+test('node ranges match the source text', () => {
   const node = parse('{ "a": [1, "b\\n"] }');
   assert.equal(node.kind, 'object');
   if (node.kind !== 'object') return;
@@ -69,12 +69,12 @@ test('places are those of the text', () => {
   assert.equal(member?.value.range.text, '[1, "b\\n"]');
 });
 
-test('repeated keys are all there, in order', () => {
+test('duplicate keys are all kept, in order', () => {
   const node = parse('{"a": 1, "b": 2, "a": 3}');
   assert.deepEqual(node.kind === 'object' ? node.members.map((each) => each.name) : [], ['a', 'b', 'a']);
 });
 
-test('numbers follow the letter of the standard', () => {
+test('numbers strictly follow the JSON grammar', () => {
   for (const text of ['01', '+1', '1.', '.5', '0x1', '1e', 'NaN', '-']) {
     assert.throws(() => parse(text), HclError, text);
   }

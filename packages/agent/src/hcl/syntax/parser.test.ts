@@ -52,7 +52,7 @@ function show(node: Expression): string {
   }
 }
 
-test('punctuation is cut as long as possible', () => {
+test('punctuation is tokenized by longest match', () => {
   assert.deepEqual(tokens('== => = != ! <= < >= > && || ... . ~}'), [
     '==',
     '=>',
@@ -90,7 +90,7 @@ test('punctuation is cut as long as possible', () => {
   assert.deepEqual(tokens("& | ~ ' ` @ ;"), ['bad', 'bad', 'bad', 'bad', 'bad', 'bad', 'bad']);
 });
 
-test('names hold dashes and letters of any alphabet', () => {
+test('identifiers may contain dashes and Unicode letters', () => {
   assert.deepEqual(tokens('a-b_c1 ñandú _x 日本'), ['name', 'name', 'name', 'name']);
   assert.equal(isName('a-b'), true);
   assert.equal(isName('1a'), false);
@@ -99,7 +99,7 @@ test('names hold dashes and letters of any alphabet', () => {
   assert.equal(isName(' a'), false);
 });
 
-test('numbers end where they can', () => {
+test('a number token ends at its longest valid prefix', () => {
   assert.deepEqual(tokens('1 1.5 1e5 1.5E-3 2.x 1e'), [
     'number',
     'number',
@@ -113,18 +113,18 @@ test('numbers end where they can', () => {
   ]);
 });
 
-test('a lone carriage return ends no line', () => {
+test('a lone carriage return does not end a line', () => {
   assert.deepEqual(tokens('a\rb\r\nc'), ['name', 'bad', 'name', 'newline', 'name']);
 });
 
-test('comments of all kinds are blanks; the line end after them counts', () => {
+test('all comment styles count as whitespace, and the newline after them is significant', () => {
   assert.deepEqual(tokens('a # x\nb // y\n/* z\n */ c'), ['name', 'newline', 'name', 'newline', 'name']);
   assert.deepEqual(tokens('a # x\nb', true), ['name', 'name']);
   assert.deepEqual(tokens('a # x\r\nb'), ['name', 'newline', 'name']);
   assert.deepEqual(tokens('a /* x').slice(0, 2), ['name', 'open-comment']);
 });
 
-test('operators bind as in the specification', () => {
+test('operator precedence follows the specification', () => {
   const cases: readonly (readonly [string, string])[] = [
     ['a || b && c', '(a || (b && c))'],
     ['a && b == c', '(a && (b == c))'],
@@ -141,13 +141,13 @@ test('operators bind as in the specification', () => {
   for (const [text, expected] of cases) assert.equal(show(expression(text)), expected, text);
 });
 
-test('a single expression may span lines and must be all there is', () => {
+test('a standalone expression may span lines and must consume the whole input', () => {
   assert.equal(show(expression('\n 1 +\n 2\n')), '(1 + 2)');
   assert.throws(() => expression('1 2'), /Extra characters after expression/);
   assert.throws(() => expression(''), /Invalid expression/);
 });
 
-test('every node knows its place', () => {
+test('every node records its source range', () => {
   const node = expression('alpha + beta.gamma["d"]');
   assert.equal(node.kind, 'binary');
   if (node.kind !== 'binary') return;
@@ -158,7 +158,7 @@ test('every node knows its place', () => {
   );
 });
 
-test('a file is arguments and blocks with labels of both kinds', () => {
+test('a file consists of arguments and blocks with quoted or unquoted labels', () => {
   const diagnostics = new Diagnostics();
   const text = '# c\na = 1\nblock "one" two {\n  b = 2 // x\n  inner {}\n}\n\nblock { c = 3 }';
   const body = parseNative(new Source('f', text), { diagnostics });
@@ -185,7 +185,7 @@ test('an empty file is an empty body', () => {
   }
 });
 
-test('a byte order mark is no part of the text, but of the byte offsets', () => {
+test('a byte order mark is excluded from the text but counted in byte offsets', () => {
   const diagnostics = new Diagnostics();
   const file = parseHcl({ name: 'f', text: Buffer.from('\u{feff}a = 1\n') }, { diagnostics });
   assert.deepEqual(diagnostics.list, []);
@@ -193,7 +193,7 @@ test('a byte order mark is no part of the text, but of the byte offsets', () => 
   assert.deepEqual(file.source.position(0), { byte: 3, line: 1, column: 1 });
 });
 
-test('text that is no UTF-8 is refused', () => {
+test('invalid UTF-8 is rejected', () => {
   const diagnostics = new Diagnostics();
   parseHcl({ name: 'f', text: Uint8Array.of(0x61, 0xff) }, { diagnostics });
   parseHcl({ name: 'f', text: 'a = "\ud800"' }, { diagnostics });
@@ -203,7 +203,7 @@ test('text that is no UTF-8 is refused', () => {
   );
 });
 
-test('a file that is too large is refused before it is read', () => {
+test('an oversized file is rejected before it is parsed', () => {
   const diagnostics = new Diagnostics();
   parseHcl({ name: 'f', text: 'a = 1' }, { diagnostics, limits: { ...defaultLimits, sourceBytes: 4 } });
   assert.deepEqual(diagnostics.list.map(formatHeadline), [
@@ -212,14 +212,14 @@ test('a file that is too large is refused before it is read', () => {
   assert.equal(diagnostics.limitReached, true);
 });
 
-test('the syntax is found by content', () => {
+test('the syntax is detected from the content', () => {
   assert.equal(looksLikeJson(' \n{"a": 1}'), true);
   assert.equal(looksLikeJson('[{}]'), true);
   assert.equal(looksLikeJson('a = {}'), false);
   assert.equal(looksLikeJson(''), false);
 });
 
-test('HCL1 reads what old files hold', () => {
+test('HCL1 mode parses legacy syntax', () => {
   const diagnostics = new Diagnostics();
   const text =
     '"a" = 1, b = "${not.a.template} %{x}"\nmap { "k.x" = 1, z = 2 }\no = { a = 1 b = 2 }\na = 3\n';
@@ -240,7 +240,7 @@ test('HCL1 reads what old files hold', () => {
   );
 });
 
-test('after a mistake, reading goes on with the next item', () => {
+test('parsing resumes at the next item after an error', () => {
   assert.deepEqual(
     headlines('a = [1, {\n x = (2\n}\n]\nb = = 2\nc {\n d = $\n}\ne = "x\nf = 1\n').map(
       (each) => each.split(';')[0],
@@ -254,7 +254,7 @@ test('after a mistake, reading goes on with the next item', () => {
   );
 });
 
-test('a file of nothing but mistakes ends after a bounded number of messages', () => {
+test('a file full of errors produces a bounded number of diagnostics', () => {
   const found = headlines('= 1\n'.repeat(5000));
   assert.ok(found.length <= 50);
 });
@@ -297,7 +297,7 @@ test('references are found at any depth', () => {
   assert.deepEqual(names('(f(a)).b'), ['a']);
 });
 
-test('whole numbers of any literal form', () => {
+test('leading zeros and trailing commas are accepted, and an out-of-range number literal is rejected', () => {
   assert.equal(evaluateText('007'), 7);
   assert.throws(() => evaluateText('1e999'), /Invalid number literal/);
   assert.deepEqual(plain(evaluateText('[1,]')), [1]);

@@ -39,7 +39,7 @@ function converted(value: Value, type: string): unknown {
   return plain(convert(value, typeOf(type), free));
 }
 
-test('numbers become text without an exponent', () => {
+test('numbers convert to strings without an exponent', () => {
   const cases: readonly (readonly [number, string])[] = [
     [0, '0'],
     [-0, '0'],
@@ -53,7 +53,7 @@ test('numbers become text without an exponent', () => {
   for (const [value, text] of cases) assert.equal(formatNumber(value), text);
 });
 
-test('text becomes a number when it is one', () => {
+test('a numeric string converts to a number', () => {
   for (const text of ['1', '-1', '+1', '1.5', '.5', '5.', '1e3', '1E-3'])
     assert.equal(parseNumber(text), Number(text));
   for (const text of ['', ' 1', '1 ', '0x10', 'Infinity', 'NaN', '1e999', '1_000', 'one', '1'.repeat(2000)]) {
@@ -61,7 +61,7 @@ test('text becomes a number when it is one', () => {
   }
 });
 
-test('printing and reading a number gives the number', () => {
+test('a number round-trips through printing and parsing', () => {
   fc.assert(
     fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (value) => {
       assert.equal(
@@ -85,7 +85,7 @@ test('every digit of a number is kept', () => {
   );
 });
 
-test('calculations are those of decimal numbers', () => {
+test('calculations use decimal arithmetic', () => {
   const result = (a: string, operator: '+' | '-' | '*' | '/' | '%', b: string): string =>
     formatNumber(calculate(operator, parseNumber(a) ?? 0, parseNumber(b) ?? 0) ?? 0);
   assert.equal(result('0.1', '+', '0.2'), '0.3');
@@ -99,7 +99,7 @@ test('calculations are those of decimal numbers', () => {
   assert.equal(Object.is(calculate('-', 0, 0), 0), true);
 });
 
-test('one number has one form, so equal numbers are equal values', () => {
+test('numbers have a canonical form, so equal numbers are equal values', () => {
   const long = parseNumber('812345678901234567') ?? 0;
   assert.equal(parseNumber('8.123456789012346e17'), 812345678901234600);
   assert.equal(equalValues(long, parseNumber('812345678901234567.0') ?? 0, free), true);
@@ -107,7 +107,7 @@ test('one number has one form, so equal numbers are equal values', () => {
   assert.equal(typeName(long), 'number');
 });
 
-test('primitive values convert as in the original', () => {
+test('primitive values convert as in Nomad', () => {
   assert.equal(converted(5, 'string'), '5');
   assert.equal(converted(true, 'string'), 'true');
   assert.equal(converted('5', 'number'), 5);
@@ -118,7 +118,7 @@ test('primitive values convert as in the original', () => {
   assert.deepEqual(converted([1, 'a'], 'any'), [1, 'a']);
 });
 
-test('what does not convert names what is required', () => {
+test('a failed conversion reports the required type', () => {
   const cases: readonly (readonly [Value, string, RegExp])[] = [
     ['x', 'number', /^a number is required$/],
     [true, 'number', /^a number is required$/],
@@ -161,7 +161,7 @@ test('collections convert element by element', () => {
   );
 });
 
-test('objects drop what they do not name and fill what is optional', () => {
+test('object conversion drops undeclared attributes and fills in optional ones', () => {
   const type =
     'object({ a = string, b = optional(number), c = optional(list(string), ["x"]), d = optional(object({ e = optional(bool, true) }), {}) })';
   const value = makeObject([
@@ -199,7 +199,7 @@ test('type expressions print as they are written', () => {
   assert.equal(printType(typeOf('"map"')), 'map(any)');
 });
 
-test('type expressions that mean nothing are refused', () => {
+test('invalid type expressions are rejected', () => {
   const cases: readonly (readonly [string, RegExp])[] = [
     ['strng', /"strng" is not a valid type specification/],
     ['list', /requires one argument specifying the element type/],
@@ -229,13 +229,13 @@ test('defaults of optional attributes may be any constant', () => {
   assert.deepEqual(plain(convert(makeObject([]), type, free)), { a: { b: [-1, false, 'x', null, 2] } });
 });
 
-test('articles fit', () => {
+test('type descriptions use the correct indefinite article', () => {
   assert.equal(describeTypeWithArticle({ kind: 'string' }), 'a string');
   assert.equal(describeTypeWithArticle({ kind: 'any' }), 'any type');
   assert.equal(describeTypeWithArticle(typeOf('object({})')), 'an object');
 });
 
-test('sets are sorted and hold each value once', () => {
+test('sets are sorted and deduplicated', () => {
   const set = makeSet([3, 1, 3, 2], free);
   assert.deepEqual([...set], [1, 2, 3]);
   assert.equal(isSet(set), true);
@@ -244,7 +244,7 @@ test('sets are sorted and hold each value once', () => {
   assert.deepEqual([...makeSet([[2], [1], [2]], free)], [[1], [2]]);
 });
 
-test('keys are in the order of their bytes', () => {
+test('keys are sorted in byte order', () => {
   assert.deepEqual(
     sortedKeys(
       makeObject([
@@ -274,7 +274,7 @@ const anyValue: fc.Arbitrary<Value> = fc.letrec<{ value: Value }>((tie) => ({
   ),
 })).value;
 
-test('canonical text is the same exactly for equal values', () => {
+test('canonical strings are equal if and only if the values are equal', () => {
   fc.assert(
     fc.property(anyValue, anyValue, (a, b) => {
       assert.equal(equalValues(a, a, free), true);
@@ -283,7 +283,7 @@ test('canonical text is the same exactly for equal values', () => {
   );
 });
 
-test('the order of text is the order of its bytes', () => {
+test('strings are compared in byte order', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), fc.string({ unit: 'grapheme' }), (a, b) => {
       assert.equal(Math.sign(compareText(a, b)), Math.sign(Buffer.compare(Buffer.from(a), Buffer.from(b))));
@@ -291,7 +291,7 @@ test('the order of text is the order of its bytes', () => {
   );
 });
 
-test('text is composed and well formed', () => {
+test('strings are normalized to well-formed NFC', () => {
   assert.equal(normalizeNfc('plain'), 'plain');
   assert.equal(normalizeNfc('e\u0301'), '\u00e9');
   assert.equal(normalizeNfc('\u212b'), '\u00c5');
@@ -304,7 +304,7 @@ test('types have names', () => {
   assert.deepEqual(values.map(typeName), ['null', 'bool', 'number', 'string', 'tuple', 'set', 'object']);
 });
 
-test('two results find a common type or none', () => {
+test('two values are unified to a common type if one exists', () => {
   assert.deepEqual(unifyPair(1, 'a', free), { a: '1', b: 'a' });
   assert.deepEqual(unifyPair(null, 5, free), { a: null, b: 5 });
   assert.deepEqual(unifyPair([], ['a'], free), { a: [], b: ['a'] });

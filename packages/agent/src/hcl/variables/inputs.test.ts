@@ -26,7 +26,7 @@ function good(text: string, sources: VariableSources, expected: unknown): void {
 
 const declared = 'variable "x" {\n  type    = string\n  default = "d"\n}\nresult = var.x\n';
 
-test('sources win in the order default, environment, file, flag', () => {
+test('precedence increases in the order default, environment, file, flag', () => {
   const environment = { NOMAD_VAR_x: 'env' };
   const files = [{ name: 'a.hcl', text: 'x = "file"' }];
   good(declared, {}, 'd');
@@ -37,13 +37,13 @@ test('sources win in the order default, environment, file, flag', () => {
   good(declared, { files: [...files, { name: 'b.json', text: '{"x": "later"}' }] }, 'later');
 });
 
-test('text of flags and environment is taken as it is for strings', () => {
+test('flag and environment values are used literally for string variables', () => {
   good(declared, { flags: ['x=a=b ["c"] ${d}'] }, 'a=b ["c"] ${d}');
   good('variable "x" {}\nresult = var.x\n', { flags: ['x=[1]'] }, '[1]');
   good('variable "x" {\n type = number\n}\nresult = var.x + 1\n', { flags: ['x=4'] }, 5);
 });
 
-test('text is an expression for other types', () => {
+test('flag and environment values are parsed as expressions for other types', () => {
   const list = 'variable "x" {\n type = list(string)\n}\nresult = var.x\n';
   good(list, { flags: ['x=["a", "b"]'] }, ['a', 'b']);
   good(list, { environment: { NOMAD_VAR_x: '["a"]' } }, ['a']);
@@ -65,13 +65,13 @@ test('values are converted to the type of the variable', () => {
   ]);
 });
 
-test('a variable without a value is unset', () => {
+test('a variable without a value is reported as unset', () => {
   assert.deepEqual(run('variable "x" {}\nresult = var.x\n').reported, [
     'test.hcl:1,1-13: Unset variable "x"; A used variable must be set or have a default value: set it with -var \'x=…\', in a file given with -var-file, or in the environment as NOMAD_VAR_x.',
   ]);
 });
 
-test('null is a default', () => {
+test('null is a valid default', () => {
   good('variable "x" {\n type = string\n default = null\n}\nresult = var.x == null\n', {}, true);
 });
 
@@ -79,7 +79,7 @@ test('the short form declares variables of any type', () => {
   good('variables {\n  a = 1\n  b = ["x"]\n}\nresult = [var.a, var.b]\n', { flags: ['a=z'] }, ['z', ['x']]);
 });
 
-test('declarations are checked', () => {
+test('variable declarations are validated', () => {
   const cases: readonly (readonly [string, RegExp])[] = [
     [
       'variable "x" {\n default = 1\n}\nvariable "x" {\n default = 2\n}\n',
@@ -100,7 +100,7 @@ test('declarations are checked', () => {
   for (const [text, pattern] of cases) assert.match(run(text).reported.join('\n'), pattern, text);
 });
 
-test('a wrong default is not reported as unset, too', () => {
+test('an invalid default is not also reported as unset', () => {
   assert.equal(run('variable "x" {\n type = number\n default = "q"\n}\nresult = 1\n').reported.length, 1);
 });
 
@@ -114,7 +114,7 @@ const validated = `variable "x" {
 result = var.x
 `;
 
-test('validation accepts and refuses', () => {
+test('validation rules accept valid values and reject invalid ones', () => {
   good(validated, {}, 5);
   good(validated, { flags: ['x=4'] }, '4');
   assert.deepEqual(run(validated, { flags: ['x=2'] }).reported, [
@@ -139,7 +139,7 @@ test('validation rules themselves are checked', () => {
   );
 });
 
-test('files and flags may set only what is declared', () => {
+test('files and flags may set only declared variables', () => {
   const files = [{ name: 'v.hcl', text: 'y = 1\n' }];
   assert.match(
     run(declared, { files }).reported.join(),
@@ -159,11 +159,11 @@ test('files and flags may set only what is declared', () => {
   assert.match(run(declared, { flags: ['=x'] }).reported.join(), /not correctly specified/);
 });
 
-test('the environment may hold variables of other files', () => {
+test('undeclared variables in the environment are ignored', () => {
   good(declared, { environment: { NOMAD_VAR_other: '1', NOMAD_VAR_x: undefined, PATH: '/bin' } }, 'd');
 });
 
-test('variable files are constants', () => {
+test('variable files may contain only constants', () => {
   assert.match(
     run(declared, { files: [{ name: 'v.hcl', text: 'x = upper("a")' }] }).reported.join(),
     /no function named "upper"/,
@@ -188,7 +188,7 @@ test('local values refer to each other in any order', () => {
   );
 });
 
-test('local values in a circle are reported as such', () => {
+test('a cycle of local values is reported', () => {
   assert.match(
     run('locals {\n a = local.b\n b = local.c\n c = local.a\n}\n').reported.join(),
     /Circular reference; .*local\.a -> local\.b -> local\.c -> local\.a/,
@@ -196,18 +196,18 @@ test('local values in a circle are reported as such', () => {
   assert.match(run('locals {\n a = local.a\n}\n').reported.join(), /local\.a -> local\.a/);
 });
 
-test('one broken local value is one message', () => {
+test('an invalid local value produces one error, even if others depend on it', () => {
   assert.equal(run('locals {\n a = nothing\n b = local.a\n c = local.b\n}\n').reported.length, 1);
 });
 
-test('local values have one definition', () => {
+test('a local value can be defined only once', () => {
   assert.match(
     run('locals {\n a = 1\n}\nlocals {\n a = 2\n}\n').reported.join(),
     /Duplicate value in local; Duplicate a definition found/,
   );
 });
 
-test('an unknown variable or local value is named with the nearest', () => {
+test('an unknown variable or local value is reported with the closest match', () => {
   assert.match(run(`${declared.replace('var.x', 'var.y')}`).reported.join(), /no.* attribute named "y"/);
   assert.match(run('locals {\n name = 1\n}\nresult = local.nmae\n').reported.join(), /Did you mean "name"/);
 });

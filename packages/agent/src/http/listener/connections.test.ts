@@ -33,7 +33,7 @@ class FakeSocket extends EventEmitter {
 
 const dependencies = { metrics: nullMetrics };
 
-test('each address has its own count, and a closed connection frees its place', () => {
+test('connections are counted per address, and closing one frees its slot', () => {
   const connections = new Connections(1, dependencies);
   const first = new FakeSocket();
   assert.equal(connections.admit(first.real), true);
@@ -51,7 +51,7 @@ test('0 means no limit', () => {
   for (let i = 0; i < 1_000; i++) assert.equal(connections.admit(new FakeSocket().real), true);
 });
 
-test('closing ends idle connections at once and busy ones after their answer', () => {
+test('closing ends idle connections immediately and busy ones after their response', () => {
   const connections = new Connections(0, dependencies);
   const idle = new FakeSocket();
   const busy = new FakeSocket();
@@ -68,7 +68,7 @@ test('closing ends idle connections at once and busy ones after their answer', (
   assert.equal(busy.destroyed, true);
 });
 
-test('one that still shakes hands ends with the others, but what encrypts it does not end with it', () => {
+test('closing ends a connection that is still handshaking, but not the socket under a busy TLS connection', () => {
   const connections = new Connections(0, dependencies);
   const [waiting, raw, encrypted] = [new FakeSocket(), new FakeSocket(), new FakeSocket()];
   connections.admit(waiting.real);
@@ -81,7 +81,7 @@ test('one that still shakes hands ends with the others, but what encrypts it doe
   assert.equal(encrypted.destroyed, true);
 });
 
-test('a retired connection ends at once when idle, and after its answer when busy', () => {
+test('a retired connection closes immediately when idle, and after its response when busy', () => {
   const connections = new Connections(0, dependencies);
   const [idle, busy, other] = [new FakeSocket(), new FakeSocket(), new FakeSocket()];
   for (const socket of [idle, busy, other]) {
@@ -98,7 +98,7 @@ test('a retired connection ends at once when idle, and after its answer when bus
   assert.deepEqual([busy.destroyed, other.destroyed], [true, false]);
 });
 
-test('a retired connection that was just opened gets its first request, and no second', () => {
+test('a newly opened connection that is retired serves only its first request', () => {
   const connections = new Connections(0, dependencies);
   const socket = new FakeSocket();
   connections.admit(socket.real);

@@ -18,7 +18,7 @@ const source = (Task: string, ...pieces: readonly (string | Error)[]) => ({
     })(),
 });
 
-test('what was written before comes by its times; lines without one stay with those before them', async () => {
+test('existing lines are merged by timestamp, and a line without one stays with the preceding line', async () => {
   const log = new JobLog(systemClock);
   void log.add(source('a', '2026-01-01T00:00:01Z one\n  at x\n', '2026-01-01T00:00:03Z three\n'));
   void log.add(source('b', '{"time":"2026-01-01T00:00:02Z","msg":"two"}\n'));
@@ -37,7 +37,7 @@ test('what was written before comes by its times; lines without one stay with th
   );
 });
 
-test('lines are put together from pieces, whatever was cut', () => {
+test('lines are reassembled from chunks, wherever the chunks are split', () => {
   const lines = new LineSplitter();
   const bytes = Buffer.from('grün\r\nblau');
   assert.deepEqual(
@@ -48,7 +48,7 @@ test('lines are put together from pieces, whatever was cut', () => {
   assert.equal(lines.push(Buffer.alloc(maxLineLength + 5, 'x')).length, 1, 'one that never ends is cut');
 });
 
-test('times that lines begin with, or name', () => {
+test('timestamps are parsed from the start of a line or from a time field', () => {
   const ms = Date.parse('2026-01-02T03:04:05Z');
   for (const line of [
     '2026-01-02T03:04:05Z x',

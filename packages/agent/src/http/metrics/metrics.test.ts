@@ -46,13 +46,13 @@ test('the summary has the interval, sorted series and the added label', () => {
   assert.equal(summary.Samples?.[0]?.Mean, 2.5);
 });
 
-test('one value has no deviation', () => {
+test('a single sample has no standard deviation', () => {
   const metrics = new MetricsRegistry({ nowMs: () => 0 });
   metrics.sample('a', 0.1);
   assert.equal(metricsSummary(metrics.interval(), {}).Samples?.[0]?.Stddev, 0);
 });
 
-test('Prometheus text has one head per family and safe names', () => {
+test('Prometheus output has one header per metric family and sanitized names', () => {
   const text = prometheusText(registry().totals(), { host: 'h1' });
   assert.equal(
     text,
@@ -76,13 +76,13 @@ nomad_plan_apply_count{host="h1"} 4
   );
 });
 
-test('a label value cannot break its line', () => {
+test('a label value cannot inject a line break', () => {
   const metrics = new MetricsRegistry({ nowMs: () => 0 });
   metrics.gauge('1a b=c/d', Number.POSITIVE_INFINITY, { 'x-y': 'q"\n\\' });
   assert.match(prometheusText(metrics.totals(), {}), /^_1a_b_c_d\{x_y="q\\"\\n\\\\"\} \+Inf$/m);
 });
 
-test('quantiles are those of the last seconds, right to a few percent', () => {
+test('quantiles cover the most recent seconds and are accurate to a few percent', () => {
   let nowMs = 0;
   const metrics = new MetricsRegistry({ nowMs: () => nowMs });
   for (let value = 1; value <= 1_000; value++) metrics.sample('x', value);
@@ -108,7 +108,7 @@ test('quantiles are those of the last seconds, right to a few percent', () => {
   assert.equal(metrics.totals().samples[0]?.count, 1_005);
 });
 
-test('a table is written as its gauges would be, in both formats, for whoever asks next as well', () => {
+test('a table is encoded like its individual gauges in both formats, also on repeated requests', () => {
   const jobs = ['web', 'a "b"\n\\', 'äpi'].map((job, i) => ({ labels: { job }, values: [i, 7] }));
   const empty = new MetricsRegistry({ nowMs: () => 0 }).interval();
   const lines = (text: string): string[] => text.split('\n').sort();
@@ -127,7 +127,7 @@ test('a table is written as its gauges would be, in both formats, for whoever as
       }
 });
 
-test('of a large table whose rows change, come and go, each version is written as it is', () => {
+test('a large table is encoded correctly as its rows are changed, added and removed', () => {
   const row = (job: number, value: number) => ({ labels: { job: `job-${job}` }, values: [value, job] });
   const rows = new Map(Array.from({ length: 400 }, (_, job) => [job, row(job, 0)]));
   const empty = new MetricsRegistry({ nowMs: () => 0 }).interval();

@@ -18,7 +18,7 @@ const whole: RequestSpec = { kind: 'json', schema: Thing };
 const sparse: RequestSpec = { kind: 'json', schema: Thing, sparse: true };
 const optional: RequestSpec = { kind: 'json', schema: Thing, optional: true };
 
-test('a body is put together from its pieces', async () => {
+test('a body is assembled from its chunks', async () => {
   const request = fakeRequest();
   const body = readBody(request, 100, new VirtualClock());
   request.write('ab');
@@ -27,7 +27,7 @@ test('a body is put together from its pieces', async () => {
   assert.equal((await body).toString(), 'abcd');
 });
 
-test('a body is refused as soon as it is larger than the limit', async () => {
+test('a body is rejected as soon as it exceeds the size limit', async () => {
   const request = fakeRequest();
   const clock = new VirtualClock();
   const body = readBody(request, 3, clock);
@@ -38,13 +38,13 @@ test('a body is refused as soon as it is larger than the limit', async () => {
   assert.equal(request.listenerCount('data'), 0);
 });
 
-test('what the head declares is enough to refuse', () => {
+test('a Content-Length over the limit is enough to reject a request', () => {
   checkDeclaredLength(fakeRequest({ 'content-length': '10' }), 10);
   assert.throws(() => checkDeclaredLength(fakeRequest({ 'content-length': '11' }), 10), { status: 413 });
   checkDeclaredLength(fakeRequest(), 0);
 });
 
-test('a body that does not come ends the wait', async () => {
+test('reading a body that never arrives times out', async () => {
   const clock = new VirtualClock();
   const body = readBody(fakeRequest(), 10, clock);
   const refused = assert.rejects(body, { code: 'timeout', status: 408 });
@@ -52,7 +52,7 @@ test('a body that does not come ends the wait', async () => {
   await refused;
 });
 
-test('a connection that breaks ends the wait', async () => {
+test('reading a body is canceled when the connection drops', async () => {
   const request = fakeRequest();
   const body = readBody(request, 10, new VirtualClock());
   request.write('ab');
@@ -60,7 +60,7 @@ test('a connection that breaks ends the wait', async () => {
   await assert.rejects(body, { code: 'canceled' });
 });
 
-test('a streamed body is passed on, up to its limit', async () => {
+test('a streamed body is forwarded up to its size limit', async () => {
   const request = fakeRequest();
   request.end(Buffer.alloc(10));
   let length = 0;
@@ -76,7 +76,7 @@ test('a streamed body is passed on, up to its limit', async () => {
   );
 });
 
-test('a streamed body that stops coming is given up', async () => {
+test('a streamed body that stalls is aborted', async () => {
   const clock = new VirtualClock();
   const request = fakeRequest();
   const read = assert.rejects(
@@ -90,19 +90,19 @@ test('a streamed body that stops coming is given up', async () => {
   await read;
 });
 
-test('JSON is decoded by the schema: keys of any case, unknown ones skipped', async () => {
+test('JSON is decoded by schema, with case-insensitive keys and unknown keys skipped', async () => {
   const bytes = Buffer.from('{"name":"a","COUNTS":[1],"other":{}}');
   assert.deepEqual(await decodeBody(whole, bytes), { Name: 'a', On: false, Counts: [1] });
   assert.deepEqual(await decodeBody(sparse, bytes), { Name: 'a', Counts: [1] });
 });
 
-test('an empty body is an error, unless the route can do without', async () => {
+test("an empty body is an error unless the route's body is optional", async () => {
   await assert.rejects(decodeBody(whole, Buffer.alloc(0)), { status: 400, message: 'Request body is empty' });
   assert.equal(await decodeBody(optional, Buffer.alloc(0)), undefined);
   assert.equal(await decodeBody(optional, Buffer.from('null')), undefined);
 });
 
-test('what is no JSON, no UTF-8 or of the wrong type is refused with the place', async () => {
+test('invalid JSON, invalid UTF-8 and wrong types are rejected with their location', async () => {
   const cases: [Buffer, RegExp][] = [
     [Buffer.from('{"Name":'), /^failed to decode request body: /],
     [Buffer.from([0x22, 0xc3, 0x28, 0x22]), /it is not valid UTF-8$/],
@@ -115,12 +115,12 @@ test('what is no JSON, no UTF-8 or of the wrong type is refused with the place',
     await assert.rejects(decodeBody(whole, bytes), { code: 'invalid', message });
 });
 
-test('null is an object without fields', async () => {
+test('null decodes as an empty object', async () => {
   assert.deepEqual(await decodeBody(whole, Buffer.from('null')), { Name: '', On: false, Counts: null });
   assert.deepEqual(await decodeBody(sparse, Buffer.from('null')), {});
 });
 
-test('a prototype cannot be sent', async () => {
+test('a __proto__ key does not cause prototype pollution', async () => {
   const decoded = (await decodeBody(
     whole,
     Buffer.from('{"__proto__":{"polluted":true},"Name":"a"}'),

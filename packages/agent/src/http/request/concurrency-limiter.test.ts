@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ConcurrencyLimiter } from './concurrency-limiter.ts';
 
-test('a class that is full refuses, the others go on', () => {
+test('a request class at its limit rejects requests without affecting other classes', () => {
   const gate = new ConcurrencyLimiter({ read: 2, write: 1, expensive: 1, stream: 1 });
   gate.enter('expensive');
   assert.throws(() => gate.enter('expensive'), {

@@ -8,7 +8,7 @@ import { checkHost } from './host.ts';
 const browser = { 'user-agent': 'Mozilla/5.0 (X11; Linux x86_64)' };
 const names = ['n1', 'nomad.example'];
 
-test('a browser may ask for addresses, localhost and the names of the agent', () => {
+test("a browser may use an IP address, localhost or one of the agent's names as the host", () => {
   for (const host of [
     '127.0.0.1:4646',
     '10.1.2.3',
@@ -23,7 +23,7 @@ test('a browser may ask for addresses, localhost and the names of the agent', ()
     checkHost({ host, ...browser }, names);
 });
 
-test('a browser that asks for another name is refused, however it shows itself', () => {
+test('a browser request for any other host is denied, whichever header identifies the browser', () => {
   const refused = { status: 403, message: /^this agent is not known as "evil\.example": use its address/ };
   for (const headers of [
     browser,
@@ -36,12 +36,12 @@ test('a browser that asks for another name is refused, however it shows itself',
     assert.throws(() => checkHost({ host, ...browser }, names), { code: 'denied' }, host);
 });
 
-test('programs may use any name', () => {
+test('non-browser clients may use any host name', () => {
   for (const agent of ['curl/8', 'Go-http-client/1.1', undefined])
     checkHost({ host: 'nomad.service.consul:4646', ...(agent ? { 'user-agent': agent } : {}) }, []);
 });
 
-test('a page that had its name led here reads nothing and changes nothing', async (t) => {
+test('a DNS rebinding page can neither read nor write', async (t) => {
   const { ask, rpc } = await testHttp(t, { options: { hostNames: ['nomad.example'] } });
   const headers = { host: 'evil.example:4646', ...browser };
   for (const line of ['GET /v1/jobs', 'GET /v1/agent/self', 'PUT /v1/system/gc'])

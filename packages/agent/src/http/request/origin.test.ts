@@ -8,12 +8,12 @@ import { checkOrigin } from './origin.ts';
 const register = routes.jobs.register as Route;
 const host = 'nomad.example:4646';
 
-test('programs send no origin and pass', () => {
+test('non-browser requests without an Origin header are allowed', () => {
   checkOrigin('PUT', { host }, register);
   checkOrigin('PUT', { host, origin: '' }, register);
 });
 
-test('the own page passes, also behind a proxy that changed the host', () => {
+test('same-origin requests are allowed, also behind a proxy that rewrites the host', () => {
   checkOrigin('PUT', { host, origin: `http://${host}` }, register);
   checkOrigin('PUT', { host, origin: `https://${host}`, 'sec-fetch-site': 'same-origin' }, register);
   checkOrigin(
@@ -23,7 +23,7 @@ test('the own page passes, also behind a proxy that changed the host', () => {
   );
 });
 
-test('a page of elsewhere may not change anything', () => {
+test('cross-origin writes are denied', () => {
   const refused = { status: 403, message: 'cross-origin requests may not make changes' };
   for (const origin of [
     'https://evil.example',
@@ -35,7 +35,7 @@ test('a page of elsewhere may not change anything', () => {
   assert.throws(() => checkOrigin('PUT', { host, 'sec-fetch-site': 'cross-site' }, register), refused);
 });
 
-test('what changes something is protected under GET as well; reading is free', () => {
+test('mutating routes are also protected for GET, and cross-origin reads are allowed', () => {
   const origin = 'https://evil.example';
   assert.throws(() => checkOrigin('GET', { host, origin }, routes.client.gc as Route), { status: 403 });
   assert.throws(() => checkOrigin('GET', { host, origin }, routes.client.allocRestart as Route), {

@@ -13,7 +13,7 @@ import { parseSearch, parseTarget, quoted } from './target.ts';
 const defaults = { region: 'eu', token: 't' };
 const search = (text: string): URLSearchParams => parseSearch(text);
 
-test('a target is split and decoded', () => {
+test('a request target is split and decoded', () => {
   assert.deepEqual(parseTarget('/v1/jobs?a=%20b'), { path: '/v1/jobs', search: 'a=%20b' });
   assert.deepEqual(parseTarget('/v1/job/a%2Fb%20c'), { path: '/v1/job/a/b c', search: '' });
   for (const bad of ['', '*', 'http://x/v1', '/%', '/%80'])
@@ -22,12 +22,12 @@ test('a target is split and decoded', () => {
   assert.equal(parseTarget('/v1/job/a%00%0A').path, '/v1/job/a\0\n');
 });
 
-test('what the user sent is cut before it is shown', () => {
+test('user input is truncated before it is displayed', () => {
   assert.equal(quoted('a"b'), '"a\\"b"');
   assert.equal(quoted('x'.repeat(500)).length, 103);
 });
 
-test('a query string holds only so many parameters', () => {
+test('the number of query parameters is limited', () => {
   assert.equal(search(Array(maxQueryParameters).fill('a=1').join('&')).size, maxQueryParameters);
   assert.throws(
     () =>
@@ -40,7 +40,7 @@ test('a query string holds only so many parameters', () => {
   );
 });
 
-test('parameters come in the declared types, with their defaults', () => {
+test('parameters are decoded to their declared types, with defaults', () => {
   assert.deepEqual(decodeParameters(routes.fs.logs.query, search('task=web&follow=T&offset=-3&type=')), {
     task: 'web',
     type: undefined,
@@ -60,11 +60,11 @@ test('parameters come in the declared types, with their defaults', () => {
   });
 });
 
-test('the first of several equal names counts', () => {
+test('the first value of a repeated parameter is used', () => {
   assert.equal(decodeParameters(routes.jobs.list.query, search('meta=true&meta=false'))['meta'], true);
 });
 
-test('numbers that are none are refused', () => {
+test('invalid numbers are rejected', () => {
   for (const bad of ['1.5', '0x1', '1e3', ' 1', '99999999999999999999', 'NaN', '-'])
     assert.throws(
       () => decodeParameters(routes.fs.readAt.query, search(`offset=${encodeURIComponent(bad)}`)),
@@ -74,7 +74,7 @@ test('numbers that are none are refused', () => {
   assert.throws(() => decodeParameters(routes.jobs.submission.query, search('version=-1')), /as a uint$/);
 });
 
-test('a time is larger than the numbers that are exact', () => {
+test('a timestamp parameter may exceed the safe integer range', () => {
   const { query } = routes.keyring.rotate;
   assert.equal(
     decodeParameters(query, search('publish_time=1797955685116567000'))['publish_time'],
@@ -84,7 +84,7 @@ test('a time is larger than the numbers that are exact', () => {
   assert.throws(() => decodeParameters(routes.jobs.submission.query, search('version=9007199254740993')));
 });
 
-test('options of a read', () => {
+test('read options are parsed from the query string', () => {
   const text =
     'region=us&namespace=*&index=12&wait=1m30s&stale=true&prefix=p&filter=f&per_page=4&next_token=n&reverse=true';
   assert.deepEqual(readOptions(search(text), defaults), {
@@ -103,7 +103,7 @@ test('options of a read', () => {
   });
 });
 
-test('options that are missing or empty', () => {
+test('missing or empty options get their defaults', () => {
   for (const text of ['', 'region=&namespace=&index=&wait=&prefix=&filter=&per_page=&next_token=&reverse=']) {
     const options = readOptions(search(text), defaults);
     assert.deepEqual([options.Region, options.Namespace, options.MinQueryIndex], ['eu', 'default', 0]);
@@ -111,14 +111,14 @@ test('options that are missing or empty', () => {
   }
 });
 
-test('stale may stand alone, reverse may not', () => {
+test('stale is enabled without a value, but reverse is not', () => {
   assert.equal(readOptions(search('stale'), defaults).AllowStale, true);
   assert.equal(readOptions(search('stale=false'), defaults).AllowStale, false);
   for (const text of ['reverse', 'reverse=1', 'reverse=TRUE'])
     assert.equal(readOptions(search(text), defaults).Reverse, false);
 });
 
-test('a negative wait is none, an enormous index is the largest', () => {
+test('a negative wait becomes zero, and an oversized index is clamped to the maximum', () => {
   assert.equal(readOptions(search('wait=-5s'), defaults).MaxQueryTime, 0);
   assert.equal(
     readOptions(search('index=18446744073709551615'), defaults).MinQueryIndex,
@@ -132,7 +132,7 @@ test('a negative wait is none, an enormous index is the largest', () => {
     assert.throws(() => readOptions(search(bad), defaults), /as an int32$/);
 });
 
-test('options of a write', () => {
+test('write options are parsed from the query string', () => {
   assert.deepEqual(writeOptions(search('idempotency_token=i&namespace=n'), defaults), {
     Region: 'eu',
     Namespace: 'n',
@@ -142,7 +142,7 @@ test('options of a write', () => {
   });
 });
 
-test('a token is trimmed; an empty one is none', () => {
+test('a token is trimmed, and an empty token counts as absent', () => {
   assert.equal(readToken({ 'x-nomad-token': ' a ' }), 'a');
   assert.equal(readToken({ 'x-nomad-token': '  ', authorization: 'BEARER b' }), 'b');
   assert.equal(readToken({ authorization: 'Bearer' }), '');

@@ -12,7 +12,7 @@ const make = (options: Partial<RateOptions> = {}): HttpRateLimiter =>
     { clock: new VirtualClock(), metrics: nullMetrics },
   );
 
-test('an address has one budget, whatever it asks; so has a network of version 6', () => {
+test('an address or IPv6 network has one rate limit across all request types', () => {
   for (const [one, other] of [
     ['192.0.2.1', '::ffff:192.0.2.1'],
     ['2001:db8:1:2::1', '2001:db8:1:2:ffff::9'],
@@ -27,7 +27,7 @@ test('an address has one budget, whatever it asks; so has a network of version 6
   }
 });
 
-test('this machine has no limit; a wrong token costs more than a call', () => {
+test('local requests are not rate limited, and an invalid token costs more than a normal request', () => {
   const rates = make({ perAddress: 10 });
   for (let i = 0; i < 1_000; i++) rates.ofAddress('127.0.0.1', 'expensive');
   rates.ofAddress('192.0.2.1', 'read');
@@ -38,7 +38,7 @@ test('this machine has no limit; a wrong token costs more than a call', () => {
   }, /too many requests from this address: try again in \d+ s/);
 });
 
-test('a token has its own budget; management tokens too, unless the configuration says otherwise', () => {
+test('each token has its own rate limit, including management tokens unless configured otherwise', () => {
   const spend = (rates: HttpRateLimiter, management: boolean): void => {
     for (let i = 0; i < 20; i++) rates.ofToken({ accessorId: 'a', management }, 'read');
   };

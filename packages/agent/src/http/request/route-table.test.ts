@@ -12,14 +12,14 @@ function find(method: HttpMethod, path: string): [string | undefined, Readonly<R
   return [match?.methods.get(method)?.route.name, match?.params ?? {}];
 }
 
-test('fixed paths', () => {
+test('static paths match their routes', () => {
   assert.deepEqual(find('GET', '/v1/jobs'), ['jobs.list', {}]);
   assert.deepEqual(find('POST', '/v1/jobs'), ['jobs.register', {}]);
   assert.deepEqual(find('PUT', '/v1/jobs/parse'), ['jobs.parse', {}]);
   assert.deepEqual(find('GET', '/v1/node/pools'), ['node-pools.list', {}]);
 });
 
-test('a parameter takes what stands between beginning and end', () => {
+test("a path parameter captures everything between the route's prefix and suffix", () => {
   assert.deepEqual(find('GET', '/v1/job/web'), ['jobs.get', { id: 'web' }]);
   assert.deepEqual(find('GET', '/v1/job/a/b'), ['jobs.get', { id: 'a/b' }]);
   assert.deepEqual(find('PUT', '/v1/job/a/b/plan'), ['jobs.plan', { id: 'a/b' }]);
@@ -27,7 +27,7 @@ test('a parameter takes what stands between beginning and end', () => {
   assert.deepEqual(find('PUT', '/v1/job/plan/plan'), ['jobs.plan', { id: 'plan' }]);
 });
 
-test('the longest beginning wins, then the longest end', () => {
+test('the longest prefix wins, then the longest suffix', () => {
   assert.deepEqual(find('GET', '/v1/node/pool/gpu'), ['node-pools.get', { name: 'gpu' }]);
   assert.deepEqual(find('GET', '/v1/node/pool/gpu/nodes'), ['node-pools.nodes', { name: 'gpu' }]);
   assert.deepEqual(find('GET', '/v1/node/pool'), ['nodes.get', { id: 'pool' }]);
@@ -35,7 +35,7 @@ test('the longest beginning wins, then the longest end', () => {
   assert.deepEqual(find('GET', '/v1/deployment/d1'), ['deployments.get', { id: 'd1' }]);
 });
 
-test('a path with two parameters: the second one is what follows the last slash', () => {
+test('in a path with two parameters, the second is the segment after the last slash', () => {
   const params = { name: 'api', id: '_nomad-task-1' };
   assert.deepEqual(find('DELETE', '/v1/service/api/_nomad-task-1'), ['services.delete', params]);
   assert.deepEqual(find('DELETE', '/v1/service/a/b/c'), ['services.delete', { name: 'a/b', id: 'c' }]);
@@ -43,7 +43,7 @@ test('a path with two parameters: the second one is what follows the last slash'
   assert.deepEqual(find('GET', '/v1/service/api/'), ['services.get', { name: 'api/' }]);
 });
 
-test('text between two parameters', () => {
+test('a route with a literal segment between two parameters is matched', () => {
   const params = { id: 'web', tag: 'v1' };
   assert.deepEqual(find('PUT', '/v1/job/web/versions/v1/tag'), ['jobs.tag', params]);
   assert.deepEqual(find('DELETE', '/v1/job/a/b/versions/v1/tag'), ['jobs.untag', { id: 'a/b', tag: 'v1' }]);
@@ -52,7 +52,7 @@ test('text between two parameters', () => {
   assert.deepEqual(find('PUT', '/v1/job/x/versions/a/b/tag'), ['jobs.update', { id: 'x/versions/a/b/tag' }]);
 });
 
-test('a path that only begins or ends like a route is none', () => {
+test('a path that matches only part of a route is not found', () => {
   for (const path of [
     '',
     '/',
@@ -67,15 +67,15 @@ test('a path that only begins or ends like a route is none', () => {
     assert.equal(table.find(path), undefined, path);
 });
 
-test('an action without an id is none', () => {
+test('an action path with an empty ID is not found', () => {
   assert.equal(table.find('/v1/job//scale'), undefined);
 });
 
-test('an action that is not there leaves the whole rest as the id', () => {
+test('an unknown action is treated as part of the ID', () => {
   assert.deepEqual(find('GET', '/v1/job/x/nope'), ['jobs.get', { id: 'x/nope' }]);
 });
 
-test('two routes cannot claim one method of one path', () => {
+test('two routes cannot register the same method and path', () => {
   const [route] = allRoutes as [Route];
   assert.throws(() => new RouteTable([{ route }, { route }]), /is declared twice/);
 });

@@ -16,14 +16,14 @@ import { type Body, encodeInSlices, type JsonStyle } from './json-text.ts';
 const encodeJson = (value: unknown, form: JsonStyle): string =>
   runToCompletion(encodeInSlices(value, form)).toString();
 
-test('JSON is printed as Go does: no escaped HTML, nanoseconds in full', () => {
+test('JSON is encoded as in Go, with no HTML escaping and full nanosecond precision', () => {
   assert.equal(encodeJson({ a: '<b> & c' }, 'plain'), '{"a":"<b> & c"}');
   assert.equal(encodeJson(1_700_000_000_000_000_000, 'plain'), '1700000000000000000');
   assert.equal(encodeJson({ a: [1] }, 'pretty'), '{\n    "a": [\n        1\n    ]\n}\n');
   assert.equal(encodeJson(undefined, 'plain'), 'null');
 });
 
-test('long lists are written in slices, with the same text', () => {
+test('long lists are encoded in slices with identical output', () => {
   const groups = (count: number): object[] =>
     Array.from({ length: count }, (_, i) => ({
       Name: `g"${i}`,
@@ -62,7 +62,7 @@ test('frozen elements of a long list are encoded once, others each time', () => 
   assert.deepEqual(JSON.parse(encodeJson(longer, 'plain')).at(-1), { id: 200, at: 202 });
 });
 
-test('times that nobody set are null where Nomad says so, and texts of users stay', () => {
+test('unset timestamps are encoded as null where Nomad does so, and user strings are unchanged', () => {
   const zero = '0001-01-01T00:00:00Z';
   const value = {
     StartedAt: zero,
@@ -78,7 +78,7 @@ test('times that nobody set are null where Nomad says so, and texts of users sta
   assert.equal(encodeJson(value, 'pretty'), `${JSON.stringify(wanted, null, 4)}\n`);
 });
 
-test('a shared object is encoded for the first two readers and kept for the others', () => {
+test('a shared object is encoded for the first two readers and cached for the rest', () => {
   const bodies = new EncodedBodies(new VirtualClock());
   const value = { a: 1 };
   const first = runToCompletion(bodies.encode(value, 'plain', true));
@@ -89,7 +89,7 @@ test('a shared object is encoded for the first two readers and kept for the othe
   assert.equal(bodies.bytes, second.length);
 });
 
-test('the pretty form is kept beside the plain one', () => {
+test('the pretty encoding is cached alongside the plain one', () => {
   const bodies = new EncodedBodies(new VirtualClock());
   const value = { a: 1 };
   for (let i = 0; i < 3; i++) {
@@ -98,7 +98,7 @@ test('the pretty form is kept beside the plain one', () => {
   }
 });
 
-test('what is not shared is never kept, even if it is the same object', () => {
+test('a response that is not shared is never cached, even if it is the same object', () => {
   const bodies = new EncodedBodies(new VirtualClock());
   const value = { a: 1 };
   for (let i = 0; i < 5; i++) {
@@ -108,7 +108,7 @@ test('what is not shared is never kept, even if it is the same object', () => {
   assert.equal(bodies.bytes, 0);
 });
 
-test('the least recently used goes when the limit is reached', () => {
+test('the least recently used entry is evicted when the cache is full', () => {
   const bodies = new EncodedBodies(new VirtualClock(), 25);
   const values = [{ n: 'aaa' }, { n: 'bbb' }, { n: 'ccc' }];
   const [a, b, c] = values as [object, object, object];
@@ -122,7 +122,7 @@ test('the least recently used goes when the limit is reached', () => {
   assert.ok(bodies.bytes <= 25);
 });
 
-test('what nobody reads any more goes', async () => {
+test('entries that are no longer read are evicted', async () => {
   const clock = new VirtualClock();
   const bodies = new EncodedBodies(clock);
   const value = { a: 1 };
@@ -137,14 +137,14 @@ test('what nobody reads any more goes', async () => {
   assert.equal(bodies.bytes, 0);
 });
 
-test('an answer that is too large is not kept', () => {
+test('an oversized response is not cached', () => {
   const bodies = new EncodedBodies(new VirtualClock());
   const value = { text: 'x'.repeat(maxCachedResponseBytes) };
   for (let i = 0; i < 3; i++) runToCompletion(bodies.encode(value, 'plain', true));
   assert.equal(bodies.bytes, 0);
 });
 
-test('compression only for those who take it, and for what is worth it', () => {
+test('a response is compressed only if the client accepts it and the body is large enough', () => {
   assert.equal(chooseEncoding(undefined, 10_000), undefined);
   assert.equal(chooseEncoding('gzip', 100), undefined);
   assert.equal(chooseEncoding('gzip', 10_000), 'gzip');
@@ -167,7 +167,7 @@ test('a body is compressed once per encoding', async () => {
   assert.deepEqual(inflateSync(await compressor.compress(body, 'deflate')), body);
 });
 
-test('headers tell milliseconds, and only what is known', () => {
+test('metadata headers use milliseconds and omit unset values', () => {
   assert.deepEqual(metaHeaders(undefined), []);
   assert.deepEqual(metaHeaders({ Index: 3 }), ['X-Nomad-Index', '3']);
   assert.deepEqual(metaHeaders({ Index: 3, KnownLeader: false, LastContact: 1_999_999, NextToken: '' }), [
@@ -180,12 +180,12 @@ test('headers tell milliseconds, and only what is known', () => {
   ]);
 });
 
-test('a token cannot break out of its header', () => {
+test('a token cannot inject headers', () => {
   const headers = metaHeaders({ Index: 1, NextToken: 'a\r\nX-Evil: 1 ü😀' });
   assert.equal(headers.at(-1), 'a%0D%0AX-Evil:%201%20%C3%BC%F0%9F%98%80');
 });
 
-test('an unexpected error says nothing of the inside', () => {
+test('an unexpected error does not leak internal details', () => {
   const failure = describeFailure(new RangeError('secret at line 5'));
   assert.equal(failure.status, 500);
   assert.doesNotMatch(failure.text, /secret/);
@@ -198,7 +198,7 @@ test('an unexpected error says nothing of the inside', () => {
   });
 });
 
-test('texts that fix their status do so behind any hop', () => {
+test('well-known error messages keep their status code after any number of RPC hops', () => {
   const text = (message: string): [number, string] => {
     const failure = describeFailure(new AppError('internal', message));
     return [failure.status, failure.text];

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { mockAlloc } from '#testing';
 import { allWithLegacyFields, withLegacyFields } from './legacy-fields.ts';
 
-test('an allocation shows what it has in the fields that older tools read', () => {
+test('an allocation reports its resources in the legacy fields that older tools read', () => {
   const alloc = mockAlloc();
   const shown = withLegacyFields(alloc);
   const tasks = Object.entries(alloc.AllocatedResources?.Tasks ?? {});
@@ -21,7 +21,7 @@ test('an allocation shows what it has in the fields that older tools read', () =
   assert.equal(alloc.TaskResources, null, 'what is stored stays as it is');
 });
 
-test('the same allocation gives the same answer; one without resources stays as it is', () => {
+test('the same allocation produces the same response, and one without resources is unchanged', () => {
   const alloc = mockAlloc();
   assert.equal(withLegacyFields(alloc), withLegacyFields(alloc));
   const list = [alloc, mockAlloc()];

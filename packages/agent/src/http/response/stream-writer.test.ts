@@ -41,7 +41,7 @@ async function* pieces(...texts: string[]): AsyncGenerator<Uint8Array> {
 
 const head = (clock = new VirtualClock()) => ({ headers: [], clock });
 
-test('all pieces, then the end; an empty stream has a head too', async () => {
+test('all chunks are written before the response ends, and an empty stream still sends headers', async () => {
   const response = new FakeResponse();
   await writeStream(response.real, pieces('a', 'b'), head());
   assert.deepEqual([response.written, response.ended], [['a', 'b'], true]);
@@ -50,7 +50,7 @@ test('all pieces, then the end; an empty stream has a head too', async () => {
   assert.deepEqual([empty.headersSent, empty.ended], [true, true]);
 });
 
-test('a failure before the first piece is handed on, a later one cuts the connection', async () => {
+test('an error before the first chunk is propagated, and a later one closes the connection', async () => {
   async function* failing(first: string): AsyncGenerator<Uint8Array> {
     if (first !== '') yield Buffer.from(first);
     throw new Error('broken');
@@ -63,7 +63,7 @@ test('a failure before the first piece is handed on, a later one cuts the connec
   assert.deepEqual([late.destroyed, late.ended], [true, false]);
 });
 
-test('nothing is taken from the source while the reader is slow', async () => {
+test('the source is not read while the client applies backpressure', async () => {
   const response = new FakeResponse();
   response.room = false;
   const done = writeStream(response.real, pieces('a', 'b'), head());
@@ -76,7 +76,7 @@ test('nothing is taken from the source while the reader is slow', async () => {
   assert.equal(response.listenerCount('drain') + response.listenerCount('close'), 0);
 });
 
-test('a reader that takes nothing for too long is dropped', async () => {
+test('a client that stalls for too long is disconnected', async () => {
   const clock = new VirtualClock();
   const response = new FakeResponse();
   response.room = false;
@@ -87,7 +87,7 @@ test('a reader that takes nothing for too long is dropped', async () => {
   assert.deepEqual([response.destroyed, response.written, clock.pendingTimers], [true, ['a'], 0]);
 });
 
-test('a source that goes on after the reader has gone is left', async () => {
+test('the source is closed after the client disconnects', async () => {
   const response = new FakeResponse();
   let returned = false;
   async function* endless(): AsyncGenerator<Uint8Array> {

@@ -13,13 +13,13 @@ function constraint(body: string) {
   return job(`constraint {\n${body}\n}`).Constraints;
 }
 
-test('a constraint without operator asks for equality', () => {
+test('a constraint without an operator defaults to equality', () => {
   const expected = [{ LTarget: '${node.class}', RTarget: 'a', Operand: '=' }];
   assert.deepEqual(constraint('attribute = "${node.class}"\nvalue = "a"'), expected);
   assert.deepEqual(constraint('attribute = "${node.class}"\noperator = ""\nvalue = "a"'), expected);
 });
 
-test('each short form is its operator with a value', () => {
+test('each shorthand expands to its operator and value', () => {
   for (const operator of [
     'version',
     'semver',
@@ -33,7 +33,7 @@ test('each short form is its operator with a value', () => {
     ]);
 });
 
-test('distinct hosts is a switch', () => {
+test('distinct_hosts is a boolean', () => {
   assert.deepEqual(constraint('distinct_hosts = true'), [
     { LTarget: '', RTarget: 'true', Operand: 'distinct_hosts' },
   ]);
@@ -43,7 +43,7 @@ test('distinct hosts is a switch', () => {
   assert.deepEqual(constraint('distinct_hosts = false'), []);
 });
 
-test('distinct property takes how many may share a value', () => {
+test('distinct_property accepts the number of allocations that may share a value', () => {
   assert.deepEqual(constraint('distinct_property = "${meta.rack}"'), [
     { LTarget: '${meta.rack}', RTarget: '', Operand: 'distinct_property' },
   ]);
@@ -55,19 +55,19 @@ test('distinct property takes how many may share a value', () => {
   ]);
 });
 
-test('numbers are values, too', () => {
+test('numbers are accepted as values', () => {
   assert.deepEqual(constraint('attribute = "${attr.cpu.numcores}"\noperator = ">="\nvalue = 4'), [
     { LTarget: '${attr.cpu.numcores}', RTarget: '4', Operand: '>=' },
   ]);
 });
 
-test('affinities and spreads weigh fifty unless said otherwise', () => {
+test('the weight of affinities and spreads defaults to 50', () => {
   assert.equal(job('affinity {\n  attribute = "a"\n  value = "b"\n}').Affinities?.[0]?.Weight, 50);
   assert.equal(job('affinity {\n  weight = -100\n}').Affinities?.[0]?.Weight, -100);
   assert.equal(job('spread {\n  attribute = "a"\n}').Spreads?.[0]?.Weight, 50);
 });
 
-test('targets of a spread are named by their label or their value', () => {
+test('spread targets are named by their label or their value', () => {
   const [spread] =
     job(
       'spread {\n  attribute = "a"\n  target "x" {\n    percent = 70\n  }\n  target "y" {\n    value = "z"\n  }\n}',

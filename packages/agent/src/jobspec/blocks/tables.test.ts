@@ -24,7 +24,7 @@ function allSpecs(): Map<BlockSpec, string> {
   return found;
 }
 
-test('every name of a table fills a field that exists', () => {
+test('every name in a block table maps to an existing field', () => {
   for (const [spec, path] of allSpecs()) {
     const fields = spec.schema.fields ?? {};
     const nested = Object.values(spec.blocks).map((each) => each.field);
@@ -33,7 +33,7 @@ test('every name of a table fills a field that exists', () => {
   }
 });
 
-test('every name of a table stands in the file that uses everything', () => {
+test('every name in a block table appears in the full-coverage job file', () => {
   for (const [spec, path] of allSpecs()) {
     const names = [spec.attributes, spec.maps, spec.free, spec.blocks, spec.extraBlocks].flatMap((table) =>
       Object.keys(table),
@@ -74,7 +74,7 @@ const notWritten: Readonly<Record<string, readonly string[]>> = {
   PeriodicConfig: ['SpecType'],
 };
 
-test('every field of the API can be written in a job file, but for those that servers fill', () => {
+test('every API field can be set in a job file, except those that servers populate', () => {
   for (const [spec, path] of allSpecs()) {
     const name = spec.schema.name ?? '';
     const written = new Set([

@@ -55,7 +55,7 @@ function decode(text: string): { fields: unknown; errors: string[] } {
   return { fields, errors: diagnostics.errors.map((each) => `${each.summary}; ${each.detail}`) };
 }
 
-test('the schema of the field says which type is asked for', () => {
+test("the field's schema determines the expected type", () => {
   const { fields, errors } = decode(`
     text = 5
     flag = "true"
@@ -80,7 +80,7 @@ test('the schema of the field says which type is asked for', () => {
   });
 });
 
-test('null is the same as not written', () => {
+test('null is equivalent to unset', () => {
   assert.deepEqual(
     decode('text = null\nflag = null\ncount = null\nwait = null\nwords = null\nlabels = null\nfree = null\n')
       .fields,
@@ -88,7 +88,7 @@ test('null is the same as not written', () => {
   );
 });
 
-test('blocks become one object, a list or a map by label', () => {
+test('blocks decode to a single object, a list or a map keyed by label', () => {
   const { fields, errors } = decode(`
     single { size = 1 }
     several "a" { size = 2 }
@@ -111,13 +111,13 @@ test('blocks become one object, a list or a map by label', () => {
   );
 });
 
-test('an attribute and a block of the same map are put together', () => {
+test('an attribute and a block for the same map are merged', () => {
   assert.deepEqual(decode('labels = { a = 1 }\nlabels {\n  b = true\n}\n').fields, {
     Labels: { a: '1', b: 'true' },
   });
 });
 
-test('a wrong type leaves the field out and reports it once', () => {
+test('a field of the wrong type is omitted and reported once', () => {
   const { fields, errors } = decode(
     'count = "many"\nflag = []\nbytes = -1\nwords = { a = 1 }\nfree = 5\nwait = "x"\ntext = "ok"\n',
   );
@@ -125,7 +125,7 @@ test('a wrong type leaves the field out and reports it once', () => {
   assert.equal(errors.length, 6);
 });
 
-test('a body is told what it may hold', () => {
+test('the body schema lists the allowed attributes and blocks with their labels', () => {
   const schema = bodySchema(outer);
   assert.ok(schema.attributes.some((each) => each.name === 'labels'));
   assert.deepEqual(schema.blocks.find((each) => each.type === 'keyed')?.labels, ['name']);

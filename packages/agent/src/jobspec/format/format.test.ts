@@ -9,7 +9,7 @@ function formats(before: string, after: string): void {
   assert.equal(formatHcl(after), after, 'not stable');
 }
 
-test('blocks and brackets are indented by two blanks', () => {
+test('blocks and brackets are indented by two spaces', () => {
   formats(
     'job "a" {\ngroup "g" {\n        task "t" {}\n}\n    }\n',
     'job "a" {\n  group "g" {\n    task "t" {}\n  }\n}\n',
@@ -17,7 +17,7 @@ test('blocks and brackets are indented by two blanks', () => {
   formats('a = [\n1,\n  [\n2,\n],\n]\n', 'a = [\n  1,\n  [\n    2,\n  ],\n]\n');
 });
 
-test('brackets that open together are one level', () => {
+test('brackets that open together add one indentation level', () => {
   formats('a = f([{\nb = 1\n}])\n', 'a = f([{\n  b = 1\n}])\n');
   formats(
     'a = merge({\nb = 1\n}, {\nc = 2\n})\nd = 3\n',
@@ -25,11 +25,11 @@ test('brackets that open together are one level', () => {
   );
 });
 
-test('equal signs of neighbouring lines stand in one column', () => {
+test('equal signs on adjacent lines are aligned', () => {
   formats('a=1\nbcd =2\n\nlong_name=3\nx=4\n', 'a   = 1\nbcd = 2\n\nlong_name = 3\nx         = 4\n');
 });
 
-test('an expression over several lines ends the column, a heredoc does not', () => {
+test('a multi-line expression ends the alignment group, but a heredoc does not', () => {
   formats('a=1\nbcd={\nx=1\n}\ne=2\n', 'a = 1\nbcd = {\n  x = 1\n}\ne = 2\n');
   formats(
     'data=<<EOF\n x  =y\n   EOF\ndestination="d"\n',
@@ -37,7 +37,7 @@ test('an expression over several lines ends the column, a heredoc does not', () 
   );
 });
 
-test('operators, commas and brackets have their blanks', () => {
+test('spacing around operators, commas and brackets is normalized', () => {
   formats('a=1+2*-3\n', 'a = 1 + 2 * -3\n');
   formats('a=!b&&c||d!=e\n', 'a = !b && c || d != e\n');
   formats('a=b?c:d\n', 'a = b ? c : d\n');
@@ -52,7 +52,7 @@ test('operators, commas and brackets have their blanks', () => {
   formats('a={}\nb=[]\n', 'a = {}\nb = []\n');
 });
 
-test('text in strings is left alone, expressions in it are laid out', () => {
+test('string literals are unchanged, and the expressions in them are formatted', () => {
   formats(
     'a = "x  ${ f("}",  { k = "v" }) } \\" $${no} %{ if true }y%{ endif }"\n',
     'a = "x  ${f("}", { k = "v" })} \\" $${no} %{if true}y%{endif}"\n',
@@ -63,7 +63,7 @@ test('text in strings is left alone, expressions in it are laid out', () => {
   );
 });
 
-test('comments stay; behind code they stand in one column', () => {
+test('comments are preserved, and trailing comments are aligned', () => {
   formats(
     '# top\na=1 # one\nbcd=22 // two\n\n/* block\n   comment */\nc=3   \n',
     '# top\na   = 1  # one\nbcd = 22 // two\n\n/* block\n   comment */\nc = 3\n',
@@ -71,7 +71,7 @@ test('comments stay; behind code they stand in one column', () => {
   formats('job "a" {   # note\n# inside\n}\n', 'job "a" { # note\n  # inside\n}\n');
 });
 
-test('line ends and blank lines stay as they are', () => {
+test('line endings and blank lines are preserved', () => {
   formats('a = 1\n\n\nb = 2\n\n\n', 'a = 1\n\n\nb = 2\n\n\n');
   formats('a=1', 'a = 1');
   formats('', '');
@@ -79,7 +79,7 @@ test('line ends and blank lines stay as they are', () => {
   formats('a=1\r\nb=2\r\n', 'a = 1\r\nb = 2\r\n');
 });
 
-test('a byte order mark goes', () => {
+test('a byte order mark is removed', () => {
   formats('\u{feff}a=1\n', 'a = 1\n');
 });
 
@@ -87,7 +87,7 @@ test('one-line blocks stay on their line', () => {
   formats('port "http" {static=80}\n', 'port "http" { static = 80 }\n');
 });
 
-test('text that does not parse is refused with its place', () => {
+test('a syntax error is reported with its position', () => {
   assert.throws(
     () => formatHcl('job "a" {\n  b =\n}\n', 'web.nomad'),
     (error) => error instanceof AppError && /^web\.nomad:2,/.test(error.message),

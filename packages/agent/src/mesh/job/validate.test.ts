@@ -44,7 +44,7 @@ test('a sidecar port that the group does not declare becomes a dynamic port, as 
   assert.deepEqual(checkMeshJob(job), { errors: [], warnings: [] });
 });
 
-test('what would have no effect is rejected or warned about', () => {
+test('settings that would have no effect are rejected or cause a warning', () => {
   const cases: readonly (readonly [object, 'errors' | 'warnings', RegExp])[] = [
     [{ Connect: { SidecarService: { Port: '21000' } } }, 'warnings', /is a label, not a number/],
     [{ Connect: { Gateway: {} } }, 'errors', /gateways are not supported/],

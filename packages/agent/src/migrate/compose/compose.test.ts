@@ -76,7 +76,7 @@ function convert(
 
 const tasksOf = (job: Job, group = 0) => job.TaskGroups?.[group]?.Tasks ?? [];
 
-test('services of one file find each other by name, and keep their ports', () => {
+test('services in one file resolve each other by name and keep their ports', () => {
   const { job } = convert(`
 services:
   db: { image: "postgres:\${PG:-16}", expose: [5432] }
@@ -102,7 +102,7 @@ services:
   );
 });
 
-test('anchors, merge keys, profiles and extends count', () => {
+test('anchors, merge keys, profiles and extends are applied', () => {
   const text = `
 x-common: &common { restart: "on-failure:5", user: "1000" }
 services:
@@ -118,7 +118,7 @@ services:
   assert.equal(tasksOf(convert(text, {}, { profiles: ['debug'] }).job).length, 3);
 });
 
-test('files, secrets and volumes come along, as text that nothing in it can break', () => {
+test('files, secrets and volumes are converted, and embedded content is escaped', () => {
   const { job, before, remarks } = convert(`
 services:
   web:
@@ -145,7 +145,7 @@ configs: { motd: { content: "%{ if }\\n" } }
   assert.match(remarks.join('\n'), /\.\/www stays on this machine/);
 });
 
-test('commands that have to be run before hold names as text, whatever is in them', () => {
+test('names in setup commands are shell-quoted, whatever characters they contain', () => {
   const { before } = convert(`
 services:
   web:
@@ -166,7 +166,7 @@ secrets:
   assert.throws(() => execFileSync('sh', ['-c', script], { stdio: 'pipe' }), /set it to the secret/);
 });
 
-test('what can not share a network gets a group of its own, and is told', () => {
+test('a service that cannot share a network gets its own group, with a note', () => {
   const { job, remarks } = convert(`
 services:
   a: { image: a, ports: ["80:80"] }
@@ -186,7 +186,7 @@ services:
   assert.equal(remarks.filter((text) => text.includes('a group of its own')).length, 3);
 });
 
-test('what would go wrong in one network, or on another disk, is told', () => {
+test('problems caused by a shared network or a different disk are reported', () => {
   const { job, remarks } = convert(`
 services:
   migrate: { image: "app:1", command: ["migrate"], depends_on: [db] }
@@ -324,7 +324,7 @@ services:
   );
 });
 
-test('host names, DNS, links, scripts and an empty entrypoint are carried over', () => {
+test('host names, DNS, links, scripts and an empty entrypoint are converted', () => {
   const { job, remarks } = convert(`
 services:
   a: { image: a, hostname: mq1, dns: 10.0.0.2, links: ["b:database"], entrypoint: [], command: [sh, -c, "a\\nb\\n"] }
@@ -390,7 +390,7 @@ services:
   assert.match(remarks.join('\n'), /db: is killed above 512 MB/);
 });
 
-test('mistakes name their place, and what is built says how', () => {
+test('errors report their location, and a service with a build section gets the build command', () => {
   assert.throws(() => convert('services:\n  a: { image: x\n'), /compose.yaml:\d+:\d+: /);
   assert.throws(() => convert('a: 1'), /there are no services/);
   assert.throws(() => convert('services: { a: { build: ./a } }'), /docker build -t a:1 \.\/a/);
@@ -402,7 +402,7 @@ test('mistakes name their place, and what is built says how', () => {
   assert.throws(() => convert('services: { a: { extends: b }, b: { extends: a } }'), /in a circle/);
 });
 
-test('variables have defaults, errors and replacements, nested too', () => {
+test('interpolation supports defaults, errors and alternative values, including nested ones', () => {
   const scope = { values: { A: 'a', E: '' }, onMissing: () => {} };
   const cases = {
     '$A ${A} $$A': 'a a $A',
@@ -416,13 +416,13 @@ test('variables have defaults, errors and replacements, nested too', () => {
   assert.equal(interpolate('^a$|$1 5$', scope), '^a$|$1 5$');
 });
 
-test('files of variables as people write them', () => {
+test('env files support comments, export, quotes, multi-line values and CRLF', () => {
   const text = '\uFEFF# all\r\nexport A=1 # one\r\nB="two\\nlines $A"\r\nC=\'$A\'\r\nD="a\nb"\r\nE=\r\n';
   assert.deepEqual(parseEnvFile(text, '.env'), { A: '1', B: 'two\nlines 1', C: '$A', D: 'a\nb', E: '' });
   assert.throws(() => parseEnvFile('A=1\n= 2', '.env'), /\.env:2: /);
 });
 
-test('single quotes in a file of variables are escaped as in Compose 5.5', () => {
+test('single quotes in an env file are escaped as in Compose 5.5', () => {
   const text = [
     String.raw`A='Let\'s go!'`,
     String.raw`B='a\\'`,
@@ -448,7 +448,7 @@ test('backslashes in a command mean what they do in Compose 5.5', () => {
   ]);
 });
 
-test('commands are split as by a shell, ports in every form', () => {
+test('commands are split like shell words, and every port syntax is parsed', () => {
   assert.deepEqual(['a b && c', "a 2>/x '|'", "a '|' \\& b>c"].map(commandWords), [
     ['a', 'b'],
     ['a'],
@@ -475,7 +475,7 @@ test('commands are split as by a shell, ports in every form', () => {
   );
 });
 
-test('no text is too strange: it is converted, or refused with a reason', () => {
+test('arbitrary strings are either converted or rejected with a validation error', () => {
   const text = fc.string({
     unit: fc.constantFrom('$', '{', '}', ':', '-', 'A', '\n', '"', ' ', '%', '#', '='),
   });

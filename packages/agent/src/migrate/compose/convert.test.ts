@@ -110,7 +110,7 @@ test('included and extended files have their own directory and variables', () =>
   assert.throws(() => convert('include: [loop.yaml]', { files }), /in a circle/);
 });
 
-test('numbers mean what they mean to Compose', () => {
+test('number literals are interpreted as in Compose', () => {
   const { tasks } = convert(
     'services: { a: { image: a, environment: { A: 0123, B: 123456789012345678, C: 1_000 } } }',
   );

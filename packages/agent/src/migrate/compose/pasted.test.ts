@@ -33,7 +33,7 @@ test("a pasted Compose file can't read the agent's files or environment", () => 
   assert.match(convert('command: "a${PATH}b"').hcl, /"ab"/);
 });
 
-test('what a pasted Compose file lacks is named, and its size is limited', () => {
+test('missing inputs of a pasted Compose file are reported, and its size is limited', () => {
   assert.throws(
     () => convert('volumes: ["data:/data"]', { hostname: '', top: 'volumes: {data: {}}' }),
     /host name/,

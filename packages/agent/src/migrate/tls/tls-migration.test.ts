@@ -80,13 +80,13 @@ class FakeFleet implements FleetOperations {
   }
 }
 
-test('servers take both, clients change one after the other, then servers demand TLS', async () => {
+test('servers accept both plaintext and TLS, clients switch one at a time, then servers require TLS', async () => {
   const fleet = new FakeFleet();
   assert.equal(await fleet.run(), true);
   assert.deepEqual(fleet.reloads, ['s both 1h', 'a', 'b', 's']);
 });
 
-test('a command that could not go on afterwards changes nothing', async () => {
+test('nothing is changed if the CLI would lack the certificates to connect afterward', async () => {
   const fleet = new FakeFleet();
   for (const agent of fleet.all)
     agent.files = make(AgentTls, { ...good(agent.role), HTTP: true, VerifyHTTPSClient: true });
@@ -95,7 +95,7 @@ test('a command that could not go on afterwards changes nothing', async () => {
   assert.match(fleet.said.join('\n'), /with -ca-cert[\s\S]*with -client-cert and -client-key/);
 });
 
-test('what is done is not done again', async () => {
+test('completed steps are not repeated', async () => {
   const fleet = new FakeFleet();
   fleet.of('s').rpc = 'both';
   fleet.of('a').rpc = 'required';
@@ -105,7 +105,7 @@ test('what is done is not done again', async () => {
   assert.deepEqual(fleet.reloads, ['b', 's', 's']);
 });
 
-test('a server that demands TLS too early takes both again', async () => {
+test('a server that requires TLS too early is reverted to accepting both plaintext and TLS', async () => {
   const fleet = new FakeFleet();
   fleet.of('s').rpc = 'required';
   assert.equal(await fleet.run(), true);
@@ -130,7 +130,7 @@ const bad: readonly (readonly [string, AgentTls | AppError, RegExp])[] = [
   ],
 ];
 for (const [what, files, said] of bad) {
-  test(`an agent with ${what} stops everything before anything has changed`, async () => {
+  test(`an agent with ${what} aborts the migration before any change`, async () => {
     const fleet = new FakeFleet();
     fleet.of('a').files = files;
     assert.equal(await fleet.run(), false);
@@ -146,7 +146,7 @@ test('a dry run changes nothing', async () => {
   assert.match(fleet.said.join('\n'), /switch a, b one after the other/);
 });
 
-test('while somebody speaks plain TLS is not demanded, and it says who', async () => {
+test('TLS is not required while plaintext connections remain, and their sources are reported', async () => {
   const fleet = new FakeFleet();
   fleet.stuck = ['rpc 10.0.0.9'];
   let failure = '';
@@ -159,7 +159,7 @@ test('while somebody speaks plain TLS is not demanded, and it says who', async (
   assert.deepEqual(fleet.reloads, ['s both 1h', 'a', 'b']);
 });
 
-test('a client that is down is named: it will need its tls block to come back', async () => {
+test('a client that is down is reported because it needs its tls block to reconnect', async () => {
   const fleet = new FakeFleet();
   fleet.down = ['c'];
   assert.equal(await fleet.run(true), true);

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { compileFilter } from './filter.ts';
 
-test('nested quantifiers run out of steps, and the next request has its own', () => {
+test('nested quantifiers exhaust the step budget, and the next request gets a new budget', () => {
   const text = `${'any Tags as t { '.repeat(8)}ID == "no"${' }'.repeat(8)}`;
   assert.throws(() => compileFilter(text)({ ID: 'a', Tags: new Array(100).fill('x') }), /needs more than/);
   assert.equal(compileFilter(text)({ ID: 'a', Tags: ['x'] }), false);
 });
 
-test('the steps are shared by all objects of a request', () => {
+test('the step budget is shared by all objects in a request', () => {
   const filter = compileFilter('ID matches "x.{900}"');
   const object = { ID: 'a'.repeat(1_000) };
   assert.equal(filter(object), false);

@@ -112,15 +112,15 @@ const truths: readonly string[] = [
   'any Datacenters as a { any Datacenters as b { a == dc1 and b == dc2 } }',
 ];
 
-test('expressions that hold', () => {
+test('true expressions match', () => {
   for (const text of truths) assert.equal(passes(text), true, text);
 });
 
-test('the opposite of what holds does not', () => {
+test('negated true expressions do not match', () => {
   for (const text of truths) assert.equal(passes(`not (${text})`), false, text);
 });
 
-test('a name may be a keyword where an operator follows', () => {
+test('a keyword can be a field name when an operator follows it', () => {
   const odd = { any: 'x', all: 'y', in: 'z' };
   assert.equal(compileFilter('any == x and all == y')(odd), true);
   assert.equal(compileFilter('any is not empty')(odd), true);
@@ -145,13 +145,13 @@ test('without a schema a missing key is absent, with one it is an error', () => 
   assert.match(failure('ID.x == y'), /a string has no field "x"/);
 });
 
-test('an optional field that is left out has its zero value', () => {
+test('an omitted optional field has its zero value', () => {
   assert.equal(passes('SignedIdentities is empty', make(Allocation, {}), Allocation), true);
   const state = make(TaskState, { State: 'running' });
   assert.equal(passes('Paused == ""', state, TaskState), true);
 });
 
-test('what a nil pointer would hold is absent, not an error', () => {
+test('a field behind a nil pointer is absent, not an error', () => {
   assert.equal(passes('Periodic.Spec == "@daily"'), false);
   const periodic = { ...job, Periodic: make(PeriodicConfig, { Spec: '@daily', Enabled: true }) };
   assert.equal(passes('Periodic.Spec == "@daily" and Periodic.Enabled == true', periodic), true);
@@ -166,7 +166,7 @@ test('what a nil pointer would hold is absent, not an error', () => {
   assert.equal(passes('DrainStrategy is not empty', make(Node, {}), Node), false);
 });
 
-test('wrong types are errors that name the field, also for an object that lacks it', () => {
+test('type errors name the field, even for an object that lacks it', () => {
   assert.match(failure('Priority == high'), /cannot compare Priority, a number, with "high"/);
   assert.match(failure('Stop == maybe'), /cannot compare Stop, a bool, with "maybe"/);
   assert.match(failure('Priority matches "5"'), /"matches" needs a string, Priority is a int/);
@@ -180,7 +180,7 @@ test('wrong types are errors that name the field, also for an object that lacks 
   assert.match(failure('ID == x or Update == y'), /cannot compare Update: it is a struct/);
 });
 
-test('a text that is no filter tells where', () => {
+test('a syntax error reports its position', () => {
   const cases: Record<string, string> = {
     '': '1:1: expected a selector, found the end',
     '   ': '1:4: expected a selector, found the end',
@@ -209,7 +209,7 @@ test('a text that is no filter tells where', () => {
   for (const [text, message] of Object.entries(cases)) assert.equal(failure(text), message, text);
 });
 
-test('limits are errors, not work', () => {
+test('a filter that exceeds a limit is rejected', () => {
   assert.match(failure(`ID == "${'x'.repeat(maxFilterLength)}"`), /characters, more than 8192/);
   const nested = (depth: number): string => `${'('.repeat(depth)}ID == web${')'.repeat(depth)}`;
   assert.equal(passes(nested(maxFilterDepth)), true);
@@ -227,18 +227,18 @@ test('limits are errors, not work', () => {
   assert.match(failure('ID matches "("'), /error parsing regexp/);
 });
 
-test('a pattern that would explode elsewhere takes linear time', () => {
+test('a pattern prone to catastrophic backtracking runs in linear time', () => {
   const text = `${'a'.repeat(5_000)}!`;
   assert.equal(compileFilter('a matches "^(a+)+$"')({ a: text }), false);
 });
 
-test('an object cannot be reached through its prototype', () => {
+test('selectors cannot access prototype properties', () => {
   assert.equal(compileFilter('constructor is empty')({}), true);
   assert.equal(compileFilter('"toString" in Meta')({ Meta: {} }), false);
   assert.equal(compileFilter('Meta.__proto__ is empty')({ Meta: {} }), true);
 });
 
-test('the same text is compiled once', (t) => {
+test('an identical filter string is compiled once', (t) => {
   const compile = t.mock.method(RE2JS, 'compile');
   for (let i = 0; i < 3; i++) compileFilter('ID matches "compiled once"');
   assert.equal(compile.mock.callCount(), 1);
@@ -279,7 +279,7 @@ const piece = fc.oneof(
   fc.string({ maxLength: 4 }),
 );
 
-test('whatever the text, there is a filter or an AppError', () => {
+test('any input either compiles to a filter or throws an AppError', () => {
   fc.assert(
     fc.property(fc.array(piece, { maxLength: 30 }), fc.constantFrom(' ', ''), (pieces, gap) => {
       try {
@@ -326,6 +326,6 @@ const shape = fc.letrec<{ node: Shape }>((tie) => ({
   ),
 })).node;
 
-test('connectives mean what they mean in logic', () => {
+test('logical operators follow Boolean logic', () => {
   fc.assert(fc.property(shape, ({ text, value }) => assert.equal(passes(text), value)));
 });

@@ -13,7 +13,7 @@ function group(over: Input<TaskGroup>, job: Input<JobSpec> = {}) {
 const connect = (Connect: Input<ConsulConnect>) =>
   group({ Services: [{ Name: 's', Connect }] })?.Services?.[0]?.Connect;
 
-test('networks have a mode and ports a host network', () => {
+test('networks get a default mode, and ports get a default host network', () => {
   const network = group({
     Networks: [
       { DynamicPorts: [{ Label: 'a' }], ReservedPorts: [{ Label: 'b', Value: 1, HostNetwork: 'x' }] },
@@ -25,13 +25,13 @@ test('networks have a mode and ports a host network', () => {
   assert.ok(!('CNI' in (network ?? {})));
 });
 
-test('a sidecar task has the resources of a proxy', () => {
+test('a sidecar task gets the default proxy resources', () => {
   const task = connect({ SidecarTask: { Resources: { CPU: 500 } } })?.SidecarTask;
   assert.deepEqual([task?.Resources?.CPU, task?.Resources?.MemoryMB], [500, 128]);
   assert.deepEqual([task?.KillTimeout, task?.ShutdownDelay, task?.LogConfig?.MaxFiles], [5 * second, 0, 10]);
 });
 
-test('upstreams are services, listeners speak tcp, gateways wait five seconds', () => {
+test('upstreams default to services, listeners to tcp, and the gateway connect timeout to five seconds', () => {
   const sidecar = connect({ SidecarService: { Proxy: { Upstreams: [{ DestinationName: 'db' }] } } });
   assert.equal(sidecar?.SidecarService?.Proxy?.Upstreams?.[0]?.DestinationType, 'service');
   const gateway = connect({ Gateway: { Ingress: { Listeners: [{ Port: 1 }] } } })?.Gateway;
@@ -39,17 +39,17 @@ test('upstreams are services, listeners speak tcp, gateways wait five seconds', 
   assert.equal(gateway?.Proxy?.ConnectTimeout, 5 * second);
 });
 
-test('a mesh gateway without settings is still one', () => {
+test('an empty mesh gateway block is preserved', () => {
   assert.deepEqual(connect({ Gateway: { Mesh: {} } })?.Gateway?.Mesh, {});
   assert.equal(connect({ Gateway: {} })?.Gateway?.Mesh, null);
 });
 
-test('the consul namespace of the job is for groups without their own', () => {
+test("groups without a Consul namespace inherit the job's", () => {
   assert.equal(group({}, { ConsulNamespace: 'cns' })?.Consul?.Namespace, 'cns');
   assert.equal(group({ Consul: { Namespace: 'own' } }, { ConsulNamespace: 'cns' })?.Consul?.Namespace, 'own');
 });
 
-test('a disconnect block replaces by best score', () => {
+test('a disconnect block defaults to replacing allocations and reconciling by best score', () => {
   assert.deepEqual(group({ Disconnect: { LostAfter: second } })?.Disconnect, {
     LostAfter: second,
     StopOnClientAfter: null,
@@ -58,7 +58,7 @@ test('a disconnect block replaces by best score', () => {
   });
 });
 
-test('scaling of a task names its task', () => {
+test("a task's scaling policy targets that task", () => {
   const [policy] =
     group({ Tasks: [{ Name: 't', ScalingPolicies: [{ Type: 'vertical_cpu', Max: 5 }] }] })?.Tasks?.[0]
       ?.ScalingPolicies ?? [];
@@ -66,7 +66,7 @@ test('scaling of a task names its task', () => {
   assert.equal(policy?.Enabled, true);
 });
 
-test('devices are one unless said otherwise, plugins have their directories', () => {
+test('the device count defaults to 1, and CSI plugins get default directories', () => {
   const [task] =
     group({
       Tasks: [
@@ -83,20 +83,20 @@ test('devices are one unless said otherwise, plugins have their directories', ()
   });
 });
 
-test('regions of a multiregion job have one allocation each', () => {
+test('regions of a multiregion job default to a count of 1', () => {
   const job = canonicalizeJob({ ID: 'web', Multiregion: { Regions: [{ Name: 'west' }] } });
   assert.equal(job.Multiregion?.Regions?.[0]?.Count, 1);
   assert.deepEqual(job.Multiregion?.Strategy, { MaxParallel: 0, OnFailure: '' });
 });
 
-test('empty blocks that mean nothing are dropped', () => {
+test('empty blocks that have no effect are dropped', () => {
   const [task] =
     group({ Tasks: [{ Name: 't', Lifecycle: {}, CSIPluginConfig: {}, Templates: [{ Wait: {} }] }] })?.Tasks ??
     [];
   assert.deepEqual([task?.Lifecycle, task?.CSIPluginConfig, task?.Templates?.[0]?.Wait], [null, null, null]);
 });
 
-test('a value of the wrong type is an error of the user', () => {
+test('a value of the wrong type is a user error', () => {
   const wrong = { ID: 'web', Priority: 'high' } as unknown as Input<JobSpec>;
   assert.throws(
     () => canonicalizeJob(wrong),
@@ -104,7 +104,7 @@ test('a value of the wrong type is an error of the user', () => {
   );
 });
 
-test('what says nothing does not overrule', () => {
+test('empty and null values do not override defaults', () => {
   assert.deepEqual(overlay<{ a: string; b: number }>({ a: 'x', b: 1 }, { a: '', b: null }), { a: 'x', b: 1 });
   assert.deepEqual(overlay<{ a: string; b: number }>({ a: 'x', b: 1 }, { b: 0 }), { a: 'x', b: 0 });
   assert.equal(stringOr('', 'x'), 'x');

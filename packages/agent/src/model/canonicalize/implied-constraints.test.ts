@@ -8,7 +8,7 @@ import { serviceDiscoveryConstraint, withImpliedConstraints } from './implied-co
 const constraintsOf = (group: Parameters<typeof mockTaskGroup>[0]) =>
   withImpliedConstraints(mockJob({ TaskGroups: [mockTaskGroup(group)] })).TaskGroups?.[0]?.Constraints ?? [];
 
-test('a group with services of ours wants a node that registers them', () => {
+test('a group with Nomad-provider services gets a service discovery constraint', () => {
   const own = { LTarget: '${attr.kernel.name}', RTarget: 'linux', Operand: '=' };
   assert.deepEqual(constraintsOf({ Services: [mockService()], Constraints: [own] }), [
     own,
@@ -19,12 +19,12 @@ test('a group with services of ours wants a node that registers them', () => {
   ]);
 });
 
-test('once, however often the job is registered', () => {
+test('the constraint is added only once, however often the job is registered', () => {
   const job = withImpliedConstraints(mockJob({ TaskGroups: [mockTaskGroup({ Services: [mockService()] })] }));
   assert.equal(withImpliedConstraints(job), job);
 });
 
-test('other groups stay the same objects', () => {
+test('other groups are returned as the same objects', () => {
   const job = mockJob({ TaskGroups: [mockTaskGroup({ Services: [mockService({ Provider: 'consul' })] })] });
   assert.equal(withImpliedConstraints(job), job);
   assert.deepEqual(constraintsOf({}), []);

@@ -12,7 +12,7 @@ function spec(over: Input<JobSpec> = {}): Input<JobSpec> {
   return { ID: 'web', TaskGroups: [{ Name: 'front', Tasks: task }], ...over };
 }
 
-test('an almost empty job gets every default of a service', () => {
+test('a minimal job gets all the defaults of a service job', () => {
   const job = canonicalizeJob(spec());
   assert.equal(job.Name, 'web');
   assert.equal(job.Type, 'service');
@@ -51,7 +51,7 @@ test('an almost empty job gets every default of a service', () => {
   assert.equal(main?.Identity?.Name, 'default');
 });
 
-test('canonicalizing twice changes nothing', () => {
+test('canonicalization is idempotent', () => {
   for (const type of ['service', 'batch', 'system', 'sysbatch']) {
     const once = canonicalizeJob(
       spec({ Type: type, Update: { MaxParallel: 3 }, Meta: {}, Periodic: { Specs: ['@daily'] } }),
@@ -60,7 +60,7 @@ test('canonicalizing twice changes nothing', () => {
   }
 });
 
-test('types differ in restart, reschedule, update and migrate', () => {
+test('restart, reschedule, update and migrate defaults depend on the job type', () => {
   const groupOf = (type: string) => canonicalizeJob(spec({ Type: type })).TaskGroups?.[0];
   const batch = groupOf('batch');
   assert.equal(batch?.RestartPolicy?.Attempts, 3);
@@ -82,7 +82,7 @@ test('types differ in restart, reschedule, update and migrate', () => {
   assert.equal(groupOf('sysbatch')?.ReschedulePolicy, null);
 });
 
-test('update of the job is merged into groups, the group winning field by field', () => {
+test("the job's update block is merged into groups, and group fields take precedence", () => {
   const job = canonicalizeJob(
     spec({
       Update: { MaxParallel: 4, Canary: 2, Stagger: 60 * second },
@@ -99,7 +99,7 @@ test('update of the job is merged into groups, the group winning field by field'
   assert.deepEqual([job.Update.MaxParallel, job.Update.Stagger, job.Update.Canary], [4, 60 * second, 0]);
 });
 
-test('reschedule and migrate of the job reach groups and are not kept on the job', () => {
+test("the job's reschedule and migrate blocks are moved to its groups", () => {
   const job = canonicalizeJob(
     spec({ Reschedule: { Attempts: 5, Unlimited: false }, Migrate: { MaxParallel: 7 } }),
   );
@@ -108,7 +108,7 @@ test('reschedule and migrate of the job reach groups and are not kept on the job
   assert.ok(!('Reschedule' in job) && !('Migrate' in job));
 });
 
-test('restart of the group is merged into the restart of its tasks', () => {
+test("the group's restart block is merged into those of its tasks", () => {
   const job = canonicalizeJob(
     spec({
       TaskGroups: [
@@ -128,13 +128,13 @@ test('restart of the group is merged into the restart of its tasks', () => {
   assert.equal(tasks?.[1]?.RestartPolicy?.Attempts, 9);
 });
 
-test('metadata is stored where it was written', () => {
+test('metadata stays at the level where it was set', () => {
   const job = canonicalizeJob(spec({ Meta: { a: '1' } }));
   assert.deepEqual(job.Meta, { a: '1' });
   assert.equal(job.TaskGroups?.[0]?.Meta, null);
 });
 
-test('service names default to job, group and task, and know four variables', () => {
+test('service names default to job, group and task, and support four variables', () => {
   const job = canonicalizeJob(
     spec({
       TaskGroups: [
@@ -172,7 +172,7 @@ test('service names default to job, group and task, and know four variables', ()
   );
 });
 
-test('checks get a name and the service on_update, their type in lower case', () => {
+test("checks get a default name, the service's on_update and a lowercase type", () => {
   const check = { Type: 'HTTP', CheckRestart: { Limit: 3 } };
   const service = { Name: 'api', OnUpdate: 'ignore_warnings', Checks: [check] };
   const job = canonicalizeJob(spec({ TaskGroups: [{ Name: 'g', Tasks: task, Services: [service] }] }));
@@ -183,7 +183,7 @@ test('checks get a name and the service on_update, their type in lower case', ()
   assert.deepEqual(stored?.CheckRestart, { Limit: 3, Grace: second, IgnoreWarnings: false });
 });
 
-test('count comes from scaling.min, and scaling from count', () => {
+test('count defaults to scaling.min, and scaling defaults to count', () => {
   const of = (group: object) =>
     canonicalizeJob(spec({ TaskGroups: [{ Name: 'g', Tasks: task, ...group }] })).TaskGroups?.[0];
   assert.equal(of({ Scaling: { Min: 3, Max: 5 } })?.Count, 3);
@@ -194,7 +194,7 @@ test('count comes from scaling.min, and scaling from count', () => {
   assert.equal(of({ Count: 0 })?.Count, 0);
 });
 
-test('cpu is not asked for beside cores', () => {
+test('cpu gets no default when cores is set', () => {
   const job = canonicalizeJob(
     spec({ TaskGroups: [{ Name: 'g', Tasks: [{ Name: 't', Driver: 'x', Resources: { Cores: 2 } }] }] }),
   );
@@ -204,7 +204,7 @@ test('cpu is not asked for beside cores', () => {
   );
 });
 
-test('templates, artifacts, vault, mounts and volumes are filled in', () => {
+test('templates, artifacts, vault, mounts and volumes get their defaults', () => {
   const job = canonicalizeJob(
     spec({
       TaskGroups: [
@@ -256,7 +256,7 @@ test('templates, artifacts, vault, mounts and volumes are filled in', () => {
   assert.equal(filled?.VolumeMounts?.[0]?.PropagationMode, 'private');
 });
 
-test('identities with other names stand beside the default one', () => {
+test('named identities are kept alongside the default identity', () => {
   const job = canonicalizeJob(
     spec({
       TaskGroups: [
@@ -297,7 +297,7 @@ test('periodic and parameterized blocks get their defaults', () => {
   assert.equal(job.ParameterizedJob?.Payload, 'optional');
 });
 
-test('the request fills region, namespace and node pool only where the job is silent', () => {
+test("the request's region, namespace and node pool apply only if the job does not set them", () => {
   const options = { region: 'eu', namespace: 'dev', nodePool: 'gpu' };
   const silent = canonicalizeJob(spec(), options);
   assert.deepEqual([silent.Region, silent.Namespace, silent.NodePool], ['eu', 'dev', 'gpu']);
@@ -305,14 +305,14 @@ test('the request fills region, namespace and node pool only where the job is si
   assert.deepEqual([said.Region, said.Namespace, said.NodePool], ['us', 'prod', 'all']);
 });
 
-test('an empty list or map is stored as null and an optional field without value not at all', () => {
+test('an empty list or map is stored as null, and an unset optional field is omitted', () => {
   const job = canonicalizeJob(spec({ Constraints: [], Meta: {}, UI: null }));
   assert.equal(job.Constraints, null);
   assert.equal(job.Meta, null);
   assert.ok(!('UI' in job));
 });
 
-test('a job that has its defaults is not worked through again; its pool may come later', () => {
+test('a canonical job is not processed again, but its node pool can be set later', () => {
   const job = canonicalizeJob(spec(), { nodePool: '' });
   assert.equal(canonicalizeJob(job, { nodePool: '' }), job);
   const pooled = canonicalizeJob(job, { nodePool: 'gpu', region: 'mars' });

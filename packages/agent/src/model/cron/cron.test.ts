@@ -10,7 +10,7 @@ function next(specs: string | string[], timeZone = 'UTC', afterMs = start): stri
   return time === undefined ? undefined : new Date(time).toISOString();
 }
 
-test('five fields are minutes to days of the week', () => {
+test('five fields specify minute through day of week', () => {
   assert.equal(next('45 * * * *'), '2026-01-15T10:45:00.000Z');
   assert.equal(next('0 9 * * MON'), '2026-01-19T09:00:00.000Z');
   assert.equal(next('*/15 * * * *'), '2026-01-15T10:45:00.000Z');
@@ -22,7 +22,7 @@ test('six fields end with a year, seven begin with seconds', () => {
   assert.equal(next('0 0 1 1 * 2020'), undefined);
 });
 
-test('a step may begin at a number and goes on to the end of the range', () => {
+test('a step may start at a number and continues to the end of the range', () => {
   assert.equal(next('0/15 * * * *'), '2026-01-15T10:45:00.000Z');
   assert.equal(next('7/20 * * * *'), '2026-01-15T10:47:00.000Z');
   assert.equal(next('0/3 * * * * * *'), '2026-01-15T10:30:03.000Z');
@@ -30,7 +30,7 @@ test('a step may begin at a number and goes on to the end of the range', () => {
   assert.equal(next('0 0 1 1 * 2027/2', 'UTC', Date.UTC(2028, 0, 1)), '2029-01-01T00:00:00.000Z');
 });
 
-test('names stand for expressions', () => {
+test('macros such as @daily expand to expressions', () => {
   assert.equal(next('@hourly'), '2026-01-15T11:00:00.000Z');
   assert.equal(next('@daily'), '2026-01-16T00:00:00.000Z');
   assert.equal(next('@weekly'), '2026-01-18T00:00:00.000Z');
@@ -38,12 +38,12 @@ test('names stand for expressions', () => {
   assert.equal(next('@yearly'), '2027-01-01T00:00:00.000Z');
 });
 
-test('the last day and day or day of the week, whichever comes first', () => {
+test('L is the last day of the month, and day of month and day of week are combined with OR', () => {
   assert.equal(next('0 0 L * *'), '2026-01-31T00:00:00.000Z');
   assert.equal(next('0 0 20 * MON'), '2026-01-19T00:00:00.000Z');
 });
 
-test('the time zone decides what noon is, also over a change of the clock', () => {
+test('times follow the time zone, including across a daylight saving change', () => {
   assert.equal(next('0 12 * * *', 'America/New_York'), '2026-01-15T17:00:00.000Z');
   const summer = Date.UTC(2026, 6, 1);
   assert.equal(next('0 12 * * *', 'America/New_York', summer), '2026-07-01T16:00:00.000Z');
@@ -61,7 +61,7 @@ function series(spec: string, timeZone: string, from: string): string[] {
   return found;
 }
 
-test('an hour that the clocks skip does not come, one that they double comes twice', () => {
+test('an hour that daylight saving skips does not fire, and a repeated hour fires twice', () => {
   assert.deepEqual(series('30 2 * * *', 'Europe/Berlin', '2026-03-28T12:00Z'), [
     '03-30 02:30 00:30',
     '03-31 02:30 00:30',
@@ -89,7 +89,7 @@ test('an hour that the clocks skip does not come, one that they double comes twi
   ]);
 });
 
-test('names may be written in full, and Sunday ends a week', () => {
+test('day and month names may be written in full, and Sunday can end a range', () => {
   const days = (spec: string): string =>
     [4, 5, 6, 7, 8, 9, 10]
       .filter(
@@ -107,19 +107,19 @@ test('names may be written in full, and Sunday ends a week', () => {
   assert.equal(next('0 0 1 December *'), '2026-12-01T00:00:00.000Z');
 });
 
-test('working days, the last and the third Friday', () => {
+test('W, L and # select weekdays and the last and third Friday', () => {
   assert.equal(next('0 0 LW * *'), '2026-01-30T00:00:00.000Z');
   assert.equal(next('0 0 1W 2 *'), '2026-02-02T00:00:00.000Z');
   assert.equal(next('0 0 * * 5L'), '2026-01-30T00:00:00.000Z');
   assert.equal(next('0 0 * * fri#3'), '2026-01-16T00:00:00.000Z');
 });
 
-test('of several expressions the earliest counts', () => {
+test('the earliest match of several expressions is used', () => {
   assert.equal(next(['0 0 * * *', '0 11 * * *']), '2026-01-15T11:00:00.000Z');
   assert.equal(next([]), undefined);
 });
 
-test('a day that never comes is no hang', () => {
+test('a date that never occurs does not cause a hang', () => {
   assert.equal(next('0 0 31 2 *'), undefined);
 });
 
@@ -130,7 +130,7 @@ test('expressions that match only the skipped hour take few time zone lookups', 
   assert.ok(lookups.mock.callCount() < 20 * 73, `${lookups.mock.callCount()} lookups for 73 years`);
 });
 
-test('why an expression can not be used is said', () => {
+test('an invalid expression is reported with the reason', () => {
   assert.equal(cronError('* * * * *'), undefined);
   assert.match(cronError('61 * * * *') ?? '', /minute/);
   assert.match(cronError('0 22-2 * * *') ?? '', /hour field goes backwards; write two ranges/);
@@ -140,7 +140,7 @@ test('why an expression can not be used is said', () => {
   assert.match(cronError('x'.repeat(300)) ?? '', /longer than 256 characters/);
 });
 
-test('time zones are those of the machine', () => {
+test('only time zones that the machine recognizes are valid', () => {
   assert.equal(isTimeZone('Europe/Berlin'), true);
   assert.equal(isTimeZone('UTC'), true);
   assert.equal(isTimeZone('Mars/Olympus'), false);

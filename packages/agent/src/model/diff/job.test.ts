@@ -37,14 +37,14 @@ const taskDiff = (a: Job, b: Job, contextual = false) =>
   diffJobs(a, b, contextual).TaskGroups?.[0]?.Tasks?.[0];
 const groupDiff = (a: Job, b: Job) => diffJobs(a, b).TaskGroups?.[0];
 
-test('equal jobs have no difference, with or without context', () => {
+test('equal jobs have an empty diff, with or without context', () => {
   const same = diffJobs(job(), job());
   assert.deepEqual([same.Type, same.ID, same.Fields, same.Objects], ['None', 'web', null, null]);
   assert.equal(same.TaskGroups?.[0]?.Type, 'None');
   assert.equal(diffJobs(job(), job(), true).Type, 'None');
 });
 
-test('what servers write is no difference', () => {
+test('server-populated fields are ignored', () => {
   const stored = {
     ...job(),
     Version: 7,
@@ -58,11 +58,11 @@ test('what servers write is no difference', () => {
   assert.equal(diffJobs(stored, job()).Type, 'None');
 });
 
-test('jobs with different ids can not be compared', () => {
+test('jobs with different IDs cannot be compared', () => {
   assert.throws(() => diffJobs(job(), job({ ID: 'other' })), AppError);
 });
 
-test('a new and a deleted job are all added and all deleted', () => {
+test('every field of a new job is added, and every field of a deleted job is deleted', () => {
   const added = diffJobs(null, job({ Meta: { a: '1' } }));
   assert.equal(added.Type, 'Added');
   assert.ok(fieldsOf(added.Fields).includes('Added Meta[a]:  → 1'));
@@ -73,7 +73,7 @@ test('a new and a deleted job are all added and all deleted', () => {
   assert.equal(diffJobs(null, null).Type, 'None');
 });
 
-test('fields of the job, sorted by name, metadata flat', () => {
+test('job fields are sorted by name, and metadata is flattened', () => {
   const diff = diffJobs(job({ Meta: { a: '1', b: '2' } }), job({ Priority: 70, Meta: { b: '3', c: '4' } }));
   assert.deepEqual(fieldsOf(diff.Fields), [
     'Deleted Meta[a]: 1 → ',
@@ -84,7 +84,7 @@ test('fields of the job, sorted by name, metadata flat', () => {
   assert.equal(diff.Type, 'Edited');
 });
 
-test('datacenters are a set', () => {
+test('datacenters are compared as a set', () => {
   const diff = diffJobs(job({ Datacenters: ['a', 'b'] }), job({ Datacenters: ['c', 'a'] }), true);
   assert.deepEqual(objectsOf(diff.Objects), ['Edited Datacenters']);
   assert.deepEqual(fieldsOf(diff.Objects?.[0]?.Fields), [
@@ -105,7 +105,7 @@ test('constraints are added and deleted as a whole', () => {
   ]);
 });
 
-test('groups and tasks that come and go', () => {
+test('added and deleted groups and tasks appear in the diff', () => {
   const two = job({
     TaskGroups: [
       {
@@ -136,7 +136,7 @@ test('groups and tasks that come and go', () => {
   );
 });
 
-test('driver configuration is flat, lists and maps in brackets', () => {
+test('driver configuration is flattened, with list indexes and map keys in brackets', () => {
   const next = job({}, { Config: { image: 'a:2', args: ['x', { deep: [1] }], labels: [{ k: 'v' }] } });
   const diff = taskDiff(job(), next);
   assert.deepEqual(objectsOf(diff?.Objects), ['Edited Config']);
@@ -153,7 +153,7 @@ test('with context, unchanged fields of a changed object are shown, those of the
   assert.equal(diff?.Fields, null);
 });
 
-test('environment, times and resources of a task', () => {
+test("changes to a task's environment, timeouts and resources appear in the diff", () => {
   const next = job({}, { Env: { A: '1' }, KillTimeout: 9 * second, Resources: { CPU: 200 } });
   const diff = taskDiff(job(), next);
   assert.deepEqual(fieldsOf(diff?.Fields), [
@@ -176,7 +176,7 @@ test('services and checks are matched by name', () => {
   ]);
 });
 
-test('ports of a network, volumes and policies of a group', () => {
+test("changes to a group's network ports, volumes and policies appear in the diff", () => {
   const next = job(
     {},
     {},
@@ -194,7 +194,7 @@ test('ports of a network, volumes and policies of a group', () => {
   assert.deepEqual(objectsOf(network?.Objects), ['Added Dynamic Port', 'Added Static Port']);
 });
 
-test('a scaling policy that the state store has numbered is unchanged', () => {
+test('a scaling policy is unchanged after the state store assigns its ID', () => {
   const scaled = job({}, {}, { Scaling: { Min: 1, Max: 3 } });
   const numbered: Job = {
     ...scaled,
@@ -207,7 +207,7 @@ test('a scaling policy that the state store has numbered is unchanged', () => {
   assert.equal(diffJobs(scaled, numbered).Type, 'None');
 });
 
-test('the difference is shown with what the scheduler would do', () => {
+test("the diff is annotated with the scheduler's planned actions", () => {
   const updates = {
     Ignore: 1,
     Place: 2,
@@ -226,7 +226,7 @@ test('the difference is shown with what the scheduler would do', () => {
   assert.deepEqual(group?.Tasks?.[0]?.Annotations, ['forces create/destroy update']);
 });
 
-test('annotations of in-place updates, new and deleted groups and tasks, fewer allocations', () => {
+test('annotations cover in-place updates, added and deleted groups and tasks, and a lower count', () => {
   const annotations = (a: Job | null, b: Job | null) =>
     annotateDiff(diffJobs(a, b), null).TaskGroups?.map(
       (group) => group.Tasks?.map((task) => task.Annotations)?.[0],

@@ -10,7 +10,7 @@ const node = (driver: string, info: Partial<DriverInfo>): DriverNode => ({
   Drivers: { [driver]: make(DriverInfo, info) },
 });
 
-test('a driver that is off or denied is opened where it was closed', () => {
+test('advice for a disabled or denied driver names the setting that enables it', () => {
   assert.match(
     driverAdvice('raw_exec', [node('raw_exec', { HealthDescription: 'disabled' })]),
     /^it is off on node "n1"; turn it on .*: plugin "raw_exec" \{ config \{ enabled = true \} \}$/,
@@ -21,7 +21,7 @@ test('a driver that is off or denied is opened where it was closed', () => {
   );
 });
 
-test('a driver that is not there comes with what to install, and with what the machine says', () => {
+test('advice for a missing driver includes what to install and what the node reports', () => {
   const advice = driverAdvice('docker', [node('docker', { HealthDescription: 'no socket' })]);
   assert.match(advice, /^node "n1" reports: no socket; on a client, install Docker/);
   assert.match(driverAdvice('exec', []), /install runc or crun/);
@@ -32,7 +32,7 @@ test('a driver that is not there comes with what to install, and with what the m
   assert.match(driverAdvice('__proto__', []), /no driver at all/);
 });
 
-test('usable is what is healthy; clients older than driver health have an attribute', () => {
+test('a driver is usable if it is healthy, or if an older client has its attribute', () => {
   assert.ok(isDriverUsable('docker', node('docker', { Detected: true, Healthy: true })));
   assert.ok(!isDriverUsable('docker', node('docker', { Detected: true, Healthy: false })));
   assert.ok(isDriverUsable('docker', { Drivers: null, Attributes: { 'driver.docker': '1' } }));

@@ -12,7 +12,7 @@ const denied = (Driver: string, Config: Config, Attributes: Readonly<Record<stri
 /** Of a Serai client with the defaults of its drivers. */
 const usual = { 'driver.docker.caps': 'CHOWN,KILL', 'driver.exec.caps': 'chown,kill' };
 
-test('what is open by default asks for nothing', () => {
+test('settings that are allowed by default request no privileges', () => {
   const config = {
     image: 'busybox:1',
     privileged: false,
@@ -30,7 +30,7 @@ test('what is open by default asks for nothing', () => {
   assert.deepEqual(privilegeRequests({ Driver: 'raw_exec', Config: { privileged: true } }), []);
 });
 
-test('each way out of a container is found, and the setting that opens it', () => {
+test('each setting that breaks container isolation is detected, with the client option that allows it', () => {
   const volumes = 'volumes { enabled = true }';
   const rows: [Config, string][] = [
     [{ privileged: true }, 'privileged = true | allow_privileged = true'],
@@ -71,7 +71,7 @@ test('Docker networks and log drivers are checked against the lists that a clien
   }
 });
 
-test('clients that allow it say so; those of the original say nothing of what they always allow', () => {
+test('clients advertise the privileges that they allow, and Nomad clients allow some implicitly', () => {
   const open = {
     ...usual,
     'driver.docker.privileged.enabled': 'true',
@@ -94,7 +94,7 @@ test('clients that allow it say so; those of the original say nothing of what th
   assert.match(denied('docker', { privileged: true }, original) ?? '', /^privileged/);
 });
 
-test('what only the client can tell is left to it, and odd values are no accident', () => {
+test('interpolated values are left for the client to check, and malformed values do not throw', () => {
   assert.equal(denied('docker', { privileged: '${meta.p}', volumes: ['${meta.dir}:/x'] }, usual), undefined);
   for (const value of [null, 7, 'x', {}, [[]], [null]])
     privilegeRequests({

@@ -43,22 +43,22 @@ test('the token names the first item of the next page', () => {
   assert.deepEqual(next.items, items.slice(3, 6));
 });
 
-test('indexes are compared as numbers: 9 comes before 10', () => {
+test('indexes are compared numerically, so 9 sorts before 10', () => {
   assert.deepEqual(allPages(2).flat(), items);
 });
 
-test('a last page that is full has no token', () => {
+test('a full last page has no next token', () => {
   assert.deepEqual(
     allPages(4).map((page) => page.length),
     [4, 4, 4],
   );
 });
 
-test('reverse walks from the end', () => {
+test('reverse iterates from the end', () => {
   assert.deepEqual(allPages(5, { reverse: true }).flat(), items.toReversed());
 });
 
-test('an item that is gone is skipped, not looked for', () => {
+test('a token for a deleted item resumes at the next item', () => {
   const left = items.filter((item) => item.CreateIndex !== 11);
   const page = paginate(left, { tokenizer: createIndexToken, perPage: 2, nextToken: '11.id-0' });
   assert.deepEqual(
@@ -67,7 +67,7 @@ test('an item that is gone is skipped, not looked for', () => {
   );
 });
 
-test('the filter comes before the count, and the token is of an item that passes', () => {
+test('the filter is applied before the page size, and the next token refers to a matching item', () => {
   const page = paginate(items, {
     tokenizer: createIndexToken,
     perPage: 2,
@@ -81,7 +81,7 @@ test('the filter comes before the count, and the token is of an item that passes
   assert.equal(page.nextToken, '18.id-1');
 });
 
-test('a bad filter and a filter that does not fit have the texts of their own', () => {
+test('a filter syntax error and a filter evaluation error have distinct messages', () => {
   const bad = (filter: string) => (): unknown =>
     paginate([make(Evaluation, { ID: 'e' })], { tokenizer: idToken, filter, schema: Evaluation });
   assert.throws(bad('ID ='), {
@@ -96,25 +96,25 @@ test('a bad filter and a filter that does not fit have the texts of their own', 
   });
 });
 
-test('a token of another form does not loop or fail', () => {
+test('a token in another format causes neither a loop nor an error', () => {
   for (const nextToken of ['x', '.', '9', 'abc.def', '\u0000'])
     assert.ok(paginate(items, { tokenizer: createIndexToken, perPage: 2, nextToken }).items.length <= 2);
 });
 
-test('tokens are written as Nomad writes them', () => {
+test("tokens use Nomad's format", () => {
   assert.equal(idToken.of({ ID: 'a' }), 'a');
   assert.equal(nameToken.of({ Name: 'a' }), 'a');
   assert.equal(namespaceIdToken.of(make(Job, { Namespace: 'default', ID: 'web.1' })), 'default.web.1');
   assert.equal(createIndexToken.of({ CreateIndex: 7, ID: 'a' }), '7.a');
 });
 
-test('namespace and id are ordered one after the other, not as one text', () => {
+test('items are sorted by namespace and then ID, not by their concatenation', () => {
   assert.ok(namespaceIdToken.compare('a.z', 'a-b.a') < 0);
   assert.ok(namespaceIdToken.compare('a.b', 'a.c') < 0);
   assert.equal(namespaceIdToken.compare('a.b', 'a.b'), 0);
 });
 
-test('all pages together are the list, for every size, order and filter', () => {
+test('the concatenated pages equal the full list for every page size, order and filter', () => {
   fc.assert(
     fc.property(
       fc.uniqueArray(fc.nat(50), { maxLength: 30 }),
@@ -138,7 +138,7 @@ test('all pages together are the list, for every size, order and filter', () => 
   );
 });
 
-test('an error that is no filter error passes unchanged', () => {
+test('errors other than filter errors propagate unchanged', () => {
   const include = (): boolean => {
     throw new AppError('denied', 'Permission denied');
   };

@@ -17,7 +17,7 @@ const options = (more: Partial<SortedPageOptions<Row>>): SortedPageOptions<Row> 
   ...more,
 });
 
-test('all pages together are the sorted list, however many rows are equal', () => {
+test('the concatenated pages equal the sorted list, however many rows are tied', () => {
   const random = seededRandom('sorted pages');
   for (let round = 0; round < 60; round++) {
     const rows = Array.from({ length: random.int(60) }, (_, i) => ({
@@ -48,7 +48,7 @@ test('all pages together are the sorted list, however many rows are equal', () =
   }
 });
 
-test('an order that is not there, and a token of another list, are refused with what to do', () => {
+test('an unknown sort order and a token from another list are rejected with a suggested fix', () => {
   const refused = (more: Partial<SortedPageOptions<Row>>): string => {
     try {
       sortedPage([], options(more));

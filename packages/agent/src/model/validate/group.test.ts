@@ -23,7 +23,7 @@ function check(over: Input<TaskGroup>, message: string | RegExp, type = 'service
   assert.ok(found, `${JSON.stringify(over)}\nwants ${message}\ngot ${errors.join('\n') || 'no error'}`);
 }
 
-test('a group needs tasks and a count that is not negative', () => {
+test('a group requires tasks and a non-negative count', () => {
   check({ Tasks: [] }, 'Missing tasks for task group');
   check({ Count: -1 }, "Task group count can't be negative");
   check({ Name: '' }, 'Missing task group name');
@@ -33,7 +33,7 @@ test('a group needs tasks and a count that is not negative', () => {
   assert.deepEqual(errorsOf({ Count: 0 }), []);
 });
 
-test('tasks have names of their own and one leader', () => {
+test('tasks have unique names and at most one leader', () => {
   check({ Tasks: [task, task] }, "Task 2 redefines 'main' from task 1");
   check({ Tasks: [{ Driver: 'x' }] }, 'Task 1 missing name');
   check(
@@ -47,7 +47,7 @@ test('tasks have names of their own and one leader', () => {
   );
 });
 
-test('what a lost client means is said once', () => {
+test('conflicting or invalid client disconnect settings are rejected', () => {
   check(
     { MaxClientDisconnect: 1, StopAfterClientDisconnect: 1 },
     'Task group cannot be configured with both max_client_disconnect and stop_after_client_disconnect',
@@ -64,7 +64,7 @@ test('what a lost client means is said once', () => {
   assert.deepEqual(errorsOf({ Disconnect: { LostAfter: hour } }), []);
 });
 
-test('restart policies', () => {
+test('restart policies are validated', () => {
   check({ RestartPolicy: { Mode: 'never' } }, 'Unsupported restart mode: "never"');
   check(
     { RestartPolicy: { Attempts: 0, Mode: 'delay' } },
@@ -79,7 +79,7 @@ test('restart policies', () => {
   assert.deepEqual(errorsOf({ RestartPolicy: { Attempts: 0 } }), []);
 });
 
-test('reschedule policies', () => {
+test('reschedule policies are validated', () => {
   const limited = { Unlimited: false, Attempts: 3, Interval: hour, Delay: minute };
   assert.deepEqual(errorsOf({ ReschedulePolicy: { ...limited, DelayFunction: 'constant' } }), []);
   assert.deepEqual(errorsOf({ ReschedulePolicy: { Unlimited: false, Attempts: 0 } }), []);
@@ -108,7 +108,7 @@ test('reschedule policies', () => {
   check({ ReschedulePolicy: { Attempts: 1 } }, 'System jobs should not have a reschedule policy', 'sysbatch');
 });
 
-test('update blocks', () => {
+test('update blocks are validated', () => {
   check({ Update: { HealthCheck: 'guess' } }, 'Invalid health check given: "guess"');
   check({ Update: { MaxParallel: -1 } }, 'Max parallel can not be less than zero: -1 < 0');
   check({ Update: { Canary: -1 } }, 'Canary count can not be less than zero: -1 < 0');
@@ -131,7 +131,7 @@ test('update blocks', () => {
   assert.deepEqual(errorsOf({ Update: { MaxParallel: 2 } }, 'system'), []);
 });
 
-test('migrate blocks are for services', () => {
+test('migrate blocks are validated and allowed only in service jobs', () => {
   check({ Migrate: {} }, 'Job type "batch" does not allow migrate block', 'batch');
   check({ Migrate: { HealthCheck: 'manual' } }, 'Invalid HealthCheck: "manual"');
   assert.deepEqual(errorsOf({ Migrate: { MinHealthyTime: hour, HealthyDeadline: hour } }, 'service'), []);
@@ -139,7 +139,7 @@ test('migrate blocks are for services', () => {
   check({ Migrate: { MaxParallel: -1 } }, 'MaxParallel must be >= 0 but found -1');
 });
 
-test('disk and scaling', () => {
+test('ephemeral disk and scaling settings are validated', () => {
   check({ EphemeralDisk: { SizeMB: 5 } }, 'minimum DiskMB value is 10; got 5');
   check({ Scaling: { Min: 3, Max: 2 } }, 'maximum count must not be less than minimum count');
   check(
@@ -153,7 +153,7 @@ test('disk and scaling', () => {
   check({ Scaling: { Min: -1, Max: 3 } }, 'minimum count must be specified and non-negative');
 });
 
-test('a label or static port is used once', () => {
+test('port labels and static ports must be unique', () => {
   const port = (Label: string, Value: number, HostNetwork = '') => ({ Label, Value, HostNetwork });
   check(
     { Networks: [{ DynamicPorts: [{ Label: 'a' }, { Label: 'a' }] }] },
@@ -182,7 +182,7 @@ test('a label or static port is used once', () => {
   check({ Networks: [{ DynamicPorts: [{}] }] }, 'Port label cannot be empty');
 });
 
-test('network modes and host names', () => {
+test('network modes and hostnames are validated', () => {
   for (const Mode of ['host', 'bridge', 'none', 'cni/mesh'])
     assert.deepEqual(errorsOf({ Networks: [{ Mode }] }), [], Mode);
   check({ Networks: [{ Mode: 'moon' }] }, 'Invalid network mode "moon"');
@@ -237,7 +237,7 @@ test('volumes', () => {
   );
 });
 
-test('system groups have neither affinity nor spread', () => {
+test('system groups cannot have an affinity or a spread', () => {
   const affinity = { LTarget: '${node.class}', RTarget: 'a', Operand: '=', Weight: 1 };
   check({ Affinities: [affinity] }, 'System jobs may not have an affinity block', 'system');
   check(

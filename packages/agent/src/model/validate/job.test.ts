@@ -26,7 +26,7 @@ test('a plain job of each type is valid', () => {
     assert.deepEqual(errorsOf({ Type }), [], Type);
 });
 
-test('names, type, priority and datacenters', () => {
+test('names, type, priority and datacenters are validated', () => {
   const cases: [Input<JobSpec>, string][] = [
     [{ ID: '', Name: 'x' }, 'Missing job ID'],
     [{ ID: 'a b' }, 'Job ID contains a space'],
@@ -51,7 +51,7 @@ test('names, type, priority and datacenters', () => {
     assert.ok(errorsOf(over).includes(message), `${message}: ${errorsOf(over)}`);
 });
 
-test('fields that canonicalizing always fills are checked, too', () => {
+test('fields that canonicalization always sets are also validated', () => {
   const job = { ...canonicalizeJob(spec()), Region: '', Namespace: '', Type: '', Datacenters: null };
   const { errors } = validateJob(job);
   for (const message of [
@@ -63,13 +63,13 @@ test('fields that canonicalizing always fills are checked, too', () => {
     assert.ok(errors.includes(message), message);
 });
 
-test('the highest priority is the one of the servers', () => {
+test('the maximum priority comes from the server configuration', () => {
   const job = canonicalizeJob(spec({ Priority: 200 }));
   assert.deepEqual(validateJob(job, { maxPriority: 200 }).errors, []);
   assert.deepEqual(validateJob(job).errors, ['job priority must be between [1, 100]']);
 });
 
-test('groups need names of their own and system jobs run once per node', () => {
+test('group names must be unique, and system jobs run once per node', () => {
   const group = { Tasks: [task] };
   assert.ok(errorsOf({ TaskGroups: [group] }).includes('Job task group 1 missing name'));
   assert.ok(
@@ -95,7 +95,7 @@ test('a group has at most 128 tasks', () => {
   assert.match(errorsOf(withTasks(129)).join(), /has 129 tasks; at most 128 are allowed/);
 });
 
-test('a list without end is refused before anything else is looked at', () => {
+test('an oversized list is rejected before any other validation', () => {
   const many = (count: number) => Array.from({ length: count }, (_, i) => ({ Name: `n${i}` }));
   const refused = (over: Input<JobSpec>, path: string): void =>
     assert.deepEqual(errorsOf(over), [`Job.${path} has 1001 elements; at most 1000 are allowed`]);
@@ -108,7 +108,7 @@ test('a list without end is refused before anything else is looked at', () => {
   assert.deepEqual(errorsOf({ TaskGroups: [{ Name: 'g', Tasks: [{ ...task, ...args }] }] }), []);
 });
 
-test('system jobs have neither affinity nor spread', () => {
+test('system jobs cannot have an affinity or a spread', () => {
   const affinity = { LTarget: '${node.class}', RTarget: 'a', Operand: '=', Weight: 1 };
   const spread = { Attribute: '${node.datacenter}', Weight: 50 };
   const both = errorsOf({ Type: 'system', Affinities: [affinity], Spreads: [spread] });
@@ -118,7 +118,7 @@ test('system jobs have neither affinity nor spread', () => {
   ]);
 });
 
-test('periodic and parameterized jobs are batch jobs', () => {
+test('periodic and parameterized jobs must be batch jobs', () => {
   const periodic = errorsOf({ Periodic: { Specs: ['@daily'] } });
   assert.deepEqual(periodic, ['Periodic can only be used with "batch" or "sysbatch" scheduler']);
   assert.deepEqual(errorsOf({ Type: 'batch', Periodic: { Specs: ['@daily'] } }), []);
@@ -147,7 +147,7 @@ test('cron expressions and time zones are checked', () => {
   );
 });
 
-test('parameterized keys are disjoint and the payload rule is known', () => {
+test('parameterized meta keys must be disjoint, and the payload setting must be valid', () => {
   const config = { Payload: 'maybe', MetaRequired: ['a', 'b'], MetaOptional: ['b', 'c'] };
   assert.deepEqual(errorsOf({ Type: 'batch', ParameterizedJob: config }), [
     'Unknown payload requirement: "maybe"',
@@ -155,7 +155,7 @@ test('parameterized keys are disjoint and the payload rule is known', () => {
   ]);
 });
 
-test('several mistakes are one list, with headings for group and task', () => {
+test('multiple errors are returned as one list, with headings for group and task', () => {
   const errors = errorsOf({
     Priority: 500,
     TaskGroups: [{ Name: 'g', Count: -1, Tasks: [{ Name: 't' }] }],
@@ -174,7 +174,7 @@ test('several mistakes are one list, with headings for group and task', () => {
   assert.equal(formatErrors(['x']), '1 error occurred:\n\t* x');
 });
 
-test('warnings: parallel updates, promotion, cron, deprecated networks, oversubscription', () => {
+test('warnings cover parallel updates, promotion, cron, deprecated networks and oversubscription', () => {
   const group = { Name: 'g', Tasks: [task] };
   assert.match(
     warningsOf({ TaskGroups: [{ ...group, Count: 2, Update: { MaxParallel: 3 } }] }).join(),
@@ -209,7 +209,7 @@ test('warnings are printed as a list', () => {
   assert.equal(formatWarnings(['a', 'b']), '2 warnings:\n\n* a\n* b');
 });
 
-test('a new version may not change the nature of a job', () => {
+test("an update cannot change a job's type or whether it is periodic or parameterized", () => {
   const old = canonicalizeJob(spec());
   assert.deepEqual(validateJobUpdate(old, canonicalizeJob(spec({ Meta: { a: 'b' } }))), []);
   assert.deepEqual(validateJobUpdate(old, canonicalizeJob(spec({ Type: 'batch' }))), [
@@ -230,7 +230,7 @@ test('a new version may not change the nature of a job', () => {
   ]);
 });
 
-test('nobody can submit a job as dispatched', () => {
+test('a job cannot be submitted as already dispatched', () => {
   const job = canonicalizeJob(spec({ Dispatched: true }));
   assert.deepEqual(validateJobUpdate(null, job), ["job can't be submitted with 'Dispatched' set"]);
   assert.deepEqual(validateJobUpdate(null, { ...job, ParentID: 'parent' }), []);

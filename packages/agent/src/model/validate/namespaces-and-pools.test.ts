@@ -31,12 +31,12 @@ const capable = (fields: Partial<NonNullable<Namespace['Capabilities']>>): Names
   namespace({ Capabilities: make(NamespaceCapabilities, fields) });
 
 describe('a namespace', () => {
-  test('may have a plain name and nothing else', () => {
+  test('is valid with only a name', () => {
     for (const Name of ['a', 'A-1', 'x'.repeat(128)])
       assert.deepEqual(validateNamespace(namespace({ Name })), []);
   });
 
-  test('has no other characters in its name', () => {
+  test('cannot have invalid characters in its name', () => {
     for (const Name of ['', '*', 'a b', 'a_b', 'a/b', 'ä', 'x'.repeat(129)]) {
       assert.match(
         validateNamespace(namespace({ Name })).join(),
@@ -58,12 +58,12 @@ describe('a namespace', () => {
     assert.match(validateNamespace(namespace({ Meta: { k: 'x'.repeat(2_000) } })).join(), /longer than 1024/);
   });
 
-  test('says which pools are allowed or which are denied, not both', () => {
+  test('lists allowed or denied node pools, but not both', () => {
     assert.deepEqual(validateNamespace(pools({ Default: 'gpu', Allowed: ['gpu'] })), []);
     assert.match(validateNamespace(pools({ Allowed: ['a'], Denied: ['b'] })).join(), /at the same time/);
   });
 
-  test('allows its own default pool', () => {
+  test('must allow its own default node pool', () => {
     assert.match(validateNamespace(pools({ Default: 'x', Allowed: ['gpu'] })).join(), /"x" is not allowed/);
     assert.match(validateNamespace(pools({ Default: 'x', Denied: ['x'] })).join(), /"x" is not allowed/);
   });
@@ -83,7 +83,7 @@ describe('a node pool', () => {
     }
   });
 
-  test('names an algorithm that there is', () => {
+  test('must use a known scheduler algorithm', () => {
     const pool = (SchedulerAlgorithm: string): NodePool =>
       make(NodePool, {
         Name: 'gpu',
@@ -106,7 +106,7 @@ describe('a job in a namespace', () => {
       ],
     });
 
-  test('may do everything when the namespace says nothing', () => {
+  test('is unrestricted when the namespace sets no restrictions', () => {
     assert.deepEqual(checkJobInNamespace(job('docker', 'bridge', 'gpu'), namespace()), []);
     assert.deepEqual(checkJobInNamespace(job('docker', 'bridge'), capable({})), []);
   });
@@ -121,7 +121,7 @@ describe('a job in a namespace', () => {
     assert.equal(checkJobInNamespace(job('docker'), disabled).length, 1);
   });
 
-  test('is told of all its drivers at once', () => {
+  test('gets all its disallowed drivers reported together', () => {
     const two = mockJob({
       TaskGroups: [
         mockTaskGroup({
@@ -134,7 +134,7 @@ describe('a job in a namespace', () => {
     ]);
   });
 
-  test('uses allowed network modes; none named is host', () => {
+  test('may use only allowed network modes, and an unset mode counts as host', () => {
     const bridged = capable({ EnabledNetworkModes: ['bridge', 'cni/*'] });
     assert.deepEqual(checkJobInNamespace(job('exec', 'bridge'), bridged), []);
     assert.deepEqual(checkJobInNamespace(job('exec', 'cni/fast'), bridged), []);
@@ -207,7 +207,7 @@ describe('a job in a namespace', () => {
       });
     });
 
-  test('goes only to the default pool if the list of allowed ones is empty', () => {
+  test('can use only the default pool if the allowed list is empty', () => {
     const only = pools({ Default: 'gpu', Allowed: [] });
     const isAllowed = (pool: string): boolean =>
       checkJobInNamespace(job('exec', '', pool), only).length === 0;
@@ -222,7 +222,7 @@ describe('a job in a namespace', () => {
     assert.deepEqual(checkJobInNamespace(stored, pools({})), []);
   });
 
-  test('goes to allowed pools; "*" stands for any text', () => {
+  test('can use only allowed pools, where "*" matches any string', () => {
     const allowed = pools({ Allowed: ['gpu-*-big', 'arm'] });
     for (const pool of ['arm', 'gpu-1-big', 'gpu--big']) {
       assert.deepEqual(checkJobInNamespace(job('exec', '', pool), allowed), [], pool);

@@ -22,7 +22,7 @@ function spread(over: object): string {
   return errors.messages.join('\n');
 }
 
-test('every operator of the language is known, with a value it takes', () => {
+test('every constraint operator is accepted with a valid value', () => {
   const values: [string, string][] = [
     ...['=', '==', 'is', '!=', 'not', '<', '<=', '>', '>='].map((op): [string, string] => [op, 'x']),
     ...['set_contains', 'set_contains_all', 'set_contains_any'].map((op): [string, string] => [op, 'a,b']),
@@ -39,7 +39,7 @@ test('every operator of the language is known, with a value it takes', () => {
   for (const [operand, value] of values) assert.equal(constraint(operand, value), '', `${operand} ${value}`);
 });
 
-test('unknown operators are refused, also names that objects have by birth', () => {
+test('unknown operators are rejected, including inherited property names', () => {
   for (const operand of ['~', '=~', 'like', 'constructor', '__proto__', 'toString'])
     assert.match(
       constraint(operand, 'x'),
@@ -49,7 +49,7 @@ test('unknown operators are refused, also names that objects have by birth', () 
   assert.match(constraint('', 'x'), /Missing constraint operand/);
 });
 
-test('values that an operator can not use are refused', () => {
+test('values that are invalid for an operator are rejected', () => {
   assert.match(constraint('=', ''), /Operator "=" requires an RTarget/);
   assert.match(constraint('is_set', 'x'), /Operator "is_set" does not support an RTarget/);
   assert.match(constraint('distinct_hosts', 'maybe'), /takes true or false, not "maybe"/);
@@ -63,24 +63,24 @@ test('values that an operator can not use are refused', () => {
   assert.match(constraint('semver', '~> 1.0.0'), /semver has no operator "~>"/);
 });
 
-test('what a constraint looks at is required, but not for distinct hosts', () => {
+test('a constraint requires an attribute, except for distinct_hosts', () => {
   assert.match(constraint('=', 'x', ''), /No LTarget provided but is required by constraint/);
   assert.match(constraint('distinct_property', '', ''), /No LTarget provided/);
   assert.equal(constraint('distinct_hosts', 'true', ''), '');
 });
 
-test('a pattern that is only known at run time is not compiled', () => {
+test('a pattern with runtime interpolation is not compiled', () => {
   assert.equal(constraint('regexp', '${meta.pattern}('), '');
   assert.equal(constraint('version', '${meta.version}'), '');
 });
 
-test('a pattern that blows up other engines is no problem', () => {
+test('a pattern prone to catastrophic backtracking is handled safely', () => {
   const started = process.cpuUsage().user;
   assert.equal(constraint('regexp', '^(a+)+$'), '');
   assert.ok(process.cpuUsage().user - started < 1_000_000);
 });
 
-test('affinities have a weight and fewer operators', () => {
+test('affinities require a weight and support fewer operators', () => {
   assert.equal(affinity({}), '');
   assert.match(affinity({ Weight: 0 }), /Affinity weight cannot be zero/);
   assert.match(affinity({ Weight: 101 }), /Affinity weight must be within the range \[-100,100\]/);
@@ -89,7 +89,7 @@ test('affinities have a weight and fewer operators', () => {
     assert.match(affinity({ Operand }), /Unknown affinity type/);
 });
 
-test('spreads have weight, attribute and targets that fit', () => {
+test("a spread's weight, attribute and targets are validated", () => {
   assert.equal(spread({}), '');
   assert.match(spread({ Attribute: '' }), /Missing spread attribute/);
   for (const Weight of [0, 101, -1]) assert.match(spread({ Weight }), /positive weight from 0 to 100/);

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { cniPluginDirectories, findPlugin } from './plugin-directories.ts';
 
-test('cni_path is a list; the first folder with the plugin counts, and the usual ones come last', async (t) => {
+test('cni_path is a list, the first directory with the plugin wins, and the default directories come last', async (t) => {
   const directories = await Promise.all(['a', 'b'].map((name) => mkdtemp(join(tmpdir(), `serai-${name}-`))));
   t.after(() => Promise.all(directories.map((directory) => rm(directory, { recursive: true, force: true }))));
   const [first = '', second = ''] = directories;

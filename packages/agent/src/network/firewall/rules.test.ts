@@ -19,7 +19,7 @@ const traffic: BridgeTraffic = {
 const saved = (filter: readonly string[], nat: readonly string[]): string =>
   ['# x', '*filter', ':FORWARD DROP [1:2]', ...filter, 'COMMIT', '*nat', ...nat, 'COMMIT', ''].join('\n');
 
-test('rules that operators have in their chain stay, and come before all that accept', () => {
+test("rules in the operator's chain are preserved and run before all accept rules", () => {
   const input = iptablesInput(saved([':NOMAD-ADMIN - [0:0]', '-A NOMAD-ADMIN -j DROP'], []), owner, traffic);
   assert.ok(!input.includes(':NOMAD-ADMIN'), 'declared again it would be emptied');
   const rules = input.split('\n').filter((line) => line.startsWith(`-A SERAI-FORWARD-${owner}`));
@@ -28,7 +28,7 @@ test('rules that operators have in their chain stay, and come before all that ac
   assert.match(input, new RegExp(`^-I FORWARD 1 -j SERAI-FORWARD-${owner}$`, 'm'));
 });
 
-test('the way into our chains is made once', () => {
+test("jump rules into the agent's chains are added only once", () => {
   const jumps = [`-A FORWARD -j SERAI-FORWARD-${owner}`, `-A INPUT -j SERAI-INPUT-${owner}`];
   const local = '-m addrtype --dst-type LOCAL';
   const nat = [
@@ -40,7 +40,7 @@ test('the way into our chains is made once', () => {
   assert.doesNotMatch(input, /^-[AI] (FORWARD|INPUT|PREROUTING|OUTPUT|POSTROUTING)/m);
 });
 
-test('all of ours goes at the end, and nothing of another agent or the operator', () => {
+test("cleanup removes all of this agent's rules and none of another agent's or the operator's", () => {
   const filter = [
     ':NOMAD-ADMIN - [0:0]',
     `:SERAI-FORWARD-${owner} - [0:0]`,
@@ -58,7 +58,7 @@ test('all of ours goes at the end, and nothing of another agent or the operator'
   assert.equal(iptablesInput(saved([], []), owner, undefined), '');
 });
 
-test('rules that a plugin can not find any more are found by the id in their comment', () => {
+test('rules that a plugin can no longer find are located by the ID in their comment', () => {
   const comment = '-m comment --comment "name: \\"lan\\" id: \\"a1\\""';
   const nat = [
     ':CNI-5e0a - [0:0]',
@@ -73,7 +73,7 @@ test('rules that a plugin can not find any more are found by the id in their com
   assert.equal(leftoverRulesInput(saved([], nat), 'a3'), '');
 });
 
-test('with nft the table is ours and is replaced in one step', () => {
+test('with nft the agent owns its table and replaces it atomically', () => {
   const text = nftInput('ipv4', owner, traffic);
   assert.match(
     text,

@@ -25,7 +25,7 @@ const root = await createRoot(names, dependencies);
 const signing = await createIntermediate(root, names, dependencies);
 const read = (pem: string): X509Certificate => new X509Certificate(pem);
 
-test('the root lives ten years and its intermediate never longer than it', async () => {
+test('the root is valid for ten years, and its intermediate never outlives it', async () => {
   const certificate = read(root.certificatePem);
   assert.equal(
     Math.round((certificate.validToDate.getTime() - systemClock.nowMs()) / dayMs),
@@ -44,7 +44,7 @@ test('the root lives ten years and its intermediate never longer than it', async
   assert.equal(read(short.certificatePem).validTo, certificate.validTo);
 });
 
-test('a leaf says who holds it, whatever the request said', async () => {
+test("a leaf carries its holder's identity, regardless of the names in the CSR", async () => {
   const key = newKey();
   const request = await certificateRequest(key, 'server.global.nomad');
   const leaf = await issueLeaf(
@@ -74,7 +74,7 @@ test('a leaf says who holds it, whatever the request said', async () => {
   );
 });
 
-test('serial numbers do not repeat and have 127 bits', async () => {
+test('serial numbers are unique and have 127 bits', async () => {
   const key = newKey();
   const identity = { ...names, role: 'cli', holder: 'me' } as const;
   const leaves = await Promise.all(
@@ -86,7 +86,7 @@ test('serial numbers do not repeat and have 127 bits', async () => {
   assert.ok(leaves.every(({ serial }) => serial.length === 32));
 });
 
-test('a cross-signed root is the new key under the old name of trust', async () => {
+test("a cross-signed root has the new root's key and subject and is signed by the old root", async () => {
   const next = await createRoot(names, dependencies);
   const crossed = read(await crossSign(next, root, dependencies));
   assert.ok(crossed.verify(read(root.certificatePem).publicKey));
@@ -94,7 +94,7 @@ test('a cross-signed root is the new key under the old name of trust', async () 
   assert.ok(crossed.publicKey.equals(read(next.certificatePem).publicKey));
 });
 
-test('a request proves its key and nothing else', async () => {
+test('a CSR yields only its public key, and a malformed, oversized or forged CSR is rejected', async () => {
   const key = newKey();
   const pem = await certificateRequest(key, 'x');
   assert.ok((await requestedKey(pem)).equals(createPublicKey(key)));
@@ -110,7 +110,7 @@ test('a request proves its key and nothing else', async () => {
   await assert.rejects(requestedKey(forged), /signature is wrong|cannot be read/);
 });
 
-test('a CA with name constraints carries them, critical', async () => {
+test("a CA's name constraints are included as a critical extension", async () => {
   const key = newKey();
   const pem = await signCertificate(
     {
@@ -128,7 +128,7 @@ test('a CA with name constraints carries them, critical', async () => {
   assert.ok(read(pem).raw.includes('localhost'));
 });
 
-test("a CA's certificate and key must belong together", () => {
+test("a CA's certificate and key must match", () => {
   assert.ok(issuerFromPem(root.certificatePem, keyPem(root.key)));
   assert.throws(() => issuerFromPem(root.certificatePem, keyPem(newKey())), /does not belong/);
 });
@@ -154,14 +154,14 @@ test('RSA and Ed25519 CAs can sign as well', async () => {
   }
 });
 
-test('the pin is that of the key, so a cross-signed root has the same', async () => {
+test('the pin is derived from the key, so a cross-signed root has the same pin', async () => {
   const next = await createRoot(names, dependencies);
   assert.equal(rootPin(next.certificatePem), rootPin(await crossSign(next, root, dependencies)));
   assert.notEqual(rootPin(next.certificatePem), rootPin(root.certificatePem));
   assert.match(rootPin(root.certificatePem), /^[a-z2-7]{52}$/);
 });
 
-test('base32 as in RFC 4648', () => {
+test('base32 encoding follows RFC 4648', () => {
   const vectors = {
     f: 'my',
     fo: 'mzxq',

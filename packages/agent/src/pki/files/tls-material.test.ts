@@ -38,7 +38,7 @@ const withCertificate = (text: string): TlsFileContents => ({
 });
 const withCa = (text: string): TlsFileContents => ({ ...good.texts, ca: { file: 'ca.pem', text } });
 
-test('files that belong together are accepted, and the key does not show', () => {
+test('matching files are accepted, and the private key is redacted', () => {
   const material = tlsMaterial(good.texts, server);
   assert.equal(material.keyType, 'ec');
   assert.deepEqual(material.identity.roles, [{ role: 'server', region: 'global' }]);
@@ -71,7 +71,7 @@ test('intermediates follow the certificate in its file, in any order', async () 
   );
 });
 
-test('garbage, half-written and empty files are named', () => {
+test('malformed, truncated and empty files are reported by name', () => {
   refused(withKey(''), /^key\.pem: is empty$/);
   refused(withKey('hello'), /^key\.pem: holds no PEM block/);
   refused(
@@ -87,7 +87,7 @@ test('garbage, half-written and empty files are named', () => {
   refused(withCa('x'.repeat(2_000_000)), /^ca\.pem: is larger than 1048576 bytes$/);
 });
 
-test('files in the wrong place are told', () => {
+test('a file with the wrong kind of key or certificate is reported', () => {
   refused(withCertificate(good.keyPem), /^cert\.pem: line 1: holds a private key where certificates belong$/);
   refused(
     withKey(good.certificatePem),
@@ -97,11 +97,11 @@ test('files in the wrong place are told', () => {
   refused(withCertificate(ca.issuer.certificatePem), /^cert\.pem: the first certificate .* is a CA/);
 });
 
-test('a key that does not belong to the certificate is told', () => {
+test('a key that does not match the certificate is reported', () => {
   refused(withKey(keyPem(newKey()).reveal()), /^key\.pem: does not belong to the certificate in cert\.pem/);
 });
 
-test('an encrypted key is told, with what to do', () => {
+test('an encrypted key is reported with a suggested fix', () => {
   const encrypted = newKey()
     .export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase: 'x' })
     .toString();
@@ -112,7 +112,7 @@ test('an encrypted key is told, with what to do', () => {
   refused(withKey(old), /^key\.pem: the private key is encrypted/);
 });
 
-test('keys that TLS can not use are refused', () => {
+test('keys that TLS cannot use are rejected', () => {
   refused(
     withKey(keyPem(generateKeyPairSync('ed448').privateKey).reveal()),
     /Unsupported signature algorithm ed448/,
@@ -123,24 +123,24 @@ test('keys that TLS can not use are refused', () => {
   refused(withKey(keyPem(curve).reveal()), /the curve secp256k1 is not supported/);
 });
 
-test('a certificate of another CA is refused', () => {
+test('a certificate from another CA is rejected', () => {
   refused(withCa(otherCa.issuer.certificatePem), /not signed by a CA in ca\.pem/);
 });
 
-test('expired and early certificates name the clock', async () => {
+test('errors for expired and not-yet-valid certificates mention the clock', async () => {
   const { texts } = await ca.issue({ role: 'server', notBeforeMs: -7_200_000, notAfterMs: -60_000 });
   refused(texts, /^cert\.pem: the certificate .* expired at .*clock says/);
   const early = await ca.issue({ role: 'server', notBeforeMs: 60_000 });
   refused(early.texts, /^cert\.pem: .* is not valid before .*clock says/);
 });
 
-test('a clock that is two years off, either way, is told', async () => {
+test('a clock skew of two years in either direction is reported', async () => {
   refused(good.texts, /is not valid before/, { ...server, nowMs: server.nowMs - 2 * yearMs });
   refused(good.texts, /expired at/, { ...server, nowMs: server.nowMs + 2 * yearMs });
   refused(good.texts, /^ca\.pem: the CA .* expired at/, { ...server, nowMs: server.nowMs + 11 * yearMs });
 });
 
-test('the role is checked by exact name, and the error has the command that makes the right one', async () => {
+test('the role is checked by exact name, and the error includes the command that creates the right certificate', async () => {
   const client = await ca.issue({ role: 'client' });
   refused(
     client.texts,
@@ -156,7 +156,7 @@ test('the role is checked by exact name, and the error has the command that make
   assert.ok(tlsMaterial(host.texts, { ...server, expect: undefined }));
 });
 
-test('whatever stands in the files, the answer is material or an error that names a file', () => {
+test('any file content produces either TLS material or an error that names a file', () => {
   const pieces = [good.keyPem, good.certificatePem, ca.issuer.certificatePem].flatMap((pem) =>
     pem.split(/(?<=\n)/),
   );
@@ -182,7 +182,7 @@ test('whatever stands in the files, the answer is material or an error that name
   );
 });
 
-test('a file that is missing is named with its key in the configuration', async () => {
+test('a missing file is reported with its configuration key', async () => {
   const read = async (): Promise<string> => {
     throw Object.assign(new Error('x'), { code: 'ENOENT' });
   };
@@ -197,7 +197,7 @@ test('a file that is missing is named with its key in the configuration', async 
   );
 });
 
-test('names of a domain of the company are taken, with a warning that says the exact name', async () => {
+test('role names under a custom domain are accepted, with a warning that gives the exact name', async () => {
   const { texts } = await ca.issue({ names: ['server.nomad.example.com', 'localhost'] });
   const material = tlsMaterial(texts, server);
   assert.deepEqual(material.alias, { domain: 'nomad.example.com', region: 'global' });
@@ -214,7 +214,7 @@ test('names of a domain of the company are taken, with a warning that says the e
   }
 });
 
-test('an agent without its name among the alternative names: a server is refused, a client warned', async () => {
+test("a certificate without the agent's name in its SANs is rejected for a server and causes a warning for a client", async () => {
   const bare = (role: 'server' | 'client'): Promise<TlsFileContents> => bareTexts(`${role}.global.nomad`);
   refused(await bare('server'), /no subject alternative names, only a common name/);
   const checks: MaterialChecks = { ...server, expect: { roles: ['client', 'server'], region: 'global' } };

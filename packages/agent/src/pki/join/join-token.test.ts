@@ -16,7 +16,7 @@ import { signKeyProof, verifyKeyProof } from './key-proof.ts';
 
 const pin = 'a'.repeat(52);
 
-test('a token goes there and back, and does not show', () => {
+test('a token round-trips and is redacted when printed', () => {
   const token = createJoinToken('client', pin, systemRandom);
   const text = formatJoinToken(token).reveal();
   const back = parseJoinToken(` ${text}\n`);
@@ -27,7 +27,7 @@ test('a token goes there and back, and does not show', () => {
   assert.equal(JSON.stringify(token).includes(token.secret.reveal()), false);
 });
 
-test('a token that was cut or changed is refused without being repeated', () => {
+test('a truncated or modified token is rejected without being echoed', () => {
   const text = formatJoinToken(createJoinToken('server', pin, systemRandom)).reveal();
   const bad = [
     '',
@@ -48,7 +48,7 @@ test('a token that was cut or changed is refused without being repeated', () => 
   }
 });
 
-test('only the very secret matches the stored hash', () => {
+test('only the exact secret matches the stored hash', () => {
   const { secret } = createJoinToken('client', pin, systemRandom);
   const hash = joinSecretHash(secret);
   assert.ok(joinSecretMatches(secret, hash));
@@ -59,7 +59,7 @@ test('only the very secret matches the stored hash', () => {
   assert.ok(!joinSecretMatches(secret, hash.slice(2)));
 });
 
-test('a machine proves its key for one holder on one connection', () => {
+test('a key proof is valid for only one certificate holder on one connection', () => {
   const key = newKey();
   const binding = randomBytes(32);
   const proof = signKeyProof(key, 'node-1', binding);

@@ -32,18 +32,18 @@ const of = (...issuers: readonly (Issuer | string)[]): X509Certificate[] =>
   issuers.map((each) => new X509Certificate(typeof each === 'string' ? each : each.certificatePem));
 const leaf = await leafOf(signing);
 
-test('a leaf leads over the signing CA to the pinned root', () => {
+test('a leaf chains through the signing CA to the pinned root', () => {
   assert.equal(
     pinnedRoot(leaf, of(signing, root), { pin, nowMs }).fingerprint256,
     of(root)[0]?.fingerprint256,
   );
 });
 
-test('the order of what is shown does not matter', () => {
+test('the order of the presented certificates does not matter', () => {
   assert.ok(pinnedRoot(leaf, of(root, other, signing), { pin, nowMs }));
 });
 
-test('without the pinned root nothing is trusted, whatever else is shown', () => {
+test('no chain is trusted without the pinned root', () => {
   assert.throws(
     () => pinnedRoot(leaf, of(signing), { pin, nowMs }),
     /does not belong to the CA.*Nothing secret/,
@@ -51,12 +51,12 @@ test('without the pinned root nothing is trusted, whatever else is shown', () =>
   assert.throws(() => pinnedRoot(leaf, of(signing, other), { pin, nowMs }), /does not belong to the CA/);
 });
 
-test('showing the pinned root beside a leaf of another CA helps nobody', async () => {
+test('a leaf from another CA is rejected even if the pinned root is presented with it', async () => {
   const forged = await leafOf(other);
   assert.throws(() => pinnedRoot(forged, of(other, root), { pin, nowMs }), /was not signed by the CA/);
 });
 
-test('a leaf that signs others is no CA', async () => {
+test('a certificate signed by a leaf is rejected', async () => {
   const key = newKey();
   const { certificatePem } = await issueLeaf(
     signing,
@@ -70,7 +70,7 @@ test('a leaf that signs others is no CA', async () => {
   );
 });
 
-test('during a rotation a leaf of the new root leads over the cross-signed one to the old', async () => {
+test('during a rotation a leaf of the new root chains through the cross-signed root to the old one', async () => {
   const next = await createRoot(names, dependencies);
   const cross = await crossSign(next, root, dependencies);
   const nextSigning = await createIntermediate(next, names, dependencies);
@@ -82,14 +82,14 @@ test('during a rotation a leaf of the new root leads over the cross-signed one t
   );
 });
 
-test('a clock two years off either way is named as the likely reason', () => {
+test('a clock skew of two years in either direction is reported as the likely cause', () => {
   const late = { pin, nowMs: nowMs + 730 * dayMs };
   const early = { pin, nowMs: nowMs - 730 * dayMs };
   assert.throws(() => pinnedRoot(leaf, of(signing, root), late), /expired at .*clock says .*compare/);
   assert.throws(() => pinnedRoot(leaf, of(signing, root), early), /not valid before .*clock says .*compare/);
 });
 
-test('an endless chain is not looked at', () => {
+test('an excessively long chain is rejected', () => {
   const many = Array.from({ length: 17 }, () => of(root)).flat();
   assert.throws(() => pinnedRoot(leaf, many, { pin, nowMs }), /more than 16/);
 });

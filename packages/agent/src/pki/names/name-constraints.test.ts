@@ -15,7 +15,7 @@ test('names are read from the extension', () => {
   assert.deepEqual(permittedDnsNames(of('3003020101')), []);
 });
 
-test('damaged extensions give no names and no error', () => {
+test('malformed extensions yield no names and no error', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (tail) => {
       permittedDnsNames(of(head + Buffer.from(tail).toString('hex')));

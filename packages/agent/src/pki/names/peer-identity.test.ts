@@ -30,14 +30,14 @@ test('the identity written by the CA is read back', async () => {
   });
 });
 
-test('an alternative name that looks like a list stays one name', async () => {
+test('a SAN that looks like a list is parsed as one name', async () => {
   const tricky = 'a, DNS:server.global.nomad';
   const read = await certificate({ names: ['plain.example', tricky] });
   assert.ok(!altNames(read, 'DNS').includes('server.global.nomad'));
   assert.deepEqual(peerIdentity(read).roles, []);
 });
 
-test('a common name with escapes is no other name', () => {
+test('escape sequences in a subject cannot inject another common name', () => {
   const fake = { subject: 'O=x\\nCN=server.global.nomad\nCN=host', subjectAltName: undefined };
   const names = peerIdentity({
     ...fake,

@@ -7,7 +7,7 @@ import { parseAliasName, parseRoleName, roleOf } from './role-name.ts';
 
 const alias = { domain: 'nomad.example.com', region: 'global' };
 
-test('names of the alias domain give a role of its region, others none', () => {
+test('names in the alias domain map to a role in its region, and other names map to none', () => {
   assert.deepEqual(roleOf('client.nomad.example.com', alias), { role: 'client', region: 'global' });
   assert.deepEqual(roleOf('server.eu.nomad', alias), { role: 'server', region: 'eu' });
   const others = [
@@ -20,7 +20,7 @@ test('names of the alias domain give a role of its region, others none', () => {
     assert.equal(roleOf(name, alias), undefined, name);
 });
 
-test('without an alias no company name gives a role', () => {
+test('without an alias, no name under a custom domain maps to a role', () => {
   const label = fc.stringMatching(/^[a-z*][a-z0-9]{0,5}$/);
   const names = fc.array(label, { minLength: 1, maxLength: 5 }).map((labels) => labels.join('.'));
   fc.assert(

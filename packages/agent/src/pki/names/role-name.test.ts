@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { identityUri, parseIdentityUri } from './identity-uri.ts';
 import { parseRoleName, roleName } from './role-name.ts';
 
-test('role names go there and back, also in regions with dots', () => {
+test('role names round-trip, including regions with dots', () => {
   for (const region of ['global', 'us-west', 'eu.west']) {
     for (const role of ['server', 'client', 'cli'] as const) {
       assert.deepEqual(parseRoleName(roleName({ role, region })), { role, region });
@@ -14,7 +14,7 @@ test('role names go there and back, also in regions with dots', () => {
   }
 });
 
-test('what is not exactly a role name gives no role', () => {
+test('only an exact role name maps to a role', () => {
   const names = [
     'server.nomad',
     'nomad',
@@ -32,7 +32,7 @@ test('what is not exactly a role name gives no role', () => {
   for (const name of names) assert.equal(parseRoleName(name), undefined, name);
 });
 
-test('identities go there and back as URIs', () => {
+test('identities round-trip as URIs', () => {
   const part = fc.stringMatching(/^[A-Za-z0-9_.-]{1,40}$/);
   const identity = fc.record({
     clusterId: part,
@@ -45,7 +45,7 @@ test('identities go there and back as URIs', () => {
   );
 });
 
-test('a part with a separator never becomes an identity', () => {
+test('a component that contains a separator never forms an identity', () => {
   const good = { clusterId: 'c', region: 'global', role: 'client', holder: 'n' } as const;
   for (const bad of ['a/b', '', 'a b', 'a,DNS:server.global.nomad', '../x', 'é', 'x'.repeat(129)]) {
     assert.throws(() => identityUri({ ...good, holder: bad }), /can't be part/);

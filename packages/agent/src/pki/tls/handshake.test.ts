@@ -78,7 +78,7 @@ async function tcp(t: TestContext, port: number): Promise<Socket> {
 const text = (outcome: TlsAccepted | AppError): string =>
   outcome instanceof Error ? outcome.message : 'accepted';
 
-test('both ends see who the other is', async (t) => {
+test("both peers get each other's identity", async (t) => {
   const stage = await listen(t, await ca.setup());
   const client = storeOf(await ca.setup({ role: 'client', holder: 'node-1' }));
   const [connected, accepted] = await Promise.all([
@@ -91,7 +91,7 @@ test('both ends see who the other is', async (t) => {
   assert.equal(accepted.peer?.certified?.holder, 'node-1');
 });
 
-test('a CA file may hold only the intermediate that signed', async (t) => {
+test('a CA file may contain only the issuing intermediate', async (t) => {
   const intermediate = await ca.below();
   const stage = await listen(t, await intermediate.setup());
   const expect = { role: 'server', region: 'global' } as const;
@@ -137,7 +137,7 @@ async function unchecked(times: { notBeforeMs: number; notAfterMs: number }): Pr
 }
 
 for (const [what, make, reason] of refusals) {
-  test(`a certificate ${what} is refused, and the log can say why`, async (t) => {
+  test(`a certificate ${what} is rejected with a reason for the log`, async (t) => {
     const stage = await listen(t, await ca.setup());
     const setup = await make();
     const raw = await tcp(t, stage.port);
@@ -150,7 +150,7 @@ for (const [what, make, reason] of refusals) {
   });
 }
 
-test('what servers show each other’s etcd opens nothing else, from either side', async (t) => {
+test('an etcd-only certificate is rejected for other connections, as client and as server', async (t) => {
   const sources = { clock: systemClock, random: systemRandom };
   const key = newKey();
   const identity = { clusterId: ca.clusterId, region: 'global', role: 'server', holder: 's1' } as const;
@@ -171,7 +171,7 @@ test('what servers show each other’s etcd opens nothing else, from either side
   );
 });
 
-test('an agent that waits for its certificate takes nobody without TLS meanwhile', async () => {
+test('an agent requires TLS while it waits for its certificate', async () => {
   const dependencies = { clock: systemClock, log: nullLogger };
   const store = new TlsStore(undefined, { ...dependencies, awaited: true });
   assert.equal(store.rpc, 'required');
@@ -180,7 +180,7 @@ test('an agent that waits for its certificate takes nobody without TLS meanwhile
   assert.equal(new TlsStore(undefined, dependencies).rpc, 'off');
 });
 
-test('no certificate is refused', async (t) => {
+test('a peer without a certificate is rejected', async (t) => {
   const stage = await listen(t, await ca.setup());
   const socket = connectTls({ port: stage.port, host: '127.0.0.1', rejectUnauthorized: false });
   socket.on('error', () => {});
@@ -188,7 +188,7 @@ test('no certificate is refused', async (t) => {
   assert.match(text(await stage.next()), /showed no certificate/);
 });
 
-test('a resumed session never gets in', async (t) => {
+test('a resumed session without a certificate is never accepted', async (t) => {
   for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
     const stage = await listen(t, await ca.setup());
     const mine = await ca.issue({ role: 'client' });
@@ -218,7 +218,7 @@ test('a resumed session never gets in', async (t) => {
   }
 });
 
-test('plain bytes are told from TLS', async (t) => {
+test('plaintext is distinguished from TLS', async (t) => {
   const stage = await listen(t, await ca.setup());
   (await tcp(t, stage.port)).write('GET / HTTP/1.1\r\n\r\n');
   assert.match(text(await stage.next()), /plain HTTP/);
@@ -226,7 +226,7 @@ test('plain bytes are told from TLS', async (t) => {
   assert.match(text(await stage.next()), /does not speak TLS/);
 });
 
-test('who hangs up during the handshake is let go at once, and not called slow', async (t) => {
+test('a peer that disconnects during the handshake is released immediately and not reported as a timeout', async (t) => {
   const store = storeOf(await ca.setup());
   const acceptor = new TlsAcceptor(
     { handshakeTimeoutMs: 60_000, clientCertificate: () => 'required' },
@@ -248,7 +248,7 @@ test('who hangs up during the handshake is let go at once, and not called slow',
   assert.match(error.message, /may not trust this agent/);
 });
 
-test('who says nothing is let go', async (t) => {
+test('a silent peer is disconnected', async (t) => {
   const store = storeOf(await ca.setup());
   const acceptor = new TlsAcceptor(
     { handshakeTimeoutMs: 50, clientCertificate: () => 'required' },
@@ -265,7 +265,7 @@ test('who says nothing is let go', async (t) => {
   assert.match(error.message, /took too long/);
 });
 
-test('a server of another region, another role or a plain host name is refused by name', async (t) => {
+test('a server with another region, another role or a plain hostname fails name verification', async (t) => {
   const client = storeOf(await ca.setup({ role: 'client' }));
   const cases = [
     [{ region: 'eu' }, 'server.eu.nomad, localhost'],
@@ -281,7 +281,7 @@ test('a server of another region, another role or a plain host name is refused b
   }
 });
 
-test('without verify_server_hostname the chain alone counts', async (t) => {
+test('without verify_server_hostname only the chain is verified', async (t) => {
   const rules = { ...strictTls, verifyServerHostname: false };
   const client = storeOf(await ca.setup({ role: 'client' }, rules));
   const stage = await listen(t, await ca.setup({ names: ['host.example.com'] }));
@@ -298,7 +298,7 @@ test('without verify_server_hostname the chain alone counts', async (t) => {
   );
 });
 
-test('keys of every supported kind make a connection', async (t) => {
+test('the handshake succeeds with every supported key type', async (t) => {
   for (const keyType of ['p256', 'p384', 'rsa', 'ed25519'] as const) {
     const stage = await listen(t, await ca.setup({ keyType }));
     const client = storeOf(await ca.setup({ role: 'client', keyType }));
@@ -310,7 +310,7 @@ test('keys of every supported kind make a connection', async (t) => {
   }
 });
 
-test('a new CA counts for the next handshake, and who is revoked is refused on both ends', async (t) => {
+test('a new CA applies to the next handshake, and a revoked peer is rejected on both ends', async (t) => {
   const stage = await listen(t, await ca.setup());
   const mine = storeOf(await ca.setup({ role: 'client', holder: 'node-1' }));
   const dial = async (): Promise<unknown> =>

@@ -16,11 +16,11 @@ const peer: PeerIdentity = {
   notAfterMs: 1,
 };
 
-test('nothing revoked: everybody may', () => {
+test('every certificate is allowed when nothing is revoked', () => {
   assert.equal(revocationCheck({ RevokedSerials: null, RevokedHolders: null })(peer), undefined);
 });
 
-test('one certificate is refused by its serial, however it is written', () => {
+test('a certificate is rejected by its serial number, in any notation', () => {
   for (const serial of ['ABC', '0abc', '00ABC']) {
     const reason = revocationCheck({ RevokedSerials: [serial], RevokedHolders: null })(peer);
     assert.match(reason ?? '', /certificate 0ABC was revoked/);
@@ -28,7 +28,7 @@ test('one certificate is refused by its serial, however it is written', () => {
   assert.equal(revocationCheck({ RevokedSerials: ['ABCD', ''], RevokedHolders: null })(peer), undefined);
 });
 
-test('all certificates of a holder are refused, and of nobody else', () => {
+test('revoking a holder rejects all of its certificates and no others', () => {
   const revoked = revocationCheck({ RevokedSerials: null, RevokedHolders: ['client/node-1'] });
   assert.match(revoked(peer) ?? '', /all certificates of client\/node-1 were revoked/);
   const certified = peer.certified && { ...peer.certified, role: 'server' as const };

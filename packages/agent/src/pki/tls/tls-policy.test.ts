@@ -7,7 +7,7 @@ import { tlsPolicy } from './tls-policy.ts';
 
 const base = { minVersion: 'tls12', cipherSuites: '', keyType: 'ec' };
 
-test('the default list is authenticated and has forward secrecy', () => {
+test('the default cipher suites are authenticated and have forward secrecy', () => {
   const { ciphers, minVersion } = tlsPolicy(base);
   assert.equal(minVersion, 'TLSv1.2');
   const older = ciphers.split(':').filter((name) => !name.startsWith('TLS_'));
@@ -18,7 +18,7 @@ test('the default list is authenticated and has forward secrecy', () => {
   createSecureContext({ ciphers });
 });
 
-test('each suite that Nomad names is known to OpenSSL', () => {
+test('OpenSSL supports every cipher suite that Nomad lists', () => {
   const tails = [
     'CHACHA20_POLY1305',
     'AES_128_GCM_SHA256',
@@ -45,7 +45,7 @@ test('each suite that Nomad names is known to OpenSSL', () => {
   }
 });
 
-test('unknown names have the text that Nomad has', () => {
+test("unknown names produce Nomad's error message", () => {
   assert.throws(() => tlsPolicy({ ...base, minVersion: 'ssl3' }), {
     message: 'unsupported TLS version "ssl3"',
   });
@@ -54,7 +54,7 @@ test('unknown names have the text that Nomad has', () => {
   });
 });
 
-test('suites that can not sign with the key are refused', () => {
+test('cipher suites that are incompatible with the key are rejected', () => {
   const rsa = 'TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256';
   assert.throws(
     () => tlsPolicy({ ...base, cipherSuites: rsa }),

@@ -35,7 +35,7 @@ function stage() {
   return { clock, sessions, events, open };
 }
 
-test('a sweep cuts the refused ones only, and once', () => {
+test('a sweep closes only rejected connections, and only once', () => {
   const { sessions, events, open } = stage();
   open('a', 1);
   open('b', 1);
@@ -47,7 +47,7 @@ test('a sweep cuts the refused ones only, and once', () => {
   assert.equal(sessions.count, 2);
 });
 
-test('old connections are drained at once and cut after the bound; new ones and ended ones are left', async () => {
+test('old connections are drained immediately and closed after the timeout, and new or ended ones are untouched', async () => {
   const { clock, sessions, events, open } = stage();
   open('old', 1);
   const ended = open('ended', 1);
@@ -62,7 +62,7 @@ test('old connections are drained at once and cut after the bound; new ones and 
   assert.equal(sessions.count, 1);
 });
 
-test('a connection whose handshake began before the change is drained as soon as it is known', async () => {
+test('a connection whose handshake began before the change is drained as soon as it is registered', async () => {
   const { clock, sessions, events, open } = stage();
   sessions.retireBefore(2);
   open('late', 1);

@@ -6,7 +6,7 @@ import { VirtualClock } from '#testing';
 import { streamHeartbeatMs } from '../limits.ts';
 import { monitorFrames } from './monitor-frames.ts';
 
-test('a quiet log still shows a sign of life, and no line is lost', async () => {
+test('an idle log still sends heartbeat frames, and no line is lost', async () => {
   const clock = new VirtualClock();
   const gate = Promise.withResolvers<void>();
   async function* lines(): AsyncGenerator<string> {
@@ -27,7 +27,7 @@ test('a quiet log still shows a sign of life, and no line is lost', async () => 
   assert.equal(clock.pendingTimers, 0);
 });
 
-test('a log that fails ends the frames with its error', async () => {
+test('a log failure ends the frames with its error', async () => {
   async function* lines(): AsyncGenerator<string> {
     yield 'one\n';
     throw new Error('log is gone');

@@ -9,7 +9,7 @@ async function readAll(queue: FrameQueue): Promise<unknown[]> {
   return out;
 }
 
-test('frames come in order, also those pushed before anyone reads', async () => {
+test('frames are delivered in order, including those pushed before reading starts', async () => {
   const queue = new FrameQueue();
   await queue.push(1);
   const reading = readAll(queue);
@@ -20,7 +20,7 @@ test('frames come in order, also those pushed before anyone reads', async () => 
   assert.deepEqual(await reading, [1, 2, 3]);
 });
 
-test('limit: a full queue makes the sender wait until frames are taken', async () => {
+test('limit: a full queue blocks the sender until frames are consumed', async () => {
   const queue = new FrameQueue();
   for (let i = 1; i < frameQueueSize; i++) await queue.push(i);
   let through = false;
@@ -35,7 +35,7 @@ test('limit: a full queue makes the sender wait until frames are taken', async (
   assert.ok(through);
 });
 
-test('frames pushed before the end are delivered after it, later ones are refused', async () => {
+test('frames pushed before the end are still delivered, and later ones are rejected', async () => {
   const queue = new FrameQueue();
   await queue.push('a');
   queue.end();
@@ -43,7 +43,7 @@ test('frames pushed before the end are delivered after it, later ones are refuse
   assert.deepEqual(await readAll(queue), ['a']);
 });
 
-test('a reader that goes frees a waiting sender and drops what is left', async () => {
+test('closing the reader unblocks a waiting sender and drops the remaining frames', async () => {
   const queue = new FrameQueue();
   for (let i = 1; i < frameQueueSize; i++) await queue.push(i);
   const waiting = assert.rejects(queue.push('x'), { code: 'canceled' });

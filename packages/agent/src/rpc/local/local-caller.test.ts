@@ -37,7 +37,7 @@ function local(): {
   return { router, caller, clock, nodes, reverse };
 }
 
-test('a call reaches the handler and returns the very object it gave', async () => {
+test('a call reaches the handler and returns the same object that the handler returned', async () => {
   const { router, caller } = local();
   const reply = make(Job_List.reply, { Index: 5 });
   router.handle(Job_List, (_, context) => {
@@ -47,7 +47,7 @@ test('a call reaches the handler and returns the very object it gave', async () 
   assert.equal(await caller.call(Job_List, make(Job_List.request, {})), reply);
 });
 
-test('errors keep code and text; unknown methods are one', async () => {
+test('errors keep their code and message, and an unknown method is an error', async () => {
   const { router, caller } = local();
   router.handle(Status_Leader, () => {
     throw new AppError('unavailable', 'No cluster leader');
@@ -70,7 +70,7 @@ test('errors keep code and text; unknown methods are one', async () => {
   });
 });
 
-test('a caller that gives up aborts the handler', async () => {
+test('canceling a call aborts the handler', async () => {
   const { router, caller, clock } = local();
   let aborted = 0;
   router.handle(Status_Leader, async (_, context) => {
@@ -96,7 +96,7 @@ test('a caller that gives up aborts the handler', async () => {
   assert.equal(clock.pendingTimers, 0);
 });
 
-test('the node that speaks can be called back until the caller stops', async () => {
+test('the calling node can be called back until the caller stops', async () => {
   const { router, caller, nodes, reverse } = local();
   router.handle(Node_UpdateStatus, (args, context) => {
     context.bindNode(args.NodeID);
@@ -111,7 +111,7 @@ test('the node that speaks can be called back until the caller stops', async () 
   assert.deepEqual(nodes.nodeIds(), []);
 });
 
-test('a stream fills missing arguments and carries frames both ways', async () => {
+test('a stream fills in missing arguments and carries frames in both directions', async () => {
   const { router, caller } = local();
   router.handleStream(Operator_SnapshotRestore, async (args, stream) => {
     assert.equal(args.Namespace, '');
@@ -129,7 +129,7 @@ test('a stream fills missing arguments and carries frames both ways', async () =
   await assert.rejects(stream.send('late'), { code: 'canceled' });
 });
 
-test('a slow reader holds the sender back', async () => {
+test('a slow reader applies backpressure to the sender', async () => {
   const { router, caller } = local();
   let sent = 0;
   router.handleStream(FileSystem_Logs, async (_, stream, context) => {
@@ -161,7 +161,7 @@ test('a failing handler sends its error as the last frame', async () => {
   await assert.rejects(read(), { code: 'not-found', status: 404, message: 'no such file' });
 });
 
-test('the caller that closes, aborts or stops ends the handler', async () => {
+test('the handler ends when the caller closes, aborts or stops', async () => {
   const { router, caller } = local();
   let running = 0;
   router.handleStream(FileSystem_Logs, async (_, stream) => {
@@ -183,7 +183,7 @@ test('the caller that closes, aborts or stops ends the handler', async () => {
   });
 });
 
-test('frame errors are read from both forms', () => {
+test('frame errors are parsed in both formats', () => {
   assert.equal(frameError({ Error: null, Payload: null }), undefined);
   assert.equal(frameError({ SnapshotChecksum: 'x', Index: 1 }), undefined);
   assert.deepEqual(frameError({ Error: { Message: 'm', Code: null } })?.status, 500);

@@ -87,7 +87,7 @@ class MemoryServer {
   }
 }
 
-test('calls at the same time wait for one connection', async () => {
+test('concurrent calls wait for a single connection', async () => {
   const server = new MemoryServer();
   server.router.handle(Status_Leader, () => 'x');
   const calls = Array.from({ length: 20 }, () => server.pool.to('s').call(Status_Leader, query));
@@ -96,7 +96,7 @@ test('calls at the same time wait for one connection', async () => {
   await server.pool.stop();
 });
 
-test('more blocking queries than one connection carries do not crowd out other calls', async () => {
+test("blocking queries beyond one connection's capacity do not starve other calls", async () => {
   const server = new MemoryServer();
   server.reverse.handle(Status_Leader, () => 'client');
   const count = 4_200;
@@ -124,7 +124,7 @@ test('more blocking queries than one connection carries do not crowd out other c
   await server.pool.stop();
 });
 
-test('all that wait for a connection that fails get the reason, and the next call dials again', async () => {
+test('all calls waiting on a failed connection get its error, and the next call redials', async () => {
   const server = new MemoryServer();
   server.router.handle(Status_Leader, () => 'x');
   server.refuse = true;
@@ -134,7 +134,7 @@ test('all that wait for a connection that fails get the reason, and the next cal
   assert.equal(await server.pool.to('s').call(Status_Leader, query), 'x');
 });
 
-test('a call whose connection breaks fails, the next one dials', async () => {
+test('a call fails when its connection drops, and the next call redials', async () => {
   const server = new MemoryServer();
   server.router.handle(Status_Leader, () => 'x');
   const started = Promise.withResolvers<void>();
@@ -153,7 +153,7 @@ test('a call whose connection breaks fails, the next one dials', async () => {
   assert.equal(server.dialled, 2);
 });
 
-test('a connection that broke while idle is replaced without the caller noticing', async () => {
+test('a connection that dropped while idle is replaced transparently', async () => {
   const server = new MemoryServer();
   server.router.handle(Status_Leader, () => 'x');
   await server.pool.to('s').call(Status_Leader, query);
@@ -180,7 +180,7 @@ test('an idle connection is closed after 5 minutes, a used one is not', async ()
   await assert.rejects(waiting, { code: 'unavailable' });
 });
 
-test('streams are used again, and no more than allowed are kept', async () => {
+test('streams are reused, and the number that are kept is limited', async () => {
   const server = new MemoryServer();
   let streams = 0;
   let release = Promise.withResolvers<void>();
@@ -200,7 +200,7 @@ test('streams are used again, and no more than allowed are kept', async () => {
   await server.pool.stop();
 });
 
-test('the server calls back while calls are under way, and only what the client serves', async () => {
+test('the server can call back during a call, but only methods that the client serves', async () => {
   const server = new MemoryServer();
   server.router.handle(Node_UpdateStatus, async (args, context) => {
     context.bindNode(args.NodeID);
@@ -222,14 +222,14 @@ test('the server calls back while calls are under way, and only what the client 
   assert.deepEqual(server.nodes.nodeIds(), []);
 });
 
-test('a stopped pool serves nobody', async () => {
+test('a stopped pool rejects calls', async () => {
   const server = new MemoryServer();
   await server.pool.stop();
   await assert.rejects(server.pool.to('s').call(Status_Leader, query), /connection pool is closed/);
   assert.equal(server.clock.pendingTimers, 0);
 });
 
-test('a connection to be replaced takes calls of the server until there is another, then it ends', async () => {
+test('a retiring connection serves calls from the server until its replacement exists, then closes', async () => {
   const server = new MemoryServer();
   server.router.handle(Status_Leader, () => 'x');
   server.router.handle(Node_UpdateStatus, (args, context) => {
@@ -249,7 +249,7 @@ test('a connection to be replaced takes calls of the server until there is anoth
   await server.pool.stop();
 });
 
-test('a read leaves a server without a sign of life within seconds; a write waits for its answer', async () => {
+test('a read abandons an unresponsive server within seconds, but a write waits for its response', async () => {
   const server = new MemoryServer();
   const answer = Promise.withResolvers<void>();
   const started = Promise.withResolvers<void>();
@@ -284,7 +284,7 @@ test('a read leaves a server without a sign of life within seconds; a write wait
   await server.pool.stop();
 });
 
-test('who can ask another server does not wait long for a connection, which a later call may use', async () => {
+test('a call that can fail over waits only briefly for a connection, which a later call can use', async () => {
   const dialled = Promise.withResolvers<Duplex>();
   const server = new MemoryServer({ dial: () => dialled.promise });
   server.router.handle(Status_Leader, () => 'x');

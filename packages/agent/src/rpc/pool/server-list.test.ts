@@ -6,7 +6,7 @@ import { maxServers, ServerList } from './server-list.ts';
 
 const list = (...addresses: string[]): ServerList => new ServerList(addresses, { random: seededRandom(1) });
 
-test('the same set keeps its order, another set is shuffled in', () => {
+test('an unchanged server set keeps its order, and a changed set is shuffled', () => {
   const servers = list('a', 'b', 'c');
   const order = servers.addresses;
   assert.equal(servers.replace(['c', 'a', 'b']), false);
@@ -15,7 +15,7 @@ test('the same set keeps its order, another set is shuffled in', () => {
   assert.deepEqual([...servers.addresses].sort(), ['c', 'd']);
 });
 
-test('shuffling reaches different orders', () => {
+test('shuffling produces different orders', () => {
   const random = seededRandom(7);
   const firsts = new Set<string>();
   for (let i = 0; i < 50; i++) {
@@ -24,7 +24,7 @@ test('shuffling reaches different orders', () => {
   assert.deepEqual([...firsts].sort(), ['a', 'b', 'c', 'd']);
 });
 
-test('a server that failed goes to the end', () => {
+test('a failed server moves to the end of the list', () => {
   const servers = list('a', 'b', 'c');
   const [first = '', second, third] = servers.addresses;
   servers.failed(first);
@@ -33,21 +33,21 @@ test('a server that failed goes to the end', () => {
   assert.deepEqual(servers.addresses, [second, third, first]);
 });
 
-test('after a rebalance the first that answers leads', async () => {
+test('a rebalance moves the first server that responds to the front', async () => {
   const servers = list('a', 'b', 'c');
   await servers.rebalance(async (address) => address === 'b');
   assert.equal(servers.addresses[0], 'b');
   assert.equal(servers.addresses.length, 3);
 });
 
-test('without any answer the order stays', async () => {
+test('the order is unchanged if no server responds', async () => {
   const servers = list('a', 'b', 'c');
   const order = servers.addresses;
   await servers.rebalance(async () => false);
   assert.equal(servers.addresses, order);
 });
 
-test('a list that changed during a rebalance wins', async () => {
+test('a list that is replaced during a rebalance is kept', async () => {
   const servers = list('a', 'b');
   await servers.rebalance(async () => {
     servers.replace(['x']);
@@ -56,7 +56,7 @@ test('a list that changed during a rebalance wins', async () => {
   assert.deepEqual(servers.addresses, ['x']);
 });
 
-test('limit: servers remembered', () => {
+test('limit: the number of stored servers is capped', () => {
   const servers = list();
   servers.replace(Array.from({ length: 5_000 }, (_, i) => `s${i}`));
   assert.equal(servers.addresses.length, maxServers);

@@ -91,12 +91,12 @@ const broken = fail(connectionError('lost', 'EOF'));
 const noLeader = fail(new AppError('unavailable', 'rpc error: No cluster leader'));
 const query = make(Status_Ping.request, {});
 
-test('without servers there is nobody to call', async () => {
+test('a call fails when there are no servers', async () => {
   const { caller } = setUp([]);
   await assert.rejects(caller.call(Status_Leader, query), { code: 'unavailable', message: 'no servers' });
 });
 
-test('an only server that is silent gets more time with each try', async () => {
+test('the timeout grows with each attempt when the only server is unresponsive', async () => {
   const { fake, clock, caller } = setUp(['a']);
   const silent = fail(connectionError('lost', 'the server gives no sign of life'));
   fake.answers.set('a', () => (fake.sent.length < 4 ? silent() : {}));
@@ -105,7 +105,7 @@ test('an only server that is silent gets more time with each try', async () => {
   assert.deepEqual(fake.slownesses, [1, 2, 4, 8, 1]);
 });
 
-test('a server that can not be reached is passed over at once, also by a write', async () => {
+test('an unreachable server is skipped immediately, even for a write', async () => {
   const { fake, caller } = setUp(['a', 'b']);
   const [first = ''] = caller.servers.addresses;
   fake.answers.set(first, refused);
@@ -117,7 +117,7 @@ test('a server that can not be reached is passed over at once, also by a write',
   assert.notEqual(caller.servers.addresses[0], first, 'the next call starts with the other');
 });
 
-test('after a failure the server that is connected first is asked, however slow the others are', async () => {
+test('after a failure the first server to connect is used, however slow the others are', async () => {
   const { fake, clock, caller } = setUp(['a', 'b', 'c']);
   const [lost = '', slow = '', quick = ''] = caller.servers.addresses;
   fake.answers.set(lost, broken);
@@ -131,7 +131,7 @@ test('after a failure the server that is connected first is asked, however slow 
   assert.ok(clock.monotonicMs() - sinceMs < 1_200);
 });
 
-test('a server that can not reach the leader is passed over, also by a write', async () => {
+test('a server that cannot reach the leader is skipped, even for a write', async () => {
   const { fake, caller } = setUp(['a', 'b']);
   const [first = ''] = caller.servers.addresses;
   const text = "rpc error: rpc error: failed to get conn: the peer's certificate has expired";
@@ -141,7 +141,7 @@ test('a server that can not reach the leader is passed over, also by a write', a
   assert.notEqual(caller.servers.addresses[0], first, 'the next call starts with the other');
 });
 
-test('a read is sent again when the connection broke, a write is not', async () => {
+test('a read is retried after the connection drops, but a write is not', async () => {
   const { fake, clock, caller } = setUp(['a', 'b']);
   const [first = ''] = caller.servers.addresses;
   fake.answers.set(first, broken);
@@ -155,7 +155,7 @@ test('a read is sent again when the connection broke, a write is not', async () 
   assert.equal(fake.sent.length, 1);
 });
 
-test('a server that stops gives a waiting read back, and another one takes it at once', async () => {
+test('a blocking query on a stopping server is retried immediately on another server', async () => {
   const { fake, caller } = setUp(['a', 'b']);
   const [first = ''] = caller.servers.addresses;
   fake.answers.set(first, fail(new AppError('internal', `rpc error: ${serverStoppingMessage}`)));
@@ -167,7 +167,7 @@ test('a server that stops gives a waiting read back, and another one takes it at
   assert.equal(fake.sent.length, 3, 'nobody knows what became of a write');
 });
 
-test('a heartbeat leaves a server that does not answer in time; other writes wait for theirs', async () => {
+test('a heartbeat fails over when a server times out, but other writes wait for their response', async () => {
   const { fake, caller } = setUp(['a', 'b']);
   const [first = ''] = caller.servers.addresses;
   fake.answers.set(first, fail(new AppError('timeout', 'no answer')));
@@ -187,7 +187,7 @@ test('a heartbeat leaves a server that does not answer in time; other writes wai
   assert.equal(fake.sent.length, 3);
 });
 
-test('without a leader reads and writes are tried for 5 s', async () => {
+test('reads and writes are retried for 5 s when there is no leader', async () => {
   const { fake, clock, caller } = setUp(['a']);
   fake.answers.set('a', noLeader);
   const startMs = clock.nowMs();
@@ -200,7 +200,7 @@ test('without a leader reads and writes are tried for 5 s', async () => {
   assert.ok(fake.sent.length > 10);
 });
 
-test('errors of the handler are not tried again and keep the order of the servers', async () => {
+test('handler errors are not retried and do not change the server order', async () => {
   const { fake, caller } = setUp(['a', 'b']);
   const order = caller.servers.addresses;
   fake.answers
@@ -211,7 +211,7 @@ test('errors of the handler are not tried again and keep the order of the server
   assert.equal(caller.servers.addresses, order);
 });
 
-test('a blocking query that is tried again asks for the time that is left, at last without blocking', async () => {
+test('a retried blocking query waits only for the remaining time, and finally does not block', async () => {
   const { fake, clock, caller } = setUp(['a']);
   const failAfterMs = [20_000, 20_000, 30_000];
   fake.answers.set('a', () => {
@@ -232,7 +232,7 @@ test('a blocking query that is tried again asks for the time that is left, at la
   );
 });
 
-test('giving up while waiting ends the tries', async () => {
+test('canceling during the backoff stops the retries', async () => {
   const { fake, clock, caller } = setUp(['a']);
   fake.answers.set('a', noLeader);
   const controller = new AbortController();
@@ -244,7 +244,7 @@ test('giving up while waiting ends the tries', async () => {
   assert.equal(clock.pendingTimers, 0);
 });
 
-test('a stream opens on the next server when the first can not be reached', async () => {
+test('a stream opens on the next server when the first is unreachable', async () => {
   const { fake, caller } = setUp(['a', 'b']);
   fake.answers.set(caller.servers.addresses[0] ?? '', refused);
   await caller.stream(FileSystem_Logs, {});
@@ -253,7 +253,7 @@ test('a stream opens on the next server when the first can not be reached', asyn
   await assert.rejects(caller.stream(FileSystem_Logs, {}), /connection refused/);
 });
 
-test('servers are rebalanced after 5 minutes, later with more nodes', async () => {
+test('servers are rebalanced after 5 minutes, and less often in larger clusters', async () => {
   const { fake, clock, caller } = setUp(['a', 'b', 'c']);
   await caller.start();
   await clock.waitForTimers();

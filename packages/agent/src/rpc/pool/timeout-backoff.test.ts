@@ -5,13 +5,13 @@ import { maxTimeoutFactor, TimeoutBackoff } from './timeout-backoff.ts';
 
 const servers = ['a', 'b'];
 
-test('one silent server changes nothing while another may answer', () => {
+test('one unresponsive server does not change the timeout while another may respond', () => {
   const timeoutBackoff = new TimeoutBackoff();
   for (let call = 0; call < 3; call++) timeoutBackoff.silent('a', servers);
   assert.equal(timeoutBackoff.factor, 1);
 });
 
-test('the wait doubles each time all were silent, up to its limit, until one answers', () => {
+test('the timeout doubles up to its limit each time all servers time out, until one responds', () => {
   const timeoutBackoff = new TimeoutBackoff();
   const factors = Array.from({ length: 6 }, () => {
     for (const server of servers) timeoutBackoff.silent(server, servers);

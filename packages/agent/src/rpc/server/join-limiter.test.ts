@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '#testing';
 import { JoinLimiter, maxJoinConnections, maxJoinFailures } from './join-limiter.ts';
 
-test('limit: failed attempts of one address in a minute; others are not touched', async () => {
+test('limit: failed attempts are limited per address per minute, without affecting other addresses', async () => {
   const clock = new VirtualClock();
   const limiter = new JoinLimiter({ clock });
   for (let i = 0; i < maxJoinFailures; i++) assert.ok(limiter.attempt('192.0.2.1'));
@@ -15,7 +15,7 @@ test('limit: failed attempts of one address in a minute; others are not touched'
   assert.ok(limiter.attempt('192.0.2.1') && limiter.admit('192.0.2.1'));
 });
 
-test('attempts that succeed do not count, connections always do', () => {
+test('successful attempts do not count toward the limit, but connections always do', () => {
   const limiter = new JoinLimiter({ clock: new VirtualClock() });
   for (let i = 0; i < maxJoinConnections; i++) {
     assert.ok(limiter.admit('a') && limiter.attempt('a'), `${i}`);

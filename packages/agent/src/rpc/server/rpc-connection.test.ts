@@ -88,7 +88,7 @@ function calls(bytes: Buffer, shape: typeof RequestHeader | typeof ResponseHeade
   return out;
 }
 
-test('a recorded client of the original is answered call by call', async () => {
+test('every call recorded from a Nomad client gets a response', async () => {
   const { peer, router, nodes, connection } = accept();
   for (const method of Object.values(api) as unknown[]) {
     if (typeof method !== 'object' || method === null || !('reply' in method)) continue;
@@ -117,7 +117,7 @@ test('a recorded client of the original is answered call by call', async () => {
   assert.deepEqual(nodes.nodeIds(), []);
 });
 
-test('the byte for tls is refused while tls is off, raft always', async () => {
+test('the TLS protocol byte is rejected while TLS is disabled, and the Raft byte is always rejected', async () => {
   for (const byte of [0x04, 0x02, 0x05, 0x99]) {
     const { peer } = accept();
     peer.write(Buffer.from([byte, 1, 2, 3]));
@@ -126,7 +126,7 @@ test('the byte for tls is refused while tls is off, raft always', async () => {
   }
 });
 
-test('a connection without a first byte ends after the handshake time, or with its peer', async () => {
+test('a connection without a first byte closes at the handshake timeout or when the peer disconnects', async () => {
   const silent = accept();
   await silent.clock.advance(4_900);
   assert.equal(silent.peer.readableEnded, false);
@@ -140,7 +140,7 @@ test('a connection without a first byte ends after the handshake time, or with i
   assert.equal(gone.clock.pendingTimers, 0);
 });
 
-test('draining says go away, and counts what still runs', async () => {
+test('draining sends a GoAway frame and counts in-flight calls', async () => {
   const { peer, connection, router } = accept();
   const release = Promise.withResolvers<void>();
   router.handle(api.Status_Leader, async () => {

@@ -90,7 +90,7 @@ class Peer {
   }
 }
 
-test('a call is answered with its number and method', async () => {
+test("a response carries the call's sequence number and method", async () => {
   const peer = new Peer('calls');
   peer.router.handle(Status_Leader, () => 'here');
   peer.request('Status.Leader', 7);
@@ -101,7 +101,7 @@ test('a call is answered with its number and method', async () => {
   assert.equal(peer.counter('nomad.rpc.request'), 1);
 });
 
-test('calls that were sent ahead are answered in order, one at a time', async () => {
+test('pipelined calls are handled in order, one at a time', async () => {
   const peer = new Peer('calls');
   let running = 0;
   peer.router.handle(Job_List, async () => {
@@ -115,7 +115,7 @@ test('calls that were sent ahead are answered in order, one at a time', async ()
   for (const seq of [1, 2, 3]) assert.equal((await peer.answer())?.seq, seq);
 });
 
-test('an error of the handler leaves the stream open', async () => {
+test('a handler error leaves the stream open', async () => {
   const peer = new Peer('calls');
   peer.router.handle(Status_Leader, () => {
     throw new AppError('unavailable', 'No cluster leader');
@@ -129,7 +129,7 @@ test('an error of the handler leaves the stream open', async () => {
   assert.equal(peer.counter('nomad.rpc.request_error'), 2);
 });
 
-test('a handler with a bug is an error for the caller, not the end of the agent', async () => {
+test('an unexpected exception in a handler returns an error and does not crash the agent', async () => {
   const peer = new Peer('calls');
   peer.router.handle(Status_Leader, () => (undefined as unknown as { a: string }).a);
   peer.router.handle(Status_Ping, () => ({}));
@@ -140,7 +140,7 @@ test('a handler with a bug is an error for the caller, not the end of the agent'
   assert.equal((await peer.answer())?.error, '');
 });
 
-test("net/rpc's own errors are answered, then the stream closes", async () => {
+test('net/rpc protocol errors get a response, then the stream closes', async () => {
   const cases: readonly [string, string, string][] = [
     ['Nope.Ping', '80', "rpc: can't find service Nope.Ping"],
     ['Status.Nope', '80', "rpc: can't find method Status.Nope"],
@@ -162,7 +162,7 @@ test("net/rpc's own errors are answered, then the stream closes", async () => {
   }
 });
 
-test('a header that is none gets no answer', async () => {
+test('a malformed header gets no response', async () => {
   for (const hex of ['a3616263', 'c1', '81a353657101'.replace('01', 'a0')]) {
     const peer = new Peer('calls');
     peer.wire.write(Buffer.from(hex, 'hex'));
@@ -172,7 +172,7 @@ test('a header that is none gets no answer', async () => {
   }
 });
 
-test('the context tells who calls, and takes the node that speaks', async () => {
+test('the call context provides the remote address and binds the calling node', async () => {
   const peer = new Peer('calls');
   peer.router.handle(Node_UpdateStatus, (args, context) => {
     assert.equal(context.remoteAddress, '192.0.2.1');
@@ -185,7 +185,7 @@ test('the context tells who calls, and takes the node that speaks', async () => 
   assert.deepEqual(peer.bound, ['n1']);
 });
 
-test('the handler is aborted when its caller goes', async () => {
+test('the handler is aborted when its caller disconnects', async () => {
   for (const leave of [(wire: Duplex) => wire.end(), (wire: Duplex) => wire.destroy(new Error('reset'))]) {
     const peer = new Peer('calls');
     peer.wire.on('error', () => {});
@@ -203,7 +203,7 @@ test('the handler is aborted when its caller goes', async () => {
   }
 });
 
-test('limit: a message beyond the size is refused before it has come', async () => {
+test('limit: an oversized message is rejected before it is fully received', async () => {
   const peer = new Peer('calls', { limits: { maxMessageBytes: 1_000 } });
   peer.router.handle(Status_Leader, () => 'here');
   peer.request('Status.Leader', 1, '81a141db00ffffff');
@@ -211,7 +211,7 @@ test('limit: a message beyond the size is refused before it has come', async () 
   assert.equal(await peer.answer(), undefined);
 });
 
-test('limit: handlers at once', async () => {
+test('limit: calls beyond the maximum number of concurrent handlers are rejected', async () => {
   const running = new CallCounter(1);
   const first = new Peer('calls', { running });
   const second = new Peer('calls', { running });
@@ -233,7 +233,7 @@ test('limit: handlers at once', async () => {
   assert.equal((await second.answer())?.error, '');
 });
 
-test('limit: bytes of incomplete messages over all streams of a connection', async () => {
+test('limit: bytes of incomplete messages are capped across all streams of a connection', async () => {
   const peer = new Peer('calls');
   peer.wire.on('error', () => {});
   assert.ok(peer.budget.take(999_000));
@@ -243,7 +243,7 @@ test('limit: bytes of incomplete messages over all streams of a connection', asy
   assert.ok(peer.budget.take(1_000_000), 'the broken stream gave back what it had');
 });
 
-test('the first byte of a stream tells calls from streaming calls', async () => {
+test('the first byte of a stream distinguishes calls from streaming calls', async () => {
   const calls = new Peer('first-byte');
   calls.router.handle(Status_Leader, () => 'here');
   calls.wire.write(Buffer.from([1]));
@@ -265,7 +265,7 @@ test('the first byte of a stream tells calls from streaming calls', async () => 
   assert.equal(await silent.done, 'done');
 });
 
-test('a streaming call: acknowledgement, request, frames, end', async () => {
+test('a streaming call is acknowledged, reads its request, sends frames and ends', async () => {
   const peer = new Peer('streaming');
   peer.router.handleStream(FileSystem_Logs, async (args, stream) => {
     await stream.send({ Error: null, Payload: Buffer.from(`${args.Task} says hello`) });
@@ -282,7 +282,7 @@ test('a streaming call: acknowledgement, request, frames, end', async () => {
   assert.equal(await peer.done, 'done');
 });
 
-test('header and request of a streaming call may come at once; a bad request is an error frame', async () => {
+test("a streaming call's header and request may arrive together, and a bad request gets an error frame", async () => {
   const peer = new Peer('streaming');
   peer.router.handleStream(FileSystem_Logs, async () => {});
   peer.wire.write(encodeMsgpack(StreamingRequest, { Method: 'FileSystem.Logs' }));

@@ -54,7 +54,7 @@ class Callee {
 
 const text = (value: string): Buffer => encodeMsgpack(Status_Leader.reply, value);
 
-test('the request is header and body, after the selector of the stream', async () => {
+test("a request is a header and a body, sent after the stream's selector byte", async () => {
   const callee = new Callee({ prelude: Buffer.from([1]) });
   const call = callee.call(7);
   assert.equal(await callee.reader.byte(), 1);
@@ -72,7 +72,7 @@ test('the request is header and body, after the selector of the stream', async (
   assert.ok(callee.channel.reusable);
 });
 
-test('an error answer keeps the channel', async () => {
+test('an error response leaves the channel reusable', async () => {
   const callee = new Callee();
   const call = callee.call(1);
   await callee.request();
@@ -81,7 +81,7 @@ test('an error answer keeps the channel', async () => {
   assert.ok(callee.channel.reusable);
 });
 
-test('an error without a pool in between has no prefix', async () => {
+test('an error has no hop prefix when no pool is involved', async () => {
   const callee = new Callee({ hop: false });
   const call = callee.call(1);
   await callee.request();
@@ -89,7 +89,7 @@ test('an error without a pool in between has no prefix', async () => {
   await assert.rejects(call, { message: 'Task not running' });
 });
 
-test("after net/rpc's own errors the channel is not used again", async () => {
+test('the channel is not reused after a net/rpc protocol error', async () => {
   for (const error of ["rpc: can't find method Status.X", 'msgpack decode error [pos 3]: x']) {
     const callee = new Callee();
     const call = callee.call(1);
@@ -100,7 +100,7 @@ test("after net/rpc's own errors the channel is not used again", async () => {
   }
 });
 
-test('an answer to another call ends the channel', async () => {
+test('a response to a different call closes the channel', async () => {
   const callee = new Callee();
   const call = callee.call(1);
   await callee.request();
@@ -109,7 +109,7 @@ test('an answer to another call ends the channel', async () => {
   assert.equal(callee.channel.reusable, false);
 });
 
-test('a reply of another shape is an error and ends the channel', async () => {
+test('a reply of the wrong shape is an error and closes the channel', async () => {
   const callee = new Callee();
   const call = callee.call(1);
   await callee.request();
@@ -118,7 +118,7 @@ test('a reply of another shape is an error and ends the channel', async () => {
   assert.equal(callee.channel.reusable, false);
 });
 
-test('the end of the stream instead of an answer is a lost connection', async () => {
+test('a stream that ends before the response is treated as a lost connection', async () => {
   for (const end of [
     (callee: Callee) => callee.wire.end(),
     (callee: Callee) => callee.wire.end(Buffer.from('83a5', 'hex')),
@@ -136,7 +136,7 @@ test('the end of the stream instead of an answer is a lost connection', async ()
   }
 });
 
-test('an answer that came just before the end still counts', async () => {
+test('a response that arrives just before the stream ends is still returned', async () => {
   const callee = new Callee();
   const call = callee.call(1);
   await callee.request();
@@ -147,7 +147,7 @@ test('an answer that came just before the end still counts', async () => {
   assert.equal(callee.channel.reusable, false);
 });
 
-test('giving up closes the stream, so that the handler is aborted', async () => {
+test('canceling a call closes the stream so that the handler is aborted', async () => {
   const callee = new Callee();
   const controller = new AbortController();
   const call = callee.call(1, controller.signal);
@@ -159,14 +159,14 @@ test('giving up closes the stream, so that the handler is aborted', async () => 
   assert.equal(callee.channel.reusable, false);
 });
 
-test('a signal that was aborted before sends nothing', async () => {
+test('nothing is sent if the signal is already aborted', async () => {
   const callee = new Callee();
   await assert.rejects(callee.call(1, AbortSignal.abort(new AppError('canceled', 'too late'))), /too late/);
   await new Promise((resolve) => setImmediate(resolve));
   assert.equal(callee.wire.readableLength, 0);
 });
 
-test('limit: a reply beyond the size is refused before it has come', async () => {
+test('limit: an oversized reply is rejected before it is fully received', async () => {
   const callee = new Callee({ maxMessageBytes: 1_000 });
   const call = callee.call(1);
   await callee.request();
@@ -174,7 +174,7 @@ test('limit: a reply beyond the size is refused before it has come', async () =>
   await assert.rejects(call, /message is larger than 1000 bytes/);
 });
 
-test('arguments that do not fit their declaration are an error of the caller, nothing is sent', async () => {
+test('arguments that do not match their schema are a caller error, and nothing is sent', async () => {
   const callee = new Callee();
   const args = { ...make(Node_UpdateStatus.request, {}), UpdatedAt: 'now' as unknown as number };
   await assert.rejects(callee.channel.call(Node_UpdateStatus, args, { seq: 1, signal: never }), {
@@ -183,7 +183,7 @@ test('arguments that do not fit their declaration are an error of the caller, no
   });
 });
 
-test('a large request waits for the peer to take it', async () => {
+test('a large request waits for the peer to read it', async () => {
   const callee = new Callee();
   callee.wire.pause();
   const args = make(Job_List.request, { Prefix: 'x'.repeat(1_000_000) });

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '#testing';
 import { LivenessProbe, probeIntervalFactor } from './liveness-probe.ts';
 
-test('a server hears as many questions for a sign of life of 5,000 clients as of 200', async () => {
+test('a server receives as many liveness probes from 5,000 clients as from 200', async () => {
   const heard = async (nodes: number, servers: number) => {
     const clock = new VirtualClock();
     let probes = 0;

@@ -15,7 +15,7 @@ function pair(budget?: ByteBudget): { reader: ObjectReader; peer: Duplex; stream
   return { reader: new ObjectReader(stream, defaultMessageLimits, budget), peer, stream };
 }
 
-test('objects come out whole with their position, however they were cut', async () => {
+test('objects are returned whole with their position, however the bytes are split', async () => {
   const { reader, peer } = pair();
   const first = encodeMsgpack(any, { a: 'x'.repeat(100) });
   const second = encodeMsgpack(any, [1, 2, 3]);
@@ -26,20 +26,20 @@ test('objects come out whole with their position, however they were cut', async 
   assert.equal(await reader.next(), undefined);
 });
 
-test('an end in the middle of an object is an error', async () => {
+test('a stream that ends in the middle of an object is an error', async () => {
   const { reader, peer } = pair();
   peer.end(Buffer.from('92c0', 'hex'));
   await assert.rejects(reader.next(), { code: 'unavailable', message: 'EOF' });
 });
 
-test('a stream that breaks is an error that names the reason', async () => {
+test('a stream failure is an error that includes the cause', async () => {
   const { reader, stream } = pair();
   const next = reader.next();
   stream.destroy(new Error('connection reset'));
   await assert.rejects(next, { code: 'unavailable', message: 'connection reset' });
 });
 
-test('what arrived before the break is still read', async () => {
+test('data that arrived before a failure can still be read', async () => {
   const { reader, peer, stream } = pair();
   peer.write(Buffer.from('01', 'hex'));
   await new Promise((resolve) => setImmediate(resolve));
@@ -48,7 +48,7 @@ test('what arrived before the break is still read', async () => {
   await assert.rejects(reader.next());
 });
 
-test('a byte, then an object, then the rest as it comes', async () => {
+test('the reader can return a byte, then an object, then the remaining raw chunks', async () => {
   const { reader, peer } = pair();
   peer.end(Buffer.from('0581a14101aabbccdd', 'hex'));
   assert.equal(await reader.byte(), 5);
@@ -59,7 +59,7 @@ test('a byte, then an object, then the rest as it comes', async () => {
   assert.equal(await reader.byte(), undefined);
 });
 
-test('limit: a peer that sends ahead is held back', async () => {
+test('limit: a peer that sends ahead gets backpressure', async () => {
   const { reader, peer, stream } = pair();
   const message = encodeMsgpack(any, 'x'.repeat(10_000));
   for (let i = 0; i < 50; i++) peer.write(message);
@@ -69,7 +69,7 @@ test('limit: a peer that sends ahead is held back', async () => {
   for (let i = 0; i < 50; i++) assert.equal((await reader.next())?.bytes.length, message.length);
 });
 
-test('limit: the shared budget is given back when objects are taken', async () => {
+test('limit: the shared budget is released when objects are consumed', async () => {
   const budget = new ByteBudget(1_000);
   const { reader, peer, stream } = pair(budget);
   for (let i = 0; i < 10; i++) {
@@ -81,7 +81,7 @@ test('limit: the shared budget is given back when objects are taken', async () =
   assert.ok(stream.destroyed);
 });
 
-test('the end is told at once, also when it has passed', async () => {
+test('the end of the stream is signaled immediately, even if it has already ended', async () => {
   const { reader, peer } = pair();
   const ended = new Promise<void>((resolve) => reader.whenEnded(resolve));
   peer.end();

@@ -75,7 +75,7 @@ async function collect(frames: AsyncIterable<unknown>): Promise<unknown[]> {
 
 const logs = make(FileSystem_Logs.request, { AllocID: 'a1', Task: 'web' });
 
-test('selector, method, acknowledgement, request', async () => {
+test('opening a stream sends the selector and method, waits for the acknowledgment, then sends the request', async () => {
   const callee = new Callee();
   const opening = callee.open(FileSystem_Logs, { ...logs });
   assert.equal(await callee.reader.byte(), 5);
@@ -85,12 +85,12 @@ test('selector, method, acknowledgement, request', async () => {
   assert.deepEqual(await callee.object(FileSystem_Logs.request), logs);
 });
 
-test('missing arguments are zero on the other side', async () => {
+test('missing arguments arrive as zero values', async () => {
   const { request } = await new Callee().accepted(FileSystem_Logs, { Task: 'web' });
   assert.deepEqual(request, make(FileSystem_Logs.request, { Task: 'web' }));
 });
 
-test('a refusal at the handshake is the error of the call', async () => {
+test("a handshake rejection becomes the call's error", async () => {
   const callee = new Callee();
   const opening = callee.open(FileSystem_Logs, {});
   callee.write(StreamingAck, { Error: 'RPC Error:: 404,no such thing' });
@@ -98,7 +98,7 @@ test('a refusal at the handshake is the error of the call', async () => {
   assert.ok(callee.near.destroyed);
 });
 
-test('a peer that ends or says nothing at the handshake is an error', async () => {
+test('a peer that disconnects or stays silent during the handshake causes an error', async () => {
   const ends = new Callee();
   const opening = ends.open(FileSystem_Logs, {});
   ends.wire.end();
@@ -120,7 +120,7 @@ test('a peer that ends or says nothing at the handshake is an error', async () =
   await assert.rejects(call, { code: 'canceled' });
 });
 
-test('frames come until the other side closes', async () => {
+test('frames are delivered until the peer closes the stream', async () => {
   const callee = new Callee();
   const { stream } = await callee.accepted(FileSystem_Logs, {});
   callee.wire.write(Buffer.from('82a54572726f72c0a75061796c6f6164a161', 'hex'));
@@ -145,7 +145,7 @@ test('the recorded error frame ends the payloads with its message and status', a
   );
 });
 
-test('a connection that breaks in the middle is an error, not an end', async () => {
+test('a connection that drops mid-stream is an error, not a normal end', async () => {
   const callee = new Callee();
   const { stream } = await callee.accepted(FileSystem_Logs, {});
   callee.wire.write(Buffer.from('82a54572726f72c0a75061796c6f6164a161', 'hex'));
@@ -153,14 +153,14 @@ test('a connection that breaks in the middle is an error, not an end', async () 
   await assert.rejects(collect(stream.frames()), { code: 'unavailable', message: 'connection reset' });
 });
 
-test('a frame that is none is an error', async () => {
+test('a malformed frame is an error', async () => {
   const callee = new Callee();
   const { stream } = await callee.accepted(FileSystem_Logs, {});
   callee.wire.write(Buffer.from('07', 'hex'));
   await assert.rejects(collect(stream.frames()), /cannot decode map/);
 });
 
-test('closing tells the other side and ends sending', async () => {
+test('closing notifies the peer and stops sending', async () => {
   const callee = new Callee();
   const { stream } = await callee.accepted(Allocations_Exec, {});
   const ended = new Promise<void>((resolve) => callee.reader.whenEnded(resolve));
@@ -180,7 +180,7 @@ test('aborting the signal closes an open stream', async () => {
   await ended;
 });
 
-test('frames of the caller are written by the method, and only where it sends any', async () => {
+test("outgoing frames use the method's schema and are rejected if the method sends none", async () => {
   const callee = new Callee();
   const { stream } = await callee.accepted(Allocations_Exec, {});
   const input = { Setup: null, Stdin: { Data: Buffer.from('ls\n'), Close: false }, TtySize: null };
@@ -190,7 +190,7 @@ test('frames of the caller are written by the method, and only where it sends an
   await assert.rejects(silent.send({}), /sends no frames/);
 });
 
-test('after the first frame of a snapshot everything is raw', async () => {
+test('all data after the first frame of a snapshot is raw', async () => {
   const callee = new Callee();
   const { stream } = await callee.accepted(Operator_SnapshotSave, {});
   const first = make(SnapshotSaveResponse, { SnapshotChecksum: 'sha-256=x' });

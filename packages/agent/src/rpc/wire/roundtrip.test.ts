@@ -102,7 +102,7 @@ function isHollow(field: api.Schema, value: unknown): boolean {
   return field.kind === 'map' && Object.keys(value as object).length === 0;
 }
 
-test('zero values of everything declared survive', () => {
+test('zero values of all declared types round-trip', () => {
   const all = shapes();
   assert.ok(all.length > 120, `${all.length} shapes`);
   for (const [name, shape] of all) {
@@ -111,7 +111,7 @@ test('zero values of everything declared survive', () => {
   }
 });
 
-test('property: random values of everything declared survive, and are one object each', () => {
+test('property: random values of all declared types round-trip, each as one msgpack object', () => {
   for (const [name, shape] of shapes()) {
     fc.assert(
       fc.property(arbitraryOf(shape, 0), (value) => {
@@ -125,7 +125,7 @@ test('property: random values of everything declared survive, and are one object
   }
 });
 
-test('property: a message cut short is an error, whatever it was', () => {
+test('property: any truncated message is an error', () => {
   const shape = api.Node_Register.request;
   fc.assert(
     fc.property(

@@ -7,7 +7,7 @@ import { finish, send } from './send.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-test('sending waits while the other side takes nothing, and fails when it goes', async () => {
+test('sending blocks while the peer does not read, and fails when the peer disconnects', async () => {
   const [near, far] = duplexPair();
   const sent = send(near, Buffer.alloc(500_000));
   let done = false;
@@ -25,7 +25,7 @@ test('sending waits while the other side takes nothing, and fails when it goes',
   await assert.rejects(send(near, Buffer.alloc(1)), { message: 'rpc error: EOF' });
 });
 
-test('a finished stream goes when the other side closes too', async () => {
+test('a finished stream is destroyed when the peer also closes', async () => {
   const [near, far] = duplexPair({ allowHalfOpen: true });
   const clock = new VirtualClock();
   far.resume();
@@ -37,7 +37,7 @@ test('a finished stream goes when the other side closes too', async () => {
   assert.equal(clock.pendingTimers, 0);
 });
 
-test('a slow reader gets everything; only after that the other side has 5 s to close', async () => {
+test('a slow reader receives all data, and only then does the peer have 5 s to close', async () => {
   const [near, far] = duplexPair({ allowHalfOpen: true });
   const clock = new VirtualClock();
   near.write(Buffer.alloc(500_000));
@@ -56,7 +56,7 @@ test('a slow reader gets everything; only after that the other side has 5 s to c
   assert.ok(near.destroyed);
 });
 
-test('limit: a reader that takes nothing for 5 minutes is given up', async () => {
+test('limit: a reader that stalls for 5 minutes is dropped', async () => {
   const [near] = duplexPair({ allowHalfOpen: true });
   const clock = new VirtualClock();
   near.write(Buffer.alloc(500_000));
@@ -65,7 +65,7 @@ test('limit: a reader that takes nothing for 5 minutes is given up', async () =>
   assert.ok(near.destroyed);
 });
 
-test('a peer that has closed its half and takes nothing is not waited for', async () => {
+test('a half-closed peer that does not read is not waited for', async () => {
   const [near] = duplexPair({ allowHalfOpen: true });
   const gone = new AbortController();
   const waiting = send(near, Buffer.alloc(500_000), gone.signal);

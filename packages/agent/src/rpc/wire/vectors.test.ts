@@ -104,7 +104,7 @@ function withoutGone(value: unknown): unknown {
   );
 }
 
-test('the declared requests and replies lose nothing of what was recorded', () => {
+test('the declared request and reply schemas preserve all recorded data', () => {
   let compared = 0;
   for (const name of files.filter((file) => /\.(req|res)\.bin$/.test(file))) {
     const { method, header, body } = call(name);
@@ -124,7 +124,7 @@ test('the declared requests and replies lose nothing of what was recorded', () =
   assert.ok(compared >= 60, `${compared} messages compared`);
 });
 
-test('recorded streams read by their declared shapes', () => {
+test('recorded streams decode with their declared schemas', () => {
   let frames = 0;
   for (const name of files.filter((file) => file.endsWith('.tx.bin'))) {
     const sent = new MsgpackReader(load(name).subarray(1));
@@ -168,7 +168,7 @@ test('a recorded registration has the expected fields', () => {
   assert.equal(node?.Links, null);
 });
 
-test('recorded answers have the expected fields', () => {
+test('recorded responses have the expected fields', () => {
   const heartbeat = decodeMsgpack(api.NodeUpdateResponse, call('Node_UpdateStatus.1.res.bin').body);
   assert.equal(heartbeat.HeartbeatTTL, 9_794_305_411);
   assert.equal(heartbeat.LeaderRPCAddr, '127.0.0.1:24747');

@@ -47,7 +47,7 @@ test('a header is 12 bytes, big endian', () => {
   assert.equal(encodeHeader(header).toString('hex'), '000100010000000200000003');
 });
 
-test('property: frames come out as they went in, wherever the bytes are cut', () => {
+test('property: frames round-trip, wherever the bytes are split', () => {
   fc.assert(
     fc.property(fc.array(anyFrame, { maxLength: 8 }), fc.integer({ min: 1, max: 40 }), (frames, step) => {
       const bytes = encode(frames);
@@ -71,12 +71,12 @@ test('the recorded connection parses to its end and encodes to the same bytes', 
   }
 });
 
-test('bytes that are no yamux are refused', () => {
+test('data that is not yamux is rejected', () => {
   assert.throws(() => parse([Buffer.from('01'.padEnd(24, '0'), 'hex')]), /yamux version 1 is not supported/);
   assert.throws(() => parse([Buffer.from('0004'.padEnd(24, '0'), 'hex')]), /frame type 4 is not known/);
 });
 
-test('limit: a body is handed on as it comes, never collected', () => {
+test('limit: a frame body is streamed as it arrives and never buffered', () => {
   const pieces: number[] = [];
   const parser = new FrameParser({
     header: () => {},

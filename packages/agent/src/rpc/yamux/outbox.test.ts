@@ -52,7 +52,7 @@ const data = (length: number): { type: 0; flags: number; streamId: number; lengt
   length,
 });
 
-test('frames of one turn leave together', async () => {
+test('frames from one event loop turn are written together', async () => {
   const { sink, outbox } = setUp();
   outbox.send(data(2), Buffer.from('ab'));
   outbox.send({ type: frameType.ping, flags: 1, streamId: 0, length: 9 });
@@ -63,7 +63,7 @@ test('frames of one turn leave together', async () => {
   assert.equal(sink.batches.length, 2);
 });
 
-test('a large body is not copied behind its header', async () => {
+test("a large body is not copied into its header's buffer", async () => {
   const { sink, outbox } = setUp();
   const body = Buffer.alloc(10_000);
   outbox.send(data(body.length), body);
@@ -74,7 +74,7 @@ test('a large body is not copied behind its header', async () => {
   );
 });
 
-test('a full transport is not writable until it drains, and those who wait are called', async () => {
+test('a full transport is not writable until it drains, and then waiters are notified', async () => {
   const { sink, clock, outbox, stalls } = setUp();
   sink.open = false;
   outbox.send(data(200), Buffer.alloc(200));
@@ -94,7 +94,7 @@ test('a full transport is not writable until it drains, and those who wait are c
   assert.equal(stalls(), 0);
 });
 
-test('limit: a transport that takes nothing for the write time is reported once', async () => {
+test('limit: a transport that stalls for the write timeout is reported once', async () => {
   const { sink, clock, outbox, stalls } = setUp();
   sink.open = false;
   outbox.send(data(200), Buffer.alloc(200));
@@ -104,7 +104,7 @@ test('limit: a transport that takes nothing for the write time is reported once'
   assert.equal(stalls(), 1);
 });
 
-test('a transport that is gone gets nothing', async () => {
+test('nothing is written to a closed transport', async () => {
   const { sink, clock, outbox } = setUp();
   sink.destroy();
   outbox.send(data(1), Buffer.from('x'));

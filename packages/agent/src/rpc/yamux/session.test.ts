@@ -83,7 +83,7 @@ function text(stream: YamuxStream): string {
   return chunk instanceof Buffer ? chunk.toString() : '';
 }
 
-test('the dialler opens odd streams, and may send before the acknowledgement', async () => {
+test('the dialer opens odd-numbered streams and may send before the acknowledgment', async () => {
   const hand = new Hand('client');
   const first = await hand.session.open();
   first.write('hello');
@@ -92,7 +92,7 @@ test('the dialler opens odd streams, and may send before the acknowledgement', a
   assert.deepEqual(await hand.seen(), ['window 1 syn 0', 'data 1 "hello"', 'window 3 syn 0']);
 });
 
-test('the acceptor opens even streams', async () => {
+test('the acceptor opens even-numbered streams', async () => {
   const hand = new Hand('server');
   assert.equal((await hand.session.open()).id, 2);
 });
@@ -108,7 +108,7 @@ test('an incoming stream is acknowledged and its data is read', async () => {
   assert.equal(text(stream), 'abcdef');
 });
 
-test('syn may ride on a data frame, fin and rst on any', async () => {
+test('SYN may be set on a data frame, and FIN and RST on any frame', async () => {
   const hand = new Hand('server');
   await hand.data(1, 'abc', flag.syn);
   await hand.data(1, 'def', flag.fin);
@@ -128,7 +128,7 @@ test('syn may ride on a data frame, fin and rst on any', async () => {
   assert.equal(hand.session.streamCount, 0);
 });
 
-test('closing our half leaves theirs open', async () => {
+test("half-closing a stream leaves the peer's direction open", async () => {
   const hand = new Hand('client');
   const stream = await hand.session.open();
   await hand.send({ flags: flag.ack, streamId: 1 });
@@ -150,7 +150,7 @@ test('a reset ends both directions with an error', async () => {
   assert.equal(hand.reason, undefined);
 });
 
-test('destroying a stream closes it in peace, destroying it with an error resets it', async () => {
+test('destroying a stream closes it gracefully, and destroying it with an error resets it', async () => {
   const hand = new Hand('client');
   const first = await hand.session.open();
   const second = await hand.session.open();
@@ -164,7 +164,7 @@ test('destroying a stream closes it in peace, destroying it with an error resets
   assert.equal(hand.reason, undefined);
 });
 
-test('sending stops at the window and goes on when it grows', async () => {
+test('sending pauses when the window is exhausted and resumes when it grows', async () => {
   const hand = new Hand('client', { windowBytes: 10, maxFrameBytes: 4 });
   const stream = await hand.session.open();
   let flushed = false;
@@ -180,7 +180,7 @@ test('sending stops at the window and goes on when it grows', async () => {
   assert.equal(flushed, true);
 });
 
-test('the window is given back once half of it was read', async () => {
+test('a window update is sent once half of the window has been read', async () => {
   const hand = new Hand('server', { windowBytes: 100 });
   await hand.data(1, 'x'.repeat(90), flag.syn);
   await hand.seen();
@@ -194,7 +194,7 @@ test('the window is given back once half of it was read', async () => {
   assert.deepEqual(await hand.seen(), []);
 });
 
-test('data for a stream that is not known is dropped without an error', async () => {
+test('data for an unknown stream is dropped without an error', async () => {
   const hand = new Hand('server');
   await hand.data(9, 'who is this');
   await hand.data(1, 'known', flag.syn);
@@ -203,7 +203,7 @@ test('data for a stream that is not known is dropped without an error', async ()
   assert.equal(text(stream), 'known');
 });
 
-test('negative: breaking the rules ends the session with a go away', async () => {
+test('negative: a protocol violation ends the session with a GoAway frame', async () => {
   const cases: readonly [string, (hand: Hand) => Promise<void>][] = [
     ['receive window exceeded', (hand) => hand.data(1, 'x'.repeat(101), flag.syn)],
     ['stream id not valid or in use', (hand) => hand.send({ flags: flag.syn, streamId: 2 })],
@@ -226,7 +226,7 @@ test('negative: breaking the rules ends the session with a go away', async () =>
   }
 });
 
-test('limit: more streams than allowed are reset, and places come back', async () => {
+test('limit: streams beyond the maximum are reset, and closed streams free their slots', async () => {
   const hand = new Hand('server', { maxIncomingStreams: 2 });
   await hand.send({ flags: flag.syn, streamId: 1 });
   await hand.send({ flags: flag.syn, streamId: 3 });
@@ -238,7 +238,7 @@ test('limit: more streams than allowed are reset, and places come back', async (
   assert.equal(hand.streams.length, 3);
 });
 
-test('limit: unread bytes over all streams', async () => {
+test('limit: unread bytes are capped across all streams', async () => {
   const hand = new Hand('server', { maxBufferedBytes: 150, windowBytes: 100 });
   await hand.data(1, 'x'.repeat(100), flag.syn);
   await hand.data(3, 'x'.repeat(60), flag.syn);
@@ -249,7 +249,7 @@ test('limit: unread bytes over all streams', async () => {
   assert.equal(hand.streams[2]?.destroyed, false);
 });
 
-test('limit: a peer that makes us answer but does not read is cut off', async () => {
+test('limit: a peer that triggers responses but does not read them is disconnected', async () => {
   const hand = new Hand('server', { maxUnsentBytes: 10_000 });
   hand.wire.removeAllListeners('data');
   hand.wire.pause();
@@ -261,7 +261,7 @@ test('limit: a peer that makes us answer but does not read is cut off', async ()
   assert.equal(hand.reason, 'peer does not read');
 });
 
-test('limit: a transport that takes nothing for 10 s ends the session', async () => {
+test('limit: a transport that stalls for 10 s ends the session', async () => {
   const hand = new Hand('client');
   hand.wire.removeAllListeners('data');
   hand.wire.pause();
@@ -274,7 +274,7 @@ test('limit: a transport that takes nothing for 10 s ends the session', async ()
   assert.equal(hand.reason, 'connection write timeout');
 });
 
-test('limit: streams without acknowledgement wait for their turn', async () => {
+test('limit: opening a stream waits while too many streams are unacknowledged', async () => {
   const hand = new Hand('client', { maxUnackedOpens: 2 });
   await hand.session.open();
   await hand.session.open();
@@ -289,7 +289,7 @@ test('limit: streams without acknowledgement wait for their turn', async () => {
   assert.equal((await third).id, 5);
 });
 
-test('a stream nobody acknowledges within 75 s ends the session', async () => {
+test('a stream that is not acknowledged within 75 s ends the session', async () => {
   const hand = new Hand('client', { keepAliveMs: 1e9 });
   await hand.session.open();
   await hand.session.open();
@@ -313,7 +313,7 @@ test('a stream that the peer never closes is reset after 5 minutes', async () =>
   assert.equal(hand.session.streamCount, 0);
 });
 
-test('a ping is answered, and ours counts from 0 every 30 s', async () => {
+test('pings are acknowledged, and outgoing pings are sent every 30 s, numbered from 0', async () => {
   const hand = new Hand('server');
   await hand.send({ type: frameType.ping, flags: flag.syn, length: 77 });
   assert.deepEqual(await hand.seen(), ['ping 0 ack 77']);
@@ -325,7 +325,7 @@ test('a ping is answered, and ours counts from 0 every 30 s', async () => {
   assert.equal(hand.reason, undefined);
 });
 
-test('a peer that does not answer a ping within 10 s is gone', async () => {
+test('a peer that does not respond to a ping within 10 s is disconnected', async () => {
   const hand = new Hand('server');
   await hand.clock.advance(39_000);
   assert.equal(hand.reason, undefined);
@@ -334,7 +334,7 @@ test('a peer that does not answer a ping within 10 s is gone', async () => {
   assert.equal(hand.clock.pendingTimers, 0, 'no timer is left behind');
 });
 
-test('after a go away of the peer nothing new opens, what is open goes on', async () => {
+test("after the peer's GoAway no new streams open, and open streams continue", async () => {
   const hand = new Hand('client');
   const stream = await hand.session.open();
   await hand.send({ type: frameType.goAway, length: 0 });
@@ -344,7 +344,7 @@ test('after a go away of the peer nothing new opens, what is open goes on', asyn
   assert.equal(text(stream), 'still here');
 });
 
-test('after our own go away streams are taken until the peer has heard of it, then reset', async () => {
+test('after sending GoAway, new streams are accepted until the peer has received it, then reset', async () => {
   const hand = new Hand('server');
   hand.session.goAway();
   await hand.send({ flags: flag.syn, streamId: 1 });
@@ -356,7 +356,7 @@ test('after our own go away streams are taken until the peer has heard of it, th
   assert.deepEqual((await hand.seen()).at(-1), 'window 3 rst 0');
 });
 
-test('when the transport ends, all streams break and waiting opens fail', async () => {
+test('when the transport closes, all streams and pending opens fail', async () => {
   const hand = new Hand('client', { maxUnackedOpens: 1 });
   const stream = await hand.session.open();
   const waiting = hand.session.open();
@@ -367,7 +367,7 @@ test('when the transport ends, all streams break and waiting opens fail', async 
   await assert.rejects(hand.session.open(), { message: 'EOF' });
 });
 
-test('the recorded bytes of a client are taken without a complaint', async () => {
+test('the recorded bytes of a client are accepted without errors', async () => {
   const folder = join(import.meta.dirname, '../../../test/fixtures/rpc');
   const bytes = readFileSync(join(folder, 'conn1.c2s.bin')).subarray(1);
   const hand = new Hand('server');

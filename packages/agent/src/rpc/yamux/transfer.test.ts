@@ -97,7 +97,7 @@ test('property: every byte of every stream arrives in order, however writes and 
   );
 });
 
-test('a large transfer needs no more than the window at any moment', async () => {
+test('a large transfer never buffers more than the window', async () => {
   const [client, server] = sessions([65_536], {});
   const stream = await client.open();
   const size = 5_000_000;

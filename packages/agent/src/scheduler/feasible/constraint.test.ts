@@ -13,7 +13,7 @@ const rule = (LTarget: string, Operand: string, RTarget: string): Constraint => 
   RTarget,
 });
 
-test('a refusal reads as the user wrote the constraint', () => {
+test('the filter reason shows the constraint as the user wrote it', () => {
   const constraint = rule('${attr.kernel.name}', '=', 'windows');
   assert.equal(constraintText(constraint), '${attr.kernel.name} = windows');
   const [check] = constraintChecks([constraint], context);
@@ -21,7 +21,7 @@ test('a refusal reads as the user wrote the constraint', () => {
   assert.equal(check?.unique, false);
 });
 
-test('a node that meets it is not refused', () => {
+test('a node that satisfies the constraint is not filtered', () => {
   const [check] = constraintChecks([rule('${attr.kernel.name}', '=', 'linux')], context);
   assert.equal(check?.refuse(mockNode()), undefined);
 });
@@ -33,7 +33,7 @@ test('both sides may refer to the node', () => {
   assert.equal(matches(mockNode({ Meta: {} })), false);
 });
 
-test('what is unique to a node can not be answered by its class', () => {
+test('a constraint on a unique attribute cannot be evaluated per node class', () => {
   const unique = (LTarget: string, RTarget = 'x'): boolean | undefined =>
     constraintChecks([rule(LTarget, '=', RTarget)], context)[0]?.unique;
   assert.equal(unique('${node.unique.id}'), true);
@@ -43,7 +43,7 @@ test('what is unique to a node can not be answered by its class', () => {
   assert.equal(unique('${node.datacenter}'), false);
 });
 
-test('distinct constraints are not checks of one node', () => {
+test('distinct constraints produce no per-node checks', () => {
   assert.deepEqual(
     constraintChecks(
       [rule('', 'distinct_hosts', 'true'), rule('${meta.rack}', 'distinct_property', '1')],
@@ -53,7 +53,7 @@ test('distinct constraints are not checks of one node', () => {
   );
 });
 
-test('an operator nobody knows refuses every node', () => {
+test('an unknown operator filters every node', () => {
   const [check] = constraintChecks([rule('a', 'like', 'a')], context);
   assert.equal(check?.refuse(mockNode()), 'a like a');
 });

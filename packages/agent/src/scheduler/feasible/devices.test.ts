@@ -46,7 +46,7 @@ const given = (asked: Asked | readonly Asked[], held: readonly string[] = []): s
   );
 };
 
-test('a device is asked for by type, vendor and model; each goes to one task', () => {
+test('devices are requested by type, vendor and model, and each is assigned to one task', () => {
   assert.equal(given({}), 'a1');
   assert.equal(given({ Name: 'nvidia/gpu' }), 'n1');
   assert.equal(given({ Name: 'nvidia/gpu/T4', Count: 2 }), 'n1,n2');
@@ -59,7 +59,7 @@ test('a device is asked for by type, vendor and model; each goes to one task', (
   assert.equal(given({}, ['amd/gpu/small[a1]', 'nvidia/gpu/T4[n1]']), 'n2');
 });
 
-test('constraints compare amounts whatever their units; affinities choose among what fits', () => {
+test('constraints compare quantities across units, and affinities choose among feasible devices', () => {
   const rule = (LTarget: string, Operand: string, RTarget: string) => ({ LTarget, Operand, RTarget });
   const memory = '${device.attr.memory}';
   assert.equal(given({ Constraints: [rule(memory, '>=', '8 GiB')] }), 'n1');
@@ -69,7 +69,7 @@ test('constraints compare amounts whatever their units; affinities choose among 
   assert.equal(given({ Affinities: [{ ...rule(memory, '>=', '8 GiB'), Weight: 50 }] }), 'n1');
 });
 
-test('a job gets as many as there are, each once, and nobody else gets them after that', () => {
+test('a job gets at most the available devices, each once, and other jobs cannot get them afterward', () => {
   const harness = new SchedulerHarness();
   harness.putNodes(node);
   const jobOf = (ID: string) =>

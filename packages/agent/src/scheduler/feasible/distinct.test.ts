@@ -13,7 +13,7 @@ const property = (LTarget: string, RTarget: string): Constraint => ({
   RTarget,
 });
 
-test('distinct_hosts holds for the job or for the group', () => {
+test('distinct_hosts applies at the job or group level', () => {
   const job = mockJob({ Constraints: [hosts('true')] });
   const group = mockTaskGroup({ Constraints: [hosts('true')] });
   assert.equal(distinctHostsOf(job, group), 'job');
@@ -21,7 +21,7 @@ test('distinct_hosts holds for the job or for the group', () => {
   assert.equal(distinctHostsOf(mockJob(), mockTaskGroup()), undefined);
 });
 
-test('distinct_hosts can be switched off', () => {
+test('distinct_hosts can be disabled', () => {
   for (const off of ['false', 'F', '0', ' False ']) {
     assert.equal(distinctHostsOf(mockJob({ Constraints: [hosts(off)] }), mockTaskGroup()), undefined, off);
   }
@@ -30,7 +30,7 @@ test('distinct_hosts can be switched off', () => {
   }
 });
 
-test('distinct_property has a count, one when none is given', () => {
+test('the distinct_property count defaults to 1', () => {
   const job = mockJob({ Constraints: [property('${meta.rack}', '')] });
   const group = mockTaskGroup({ Constraints: [property('${node.datacenter}', '3')] });
   const found = distinctPropertiesOf(job, group, { region: 'global' });
@@ -44,13 +44,13 @@ test('distinct_property has a count, one when none is given', () => {
   assert.equal(found[1]?.read(mockNode()), 'dc1');
 });
 
-test('a count that can not be read allows nothing', () => {
+test('an invalid count allows no placements', () => {
   for (const text of ['many', '-1', '1.5', '99999999999']) {
     const job = mockJob({ Constraints: [property('${meta.rack}', text)] });
     assert.equal(distinctPropertiesOf(job, mockTaskGroup(), { region: '' })[0]?.allowed, 0, text);
   }
 });
 
-test('other constraints are none of its business', () => {
+test('other constraints are ignored', () => {
   assert.deepEqual(distinctPropertiesOf(mockJob(), mockTaskGroup(), { region: '' }), []);
 });

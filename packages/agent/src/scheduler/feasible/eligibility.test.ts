@@ -27,7 +27,7 @@ const of = { version: 0, group: 'web' };
 const node = (name: string, fields: Partial<Node> = {}): Node =>
   mockNode({ Name: name, ComputedClass: 'v1:1', ...fields });
 
-test('one node answers for its class', () => {
+test("one node's result is cached for its class", () => {
   const check = counted(() => undefined);
   const filter = new Eligibility().filterFor(of, { job: [], group: [check] });
   assert.equal(filter.refuse(node('a'), 1), undefined);
@@ -35,7 +35,7 @@ test('one node answers for its class', () => {
   assert.deepEqual(check.calls, ['a']);
 });
 
-test('after the first refusal the class is ineligible', () => {
+test('a class is ineligible after its first node is filtered', () => {
   const check = counted(() => 'no');
   const filter = new Eligibility().filterFor(of, { job: [], group: [check] });
   assert.equal(filter.refuse(node('a'), 1), 'no');
@@ -44,7 +44,7 @@ test('after the first refusal the class is ineligible', () => {
   assert.deepEqual(check.calls, ['a', 'c']);
 });
 
-test('what the job refuses is known to all its groups', () => {
+test("a class that the job's checks filter is ineligible for all its groups", () => {
   const check = counted(() => 'no');
   const eligibility = new Eligibility();
   const first = eligibility.filterFor(of, { job: [check], group: [] });
@@ -53,7 +53,7 @@ test('what the job refuses is known to all its groups', () => {
   assert.equal(second.refuse(node('b'), 1), classIneligible);
 });
 
-test('another version of the job is asked again', () => {
+test('a different job version is checked again', () => {
   const eligibility = new Eligibility();
   const before = eligibility.filterFor(of, { job: [counted(() => 'no')], group: [] });
   const now = eligibility.filterFor({ version: 1, group: 'web' }, { job: [], group: [] });
@@ -75,7 +75,7 @@ test('checks that differ within a class run on every node', () => {
   assert.equal(eligibility.classes(), null);
 });
 
-test('classes are eligible when one group could use them', () => {
+test('a class is eligible if any group can use it', () => {
   const eligibility = new Eligibility();
   const small = eligibility.filterFor(of, {
     job: [],
@@ -97,7 +97,7 @@ test('classes are eligible when one group could use them', () => {
   assert.equal(eligibility.escaped, false);
 });
 
-test('there may be many classes', () => {
+test('a large number of classes is supported', () => {
   const filter = new Eligibility().filterFor(of, { job: [], group: [counted((n) => n.Name)] });
   for (const id of [0, 63, 64, 5000]) assert.equal(filter.refuse(node(`n${id}`), id), `n${id}`);
   for (const id of [0, 63, 64, 5000]) assert.equal(filter.refuse(node('x'), id), classIneligible);

@@ -47,11 +47,11 @@ const network = (Mode: string, ports: readonly Port[] = []): TaskGroup['Networks
   { Mode, Device: '', CIDR: '', IP: '', MBits: 0, DNS: null, ReservedPorts: null, DynamicPorts: ports },
 ];
 
-test('a plain group runs on a plain node', () => {
+test('a default group is feasible on a default node', () => {
   assert.equal(refusal(mockNode(), mockTaskGroup()), undefined);
 });
 
-test('drivers have to be there and healthy', () => {
+test('drivers must be present and healthy', () => {
   const group = mockTaskGroup({ Tasks: [mockTask(), mockTask({ Name: 'b', Driver: 'docker' })] });
   assert.equal(refusal(mockNode(), group), 'missing drivers');
   const drivers = { mock_driver: driver(true), docker: driver(true) };
@@ -66,7 +66,7 @@ test('drivers have to be there and healthy', () => {
   );
 });
 
-test('what a task asks of its driver has to be allowed', () => {
+test('the privileges that a task requests from its driver must be allowed', () => {
   const task = mockTask({ Driver: 'docker', Config: { image: 'x', privileged: true } });
   const Drivers = { docker: driver(true) };
   const group = mockTaskGroup({ Tasks: [task] });
@@ -75,27 +75,27 @@ test('what a task asks of its driver has to be allowed', () => {
   assert.equal(refusal(mockNode({ Drivers, Attributes }), group), undefined);
 });
 
-test('an old client only has the attribute of a driver', () => {
+test('an older client advertises a driver only through its attribute', () => {
   const node = mockNode({ Drivers: null, Attributes: { 'driver.mock_driver': '1', 'kernel.name': 'linux' } });
   assert.equal(refusal(node, mockTaskGroup()), undefined);
   const off = mockNode({ Drivers: null, Attributes: { 'driver.mock_driver': '0', 'kernel.name': 'linux' } });
   assert.equal(refusal(off, mockTaskGroup()), 'missing drivers');
 });
 
-test('constraints of the tasks count for the group', () => {
+test('task constraints apply to the group', () => {
   const constraint = { LTarget: '${meta.ssd}', Operand: 'is_set', RTarget: '' };
   const group = mockTaskGroup({ Tasks: [mockTask({ Constraints: [constraint] })] });
   assert.deepEqual(groupConstraints(group), [constraint]);
   assert.equal(refusal(mockNode(), group), '${meta.ssd} is_set ');
 });
 
-test('job constraints come first', () => {
+test('job constraints are checked first', () => {
   const job = mockJob({ Constraints: [{ LTarget: '${node.class}', Operand: '=', RTarget: 'gpu' }] });
   const group = mockTaskGroup({ Tasks: [mockTask({ Driver: 'docker' })] });
   assert.equal(refusal(mockNode(), group, job), '${node.class} = gpu');
 });
 
-test('host volumes have to be there, and writable when they are written', () => {
+test('host volumes must exist, and must be writable unless requested read-only', () => {
   const group = mockTaskGroup({ Volumes: { data: request({}) } });
   const volume = (ReadOnly: boolean): Node['HostVolumes'] => ({
     data: { Name: 'data', Path: '/data', ReadOnly },
@@ -109,12 +109,12 @@ test('host volumes have to be there, and writable when they are written', () => 
   assert.equal(hasHostVolume(mockNode({ HostVolumes: {} }), 'constructor', request({})), false);
 });
 
-test('a volume per allocation is left to the placement', () => {
+test('a per-allocation volume is not checked until placement', () => {
   const group = mockTaskGroup({ Volumes: { data: request({ PerAlloc: true }) } });
   assert.equal(refusal(mockNode(), group), undefined);
 });
 
-test('devices are on no node yet', () => {
+test('a node without the requested devices is filtered', () => {
   const resources = make(Resources, {
     CPU: 100,
     MemoryMB: 100,
@@ -126,7 +126,7 @@ test('devices are on no node yet', () => {
   );
 });
 
-test('a network mode has to be fingerprinted, host and none need nothing', () => {
+test('a network mode must be fingerprinted, except for host and none', () => {
   const bridge = mockNode({
     NodeResources: mockNodeResources({
       NodeNetworks: [{ Mode: 'bridge', Device: 'nomad', MacAddress: '', Speed: 1000, Addresses: null }],
@@ -148,7 +148,7 @@ test('a network mode has to be fingerprinted, host and none need nothing', () =>
   );
 });
 
-test('ports may ask for a host network', () => {
+test('ports may require a host network', () => {
   const port = (HostNetwork: string): Port => ({ Label: 'http', Value: 0, To: 0, HostNetwork });
   const group = (name: string): TaskGroup => mockTaskGroup({ Networks: network('host', [port(name)]) });
   assert.equal(refusal(mockNode(), group('default')), undefined);

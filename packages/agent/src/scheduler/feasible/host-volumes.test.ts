@@ -37,7 +37,7 @@ const stateOf = (
   } satisfies VolumeState;
 };
 
-test('a volume for one writer has one; readers may come', () => {
+test('a single-writer volume allows one writer alongside readers', () => {
   const single = stateOf(['single-node-single-writer']);
   const at = (state: VolumeState, request: object, others: readonly Allocation[]): string | undefined =>
     hostVolumeError(state, userOf(request), { node: node('n', 'v1'), others });
@@ -61,7 +61,7 @@ test('a dynamic volume is only for jobs of its namespace', () => {
   assert.equal(hostVolumeError(stateOf([]), foreign, on('')), undefined, 'a static volume has no namespace');
 });
 
-test('a sticky group goes back to the volume that it had', () => {
+test('a sticky group returns to its previous volume', () => {
   const user = userOf({ Sticky: true }, { ID: 'old' });
   const claim = { AllocID: 'old', VolumeID: 'v1', VolumeName: 'data', TaskGroupName: user.group.Name };
   const ended = { ...user.alloc, ClientStatus: 'failed' };
@@ -86,7 +86,7 @@ test('a sticky group goes back to the volume that it had', () => {
   assert.equal(at(state, node('other', 'v2'), { placed }), undefined, 'it was given to another one already');
 });
 
-test('folders of the configuration need no look at each placement', () => {
+test('static host volumes need no per-placement check', () => {
   assert.equal(
     needsVolumeRules(userOf({}), () => false),
     false,

@@ -19,7 +19,7 @@ function check(rows: readonly Row[]): void {
   }
 }
 
-test('equality needs both sides', () => {
+test('equality requires both operands', () => {
   check([
     ['linux', '=', 'linux', true],
     ['linux', '==', 'linux', true],
@@ -33,7 +33,7 @@ test('equality needs both sides', () => {
   ]);
 });
 
-test('inequality is true when one side is missing', () => {
+test('inequality is true when one operand is missing', () => {
   check([
     ['linux', '!=', 'windows', true],
     ['linux', 'not', 'linux', false],
@@ -43,7 +43,7 @@ test('inequality is true when one side is missing', () => {
   ]);
 });
 
-test('order compares whole numbers by value', () => {
+test('ordering operators compare integers numerically', () => {
   check([
     ['9', '<', '10', true],
     ['10', '>', '9', true],
@@ -56,7 +56,7 @@ test('order compares whole numbers by value', () => {
   ]);
 });
 
-test('order compares decimal numbers by value', () => {
+test('ordering operators compare decimals numerically', () => {
   check([
     ['1.5', '<', '10.2', true],
     ['2', '<', '10.5', true],
@@ -65,7 +65,7 @@ test('order compares decimal numbers by value', () => {
   ]);
 });
 
-test('order compares everything else as text', () => {
+test('ordering operators compare other values as strings', () => {
   check([
     ['abc', '<', 'abd', true],
     ['10a', '<', '9a', true],
@@ -77,7 +77,7 @@ test('order compares everything else as text', () => {
   ]);
 });
 
-test('regexp finds anywhere and knows RE2 syntax', () => {
+test('regexp is unanchored and supports RE2 syntax', () => {
   check([
     ['linux-amd64', 'regexp', 'amd', true],
     ['linux-amd64', 'regexp', '^amd', false],
@@ -87,7 +87,7 @@ test('regexp finds anywhere and knows RE2 syntax', () => {
   ]);
 });
 
-test('a pattern that is broken, too long or not RE2 matches nothing', () => {
+test('a pattern that is invalid, too long or not RE2 matches nothing', () => {
   check([
     ['a', 'regexp', '(', false],
     ['aa', 'regexp', '(a)\\1', false],
@@ -133,7 +133,7 @@ test('semver orders prereleases as the specification says', () => {
   ]);
 });
 
-test('sets are lists with commas', () => {
+test('sets are comma-separated lists', () => {
   check([
     ['a,b,c', 'set_contains', 'a,c', true],
     ['a, b , c', 'set_contains', 'b', true],
@@ -146,7 +146,7 @@ test('sets are lists with commas', () => {
   ]);
 });
 
-test('presence asks only for the left side', () => {
+test('is_set and is_not_set check only the left operand', () => {
   check([
     ['x', 'is_set', '', true],
     ['', 'is_set', undefined, true],

@@ -16,13 +16,13 @@ const node = mockNode({
 });
 const read = (target: string): string | undefined => targetReader(target, { region: 'eu' })(node);
 
-test('a text that is no reference is itself', () => {
+test('a string that is not a reference resolves to itself', () => {
   assert.equal(read('linux'), 'linux');
   assert.equal(read(''), '');
   assert.equal(read('$attr.kernel.name'), '$attr.kernel.name');
 });
 
-test('node names', () => {
+test("node references resolve to the node's fields", () => {
   assert.equal(read('${node.unique.id}'), 'the-id');
   assert.equal(read('${node.unique.name}'), 'the-name');
   assert.equal(read('${node.datacenter}'), 'dc7');
@@ -31,7 +31,7 @@ test('node names', () => {
   assert.equal(read('${node.region}'), 'eu');
 });
 
-test('attributes and meta', () => {
+test("attribute and meta references resolve to the node's values", () => {
   assert.equal(read('${attr.kernel.name}'), 'linux');
   assert.equal(read('${attr.unique.hostname}'), 'box');
   assert.equal(read('${attr.os.version}'), '');
@@ -40,7 +40,7 @@ test('attributes and meta', () => {
   assert.equal(read('${attr["kernel.name"]}'), 'linux');
 });
 
-test('what a node does not have is missing', () => {
+test('a value that the node lacks resolves as missing', () => {
   assert.equal(read('${attr.cpu.arch}'), undefined);
   assert.equal(read('${meta.zone}'), undefined);
   assert.equal(read('${node.color}'), undefined);
@@ -48,7 +48,7 @@ test('what a node does not have is missing', () => {
   assert.equal(read('${meta.rack'), undefined);
 });
 
-test('names that every object has are no attributes', () => {
+test('inherited property names are not treated as attributes', () => {
   assert.equal(read('${attr.constructor}'), undefined);
   assert.equal(read('${meta.__proto__}'), undefined);
   assert.equal(targetReader('${meta.rack}', { region: '' })(mockNode({ Meta: null })), undefined);

@@ -24,7 +24,7 @@ function cluster(...names: string[]): SchedulerHarness {
   return harness;
 }
 
-test('a fleet holds what nodes have beyond what they reserve', () => {
+test("a node's capacity in the fleet excludes its reserved resources", () => {
   const harness = cluster('n1');
   harness.updateNode('n1', {
     ReservedResources: {
@@ -43,7 +43,7 @@ test('a fleet holds what nodes have beyond what they reserve', () => {
   assert.deepEqual(usage(fleet, 'n1'), [0, 0, 0]);
 });
 
-test('allocations use resources until their client says they have ended', () => {
+test('allocations use resources until their client reports them as terminal', () => {
   const harness = cluster('n1');
   const running = mockAlloc({ NodeID: 'n1', ClientStatus: 'running' });
   const stopping = mockAlloc({ NodeID: 'n1', ClientStatus: 'running', DesiredStatus: 'stop' });
@@ -57,7 +57,7 @@ test('allocations use resources until their client says they have ended', () => 
   assert.deepEqual(usage(fleet, 'n1'), [500, 256, 150]);
 });
 
-test('only nodes in good standing are ready', () => {
+test('only nodes that are up, eligible and not draining are ready', () => {
   assert.equal(isReadyNode(mockNode()), true);
   assert.equal(isReadyNode(mockNode({ Status: 'down' })), false);
   assert.equal(isReadyNode(mockNode({ SchedulingEligibility: 'ineligible' })), false);
@@ -65,7 +65,7 @@ test('only nodes in good standing are ready', () => {
   assert.equal(isReadyNode(mockNode({ DrainStrategy: drain })), false);
 });
 
-test('nodes come, change and go', () => {
+test('the fleet tracks added, updated and removed nodes', () => {
   const harness = cluster('n1', 'n2');
   const fleet = newFleet();
   fleet.sync(harness);
@@ -83,7 +83,7 @@ test('nodes come, change and go', () => {
   assert.equal(fleet.ready[rowOf(fleet, 'n4')], 1);
 });
 
-test('it follows snapshots in both directions', () => {
+test('the fleet syncs to both newer and older snapshots', () => {
   const harness = cluster('n1');
   const alloc = mockAlloc({ NodeID: 'n1', ClientStatus: 'running' });
   const before: StateView = viewOf(10, [mockNode({ ID: 'n1' })], []);
@@ -100,7 +100,7 @@ test('it follows snapshots in both directions', () => {
   assert.equal(harness.index > 0, true);
 });
 
-test('with a list of changes only those nodes are read', () => {
+test('only the changed nodes are read when a change list is available', () => {
   const nodes = [mockNode({ ID: 'n1' }), mockNode({ ID: 'n2' })];
   const fleet = newFleet();
   fleet.sync(viewOf(10, nodes, []));
@@ -154,7 +154,7 @@ test('an updated fleet equals a new one', () => {
   }
 });
 
-test('classes of the past are forgotten some day', () => {
+test('unused node classes are eventually pruned', () => {
   const fleet = newFleet();
   for (let i = 0; i < 5000; i++) {
     fleet.sync(viewOf(i + 1, [mockNode({ ID: 'n1', ComputedClass: `v1:${i}` })], []));
@@ -163,7 +163,7 @@ test('classes of the past are forgotten some day', () => {
   assert.equal(fleet.classes.names[fleet.classId[rowOf(fleet, 'n1')] ?? -1], 'v1:4999');
 });
 
-test('a node without a computed class is a class of its own', () => {
+test('a node without a computed class gets its own class', () => {
   const fleet = newFleet();
   fleet.sync(
     viewOf(1, [mockNode({ ID: 'n1', ComputedClass: '' }), mockNode({ ID: 'n2', ComputedClass: '' })], []),
@@ -171,7 +171,7 @@ test('a node without a computed class is a class of its own', () => {
   assert.notEqual(fleet.classId[rowOf(fleet, 'n1')], fleet.classId[rowOf(fleet, 'n2')]);
 });
 
-test('ports, cores and addresses are read once and dropped with a change', () => {
+test('ports, cores and addresses are cached and invalidated on a change', () => {
   const node = mockNode({ ID: 'n1' });
   const resources = {
     Tasks: {
@@ -219,7 +219,7 @@ function viewOf(index: number, nodes: readonly Node[], allocs: readonly Allocati
   };
 }
 
-test('a fleet that was told to forget reads the same index anew', () => {
+test('an invalidated fleet rereads the same index', () => {
   const fleet = newFleet();
   fleet.sync(viewOf(5, [mockNode({ ID: 'n1' }), mockNode({ ID: 'n2' })], []));
   fleet.forget();
@@ -229,7 +229,7 @@ test('a fleet that was told to forget reads the same index anew', () => {
   assert.equal(fleet.length, 1);
 });
 
-test('a fleet that rests has let go of the state, and reads the one of its next sync', () => {
+test('an idle fleet releases its state snapshot and uses the one from its next sync', () => {
   const harness = cluster('n1');
   const alloc = mockAlloc({ NodeID: 'n1' });
   harness.putAllocs(alloc);

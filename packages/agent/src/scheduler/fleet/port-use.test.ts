@@ -78,14 +78,14 @@ test('a node without host networks has the address of its first network', () => 
   assert.equal(hostAddresses(mockNode({ NodeResources: null })).size, 0);
 });
 
-test('taken ports belong to an address', () => {
+test('used ports are tracked per address', () => {
   const use = new PortUse(20_000, 20_009);
   use.take(ip, 80);
   assert.equal(use.isTaken(ip, 80), true);
   assert.equal(use.isTaken('10.0.0.9', 80), false);
 });
 
-test('what is taken over another use leaves that one as it is', () => {
+test('taking ports in an overlay does not modify the underlying port usage', () => {
   const use = new PortUse(20_000, 20_003);
   use.take(ip, 20_000);
   const more = use.over().over();
@@ -111,7 +111,7 @@ test('dynamic ports are counted', () => {
   assert.equal(use.hasDynamic('10.0.0.9', 5, []), true);
 });
 
-test('the next dynamic port is searched from a place and around', () => {
+test('the search for a free dynamic port starts at an offset and wraps around', () => {
   const use = new PortUse(20_000, 20_003);
   assert.equal(use.nextDynamic(ip, 0), 20_000);
   assert.equal(use.nextDynamic(ip, 0.5), 20_002);
@@ -125,7 +125,7 @@ test('the next dynamic port is searched from a place and around', () => {
   assert.equal(new PortUse(5, 4).nextDynamic(ip, 0), undefined);
 });
 
-test('what a node reserves is taken', () => {
+test("a node's reserved ports count as used", () => {
   const address = { Family: 'ipv4', Alias: 'default', Address: ip, ReservedPorts: '9000-9001', Gateway: '' };
   const node = mockNode({
     NodeResources: mockNodeResources({
@@ -137,14 +137,14 @@ test('what a node reserves is taken', () => {
   assert.equal(use.isTaken(ip, 23), false);
 });
 
-test('a node without a range has the usual one', () => {
+test('a node without a dynamic port range gets the default range', () => {
   const node = mockNode({ NodeResources: mockNodeResources({ MinDynamicPort: 0, MaxDynamicPort: 0 }) });
   const use = portUseOf(node, hostAddresses(node), []);
   assert.equal(use.nextDynamic(ip, 0), 20_000);
   assert.equal(use.freeDynamic(ip, []), 12_001);
 });
 
-test('ports of allocations are found wherever they stand', () => {
+test("an allocation's ports are found in every field that can hold them", () => {
   const node = mockNode();
   const seen = (resources: AllocatedResources): string[] => {
     const ports: string[] = [];

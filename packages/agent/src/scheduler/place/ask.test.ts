@@ -26,7 +26,7 @@ const network = (fields: Partial<NetworkResource>): NetworkResource => ({
   ...fields,
 });
 
-test('a group asks for the sum of its tasks and its disk', () => {
+test("a group requests the sum of its tasks' resources plus its disk", () => {
   const group = mockTaskGroup({ Tasks: [mockTask(), mockTask({ Name: 'sidecar' })] });
   const ask = groupAsk(mockJob(), group, plain);
   assert.equal(ask.total.cpuShares, 1000);
@@ -77,14 +77,14 @@ test('ports are grouped by host network', () => {
   assert.equal(ask.resources.Shared.Networks, null);
 });
 
-test('a network without ports is handed on as it is', () => {
+test('a network without ports is passed through unchanged', () => {
   const group = mockTaskGroup({ Networks: [network({ Mode: 'bridge' })] });
   const ask = groupAsk(mockJob(), group, plain);
   assert.equal(ask.hasPorts, false);
   assert.deepEqual(ask.resources.Shared.Networks, [network({ Mode: 'bridge' })]);
 });
 
-test('networks of single tasks ask for ports as well', () => {
+test('task-level networks also request ports', () => {
   const task = mockTask({
     Resources: make(Resources, { CPU: 1, MemoryMB: 10, Networks: [network({ DynamicPorts: [port('db')] })] }),
   });
@@ -102,7 +102,7 @@ function coreGroup(): TaskGroup {
   return mockTaskGroup({ Tasks: [cores('a', 2), cores('b', 1), mockTask({ Name: 'c' })] });
 }
 
-test('whole cores are given in turn, and count with the MHz of the node', () => {
+test("reserved cores are assigned to tasks in order and counted at the node's MHz per core", () => {
   const ask = groupAsk(mockJob(), coreGroup(), plain);
   assert.equal(ask.cores, 3);
   const given = withCores(ask, [1, 3, 4, 6], 1000);
@@ -111,7 +111,7 @@ test('whole cores are given in turn, and count with the MHz of the node', () => 
   assert.deepEqual(given.Tasks?.['c']?.Cpu, { CpuShares: 500, ReservedCores: null });
 });
 
-test('a group without tasks asks for nothing', () => {
+test('a group without tasks requests no resources', () => {
   const ask = groupAsk(mockJob(), mockTaskGroup({ Tasks: null, EphemeralDisk: null, Networks: null }), plain);
   assert.deepEqual(ask.total, { cpuShares: 0, cores: [], memoryMb: 0, memoryMaxMb: 0, diskMb: 0 });
 });

@@ -22,7 +22,7 @@ function candidates(fields: Parameters<typeof mockJob>[0]): { found: Candidates;
   return { found, names: found.rows.map((row) => fleet.rows[row]?.node.ID ?? '').sort() };
 }
 
-test('ready nodes of the pool and the datacenters', () => {
+test("candidates are the ready nodes in the job's node pool and datacenters", () => {
   const { found, names } = candidates({ Datacenters: ['dc1', 'dc2'] });
   assert.deepEqual(names, ['a', 'c']);
   assert.deepEqual(found.available, { dc1: 1, dc2: 1 });
@@ -40,7 +40,7 @@ test('pools', () => {
   assert.deepEqual(candidates({ Datacenters: ['*'], NodePool: 'none' }).names, []);
 });
 
-test('no node at all', () => {
+test('node counts are reported when no node matches the datacenters', () => {
   const { found } = candidates({ Datacenters: ['mars'] });
   assert.deepEqual(found.available, { mars: 0 });
   assert.equal(candidates({ Datacenters: ['mars*'] }).found.available, null);
@@ -72,7 +72,7 @@ test('the pool may override the region’s settings', () => {
   assert.equal(settingsFor(harness, mockJob()).memoryOversubscription, true);
 });
 
-test('preemption is allowed by kind of job', () => {
+test('preemption is enabled per job type', () => {
   const harness = new SchedulerHarness();
   harness.configure({
     PreemptionConfig: {

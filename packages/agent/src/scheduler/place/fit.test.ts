@@ -76,22 +76,22 @@ function exhausted(group: TaskGroup, node?: Node, allocs?: readonly Allocation[]
   return fit.exhausted(row);
 }
 
-test('exactly full still fits', () => {
+test('a request that exactly fills the node fits', () => {
   assert.equal(exhausted(sized(4000, 8192, 100 * 1024)), undefined);
 });
 
-test('the first dimension that is exhausted is named', () => {
+test('the first exhausted dimension is reported', () => {
   assert.equal(exhausted(sized(4001, 9000, 200_000)), 'cpu');
   assert.equal(exhausted(sized(4000, 8193, 200_000)), 'memory');
   assert.equal(exhausted(sized(1, 1, 200_000)), 'disk');
 });
 
-test('what runs on the node counts', () => {
+test('allocations running on the node count toward its usage', () => {
   assert.equal(exhausted(sized(3500, 10), undefined, [mockAlloc()]), undefined);
   assert.equal(exhausted(sized(3501, 10), undefined, [mockAlloc()]), 'cpu');
 });
 
-test('static ports collide with what the node reserves and with allocations', () => {
+test("static ports collide with the node's reserved ports and with other allocations", () => {
   const ssh = withNetwork({ ReservedPorts: [port('ssh', 22)] });
   assert.equal(exhausted(ssh), 'network: reserved port collision ssh=22');
   const web = withNetwork({ ReservedPorts: [port('http', 80)] });
@@ -103,14 +103,14 @@ test('static ports collide with what the node reserves and with allocations', ()
   );
 });
 
-test('a port that may be shared does not collide', () => {
+test('a shareable port does not collide', () => {
   const ssh = withNetwork({ ReservedPorts: [port('ssh', 22, { IgnoreCollision: true })] });
   const { fit, row } = setting(ssh);
   assert.equal(fit.exhausted(row), undefined);
   assert.equal(fit.offer(row, () => 0)?.Shared.Ports?.[0]?.IgnoreCollision, true);
 });
 
-test('dynamic ports run out', () => {
+test('dynamic ports can be exhausted', () => {
   const node = mockNode({
     NodeResources: mockNodeResources({ MinDynamicPort: 20_000, MaxDynamicPort: 20_001 }),
   });
@@ -127,7 +127,7 @@ test('a host network the node lacks has no addresses', () => {
   assert.equal(exhausted(public80), 'network: no addresses available for "public" network');
 });
 
-test('an offer names address and port of each label', () => {
+test('an offer includes the address and port for each label', () => {
   const group = withNetwork({
     ReservedPorts: [port('http', 80, { To: 8080 })],
     DynamicPorts: [port('a'), port('b', 0, { To: -1 }), port('c', 0, { To: 53 })],
@@ -190,7 +190,7 @@ test('ports of several host networks are on their own addresses', () => {
   );
 });
 
-test('a network of a task gets its ports with the task', () => {
+test('ports of a task-level network are assigned to that task', () => {
   const task = mockTask({
     Resources: make(Resources, {
       CPU: 1,
@@ -207,7 +207,7 @@ test('a network of a task gets its ports with the task', () => {
   assert.equal(offer?.Shared.Ports, null);
 });
 
-test('whole cores are taken from those nobody holds', () => {
+test('reserved cores are assigned from the free cores', () => {
   const cores = (Cores: number): TaskGroup =>
     mockTaskGroup({
       Networks: null,
@@ -224,7 +224,7 @@ test('whole cores are taken from those nobody holds', () => {
   assert.equal(exhausted(cores(2), mockNode(), held), 'cores');
 });
 
-test('cores that the node reserves are not given', () => {
+test('cores that the node reserves are not assigned', () => {
   const node = mockNode({
     ReservedResources: {
       Cpu: { CpuShares: 0, ReservedCpuCores: [0, 1, 2] },
@@ -240,7 +240,7 @@ test('cores that the node reserves are not given', () => {
   assert.equal(exhausted(group, node), 'cores');
 });
 
-test('a core counts its part of the node', () => {
+test("a core counts as its share of the node's MHz", () => {
   assert.equal(coreMhzOf(mockNode()), 1000);
   assert.equal(coreMhzOf(mockNode({ NodeResources: null })), 0);
 });

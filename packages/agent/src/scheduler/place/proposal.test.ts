@@ -29,7 +29,7 @@ function proposalWith(...allocs: readonly Allocation[]): { proposal: Proposal; r
 const running = (fields: Partial<Allocation> = {}): Allocation =>
   mockAlloc({ NodeID: 'n1', ClientStatus: 'running', ...fields });
 
-test('a proposal starts with what is used and leaves the fleet alone', () => {
+test('a proposal starts from the current usage and does not modify the fleet', () => {
   const { proposal, row } = proposalWith(running());
   assert.equal(proposal.cpuUsed[row], 500);
   proposal.place(row, running());
@@ -39,7 +39,7 @@ test('a proposal starts with what is used and leaves the fleet alone', () => {
   assert.equal(proposal.fleet.cpuUsed[row], 500);
 });
 
-test('what is stopped is free, once', () => {
+test('stopping an allocation frees its resources only once', () => {
   const alloc = running();
   const { proposal, row } = proposalWith(alloc);
   proposal.stop(alloc);
@@ -52,14 +52,14 @@ test('what is stopped is free, once', () => {
   assert.equal(proposal.isStopped(alloc), false);
 });
 
-test('stopping what has ended frees nothing', () => {
+test('stopping a terminal allocation frees nothing', () => {
   const alloc = running({ ClientStatus: 'failed' });
   const { proposal, row } = proposalWith(alloc);
   proposal.stop(alloc);
   assert.equal(proposal.cpuUsed[row], 0);
 });
 
-test('allocations on unknown nodes are nobody’s business', () => {
+test('allocations on unknown nodes are ignored', () => {
   const { proposal } = proposalWith();
   const alloc = running({ NodeID: 'gone' });
   proposal.stop(alloc);
@@ -67,7 +67,7 @@ test('allocations on unknown nodes are nobody’s business', () => {
   assert.equal(proposal.isStopped(alloc), false);
 });
 
-test('ports follow stops and placements', () => {
+test('port usage reflects stops and placements', () => {
   const alloc = running({ AllocatedResources: withPort(80) });
   const { proposal, row } = proposalWith(alloc);
   assert.equal(proposal.portsOf(row)?.isTaken(ip, 80), true);
@@ -90,7 +90,7 @@ test('a port that two allocations share stays taken when one of them stops', () 
   assert.equal(proposal.portsOf(row)?.isTaken(ip, 80), true);
 });
 
-test('cores follow stops and placements', () => {
+test('core usage reflects stops and placements', () => {
   const holding = (cores: number[]): AllocatedResources => {
     const resources = mockAllocatedResources(mockTaskGroup());
     const web = resources.Tasks?.['web'];
@@ -107,7 +107,7 @@ test('cores follow stops and placements', () => {
   assert.deepEqual(proposal.freeCores(999), []);
 });
 
-test('listeners hear of every change', () => {
+test('listeners are notified of every change', () => {
   const alloc = running();
   const { proposal, row } = proposalWith(alloc);
   const heard: string[] = [];
@@ -119,7 +119,7 @@ test('listeners hear of every change', () => {
   assert.deepEqual(heard, [`${row} ${alloc.ID} -1`, `${row} ${added.ID} 1`, `${row} ${alloc.ID} 1`]);
 });
 
-test('it knows what runs where once the plan is committed', () => {
+test('a proposal lists the allocations that each node will have once the plan is committed', () => {
   const [a, b] = [running(), running()];
   const { proposal, row } = proposalWith(a, b);
   const added = running();

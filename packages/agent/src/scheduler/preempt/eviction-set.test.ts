@@ -24,59 +24,59 @@ function chosen(
     .join(' ');
 }
 
-test('nothing is missing, nobody goes', () => {
+test('nothing is evicted when no resources are needed', () => {
   assert.equal(chosen([0, -5], [item('a', 10, [5, 5])]), '');
 });
 
-test('all together may not be enough', () => {
+test('no set is found when evicting every candidate is not enough', () => {
   assert.equal(chosen([10], [item('a', 10, [4]), item('b', 10, [5])]), undefined);
   assert.equal(chosen([1], []), undefined);
 });
 
-test('the nearest in size goes, not the largest', () => {
+test('the allocation closest in size is evicted, not the largest', () => {
   const items = [item('a', 10, [100]), item('b', 10, [40]), item('c', 10, [900])];
   assert.equal(chosen([35], items), 'b');
   assert.equal(chosen([95], items), 'a');
   assert.equal(chosen([300], items), 'c');
 });
 
-test('the least important go first, even if they are many', () => {
+test('the lowest-priority allocations are evicted first, even if that takes more evictions', () => {
   const items = [item('a', 10, [4]), item('b', 10, [4]), item('c', 10, [4]), item('d', 40, [12])];
   assert.equal(chosen([12], items), 'a b c');
 });
 
-test('when the more important have to go, the others stay if they are not needed then', () => {
+test('lower-priority allocations are spared when a required higher-priority eviction frees enough', () => {
   assert.equal(chosen([12], [item('a', 10, [4]), item('d', 40, [12])]), 'd');
   assert.equal(chosen([14], [item('a', 10, [4]), item('d', 40, [12])]), 'a d');
 });
 
-test('every dimension counts', () => {
+test('every resource dimension is considered', () => {
   const items = [item('cpu', 10, [10, 0]), item('memory', 10, [0, 10]), item('both', 20, [10, 10])];
   assert.equal(chosen([5, 5], items), 'cpu memory');
   assert.equal(chosen([0, 5], items), 'memory');
 });
 
-test('those who give nothing of what is missing stay', () => {
+test('allocations that free none of the needed resources are not evicted', () => {
   assert.equal(chosen([5, 0], [item('a', 10, [0, 99]), item('b', 10, [6, 0])]), 'b');
 });
 
-test('who holds the port goes whatever else is missing', () => {
+test('the allocation that holds a required port is always evicted', () => {
   const items = [item('holder', 40, [1]), item('b', 10, [9])];
   assert.equal(chosen([0], items, ['holder']), 'holder');
   assert.equal(chosen([5], items, ['holder']), 'b holder');
   assert.equal(chosen([1], items, ['holder']), 'holder');
 });
 
-test('a port held by someone who may not go is out of reach', () => {
+test('no set is found when a required port is held by an allocation that cannot be evicted', () => {
   assert.equal(chosen([0], [item('b', 10, [9])], ['holder']), undefined);
 });
 
-test('a penalty lets others go first', () => {
+test('a penalized allocation is evicted after others of the same priority', () => {
   assert.equal(chosen([5], [item('a', 10, [5], 50), item('b', 10, [8])]), 'b');
   assert.equal(chosen([5], [item('a', 10, [5], 50), item('b', 20, [8])]), 'a', 'priority comes before it');
 });
 
-test('equals are taken by their id', () => {
+test('ties are broken by ID', () => {
   assert.equal(chosen([5], [item('b', 10, [5]), item('a', 10, [5])]), 'a');
 });
 
@@ -103,7 +103,7 @@ function* subsets<T>(items: readonly T[]): Generator<T[]> {
   for (let bits = 0; bits < 2 ** items.length; bits++) yield items.filter((_, i) => (bits >> i) & 1);
 }
 
-test('against every subset: found when there is one, minimal, and of the lowest priority that can do', () => {
+test('compared with brute force, a set is found if one exists, is minimal and has the lowest possible priority', () => {
   fc.assert(
     fc.property(request, ({ missing, items, holder }) => {
       const named = items.map((one, i) => item(`i${i}`, one.priority, one.gives, one.penalty));
@@ -128,7 +128,7 @@ test('against every subset: found when there is one, minimal, and of the lowest 
   );
 });
 
-test('the same request gives the same answer, whatever the order of the candidates', () => {
+test('the result does not depend on the order of the candidates', () => {
   fc.assert(
     fc.property(request, ({ missing, items }) => {
       const named = items.map((one, i) => item(`i${i}`, one.priority, one.gives, one.penalty));

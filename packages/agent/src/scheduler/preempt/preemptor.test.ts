@@ -125,14 +125,14 @@ function setting(job: Job, allocs: readonly Running[], nodes = 2) {
   return { preemptor, proposal, tally, rows, evicted, harness };
 }
 
-test('only jobs of a priority that is lower by ten give way', () => {
+test('only jobs with a priority at least 10 lower are preempted', () => {
   const job = jobOf('high', 50, { cpu: 500 });
   const at = (priority: number): string =>
     setting(job, [{ id: 'a', on: 'n1', priority, cpu: 1000 }], 1).evicted();
   assert.deepEqual([at(1), at(40), at(41), at(50), at(90)], ['a', 'a', 'none', 'none', 'none']);
 });
 
-test('its own job, what has ended and what is ending are no candidates', () => {
+test('allocations of the same job and terminal or stopping allocations are not candidates', () => {
   const job = jobOf('high', 90, { cpu: 500 });
   const base = { on: 'n1', priority: 10, cpu: 1000 };
   assert.equal(setting(job, [{ ...base, id: 'a', job: 'high' }], 1).evicted(), 'none');
@@ -144,7 +144,7 @@ test('its own job, what has ended and what is ending are no candidates', () => {
   );
 });
 
-test('what an ending allocation leaves is waited for, unless it is too little', () => {
+test('nothing is evicted if a stopping allocation will free enough resources', () => {
   const job = jobOf('high', 90, { cpu: 500 });
   const ending = { id: 'ending', on: 'n1', priority: 10, DesiredStatus: 'stop' };
   const other = { id: 'other', on: 'n1', priority: 10, cpu: 500 };
@@ -162,7 +162,7 @@ test('what an ending allocation leaves is waited for, unless it is too little', 
   );
 });
 
-test('the node with the least important, then with the fewest, then the fullest', () => {
+test('nodes are ranked by lowest evicted priority, then fewest evictions, then highest utilization', () => {
   const job = jobOf('high', 90, { cpu: 400 });
   assert.equal(
     setting(job, [
@@ -192,7 +192,7 @@ test('the node with the least important, then with the fewest, then the fullest'
   );
 });
 
-test('a node is skipped when its condition says so', () => {
+test('a node is skipped when the accept callback rejects it', () => {
   const { preemptor, rows } = setting(jobOf('high', 90, { cpu: 400 }), [
     { id: 'a', on: 'n1', priority: 10, cpu: 1000 },
     { id: 'b', on: 'n2', priority: 20, cpu: 1000 },
@@ -204,7 +204,7 @@ test('a node is skipped when its condition says so', () => {
   );
 });
 
-test('a static port: its holder goes; a port of the node stays', () => {
+test("the allocation that holds a static port is evicted, but a node's reserved port cannot be freed", () => {
   const allocs: Running[] = [
     { id: 'holder', on: 'n1', priority: 10, cpu: 10, ports: [80] },
     { id: 'other', on: 'n1', priority: 10, cpu: 10, ports: [81] },
@@ -217,7 +217,7 @@ test('a static port: its holder goes; a port of the node stays', () => {
   assert.equal(setting(jobOf('high', 90, { fixed: 80 }), held, 1).evicted(), 'none');
 });
 
-test('dynamic ports: as many holders go as are needed, static ones of the range do not count twice', () => {
+test('only enough allocations are evicted to free dynamic ports, and static ports in the range count once', () => {
   const many = (id: string, from: number, count: number): Running => ({
     id,
     on: 'n1',
@@ -234,7 +234,7 @@ test('dynamic ports: as many holders go as are needed, static ones of the range 
   assert.equal(setting(jobOf('high', 90, { fixed: 20_008, dynamic: 2 }), allocs, 1).evicted(), 'two three');
 });
 
-test('whole cores', () => {
+test('allocations are evicted to free reserved cores', () => {
   const allocs: Running[] = [
     { id: 'one', on: 'n1', priority: 10, cpu: 250, cores: [0] },
     { id: 'three', on: 'n1', priority: 10, cpu: 750, cores: [1, 2, 3] },
@@ -244,7 +244,7 @@ test('whole cores', () => {
   assert.equal(setting(jobOf('high', 90, { cores: 5 }), allocs, 1).evicted(), 'none');
 });
 
-test('a group over its migrate limit is spared while others will do', () => {
+test('a group over its migrate limit is spared if other candidates suffice', () => {
   const allocs: Running[] = [
     { id: 'a', on: 'n1', priority: 10, cpu: 400, job: 'limited', migrate: 1 },
     { id: 'b', on: 'n1', priority: 10, cpu: 600, job: 'other' },
@@ -255,7 +255,7 @@ test('a group over its migrate limit is spared while others will do', () => {
   assert.equal(evicted(), 'b', 'what was chosen before is looked at again');
 });
 
-test('what the plan does meanwhile is seen', () => {
+test('later changes to the plan are taken into account', () => {
   const { evicted, proposal, harness } = setting(
     jobOf('high', 90, { cpu: 400 }),
     [
@@ -272,7 +272,7 @@ test('what the plan does meanwhile is seen', () => {
   assert.equal(evicted(), 'b');
 });
 
-test('the score falls with what has to go', () => {
+test('the score decreases with the priority and number of evicted allocations', () => {
   const score = (allocs: readonly Running[]): number => {
     const { preemptor, rows } = setting(jobOf('high', 100, { cpu: 1000 }), allocs, 1);
     return preemptor.best(rows)?.score ?? Number.NaN;

@@ -13,12 +13,12 @@ const affinity = (LTarget: string, RTarget: string, Weight: number, Operand = '=
   Weight,
 });
 
-test('no affinities, no scorer', () => {
+test('no scorer is created without affinities', () => {
   assert.equal(affinityScorer(mockJob(), mockTaskGroup()), undefined);
   assert.equal(affinityScorer(mockJob({ Affinities: [affinity('a', 'a', 0)] }), mockTaskGroup()), undefined);
 });
 
-test('the score is the part of all weights that a node earns', () => {
+test('the score is the fraction of the total weight that a node matches', () => {
   const job = mockJob({ Affinities: [affinity('${node.datacenter}', 'dc1', 100)] });
   const group = mockTaskGroup({
     Affinities: [affinity('${meta.ssd}', 'yes', 50)],
@@ -32,7 +32,7 @@ test('the score is the part of all weights that a node earns', () => {
   assert.equal(scorer?.unique, false);
 });
 
-test('all operators of constraints work', () => {
+test('all constraint operators are supported', () => {
   const scorer = affinityScorer(
     mockJob({ Affinities: [affinity('${attr.kernel.version}', '>= 6.0', 100, 'version')] }),
     mockTaskGroup(),

@@ -19,7 +19,7 @@ function countsFor(job: Job): JobCounts {
   return new JobCounts(job, twoGroups[0] ?? mockTaskGroup(), 4);
 }
 
-test('allocations of the group collide on their row', () => {
+test("a group's allocations are counted as collisions on their node's row", () => {
   const job = mockJob({ TaskGroups: twoGroups });
   const counts = countsFor(job);
   counts.count(mockAlloc({ Job: job }), { row: 2, node }, 1);
@@ -30,7 +30,7 @@ test('allocations of the group collide on their row', () => {
   assert.deepEqual([...counts.collisions], [0, 0, 0, 0]);
 });
 
-test('ended allocations do not count', () => {
+test('terminal allocations are not counted', () => {
   const job = mockJob({ TaskGroups: twoGroups });
   const counts = countsFor(job);
   counts.count(mockAlloc({ Job: job, ClientStatus: 'complete' }), { row: 1, node }, 1);
@@ -38,14 +38,14 @@ test('ended allocations do not count', () => {
   assert.equal(counts.collisions[1], 0);
 });
 
-test('another namespace is another job', () => {
+test('a job with the same ID in another namespace is a different job', () => {
   const job = mockJob({ TaskGroups: twoGroups });
   const counts = countsFor(job);
   counts.count(mockAlloc({ Job: job, Namespace: 'other' }), { row: 1, node }, 1);
   assert.equal(counts.collisions[1], 0);
 });
 
-test('distinct_hosts of the job counts all its groups, that of a group only its own', () => {
+test('job-level distinct_hosts counts all groups, and group-level distinct_hosts counts only its own', () => {
   const ofJob = mockJob({ TaskGroups: twoGroups, Constraints: [hosts] });
   const jobCounts = countsFor(ofJob);
   jobCounts.count(mockAlloc({ Job: ofJob, TaskGroup: 'db' }), { row: 3, node }, 1);
@@ -60,7 +60,7 @@ test('distinct_hosts of the job counts all its groups, that of a group only its 
   assert.equal(groupCounts.isTakenHost(3), true);
 });
 
-test('distinct_property names the value and its count', () => {
+test('distinct_property reports the value and its count', () => {
   const job = mockJob({ TaskGroups: twoGroups, Constraints: [rack('2')] });
   const counts = countsFor(job);
   const values = counts.valuesOf(node);
@@ -73,7 +73,7 @@ test('distinct_property names the value and its count', () => {
   assert.equal(counts.missingProperty(values), undefined);
 });
 
-test('distinct_property of a group does not see other groups', () => {
+test('group-level distinct_property ignores other groups', () => {
   const group = mockTaskGroup({ Constraints: [rack('1')] });
   const job = mockJob({ TaskGroups: [group, mockTaskGroup({ Name: 'db' })] });
   const counts = new JobCounts(job, group, 4);
@@ -81,7 +81,7 @@ test('distinct_property of a group does not see other groups', () => {
   assert.equal(counts.propertyRefusal(counts.valuesOf(node)), undefined);
 });
 
-test('an allocation on a node that is gone only counts for its row', () => {
+test('an allocation on a removed node counts only as a collision on its row', () => {
   const job = mockJob({ TaskGroups: twoGroups, Constraints: [rack('1')] });
   const counts = countsFor(job);
   counts.count(mockAlloc({ Job: job }), { row: 1, node: undefined }, 1);
@@ -89,7 +89,7 @@ test('an allocation on a node that is gone only counts for its row', () => {
   assert.equal(counts.propertyRefusal(counts.valuesOf(node)), undefined);
 });
 
-test('boosts of several spreads add up', () => {
+test('the boosts of multiple spreads are summed', () => {
   const spread = (Attribute: string) => ({ Attribute, Weight: 50, SpreadTarget: null });
   const job = mockJob({
     TaskGroups: twoGroups,

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MetricCounts } from './metric-counts.ts';
 
-test('counts of nothing are nil', () => {
+test('empty counts are null', () => {
   const metric = new MetricCounts(null, 0).metric();
   assert.equal(metric.NodesEvaluated, 0);
   assert.equal(metric.NodesAvailable, null);
@@ -45,7 +45,7 @@ test('filtered and exhausted nodes are counted by class and reason', () => {
   assert.equal(counts.exhausted, 2);
 });
 
-test('a count can be taken back', () => {
+test('a count can be decremented', () => {
   const counts = new MetricCounts(null, 1);
   counts.exhaust('', 'memory');
   counts.exhaust('', 'memory', -1);

@@ -91,23 +91,23 @@ const sized = (ID: string, cpu: number, memory: number): Node =>
     }),
   });
 
-test('the fuller node comes first', () => {
+test('the fuller node ranks first', () => {
   const { place } = setting(jobFor(), harnessWith(sized('big', 8000, 16_000), sized('small', 1000, 600)));
   assert.equal(place(), 'small');
 });
 
-test('no node, no selection', () => {
+test('nothing is selected when there are no nodes', () => {
   const { ranking } = setting(jobFor(), harnessWith());
   assert.equal(ranking.select(), undefined);
   assert.equal(ranking.metric({ failed: true }).NodesEvaluated, 0);
 });
 
-test('nodes that already hold one of the group are avoided', () => {
+test('nodes that already run an allocation of the group are avoided', () => {
   const { place } = setting(jobFor(), harnessWith(node('a'), node('b'), node('c')));
   assert.equal(new Set([place(), place(), place()]).size, 3);
 });
 
-test('a full node is exhausted and comes back when something stops', () => {
+test('a full node is exhausted and becomes available again when an allocation stops', () => {
   const harness = harnessWith(sized('a', 1000, 8000));
   const { ranking, proposal, place, rowOf, job } = setting(jobFor(), harness);
   place();
@@ -127,7 +127,7 @@ test('a full node is exhausted and comes back when something stops', () => {
   assert.equal(ranking.metric().DimensionExhausted, null);
 });
 
-test('existing allocations of the job are seen', () => {
+test("the job's existing allocations are taken into account", () => {
   const job = jobFor();
   const harness = harnessWith(node('a'), node('b'));
   harness.putAllocs(mockAlloc({ Job: job, NodeID: 'a' }));
@@ -138,7 +138,7 @@ test('existing allocations of the job are seen', () => {
   assert.equal(scores?.['job-anti-affinity'], -0.2);
 });
 
-test('a node where it failed is penalised, for that placement only', () => {
+test('a node where the allocation failed is penalized, for that placement only', () => {
   const { ranking, rowOf, idOf } = setting(
     jobFor(),
     harnessWith(sized('a', 1000, 600), sized('b', 8000, 8000)),
@@ -152,7 +152,7 @@ test('a node where it failed is penalised, for that placement only', () => {
   assert.equal(next?.scores[0]?.Scores?.['node-reschedule-penalty'], 0);
 });
 
-test('a preferred node is taken when it fits', () => {
+test('a preferred node is selected if the allocation fits', () => {
   const { ranking, rowOf, idOf } = setting(
     jobFor(),
     harnessWith(sized('a', 1000, 600), sized('b', 8000, 8000), sized('c', 100, 100)),
@@ -161,14 +161,14 @@ test('a preferred node is taken when it fits', () => {
   assert.equal(idOf(ranking.select({ preferred: rowOf('c') })?.row), 'a');
 });
 
-test('a further condition may leave out the best', () => {
+test('the accept callback can exclude the best node', () => {
   const { ranking, idOf } = setting(jobFor(), harnessWith(sized('a', 1000, 600), sized('b', 8000, 8000)));
   const accept = (item: Node): string | undefined => (item.ID === 'a' ? 'not this one' : undefined);
   assert.equal(idOf(ranking.select({ accept })?.row), 'b');
   assert.equal(ranking.select({ accept: () => 'none' }), undefined);
 });
 
-test('the scores of the five best are recorded in order', () => {
+test('the scores of the top five nodes are recorded in order', () => {
   const nodes = Array.from({ length: 9 }, (_, i) => sized(`n${i}`, 1000 + 500 * i, 1000 + 500 * i));
   const { ranking } = setting(jobFor(), harnessWith(...nodes));
   const { scores } = ranking.select() ?? { scores: [] };
@@ -185,14 +185,14 @@ test('the scores of the five best are recorded in order', () => {
   ]);
 });
 
-test('equal nodes are taken in an order that depends on the seed', () => {
+test('tied nodes are selected in an order that depends on the seed', () => {
   const nodes = Array.from({ length: 20 }, (_, i) => node(`n${i}`));
   const first = (seed: number): string | undefined => setting(jobFor(), harnessWith(...nodes), seed).place();
   assert.equal(first(1), first(1));
   assert.ok(new Set(Array.from({ length: 10 }, (_, seed) => first(seed))).size > 3);
 });
 
-test('distinct_hosts closes a node, and opens it again', () => {
+test('distinct_hosts excludes a node that has a proposed allocation of the job', () => {
   const job = jobFor({ Constraints: [{ LTarget: '', Operand: 'distinct_hosts', RTarget: 'true' }] });
   const { ranking, proposal, place, rowOf } = setting(job, harnessWith(node('a')));
   const alloc = mockAlloc({ Job: job, NodeID: 'a' });
@@ -201,7 +201,7 @@ test('distinct_hosts closes a node, and opens it again', () => {
   assert.deepEqual(ranking.metric({ failed: true }).ConstraintFiltered, { distinct_hosts: 1 });
 });
 
-test('distinct_property closes all nodes of a value', () => {
+test('distinct_property excludes all nodes that share a value', () => {
   const job = jobFor({
     Constraints: [{ LTarget: '${meta.rack}', Operand: 'distinct_property', RTarget: '1' }],
   });
@@ -224,7 +224,7 @@ test('distinct_property closes all nodes of a value', () => {
   assert.equal(ranking.metric().NodesFiltered, 1);
 });
 
-test('filtered nodes never come back', () => {
+test('filtered nodes are never reconsidered', () => {
   const job = jobFor({ Constraints: [{ LTarget: '${meta.ssd}', Operand: 'is_set', RTarget: '' }] });
   const { ranking, proposal, rowOf } = setting(job, harnessWith(node('a', { Meta: {} })));
   proposal.place(rowOf('a'), mockAlloc({ Job: job, NodeID: 'a' }));
@@ -232,7 +232,7 @@ test('filtered nodes never come back', () => {
   assert.equal(ranking.metric().NodesFiltered, 1);
 });
 
-test('an affinity and a spread have their part in the score', () => {
+test('affinities and spreads contribute to the score', () => {
   const job = jobFor({
     Affinities: [{ LTarget: '${meta.ssd}', RTarget: 'yes', Operand: '=', Weight: 100 }],
     Spreads: [
@@ -291,7 +291,7 @@ function evenBoost(current: number, used: readonly number[]): number {
 }
 
 for (const spread of [false, true]) {
-  test(`each choice is the best one there is${spread ? ', with a spread' : ''}`, () => {
+  test(`each selection is the best available node${spread ? ', with a spread' : ''}`, () => {
     const random = seededRandom(11);
     for (let round = 0; round < 15; round++) {
       const nodes = Array.from({ length: 12 }, (_, i) => ({
@@ -318,7 +318,7 @@ for (const spread of [false, true]) {
   });
 }
 
-test('what another group of the plan takes is seen', () => {
+test('resources used by another group in the plan are taken into account', () => {
   const harness = harnessWith(sized('a', 1000, 8000));
   const { ranking, proposal, rowOf } = setting(jobFor(), harness);
   const other = mockJob({

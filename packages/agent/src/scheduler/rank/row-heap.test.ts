@@ -22,21 +22,21 @@ function drain(heap: RowHeap): number[] {
   return order;
 }
 
-test('rows come out best first, equals in their order', () => {
+test('rows are returned best first, and ties keep their order', () => {
   const heap = new RowHeap(columns([1, 5, 3, 5, 2]));
   for (let row = 0; row < 5; row++) heap.add(row);
   assert.equal(heap.size, 5);
   assert.deepEqual(drain(heap), [1, 3, 2, 4, 0]);
 });
 
-test('rows may be appended and ordered at once', () => {
+test('rows can be appended and then heapified in one step', () => {
   const heap = new RowHeap(columns([1, 5, 3, 4, 2]));
   for (let row = 0; row < 5; row++) heap.append(row);
   heap.order();
   assert.deepEqual(drain(heap), [1, 3, 2, 4, 0]);
 });
 
-test('a row whose score changed moves', () => {
+test('a row is repositioned when its score changes', () => {
   const shared = columns([1, 2, 3]);
   const heap = new RowHeap(shared);
   for (let row = 0; row < 3; row++) heap.add(row);
@@ -48,7 +48,7 @@ test('a row whose score changed moves', () => {
   assert.deepEqual(drain(heap), [0, 1, 2]);
 });
 
-test('removing what is not there changes nothing', () => {
+test('removing an absent row has no effect', () => {
   const heap = new RowHeap(columns([1, 2]));
   heap.add(0);
   heap.remove(1);
@@ -57,7 +57,7 @@ test('removing what is not there changes nothing', () => {
   heap.remove(0);
 });
 
-test('it agrees with sorting after any number of changes', () => {
+test('the heap order matches a full sort after any number of changes', () => {
   const random = seededRandom(3);
   const shared = columns(Array.from({ length: 200 }, () => random.int(50)));
   const heap = new RowHeap(shared);

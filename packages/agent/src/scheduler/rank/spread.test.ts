@@ -31,7 +31,7 @@ test('spreads of group and job are counted together', () => {
   assert.deepEqual(spreadCounters(mockJob(), mockTaskGroup()), []);
 });
 
-test('a target is wanted as long as its part is not reached', () => {
+test('a target is preferred until it reaches its percentage', () => {
   const spread = counter({ a: 70, b: 30 });
   assert.equal(spread.boost('a'), 6 / 7);
   assert.equal(spread.boost('b'), 2 / 3);
@@ -41,7 +41,7 @@ test('a target is wanted as long as its part is not reached', () => {
   assert.equal(spread.boost('a'), 0);
 });
 
-test('what the percentages leave over is for all other values', () => {
+test('the remaining percentage applies to all other values', () => {
   const spread = counter({ a: 80 });
   assert.equal(spread.boost('elsewhere'), (2 - 1) / 2);
   spread.count('elsewhere', 2);
@@ -51,7 +51,7 @@ test('what the percentages leave over is for all other values', () => {
   assert.equal(counter({ a: 60, b: 40 }).boost('elsewhere'), -1);
 });
 
-test('a target of zero percent is never wanted', () => {
+test('a target of zero percent is never preferred', () => {
   assert.equal(counter({ a: 100, b: 0 }).boost('b'), -1);
   assert.equal(counter({ a: 0 }, { count: 0 }).boost('a'), -1);
 });
@@ -61,13 +61,13 @@ test('the weight is shared among the spreads', () => {
   assert.equal(counter({ a: 70, b: 30 }, { others: [other] }).boost('a'), (6 / 7) * 0.25);
 });
 
-test('a node without the attribute is the worst choice', () => {
+test('a node without the attribute gets the lowest score', () => {
   assert.equal(counter(null).boost(undefined), -1);
   assert.equal(counter({ a: 100 }).boost(undefined), -1);
   counter(null).count(undefined, 1);
 });
 
-test('an even spread has no opinion before the first placement', () => {
+test('an even spread is neutral before the first placement', () => {
   assert.equal(counter(null).boost('a'), 0);
 });
 
@@ -84,7 +84,7 @@ test('an even spread prefers values with fewer allocations', () => {
   assert.equal(spread.boost('b'), 2);
 });
 
-test('counts that fall to zero are forgotten', () => {
+test('counts that drop to zero are removed', () => {
   const spread = counter(null);
   spread.count('a', 1);
   spread.count('a', -1);

@@ -17,25 +17,25 @@ test('the lowest free names come first', () => {
   assert.deepEqual(names(5, 0, 2).next(3), named(1, 3, 4));
 });
 
-test('a name is given once', () => {
+test('a name is assigned only once', () => {
   const index = names(4);
   assert.deepEqual(index.next(2), named(0, 1));
   assert.deepEqual(index.next(2), named(2, 3));
 });
 
-test('when all are taken names are given twice', () => {
+test('names are reused when all are taken', () => {
   assert.deepEqual(names(2, 0, 1).next(3), named(0, 1, 0));
   assert.deepEqual(names(0).next(1), named(0));
 });
 
-test('the highest names go first when the count shrinks', () => {
+test('the highest names are removed first when the count decreases', () => {
   const index = names(5, 0, 1, 2, 3, 4);
   assert.deepEqual([...index.highest(2)], named(4, 3));
   assert.deepEqual([...index.highest(9)], named(2, 1, 0));
   assert.deepEqual([...index.highest(1)], []);
 });
 
-test('names beyond the count are the highest of all', () => {
+test('names beyond the count sort highest', () => {
   assert.deepEqual([...names(2, 0, 7).highest(1)], named(7));
 });
 
@@ -49,7 +49,7 @@ test('names can be freed and taken', () => {
   index.take('no index');
 });
 
-test('canaries have the names of what they will replace', () => {
+test('canaries get the names of the allocations that they will replace', () => {
   const index = names(3, 0, 1, 2);
   assert.deepEqual(index.nextCanaries(2, { existing: [], replaced: allocs(2, 1, 0) }), named(0, 1));
 });

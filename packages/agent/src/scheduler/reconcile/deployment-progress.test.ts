@@ -29,7 +29,7 @@ const state = (fields: Partial<DeploymentState> = {}): DeploymentState => ({
   ...fields,
 });
 
-test('deployments that are not finished are active', () => {
+test('unfinished deployments are active', () => {
   for (const Status of ['running', 'paused', 'pending', 'blocked', 'unblocking', 'initializing'])
     assert.equal(isActiveDeployment({ Status }), true, Status);
   for (const Status of ['failed', 'successful', 'cancelled'])
@@ -42,7 +42,7 @@ test('max_parallel 0 means no deployment', () => {
   assert.equal(hasUpdateStrategy(mockTaskGroup({ Update: mockUpdate() })), true);
 });
 
-test('the deployment of this version counts', () => {
+test('the deployment of the current job version is used', () => {
   const progress = new DeploymentProgress(deployment(), job);
   assert.equal(progress.current?.ID, 'd1');
   assert.equal(progress.activeId, 'd1');
@@ -50,19 +50,19 @@ test('the deployment of this version counts', () => {
   assert.equal(progress.result(), undefined);
 });
 
-test('one of an older version is cancelled', () => {
+test('a deployment of an older job version is canceled', () => {
   const progress = new DeploymentProgress(deployment({ JobVersion: 2 }), job);
   assert.equal(progress.current, undefined);
   assert.equal(progress.previous?.ID, 'd1');
   assert.deepEqual(updates(progress), ['cancelled: Cancelled due to newer version of job']);
 });
 
-test('one of a job that was purged and registered again is not ours', () => {
+test('a deployment from before the job was purged and registered again is not treated as current', () => {
   const progress = new DeploymentProgress(deployment({ JobCreateIndex: 1 }), job);
   assert.equal(progress.current, undefined);
 });
 
-test('a stopped or purged job cancels it', () => {
+test('stopping or purging a job cancels its deployment', () => {
   for (const gone of [{ ...job, Stop: true }, undefined]) {
     const progress = new DeploymentProgress(deployment(), gone);
     assert.deepEqual(updates(progress), ['cancelled: Cancelled because job is stopped']);
@@ -70,14 +70,14 @@ test('a stopped or purged job cancels it', () => {
   }
 });
 
-test('what has finished is not cancelled', () => {
+test('a finished deployment is not canceled', () => {
   assert.deepEqual(new DeploymentProgress(deployment({ Status: 'failed', JobVersion: 1 }), job).updates, []);
   const done = new DeploymentProgress(deployment({ Status: 'successful' }), job);
   assert.equal(done.current, undefined);
   assert.equal(done.activeId, undefined);
 });
 
-test('paused, pending and failed', () => {
+test('paused and pending deployments count as paused, and a failed one is not active', () => {
   assert.equal(new DeploymentProgress(deployment({ Status: 'paused' }), job).paused, true);
   assert.equal(new DeploymentProgress(deployment({ Status: 'pending' }), job).paused, true);
   const failed = new DeploymentProgress(deployment({ Status: 'failed' }), job);
@@ -86,7 +86,7 @@ test('paused, pending and failed', () => {
   assert.equal(failed.activeId, undefined);
 });
 
-test('the first group creates a deployment, others join it', () => {
+test('the first group creates a deployment, and other groups join it', () => {
   const progress = new DeploymentProgress(undefined, job);
   progress.attach({ job, group: 'web', state: state({ DesiredTotal: 3 }), priority: 70, id: 'new' });
   progress.attach({ job, group: 'db', state: state(), priority: 70, id: 'other' });
@@ -100,7 +100,7 @@ test('the first group creates a deployment, others join it', () => {
   assert.equal(progress.stateOf('toString'), undefined);
 });
 
-test('a deployment says that it waits for promotion', () => {
+test('a deployment reports that it is waiting for promotion', () => {
   const describe = (fields: Partial<DeploymentState>): string | undefined => {
     const progress = new DeploymentProgress(undefined, job);
     progress.attach({ job, group: 'web', state: state(fields), priority: 50, id: 'new' });
@@ -113,7 +113,7 @@ test('a deployment says that it waits for promotion', () => {
   );
 });
 
-test('it is successful when all is done, unless it has just changed', () => {
+test('a deployment is marked successful on completion, unless it has just changed', () => {
   const progress = new DeploymentProgress(deployment(), job);
   progress.complete();
   assert.deepEqual(updates(progress), ['successful: Deployment completed successfully']);
@@ -126,7 +126,7 @@ test('it is successful when all is done, unless it has just changed', () => {
   assert.deepEqual(none.updates, []);
 });
 
-test('a new state takes its rules from the update block', () => {
+test('a new deployment state takes its settings from the update block', () => {
   const group = mockTaskGroup({
     Update: mockUpdate({ AutoRevert: true, AutoPromote: true, ProgressDeadline: 5 }),
   });

@@ -22,7 +22,7 @@ const block = {
   Reconcile: 'keep_original',
 };
 
-test('without any key an unreachable client loses its allocations', () => {
+test('without disconnect settings, the allocations of an unreachable client are lost', () => {
   assert.deepEqual(disconnectRules(mockTaskGroup()), {
     lostAfterNs: undefined,
     stopAfterNs: undefined,
@@ -32,7 +32,7 @@ test('without any key an unreachable client loses its allocations', () => {
   assert.equal(disconnectRules(undefined).lostAfterNs, undefined);
 });
 
-test('the block and the older keys say the same', () => {
+test('the disconnect block and the legacy keys are equivalent', () => {
   assert.deepEqual(disconnectRules(mockTaskGroup({ Disconnect: block })), {
     lostAfterNs: 60 * second,
     stopAfterNs: 5 * second,
@@ -49,13 +49,13 @@ test('the block and the older keys say the same', () => {
   assert.equal(disconnectRules(mockTaskGroup({ Disconnect: { ...block, Replace: null } })).replace, true);
 });
 
-test('prevent_reschedule_on_lost waits for ever and replaces nothing', () => {
+test('prevent_reschedule_on_lost waits indefinitely and replaces nothing', () => {
   const rules = disconnectRules(mockTaskGroup({ PreventRescheduleOnLost: true }));
   assert.equal(rules.lostAfterNs, Number.POSITIVE_INFINITY);
   assert.equal(rules.replace, false);
 });
 
-test('an allocation waits for its client from the mark to the next', () => {
+test('an allocation awaits reconnection from when it is marked unknown until its next recorded status', () => {
   const alloc = allocOf({ MaxClientDisconnect: 60 * second });
   assert.equal(isAwaitingReconnect(alloc), false);
   const unknown = withClientStatus(alloc, 'unknown', nowNs);
@@ -64,7 +64,7 @@ test('an allocation waits for its client from the mark to the next', () => {
   assert.equal(isAwaitingReconnect(withClientStatus(unknown, 'running', nowNs)), false);
 });
 
-test('it expires after the time its group allows', () => {
+test("a disconnected allocation expires after its group's timeout", () => {
   const unknown = withClientStatus(allocOf({ MaxClientDisconnect: 60 * second }), 'unknown', nowNs);
   assert.equal(isExpired(unknown, nowNs + 59 * second), false);
   assert.equal(isExpired(unknown, nowNs + 60 * second), true);
@@ -72,7 +72,7 @@ test('it expires after the time its group allows', () => {
   assert.equal(isExpired(withClientStatus(allocOf({}), 'unknown', nowNs), nowNs + 999 * second), false);
 });
 
-test('a client stops by itself some time after it was cut off', () => {
+test('a disconnected client stops an allocation after the configured timeout plus a margin', () => {
   const alloc = allocOf({ StopAfterClientDisconnect: 60 * second });
   assert.equal(stopsOnClientAtNs(alloc, nowNs), nowNs + 65 * second);
   const lost = withClientStatus(alloc, 'lost', nowNs);

@@ -40,7 +40,7 @@ function outcome(job: Job, original: Partial<Allocation>, replacement?: Partial<
   return `keep ${kept || 'none'}, stop ${stops || 'none'}`;
 }
 
-test('without a replacement the original stays and its return is noted', () => {
+test('without a replacement, the original allocation is kept and its reconnection is recorded', () => {
   assert.equal(outcome(jobWith(''), {}), 'keep original running, stop none');
 });
 
@@ -50,7 +50,7 @@ test('an allocation that stays no longer waits for the disconnect timeout, which
   assert.equal(reconnect({ returning: all, all, job, nowNs }).kept[0]?.FollowupEvalID, '');
 });
 
-test('by default the better node wins, the original when equal', () => {
+test('by default the allocation with the better node score is kept, and the original wins a tie', () => {
   const job = jobWith('best_score');
   assert.equal(outcome(job, scored('a', 0.5), scored('b', 0.5)), 'keep original running, stop replacement');
   assert.equal(outcome(job, scored('a', 0.5), scored('b', 0.9)), 'keep none, stop original');
@@ -60,7 +60,7 @@ test('by default the better node wins, the original when equal', () => {
   );
 });
 
-test('the group may decide otherwise', () => {
+test("the group's reconcile strategy overrides the default", () => {
   assert.equal(
     outcome(jobWith('keep_original'), scored('a', 0.1), scored('b', 0.9)),
     'keep original running, stop replacement',
@@ -80,13 +80,13 @@ test('the group may decide otherwise', () => {
   assert.equal(outcome(jobWith('longest_running'), started(5), started(10)), 'keep none, stop original');
 });
 
-test('a newer version wins', () => {
+test('the allocation with the newer job version is kept', () => {
   const newer = jobWith('keep_original', 1);
   const result = outcome(newer, { Job: jobWith('keep_original') }, {});
   assert.equal(result, 'keep none, stop original');
 });
 
-test('an original that failed or is to go elsewhere does not stay', () => {
+test('an original allocation that failed or is marked for migration is not kept', () => {
   const job = jobWith('keep_original');
   assert.equal(outcome(job, { ClientStatus: 'failed' }), 'keep none, stop original');
   const DesiredTransition = { Migrate: true, Reschedule: null, ForceReschedule: null, NoShutdownDelay: null };
@@ -94,14 +94,14 @@ test('an original that failed or is to go elsewhere does not stay', () => {
   assert.equal(outcome(job, { DesiredStatus: 'stop' }), 'keep none, stop none');
 });
 
-test('others of the same name that have ended are no replacements', () => {
+test('terminal allocations with the same name are not treated as replacements', () => {
   assert.equal(
     outcome(jobWith('keep_replacement'), {}, { ClientStatus: 'failed' }),
     'keep original running, stop none',
   );
 });
 
-test('of several that come back at once one stays', () => {
+test('when several allocations reconnect at once, one is kept', () => {
   const names = (strategy: string): string => {
     const job = jobWith(strategy);
     const back = (ID: string, CreateIndex: number): Allocation => ({
@@ -120,7 +120,7 @@ test('of several that come back at once one stays', () => {
   assert.equal(names('best_score'), 'keep first, stop third second');
 });
 
-test('those of another name are left alone', () => {
+test('allocations with a different name are unaffected', () => {
   const job = jobWith('keep_original');
   assert.equal(outcome(job, {}, { Name: 'web.web[7]' }), 'keep original running, stop none');
 });

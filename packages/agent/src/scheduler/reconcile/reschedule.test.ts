@@ -46,7 +46,7 @@ function failed(
 const context = { nowNs, evalId: 'eval', activeDeploymentId: undefined };
 const when = (alloc: Allocation): string => rescheduleVerdict(alloc, context).when;
 
-test('an allocation ended when its last task did', () => {
+test("an allocation's end time is the finish time of its last task", () => {
   const alloc = failed(policy());
   const states = {
     a: make(TaskState, { FinishedAt: isoOfNs(nowNs - minute) }),
@@ -57,7 +57,7 @@ test('an allocation ended when its last task did', () => {
   assert.equal(lastEventNs({ ...alloc, TaskStates: null, ModifyTime: 42 }), 42);
 });
 
-test('constant delay', () => {
+test('a constant delay is the same for every attempt', () => {
   assert.equal(rescheduleDelayNs(failed(policy()), policy()), 30 * second);
   assert.equal(
     rescheduleDelayNs(failed(policy(), { delays: [30 * second, 30 * second] }), policy()),
@@ -65,7 +65,7 @@ test('constant delay', () => {
   );
 });
 
-test('exponential delay doubles up to the longest', () => {
+test('an exponential delay doubles up to the maximum', () => {
   const rules = policy({ DelayFunction: 'exponential', MaxDelay: 100 * second });
   const delay = (...delays: number[]): number =>
     rescheduleDelayNs(failed(rules, { delays: delays.map((d) => d * second) }), rules) / second;
@@ -74,7 +74,7 @@ test('exponential delay doubles up to the longest', () => {
   assert.equal(delay(30, 60), 100);
 });
 
-test('fibonacci delay adds the last two', () => {
+test('a Fibonacci delay is the sum of the previous two', () => {
   const rules = policy({ DelayFunction: 'fibonacci', MaxDelay: 200 * second });
   const delay = (...delays: number[]): number =>
     rescheduleDelayNs(failed(rules, { delays: delays.map((d) => d * second) }), rules) / second;
@@ -87,14 +87,14 @@ test('fibonacci delay adds the last two', () => {
   assert.equal(delay(200, 30), 30);
 });
 
-test('after a long run the delay starts again', () => {
+test('the delay resets after a long run', () => {
   const rules = policy({ DelayFunction: 'exponential', MaxDelay: 40 * second });
   // its last attempt is a minute old, longer than the longest delay
   const alloc = failed(rules, { delays: [40 * second] });
   assert.equal(rescheduleDelayNs(alloc, rules), 30 * second);
 });
 
-test('later, now or never', () => {
+test('a failed allocation is rescheduled later, now or never, depending on its policy and delay', () => {
   assert.equal(when(failed(policy())), 'later');
   assert.equal(when(failed(policy(), { agoNs: 30 * second })), 'now');
   assert.equal(when(failed(policy(), { agoNs: 29.5 * second })), 'now');
@@ -103,13 +103,13 @@ test('later, now or never', () => {
   assert.equal(rescheduleVerdict(failed(policy()), context).atNs, nowNs + 30 * second);
 });
 
-test('only what failed and is still wanted', () => {
+test('only a failed allocation that should still run is rescheduled', () => {
   assert.equal(when(failed(policy(), { agoNs: minute, fields: { ClientStatus: 'running' } })), 'never');
   assert.equal(when(failed(policy(), { agoNs: minute, fields: { ClientStatus: 'complete' } })), 'never');
   assert.equal(when(failed(policy(), { agoNs: minute, fields: { DesiredStatus: 'stop' } })), 'never');
 });
 
-test('a follow-up that was noted is not noted again, and is done when it comes', () => {
+test('an allocation with a follow-up evaluation is rescheduled only by that evaluation', () => {
   assert.equal(when(failed(policy(), { fields: { FollowupEvalID: 'other' } })), 'never');
   assert.equal(when(failed(policy(), { fields: { FollowupEvalID: 'eval' } })), 'now');
 });
@@ -123,12 +123,12 @@ test('attempts within the interval are limited', () => {
   assert.equal(when(old), 'now');
 });
 
-test('the user can insist', () => {
+test('ForceReschedule reschedules an allocation that has no reschedule policy', () => {
   const transition = { Migrate: null, Reschedule: null, ForceReschedule: true, NoShutdownDelay: null };
   assert.equal(when(failed(null, { fields: { DesiredTransition: transition } })), 'now');
 });
 
-test('an active deployment decides about its own', () => {
+test('an allocation of an active deployment is rescheduled only when it is marked for rescheduling', () => {
   const alloc = failed(policy(), { agoNs: minute, fields: { DeploymentID: 'd1' } });
   const during = { ...context, activeDeploymentId: 'd1' };
   assert.equal(rescheduleVerdict(alloc, during).when, 'never');
@@ -137,7 +137,7 @@ test('an active deployment decides about its own', () => {
   assert.equal(rescheduleVerdict(allowed, during).when, 'now');
 });
 
-test('what was healthy and fails later is no matter of the deployment any more', () => {
+test('an allocation that fails after it was healthy is rescheduled despite an active deployment', () => {
   const during = { ...context, activeDeploymentId: 'd1' };
   const judged = (Healthy: boolean | null): Allocation => ({
     ...failed(policy(), { agoNs: minute }),
@@ -149,7 +149,7 @@ test('what was healthy and fails later is no matter of the deployment any more',
   assert.equal(rescheduleVerdict(judged(null), during).when, 'never');
 });
 
-test('a replacement carries the history on', () => {
+test('a replacement inherits the reschedule history', () => {
   const alloc = failed(policy(), { delays: [10 * second], fields: { ID: 'last', NodeID: 'n9' } });
   const { Events } = nextRescheduleTracker(alloc, nowNs);
   assert.deepEqual(
@@ -161,7 +161,7 @@ test('a replacement carries the history on', () => {
   );
 });
 
-test('the history does not grow for ever', () => {
+test('the reschedule history is bounded', () => {
   const long = failed(policy(), { delays: Array.from({ length: 20 }, () => second) });
   assert.equal(nextRescheduleTracker(long, nowNs).Events?.length, 5);
   const rules = policy({ Unlimited: false, Attempts: 3, Interval: 2 * minute + second });

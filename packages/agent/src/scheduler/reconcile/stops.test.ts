@@ -21,34 +21,34 @@ function stopped(
   return stopExcess({ ...options, untainted, migrate, canaries, names }).map((item) => item.ID);
 }
 
-test('nothing goes while there are not too many', () => {
+test('nothing is stopped while the count is not exceeded', () => {
   assert.deepEqual(stopped(3, { untainted: [alloc(0), alloc(1)] }), []);
   assert.deepEqual(stopped(3, { untainted: [alloc(0), alloc(1)], migrate: [alloc(2)] }), []);
 });
 
-test('the highest indexes go', () => {
+test('allocations with the highest indexes are stopped', () => {
   const all = [alloc(0), alloc(1), alloc(2)];
   assert.deepEqual(stopped(1, { untainted: all }), [all[1]?.ID, all[2]?.ID]);
 });
 
-test('what moves anyway goes first', () => {
+test('migrating allocations are stopped first', () => {
   const [stay, move] = [alloc(2), alloc(0)];
   assert.deepEqual(stopped(1, { untainted: [stay], migrate: [move] }), [move.ID]);
 });
 
-test('a promoted canary takes the place of its namesake', () => {
+test('a promoted canary replaces the allocation with the same name', () => {
   const old = alloc(0);
   const canary = alloc(0);
   const other = alloc(5);
   assert.deepEqual(stopped(2, { untainted: [old, canary, other], canaries: [canary] }), [old.ID]);
 });
 
-test('duplicates go when names do not decide', () => {
+test('surplus allocations are stopped even if all have the same name', () => {
   const all = [alloc(0), alloc(0), alloc(0)];
   assert.equal(stopped(1, { untainted: all }).length, 2);
 });
 
-test('what failed for good goes before what runs', () => {
+test('permanently failed allocations are stopped before running ones', () => {
   const ended = alloc(0, { ClientStatus: 'failed' });
   const running = [alloc(1), alloc(2)];
   assert.deepEqual(stopped(3, { untainted: [ended, ...running] }), [], 'it counts while there is room');
@@ -56,18 +56,18 @@ test('what failed for good goes before what runs', () => {
   assert.deepEqual(stopped(1, { untainted: [ended, ...running] }), [ended.ID, running[1]?.ID]);
 });
 
-test('what is complete is not stopped, but counts', () => {
+test('a complete allocation is not stopped, but counts toward the total', () => {
   const ended = alloc(3, { ClientStatus: 'complete' });
   const running = alloc(0);
   assert.deepEqual(stopped(1, { untainted: [ended, running] }), [running.ID]);
 });
 
-test('the namesake of a promoted canary goes also when there are not too many', () => {
+test('an allocation with the name of a promoted canary is stopped even if the count is not exceeded', () => {
   const [old, canary] = [alloc(0), alloc(0)];
   assert.deepEqual(stopped(5, { untainted: [old, canary], canaries: [canary] }), [old.ID]);
 });
 
-test('a namesake that failed, or that would move, is not placed again beside the promoted canary', () => {
+test('a failed or migrating allocation with the name of a promoted canary is stopped instead of replaced', () => {
   const [failed, moving, moves] = [alloc(0, { ClientStatus: 'failed' }), alloc(1), alloc(2)];
   const canaries = [alloc(0), alloc(1)];
   assert.deepEqual(stopped(3, { untainted: [failed, ...canaries], migrate: [moving, moves], canaries }), [
@@ -76,7 +76,7 @@ test('a namesake that failed, or that would move, is not placed again beside the
   ]);
 });
 
-test('second ones of a name go before the highest: the one that runs stays, or else the oldest', () => {
+test('duplicate names are stopped before the highest index, keeping the running or else the oldest allocation', () => {
   const first = alloc(0, { CreateIndex: 1 });
   const second = alloc(0, { CreateIndex: 2, ClientStatus: 'running' });
   assert.deepEqual(stopped(2, { untainted: [first, second, alloc(7)] }), [first.ID]);
@@ -84,6 +84,6 @@ test('second ones of a name go before the highest: the one that runs stays, or e
   assert.deepEqual(stopped(2, { untainted: [second, third, alloc(7)] }), [third.ID]);
 });
 
-test('a count of zero stops all', () => {
+test('a count of zero stops all allocations', () => {
   assert.equal(stopped(0, { untainted: [alloc(0), alloc(1)], migrate: [alloc(2)] }).length, 3);
 });

@@ -21,7 +21,7 @@ const allocOf = (fields: Partial<Allocation> = {}, group: Partial<TaskGroup> = {
 const migrating = { Migrate: true, Reschedule: null, ForceReschedule: null, NoShutdownDelay: null };
 const returning = { MaxClientDisconnect: 60e9 };
 
-test('nodes that are gone, down, disconnected or draining are tainted', () => {
+test('missing, down, disconnected and draining nodes are tainted', () => {
   const harness = new SchedulerHarness();
   harness.putNodes(
     mockNode({ ID: 'ok' }),
@@ -38,31 +38,31 @@ test('nodes that are gone, down, disconnected or draining are tainted', () => {
   assert.equal(tainted.get('gone'), null);
 });
 
-test('a node in good standing', () => {
+test('an allocation on an untainted node is untainted unless it is marked for migration', () => {
   assert.equal(kind(allocOf(), undefined), 'untainted');
   assert.equal(kind(allocOf({ DesiredTransition: migrating }), undefined), 'migrate');
 });
 
-test('a node that is down or gone loses its allocations', () => {
+test('allocations on a down or missing node are lost', () => {
   assert.equal(kind(allocOf(), { Status: 'down' }), 'lost');
   assert.equal(kind(allocOf(), null), 'lost');
   assert.equal(kind(allocOf({ DesiredTransition: migrating }), { Status: 'down' }), 'lost');
   assert.equal(kind(allocOf({ ClientStatus: 'pending' }), { Status: 'down' }), 'lost');
 });
 
-test('what has ended stays as it is', () => {
+test('a terminal allocation stays untainted', () => {
   for (const ClientStatus of ['complete', 'failed', 'lost']) {
     assert.equal(kind(allocOf({ ClientStatus }), { Status: 'down' }), 'untainted');
   }
   assert.equal(kind(allocOf({ DesiredStatus: 'stop' }), null), 'untainted');
 });
 
-test('a draining node keeps what the drainer has not called', () => {
+test('an allocation on a draining node migrates only once the drainer marks it', () => {
   assert.equal(kind(allocOf(), { DrainStrategy: drain }), 'untainted');
   assert.equal(kind(allocOf({ DesiredTransition: migrating }), { DrainStrategy: drain }), 'migrate');
 });
 
-test('a client out of reach', () => {
+test('an allocation on a disconnected node is lost unless it is running and tolerates disconnects', () => {
   const off = { Status: 'disconnected' };
   assert.equal(kind(allocOf(), off), 'lost');
   assert.equal(kind(allocOf({}, returning), off), 'disconnecting');
@@ -70,7 +70,7 @@ test('a client out of reach', () => {
   assert.equal(kind(withClientStatus(allocOf({}, returning), 'unknown', nowNs), off), 'ignore');
 });
 
-test('a client out of reach for too long, or for good', () => {
+test('an unknown allocation is lost when its disconnect timeout expires or its node is missing', () => {
   const unknown = withClientStatus(allocOf({}, returning), 'unknown', nowNs);
   assert.equal(kind(unknown, { Status: 'disconnected' }, nowNs + 61e9), 'lost');
   assert.equal(kind(unknown, null), 'lost');
@@ -78,7 +78,7 @@ test('a client out of reach for too long, or for good', () => {
   assert.equal(kind(unknown, undefined, nowNs + 61e9), 'lost');
 });
 
-test('a client that came back', () => {
+test('an allocation on a reconnected client is classified by its status and disconnect timeout', () => {
   const unknown = withClientStatus(allocOf({}, returning), 'unknown', nowNs);
   const back = { ...unknown, ClientStatus: 'running' };
   assert.equal(kind(back, undefined), 'reconnecting');
@@ -90,7 +90,7 @@ test('a client that came back', () => {
   assert.equal(kind({ ...back, ClientStatus: 'complete' }, undefined), 'untainted');
 });
 
-test('once it was noted that the client is back, all is as usual', () => {
+test('an allocation is untainted once its reconnect is recorded', () => {
   const unknown = withClientStatus(allocOf({}, returning), 'unknown', nowNs);
   assert.equal(kind(withClientStatus(unknown, 'running', nowNs + 1e9), undefined), 'untainted');
 });
@@ -101,7 +101,7 @@ test('prevent_reschedule_on_lost keeps a running allocation of a node that is do
   assert.equal(kind(allocOf({ ClientStatus: 'pending' }, group), { Status: 'down' }), 'lost');
 });
 
-test('sets hold each allocation once', () => {
+test('each allocation is in exactly one set', () => {
   const allocs = [
     allocOf({ NodeID: 'a' }),
     allocOf({ NodeID: 'b' }),

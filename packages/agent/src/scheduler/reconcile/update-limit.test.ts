@@ -39,32 +39,32 @@ test('a group without an update block is replaced at once', () => {
   assert.equal(updateLimit({ group: plain, progress, running: [], changing: 5, isCanarying: false }), 7);
 });
 
-test('with nothing to replace there is no limit on placing', () => {
+test('placements are not limited when there is nothing to replace', () => {
   assert.equal(limit('running', [null, null, null], { changing: 0 }), 10);
 });
 
-test('before there is a deployment max_parallel counts', () => {
+test('max_parallel is the limit before a deployment exists', () => {
   assert.equal(limit(undefined, []), 3);
 });
 
-test('each allocation without a verdict takes a place', () => {
+test('each allocation whose health is not yet known reduces the limit by one', () => {
   assert.equal(limit('running', []), 3);
   assert.equal(limit('running', [null]), 2);
   assert.equal(limit('running', [true, true, null]), 2);
   assert.equal(limit('running', [null, null, null, null]), 0);
 });
 
-test('an unhealthy one stops it', () => {
+test('an unhealthy allocation reduces the limit to zero', () => {
   assert.equal(limit('running', [true, false]), 0);
 });
 
-test('paused, failed or canarying: none', () => {
+test('the limit is zero while the deployment is paused, failed or waiting for canaries', () => {
   assert.equal(limit('paused', []), 0);
   assert.equal(limit('failed', []), 0);
   assert.equal(limit('running', [], { isCanarying: true }), 0);
 });
 
-test('allocations of other deployments take no place', () => {
+test('allocations of other deployments do not reduce the limit', () => {
   const other = mockAlloc({ Job: job, DeploymentID: 'older' });
   const deployment = make(Deployment, {
     ID: 'd1',

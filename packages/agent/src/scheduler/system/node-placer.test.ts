@@ -6,7 +6,7 @@ import { mockNode, mockSystemJob, mockTaskGroup, SchedulerHarness } from '#testi
 import { MetricCounts } from '../rank/metric-counts.ts';
 import { mergeMetrics } from './node-placer.ts';
 
-test('refusals of one group are added up', () => {
+test('placement failure metrics of one group are summed', () => {
   const one = (reason: string): ReturnType<typeof mergeMetrics> => {
     const counts = new MetricCounts({ dc1: 2 }, 2);
     counts.evaluate();
@@ -28,7 +28,7 @@ test('refusals of one group are added up', () => {
   assert.equal(sum?.NodesExhausted, 1);
 });
 
-test('distinct_property holds for system jobs as well', () => {
+test('distinct_property also applies to system jobs', () => {
   const harness = new SchedulerHarness();
   const rack = (ID: string, name: string | undefined) =>
     mockNode({ ID, Name: ID, Meta: name === undefined ? {} : { rack: name } });
@@ -57,7 +57,7 @@ test('a system allocation is scored on its node', () => {
   assert.ok((alloc?.Metrics?.ScoreMetaData?.[0]?.NormScore ?? 0) > 0);
 });
 
-test('ports are handed out on each node', () => {
+test('ports are assigned on each node', () => {
   const harness = new SchedulerHarness();
   harness.putNodes(mockNode({ ID: 'a' }), mockNode({ ID: 'b' }));
   const Networks = mockTaskGroup().Networks;

@@ -21,7 +21,7 @@ function replaced(agoSeconds: number, by: Job = job): Allocation[] {
   return [old, mockAlloc({ Job: by, PreviousAllocation: old.ID, CreateTime })];
 }
 
-test('without max_parallel or stagger all go at once', () => {
+test('without max_parallel or stagger, all allocations are updated at once', () => {
   assert.equal(rollingStep({ ...job, Update: mockUpdate({ MaxParallel: 0 }) }, [], now), undefined);
   assert.equal(
     rollingStep({ ...job, Update: mockUpdate({ MaxParallel: 2, Stagger: 0 }) }, [], now),
@@ -29,18 +29,18 @@ test('without max_parallel or stagger all go at once', () => {
   );
 });
 
-test('max_parallel at first, the next after the stagger', () => {
+test('the first step updates max_parallel allocations, and the next one waits for the stagger', () => {
   assert.deepEqual(rollingStep(job, [], now), { parallel: 2, waitNs: 30 * second });
 });
 
-test('those replaced a short while ago count, until the stagger is over', () => {
+test('recently replaced allocations count against max_parallel until the stagger has passed', () => {
   assert.deepEqual(rollingStep(job, replaced(10), now), { parallel: 1, waitNs: 20 * second });
   const both = [...replaced(10), ...replaced(25)];
   assert.deepEqual(rollingStep(job, both, now), { parallel: 0, waitNs: 5 * second });
   assert.deepEqual(rollingStep(job, replaced(30), now), { parallel: 2, waitNs: 30 * second });
 });
 
-test('what an earlier version replaced, and what was placed for other reasons, does not count', () => {
+test('replacements by an earlier version and placements for other reasons do not count against max_parallel', () => {
   const earlier = replaced(10, { ...job, JobModifyIndex: 15 });
   const failed = mockAlloc({ Job: job, ClientStatus: 'failed' });
   const again = mockAlloc({ Job: job, PreviousAllocation: failed.ID, CreateTime: now });

@@ -50,22 +50,22 @@ test('every eligible node gets every group', () => {
   );
 });
 
-test('a group of count 0 is nowhere', () => {
+test('a group with count 0 is not placed', () => {
   assert.deepEqual(sizes(diff({ job: mockSystemJob({ TaskGroups: [mockTaskGroup({ Count: 0 })] }) })), {});
 });
 
-test('what runs is left alone', () => {
+test('running allocations are left unchanged', () => {
   assert.deepEqual(sizes(diff({ allocs: [on('a'), on('b')] })), { ignore: 2 });
 });
 
-test('another version is updated', () => {
+test('allocations of another job version are updated', () => {
   const old = on('a', { Job: { ...job, JobModifyIndex: 1 } });
   const found = diff({ allocs: [old, on('b')] });
   assert.deepEqual(sizes(found), { update: 1, ignore: 1 });
   assert.equal(found.update[0]?.alloc, old);
 });
 
-test('a stopped or purged job stops everything, a removed group its own', () => {
+test('a stopped or purged job stops all allocations, and a removed group stops only its own', () => {
   assert.deepEqual(sizes(diff({ job: { ...job, Stop: true }, allocs: [on('a')] })), { stop: 1 });
   assert.deepEqual(
     sizes(diff({ job: undefined, allocs: [on('a'), on('b', { ClientStatus: 'complete' })] })),
@@ -78,7 +78,7 @@ test('a stopped or purged job stops everything, a removed group its own', () => 
   assert.deepEqual(sizes(diff({ job: other, allocs: [on('a')], eligible: [] })), { stop: 1 });
 });
 
-test('nodes that are down or gone lose theirs', () => {
+test('allocations on down or missing nodes are lost', () => {
   const tainted = new Map<string, Node | null>([
     ['x', mockNode({ ID: 'x', Status: 'down' })],
     ['y', null],
@@ -91,7 +91,7 @@ test('nodes that are down or gone lose theirs', () => {
   assert.deepEqual(sizes(found), { lost: 2, ignore: 1 });
 });
 
-test('draining nodes keep theirs until the drainer calls', () => {
+test('draining nodes keep their allocations until the drainer marks them', () => {
   const drain = { Deadline: 0, IgnoreSystemJobs: false, ForceDeadline: '', StartedAt: '' };
   const tainted = new Map([['x', mockNode({ ID: 'x', DrainStrategy: drain })]]);
   assert.deepEqual(sizes(diff({ allocs: [on('x')], tainted, eligible: [] })), { ignore: 1 });
@@ -101,12 +101,12 @@ test('draining nodes keep theirs until the drainer calls', () => {
   );
 });
 
-test('closed nodes keep theirs, nodes that are not meant any more do not', () => {
+test('ineligible nodes keep their allocations, but nodes that the job no longer targets do not', () => {
   assert.deepEqual(sizes(diff({ allocs: [on('x')], standby: ['x'], eligible: [] })), { ignore: 1 });
   assert.deepEqual(sizes(diff({ allocs: [on('x')], eligible: [] })), { stop: 1 });
 });
 
-test('a system allocation that ended is started again on its node', () => {
+test('a terminal system allocation is replaced on the same node', () => {
   const ended = [
     on('a', { ClientStatus: 'failed', CreateIndex: 1 }),
     on('a', { ClientStatus: 'complete', CreateIndex: 2 }),
@@ -129,7 +129,7 @@ test('a sysbatch allocation runs once per version', () => {
   assert.equal(place(ended({ ClientStatus: 'complete' }), { ...batch, Version: 1 }), 1);
 });
 
-test('an allocation of another name is not wanted', () => {
+test('an allocation with an unexpected name is stopped and replaced', () => {
   assert.deepEqual(sizes(diff({ allocs: [on('a', { Name: 'sys.web[7]' })], eligible: nodes.slice(0, 1) })), {
     stop: 1,
     place: 1,

@@ -61,7 +61,7 @@ const options = (address: string, token = 't0ken'): TransitOptions => ({
 const older = staticSealingKeys(new Secret(Buffer.alloc(32, 1).toString('base64')), systemRandom);
 const dependencies = { clock: systemClock, random: systemRandom, log: nullLogger };
 
-test('root keys are wrapped and unwrapped by the vault, each for its own purpose', async (t) => {
+test('Vault wraps and unwraps root keys, each bound to its purpose', async (t) => {
   const vault = await fakeVault(t);
   const source = transitWrapping(options(vault.address), older, dependencies);
   const { active, all, exportKeys } = await source.open({ mayMake: false });
@@ -76,7 +76,7 @@ test('root keys are wrapped and unwrapped by the vault, each for its own purpose
   assert.equal(vault.asked.at(-1), 'POST /v1/auth/token/renew-self');
 });
 
-test('a vault that is sealed for a moment is asked again; one that refuses is not', async (t) => {
+test('a request is retried if Vault is briefly sealed, but not if it is denied', async (t) => {
   const vault = await fakeVault(t);
   const { active } = await transitWrapping(options(vault.address), older, dependencies).open({
     mayMake: false,

@@ -12,7 +12,7 @@ const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 const readOnly = 'namespace "default" { policy = "read" }';
 const hour = 3_600_000;
 
-test('without ACLs every endpoint says so', async (t) => {
+test('every endpoint reports that ACLs are disabled when they are', async (t) => {
   const { ask } = await aclCluster(t, { acl: { enabled: false }, bootstrap: false });
   for (const line of ['PUT /v1/acl/bootstrap', 'GET /v1/acl/tokens', 'GET /v1/acl/policy/x']) {
     const { status, text } = await ask('', line);
@@ -20,7 +20,7 @@ test('without ACLs every endpoint says so', async (t) => {
   }
 });
 
-test('the first token is made once, with a secret of the operator if he likes', async (t) => {
+test('bootstrap succeeds once, and accepts a secret that the operator supplies', async (t) => {
   const { ask, value } = await aclCluster(t, { bootstrap: false });
   const bad = await ask('', 'PUT /v1/acl/bootstrap', { BootstrapSecret: 'short' });
   assert.deepEqual([bad.status, bad.text], [400, 'invalid acl token']);
@@ -36,7 +36,7 @@ test('the first token is made once, with a secret of the operator if he likes', 
   assert.match(again.text, /^ACL bootstrap already done \(reset index: \d+\)$/);
 });
 
-test('who can write to the data directory may bootstrap again, once for each index', async (t) => {
+test('a reset file in the data directory allows one more bootstrap per reset index', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'serai-acl-'));
   t.after(() => rm(directory, { recursive: true, maxRetries: 10 }));
   const resetFile = join(directory, 'acl-bootstrap-reset');
@@ -56,7 +56,7 @@ test('who can write to the data directory may bootstrap again, once for each ind
   assert.equal((await ask(root, 'GET /v1/acl/tokens')).status, 200, 'the first one stays');
 });
 
-test('policies are checked, stored and told to their holders only', async (t) => {
+test('policies are validated, stored and readable only by tokens that hold them', async (t) => {
   const { ask, value, root, token } = await aclCluster(t);
   const put = (name: string, fields: object) =>
     ask(root, `PUT /v1/acl/policy/${name}`, { Name: name, ...fields });
@@ -96,7 +96,7 @@ test('policies are checked, stored and told to their holders only', async (t) =>
   assert.equal((await ask('wrong', 'GET /v1/acl/policies')).status, 403);
 });
 
-test('a secret is told once, and is nowhere in the state', async (t) => {
+test("a token's secret is not stored in the state or shown to other tokens after creation", async (t) => {
   const { cluster, value, root, token } = await aclCluster(t);
   const made = await token('dev');
   assert.match(made.SecretID, uuid);
@@ -111,7 +111,7 @@ test('a secret is told once, and is nowhere in the state', async (t) => {
   assert.ok(!/Secret/.test(JSON.stringify(list)));
 });
 
-test('tokens are refused with the reason', async (t) => {
+test('invalid tokens are rejected with the reason', async (t) => {
   const { ask, root, token } = await aclCluster(t);
   const create = async (fields: object) => {
     const { status, text } = await ask(root, 'PUT /v1/acl/token', fields);
@@ -150,7 +150,7 @@ test('tokens are refused with the reason', async (t) => {
   assert.deepEqual([missing.status, missing.text], [400, 'Cannot delete nonexistent tokens: nope']);
 });
 
-test('an expired token is refused at once and gone later', async (t) => {
+test('an expired token is denied immediately and deleted later', async (t) => {
   const { cluster, ask, value, root } = await aclCluster(t);
   const made = await value<ACLTokenResponse>(root, 'PUT /v1/acl/token', {
     Type: 'management',
@@ -168,7 +168,7 @@ test('an expired token is refused at once and gone later', async (t) => {
   assert.equal((await ask(root, `GET /v1/acl/token/${made.AccessorID}`)).status, 404);
 });
 
-test('roles give their policies, under their present names', async (t) => {
+test('roles grant their policies, and are shown under their current names', async (t) => {
   const { ask, value, root } = await aclCluster(t);
   const put = (line: string, fields: object) => ask(root, `PUT /v1/acl/${line}`, fields);
   await put('policy/dev', { Name: 'dev', Rules: readOnly });
@@ -195,7 +195,7 @@ test('roles give their policies, under their present names', async (t) => {
   assert.deepEqual(await value(made.SecretID, 'GET /v1/acl/policies'), []);
 });
 
-test('a one-time token is exchanged for the token itself, once and in time', async (t) => {
+test('a one-time token can be exchanged for its ACL token once, before it expires', async (t) => {
   const { cluster, ask, value, token } = await aclCluster(t);
   const { SecretID: secret } = await token('dev');
   const make = async () =>

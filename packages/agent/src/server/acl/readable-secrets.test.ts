@@ -7,14 +7,14 @@ import type { ACLTokenResponse } from '@serai/api';
 import { aclCluster } from '#testing';
 import { isKeyInUse } from '../keyring/sealed-fields.ts';
 
-test('a secret is told once and kept nowhere, unless the configuration says otherwise', async (t) => {
+test("by default, a token's secret is returned once and not stored", async (t) => {
   const { cluster, token, value, root } = await aclCluster(t);
   const made = await token('dev');
   assert.equal((await value<ACLTokenResponse>(root, `GET /v1/acl/token/${made.AccessorID}`)).SecretID, '');
   assert.equal(cluster.state.get('aclTokens', made.AccessorID)?.SealedSecret, undefined);
 });
 
-test('with acl.token_secrets_readable management tokens read it again, and nobody else', async (t) => {
+test('with acl.token_secrets_readable, only management tokens can read a secret again', async (t) => {
   const { cluster, token, ask, value, root } = await aclCluster(t, { acl: { readableSecrets: true } });
   const made = await token('dev');
   const other = await token('dev');

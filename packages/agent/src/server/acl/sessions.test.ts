@@ -29,7 +29,7 @@ async function stage(t: TestContext): Promise<Stage> {
 const cookieOf = (answer: Awaited<ReturnType<TestHttp['ask']>>): string =>
   String(answer.headers['set-cookie']).split(';', 1)[0] ?? '';
 
-test('a token becomes a cookie that no script reads, and that is told in no answer', async (t) => {
+test('signing in sets an HttpOnly session cookie whose secret appears in no response body', async (t) => {
   const { root, http, signIn, status } = await stage(t);
   const answer = await signIn({ SecretID: root, Root: '/serai' });
   assert.equal(answer.status, 200);
@@ -59,7 +59,7 @@ test('a token becomes a cookie that no script reads, and that is told in no answ
   assert.match(String(secure.headers['set-cookie']), /^__Secure-serai-session-.*; Path=\/v1; .*; Secure$/);
 });
 
-test('the cookie counts for own pages alone, and its secret nowhere else', async (t) => {
+test('the cookie is accepted only from same-origin pages, and its secret only as a cookie', async (t) => {
   const { root, http, signIn, status } = await stage(t);
   const cookie = cookieOf(await signIn({ SecretID: root }));
   const secret = cookie.split('=')[1] ?? '';
@@ -92,7 +92,7 @@ test('the cookie counts for own pages alone, and its secret nowhere else', async
   assert.equal(await status(cookie, socket, exec), 403);
 });
 
-test('it ends after its time, with its token, and when somebody ends it', async (t) => {
+test('a session ends when it expires, when its token is deleted or expires, and when it is revoked', async (t) => {
   const { root, cluster, http, signIn, status, value, token } = await stage(t);
   const user = await token('none');
   const first = cookieOf(await signIn({ SecretID: user.SecretID }));
@@ -129,7 +129,7 @@ test('it ends after its time, with its token, and when somebody ends it', async 
   assert.equal(await status(cookieOf(answer)), 403);
 });
 
-test('a one-time token signs in once; what shows nothing does not', async (t) => {
+test('a one-time token signs in once, and missing or invalid credentials are rejected', async (t) => {
   const { root, signIn, status, value } = await stage(t);
   const made = await value<{ OneTimeToken: { OneTimeSecretID: string } }>(root, 'POST /v1/acl/token/onetime');
   const body = { OneTimeSecretID: made.OneTimeToken.OneTimeSecretID };

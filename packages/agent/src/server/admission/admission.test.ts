@@ -31,7 +31,7 @@ const bare = (fields: Partial<Job> = {}): Job => ({
 });
 
 describe('defaults', () => {
-  test('fill in what a user leaves out', async (t) => {
+  test('fill in fields that the user omits', async (t) => {
     const { server } = await TestCluster.start(t);
     const { job } = await admitSpecification(server.context, bare(), { namespace: 'default' });
     assert.deepEqual(
@@ -42,7 +42,7 @@ describe('defaults', () => {
     assert.deepEqual(again, job, 'a second time changes nothing');
   });
 
-  test('the pool is that of the namespace', async (t) => {
+  test("the node pool defaults to the namespace's default pool", async (t) => {
     const { server } = await TestCluster.start(t);
     const NodePoolConfiguration = { Default: 'gpu', Allowed: null, Denied: null };
     await server.context.writes.write('test', (tx) => {
@@ -86,7 +86,7 @@ describe('defaults', () => {
   });
 });
 
-describe('rules of the cluster', () => {
+describe('cluster rules', () => {
   const errorsOf = async (
     t: Parameters<typeof TestCluster.start>[0],
     fields: Partial<Job>,
@@ -95,7 +95,7 @@ describe('rules of the cluster', () => {
     return (await checkJob(server.context, mockJob({ ID: 'web', ...fields }))).errors.join('; ');
   };
 
-  test('namespace, pool and region must be there', async (t) => {
+  test('the namespace, node pool and region must exist', async (t) => {
     assert.equal(await errorsOf(t, {}), '');
     assert.match(await errorsOf(t, { Namespace: 'nope' }), /nonexistent namespace "nope"/);
     assert.match(await errorsOf(t, { NodePool: 'nope' }), /nonexistent node pool "nope"/);
@@ -103,13 +103,13 @@ describe('rules of the cluster', () => {
     assert.match(await errorsOf(t, { Region: 'mars' }), /job region "mars" is not this region \("global"\)/);
   });
 
-  test('priorities end where the operator says', async (t) => {
+  test('a priority above the configured maximum is rejected', async (t) => {
     const { server } = await TestCluster.start(t, { options: { jobMaxPriority: 60 } });
     assert.deepEqual((await checkJob(server.context, mockJob({ Priority: 60 }))).errors, []);
     assert.equal((await checkJob(server.context, mockJob({ Priority: 61 }))).errors.length, 1);
   });
 
-  test('a job keeps its type', async (t) => {
+  test("a job's type cannot be changed", async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.register(mockJob({ ID: 'web' }));
     const { errors } = await checkJob(cluster.server.context, mockBatchJob({ ID: 'web' }));
@@ -117,7 +117,7 @@ describe('rules of the cluster', () => {
     assert.match(errors[0] ?? '', /type/);
   });
 
-  test('memory beyond the reservation is worth a warning unless the cluster allows it', async (t) => {
+  test('memory above the reservation causes a warning unless oversubscription is enabled', async (t) => {
     const { server } = await TestCluster.start(t);
     const task = mockTask();
     const Resources = task.Resources && { ...task.Resources, MemoryMaxMB: 999 };
@@ -141,7 +141,7 @@ describe('rules of the cluster', () => {
   });
 });
 
-test('the namespace that is written to is the one that was asked for', async (t) => {
+test("a job's namespace must match the request's namespace", async (t) => {
   const { server } = await TestCluster.start(t);
   const admit = (asked: string, job: Job): Promise<unknown> =>
     admitSpecification(server.context, job, { namespace: asked });
@@ -155,7 +155,7 @@ test('the namespace that is written to is the one that was asked for', async (t)
   }
 });
 
-test('priorities of evaluations', () => {
+test('an evaluation priority outside 1 to 100 is rejected', () => {
   for (const priority of [0, 1, 50, 100]) checkEvalPriority(priority);
   for (const priority of [-1, 101, 1_000]) {
     assert.throws(() => checkEvalPriority(priority), {
@@ -165,7 +165,7 @@ test('priorities of evaluations', () => {
   }
 });
 
-test('what servers say is kept from the stored job, and never taken from a user', () => {
+test('server-owned fields come from the stored job, never from the user', () => {
   const submitted = mockJob({
     ParentID: 'x',
     Dispatched: true,
@@ -186,7 +186,7 @@ test('what servers say is kept from the stored job, and never taken from a user'
   );
 });
 
-describe('jobs that servers make of stored ones keep the rules that hold now', () => {
+describe('jobs derived from stored jobs are checked against the current rules', () => {
   const job = mockBatchJob({ ID: 'web', ParameterizedJob: make(ParameterizedJobConfig, {}) });
   const forbid = async (cluster: TestCluster): Promise<void> => {
     const Capabilities = make(NamespaceCapabilities, { EnabledTaskDrivers: ['none'] });
@@ -195,7 +195,7 @@ describe('jobs that servers make of stored ones keep the rules that hold now', (
   };
   const refusal = { status: 500, message: /used task driver "\w+" is not allowed in namespace "default"/ };
 
-  test('a dispatched child', async (t) => {
+  test('a dispatch that violates them is rejected', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.register(job);
     await cluster.call(Job_Dispatch, { JobID: 'web' });
@@ -203,7 +203,7 @@ describe('jobs that servers make of stored ones keep the rules that hold now', (
     await assert.rejects(cluster.call(Job_Dispatch, { JobID: 'web' }), refusal);
   });
 
-  test('another count', async (t) => {
+  test('a scaling request that violates them is rejected', async (t) => {
     const cluster = await TestCluster.start(t, { options: { jobMaxCount: 5 } });
     await cluster.register(mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Count: 1 })] }));
     const scale = (Count: number) =>
@@ -213,7 +213,7 @@ describe('jobs that servers make of stored ones keep the rules that hold now', (
     await assert.rejects(scale(2), refusal);
   });
 
-  test('an earlier version', async (t) => {
+  test('a revert that violates them is rejected', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.register(mockJob({ ID: 'web' }));
     await cluster.register(mockJob({ ID: 'web', Priority: 70 }));
@@ -222,7 +222,7 @@ describe('jobs that servers make of stored ones keep the rules that hold now', (
   });
 });
 
-test('a job that is only checked learns of the limit of its counts', async (t) => {
+test('validation reports group and canary counts above job_max_count', async (t) => {
   const { server } = await TestCluster.start(t, { options: { jobMaxCount: 1 } });
   const { errors } = await checkJob(server.context, mockJob({ TaskGroups: [mockTaskGroup({ Count: 2 })] }));
   assert.deepEqual(errors, ['total count was greater than configured job_max_count: 2 > 1']);

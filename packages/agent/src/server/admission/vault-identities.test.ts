@@ -21,7 +21,7 @@ const jobOf = (task: Partial<Task>, job: Partial<Job> = {}): Job =>
 const template = (EmbeddedTmpl: string): Template => make(Template, { EmbeddedTmpl, DestPath: 'local/x' });
 const taskOf = (job: Job): Task | undefined => job.TaskGroups?.[0]?.Tasks?.[0];
 
-test('a task with a vault block gets an identity to log in by, once', async (t) => {
+test('a task with a vault block gets exactly one workload identity for Vault', async (t) => {
   const { server: of } = await TestCluster.start(t, { options });
   const { job, warnings } = await admitSpecification(of.context, jobOf({ Vault: block() }), {
     namespace: 'default',
@@ -45,7 +45,7 @@ test('a task with a vault block gets an identity to log in by, once', async (t) 
   assert.equal(other.job.TaskGroups?.[0]?.Constraints?.[0]?.LTarget, '${attr.vault.green.version}');
 });
 
-test('a template that reads Vault is enough, and the task itself gets no token', async (t) => {
+test('a template that reads Vault adds an identity without exposing the token to the task', async (t) => {
   const { server: of } = await TestCluster.start(t, { options });
   const Templates = [template('DB={{ with secret "secret/data/database" }}{{ .Data.data.host }}{{ end }}')];
   const { job } = await admitSpecification(of.context, jobOf({ Templates }), { namespace: 'default' });
@@ -54,7 +54,7 @@ test('a template that reads Vault is enough, and the task itself gets no token',
   assert.equal(taskOf(job)?.Identities?.length, 1);
 });
 
-test('only what is asked for between the delimiters counts', () => {
+test('only function calls inside template delimiters count as Vault reads', () => {
   const reads = (text: string, of: Partial<Template> = {}): boolean =>
     readsVault({ ...template(text), ...of });
   assert.ok(reads('{{ range secrets "secret/" }}{{ . }}{{ end }}'));
@@ -64,7 +64,7 @@ test('only what is asked for between the delimiters counts', () => {
   assert.ok(!reads('{{ nomadVar "secret" }}'));
 });
 
-test('what can not work is refused, what has no effect is told', async (t) => {
+test('an unusable vault block is rejected, and settings without effect cause a warning', async (t) => {
   const { server: none } = await TestCluster.start(t);
   const errors = async (context: typeof none.context, job: Job): Promise<readonly string[]> =>
     (await checkJob(context, job)).errors;

@@ -40,7 +40,7 @@ async function stage(t: Parameters<typeof TestCluster.start>[0], fields: Paramet
   return { cluster, ask };
 }
 
-test('a client of Nomad gets an identity for each task, the same each time, and packed payloads', async (t) => {
+test('a Nomad client gets a stable identity for each task, and compressed payloads', async (t) => {
   const { cluster, ask } = await stage(t);
   const alloc = await ask(secret('1'), 'a-n1');
   const [task = ''] = Object.keys(alloc.SignedIdentities ?? {});
@@ -53,7 +53,7 @@ test('a client of Nomad gets an identity for each task, the same each time, and 
   assert.deepEqual(alloc.AllocStates?.[0]?.Field, 0, 'a number, as Nomad reads it');
 });
 
-test('nobody else gets them: no other node, nobody without the secret, no reader', async (t) => {
+test('identities are withheld from other nodes, callers without the node secret and API readers', async (t) => {
   const { cluster, ask } = await stage(t);
   for (const [token, id] of [
     [secret('2'), 'a-n1'],
@@ -66,14 +66,14 @@ test('nobody else gets them: no other node, nobody without the secret, no reader
   assert.equal(Alloc?.SignedIdentities, undefined);
 });
 
-test('our own clients sign in by themselves and get payloads as they are', async (t) => {
+test('Serai clients get uncompressed payloads', async (t) => {
   const { ask } = await stage(t);
   const { Job, AllocStates } = await ask(secret('2'), 'a-n2');
   assert.equal(Buffer.from(Job?.Payload ?? '', 'base64').toString(), 'hello');
   assert.equal(AllocStates, null);
 });
 
-test('a client of Nomad gets the name of the default Vault and Consul cluster', async (t) => {
+test('a Nomad client gets the name of the default Vault and Consul cluster', async (t) => {
   const Tasks = [
     mockTask({ Name: 'a', Vault: make(Vault, {}), Consul: { Namespace: '' } }),
     mockTask({ Name: 'b', Vault: make(Vault, { Cluster: 'other' }) }),

@@ -55,7 +55,7 @@ async function withExec(t: Parameters<typeof TestCluster.start>[0]) {
   return { cluster, AllocID, nodeRouter };
 }
 
-test('a call about an allocation goes to the client that runs it, under the name the client serves', async (t) => {
+test("an allocation call is forwarded to its client under the client's method name", async (t) => {
   const { cluster, client, AllocID } = await withClient(t);
   client.on(Allocations_Restart, ({ TaskName }) => {
     assert.equal(TaskName, 'web');
@@ -71,7 +71,7 @@ test('a call about an allocation goes to the client that runs it, under the name
   );
 });
 
-test('a call about a node goes to its client', async (t) => {
+test('a node call is forwarded to its client', async (t) => {
   const { cluster, client, NodeID } = await withClient(t);
   await cluster.call(ClientAllocations_GarbageCollectAll, { NodeID });
   await cluster.call(ClientStats_Stats, { NodeID });
@@ -79,7 +79,7 @@ test('a call about a node goes to its client', async (t) => {
   assert.equal(client.last(ClientStats_Stats)['NodeID'], NodeID);
 });
 
-test('the error of the client is the answer', async (t) => {
+test("a client's error is returned to the caller", async (t) => {
   const { cluster, client, AllocID } = await withClient(t);
   client.on(Allocations_Restart, () => {
     throw new AppError('not-found', 'Task not running', { status: 500 });
@@ -90,7 +90,7 @@ test('the error of the client is the answer', async (t) => {
   });
 });
 
-test('what is unknown, and a node that nobody holds a connection of', async (t) => {
+test('a call fails for a missing or unknown ID, and for a node without a connection', async (t) => {
   const { cluster, AllocID, NodeID } = await withClient(t);
   const other = await cluster.addNode();
   const cases: readonly [Promise<unknown>, object][] = [
@@ -111,7 +111,7 @@ test('what is unknown, and a node that nobody holds a connection of', async (t) 
   });
 });
 
-test('a stream is carried to its end', async (t) => {
+test('a stream is forwarded until it ends', async (t) => {
   const { cluster, client, AllocID } = await withClient(t);
   client.onStream(FileSystem_Logs, async function* () {
     for (const text of ['one', 'two']) yield { Error: null, Payload: Buffer.from(text) };
@@ -123,7 +123,7 @@ test('a stream is carried to its end', async (t) => {
   assert.equal(client.streams[0]?.closed, true);
 });
 
-test('a caller that stops reading ends the stream at the client', async (t) => {
+test("the client's stream closes when the caller stops reading", async (t) => {
   const { cluster, client, AllocID } = await withClient(t);
   client.onStream(FileSystem_Logs, async function* () {
     for (;;) {
@@ -137,7 +137,7 @@ test('a caller that stops reading ends the stream at the client', async (t) => {
   assert.equal(client.streams[0]?.closed, true);
 });
 
-test('a stream that cannot begin says why', async (t) => {
+test('a stream that cannot start reports the reason', async (t) => {
   const { cluster } = await withClient(t);
   const stream = await cluster.rpc.stream(FileSystem_Logs, { Region: 'global', AllocID: 'nope' });
   const errors: (string | undefined)[] = [];
@@ -145,7 +145,7 @@ test('a stream that cannot begin says why', async (t) => {
   assert.deepEqual(errors, ['Unknown allocation "nope"']);
 });
 
-test('a program that a user looks at: input goes to the client, output comes back, either end is the end', async (t) => {
+test('an exec session forwards input and output, and closes when either side ends', async (t) => {
   const { cluster, AllocID, nodeRouter } = await withExec(t);
   nodeRouter.handleStream(Allocations_Exec, async (_, stream) => {
     for await (const frame of stream.frames()) {
@@ -167,7 +167,7 @@ test('a program that a user looks at: input goes to the client, output comes bac
   assert.deepEqual(texts, ['{}', 'got hello', 'got bye'], 'a heartbeat confirms the authorization');
 });
 
-test('a user who goes away ends the program at the client', async (t) => {
+test('the command on the client ends when the user disconnects', async (t) => {
   const { cluster, AllocID, nodeRouter } = await withExec(t);
   const ended = Promise.withResolvers<boolean>();
   nodeRouter.handleStream(Allocations_Exec, async (_, stream, context) => {

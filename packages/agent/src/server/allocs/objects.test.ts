@@ -36,7 +36,7 @@ async function withWeb(t: Parameters<typeof TestCluster.start>[0], count: number
 }
 
 describe('allocations', () => {
-  test('lists: order, pages, prefix, filter, fields, namespaces', async (t) => {
+  test('lists support ordering, pagination, prefix, filter, fields and namespaces', async (t) => {
     const cluster = await withWeb(t, 4);
     const list = async (args: Parameters<typeof cluster.call<typeof Alloc_List>>[1]): Promise<string[]> =>
       ((await cluster.call(Alloc_List, args)).Allocations ?? []).map((alloc) => alloc.ID);
@@ -63,7 +63,7 @@ describe('allocations', () => {
     assert.deepEqual([bare.JobType, bare.JobVersion], ['service', 0]);
   });
 
-  test('one is read whole, stopped and replaced', async (t) => {
+  test('an allocation can be read in full, stopped and replaced', async (t) => {
     const cluster = await withWeb(t, 1);
     const [alloc] = cluster.live('web');
     const found = await cluster.call(Alloc_GetAlloc, { AllocID: alloc?.ID ?? '' });
@@ -86,7 +86,7 @@ describe('allocations', () => {
     });
   });
 
-  test('a server marks several at once', async (t) => {
+  test('a server can set desired transitions and create their evaluations in one call', async (t) => {
     const cluster = await withWeb(t, 2);
     const [alloc] = cluster.live('web');
     const transition = { Migrate: true, Reschedule: null, ForceReschedule: null, NoShutdownDelay: null };
@@ -102,7 +102,7 @@ describe('allocations', () => {
 });
 
 describe('evaluations', () => {
-  test('lists: filters of both kinds, but not together', async (t) => {
+  test('lists accept filter parameters or a filter expression, but not both', async (t) => {
     const cluster = await withWeb(t, 1);
     await cluster.run(web(99, 'wide'));
     // the older one of two that are blocked is canceled each second
@@ -123,7 +123,7 @@ describe('evaluations', () => {
     await assert.rejects(count({ Filter: 'Nope ==' }), { status: 400 });
   });
 
-  test('one with its relatives and its allocations', async (t) => {
+  test('an evaluation can be read with its related evaluations and its allocations', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.addNode();
     await cluster.run(web(99));
@@ -184,7 +184,7 @@ describe('evaluations', () => {
 });
 
 describe('deployments', () => {
-  test('lists and reads', async (t) => {
+  test('can be listed and read', async (t) => {
     const cluster = await withWeb(t, 2);
     await cluster.run(web(1, 'other'));
     const [deployment] = cluster.deployments('web');
@@ -207,7 +207,7 @@ describe('deployments', () => {
     assert.equal((await cluster.call(Deployment_GetDeployment, { DeploymentID: 'nope' })).Deployment, null);
   });
 
-  test('what can not be done to one', async (t) => {
+  test('invalid operations on a deployment are rejected', async (t) => {
     const cluster = await withWeb(t, 1);
     const DeploymentID = cluster.deployments('web')[0]?.ID ?? '';
     await assert.rejects(cluster.call(Deployment_Fail, {}), {

@@ -39,7 +39,7 @@ class FakeAuditor implements Auditor {
   }
 }
 
-test('a call of another machine is recorded with who, what and how it ended', async () => {
+test('a remote call is recorded with its caller, operation and outcome', async () => {
   const auditor = new FakeAuditor();
   assert.equal(await withAudit(auditor, call, async (given) => given === guard), true);
   assert.deepEqual(auditor.outcomes, [{ status: 200 }]);
@@ -51,7 +51,7 @@ test('a call of another machine is recorded with who, what and how it ended', as
   assert.doesNotMatch(JSON.stringify(auditor.calls), /canary/);
 });
 
-test('a refusal is recorded, also of somebody nobody knows', async () => {
+test('a denied call is recorded, even if the caller is unauthenticated', async () => {
   const auditor = new FakeAuditor();
   const denied = new AppError('denied', 'Permission denied', { context: { requestId: 'r1' } });
   await assert.rejects(
@@ -80,7 +80,7 @@ test('a refusal is recorded, also of somebody nobody knows', async () => {
   );
 });
 
-test('what cannot be recorded does not run; what comes from this process is recorded elsewhere', async () => {
+test('a call that cannot be recorded does not run, and in-process calls are not recorded here', async () => {
   const full = new AppError('unavailable', 'full');
   let ran = 0;
   const run = withAudit(new FakeAuditor(full), call, async () => {

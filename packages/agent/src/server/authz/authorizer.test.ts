@@ -64,7 +64,7 @@ const refused = (text: string) => (error: unknown) =>
 const denied = refused('Permission denied');
 const readDefault = 'namespace "default" { policy = "read" }';
 
-test('without a token, with an unknown and with an expired one: 403, and what is open stays open', async (t) => {
+test('a missing, unknown or expired token is denied, except on public endpoints', async (t) => {
   const { cluster, call, token } = await region(t);
   await assert.rejects(call('', Job_List), denied);
   await assert.rejects(call('nobody', Job_List), refused('ACL token not found'));
@@ -76,14 +76,14 @@ test('without a token, with an unknown and with an expired one: 403, and what is
   await call('nobody', Status_Leader);
 });
 
-test('the policy named anonymous is what everybody may', async (t) => {
+test('the policy named anonymous applies to requests without a token', async (t) => {
   const { call, token } = await region(t);
   await token('anonymous', readDefault);
   await call('', Job_List);
   await assert.rejects(call('', Node_List), denied);
 });
 
-test('a policy that changed and a token that was deleted count from their commit on', async (t) => {
+test('a policy change or token deletion takes effect as soon as it is committed', async (t) => {
   const { call, token, write } = await region(t);
   const secret = await token('web', readDefault);
   await call(secret, Job_List);
@@ -95,14 +95,14 @@ test('a policy that changed and a token that was deleted count from their commit
   await assert.rejects(call(secret, Job_List), refused('ACL token not found'));
 });
 
-test('a policy that can not be read gives nothing, also not what others give', async (t) => {
+test('a token with an unparsable policy is denied, even if its other policies allow the request', async (t) => {
   const { call, token } = await region(t);
   await token('broken', 'namespace {');
   const both = await token('web', readDefault, { Policies: ['web', 'broken'] });
   await assert.rejects(call(both, Job_List), denied);
 });
 
-test('an object of another namespace is as one that is not there', async (t) => {
+test('an object in an inaccessible namespace is indistinguishable from a missing one', async (t) => {
   const { call, token, write } = await region(t);
   const job = mockJob({ ID: 'secret', Namespace: 'other' });
   const alloc = mockAlloc({ Namespace: 'other', JobID: job.ID, Job: job });
@@ -122,7 +122,7 @@ test('an object of another namespace is as one that is not there', async (t) => 
   assert.equal((await find(alloc.ID, 'default')).Alloc, null, 'what one was shown the other is not');
 });
 
-test('a node learns by its secret whom the region trusts, and nothing else that operators read', async (t) => {
+test("a node's secret grants access to the trust bundle, but not to operator endpoints", async (t) => {
   const { write, call } = await region(t);
   const node = { ...mockNode(), SecretID: 'b0000000-0000-4000-8000-00000000000b' };
   await write((tx) => tx.put('nodes', node));
@@ -132,7 +132,7 @@ test('a node learns by its secret whom the region trusts, and nothing else that 
   await assert.rejects(call(node.SecretID, Operator_SchedulerGetConfiguration), denied);
 });
 
-test('who waits for a change is told when its token goes', async (t) => {
+test('a blocking query fails when its token is deleted', async (t) => {
   const { cluster, call, token, write } = await region(t);
   const secret = await token('web', readDefault);
   const { Index } = await call(secret, Job_List);
@@ -145,7 +145,7 @@ test('who waits for a change is told when its token goes', async (t) => {
   assert.equal(cluster.server.context.reauthorizer.size, 0);
 });
 
-test('a refusal is explained to who knows its id', async (t) => {
+test('a denial can be looked up by its request ID', async (t) => {
   const { cluster, call, token } = await region(t);
   const secret = await token('web', readDefault);
   const error = await call(secret, Node_List).then(
@@ -159,7 +159,7 @@ test('a refusal is explained to who knows its id', async (t) => {
   assert.doesNotMatch(JSON.stringify(found), new RegExp(`"${secretHash(secret)}"`));
 });
 
-test('without certificates nobody on the network is a server, and what only servers do is refused', async (t) => {
+test('without certificates, no network caller is treated as a server, and server-only methods are denied', async (t) => {
   const { cluster } = await region(t);
   const { context } = cluster.server;
   const outcomes = serverEndpoints(context)

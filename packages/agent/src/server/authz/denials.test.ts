@@ -17,7 +17,7 @@ const refused = {
   decision: denyAll.explain(action),
 } as const;
 
-test('the latest refusals are kept, each under an id of its own', () => {
+test('the most recent denials are kept, each under its own ID', () => {
   const denials = new DenialLog({ clock: new VirtualClock(), random: seededRandom(1) });
   const ids = Array.from({ length: maxDenials + 1 }, () => denials.add(refused).id);
   assert.equal(new Set(ids).size, ids.length);
@@ -25,7 +25,7 @@ test('the latest refusals are kept, each under an id of its own', () => {
   assert.equal(denials.find(ids[1] ?? '')?.caller.id, 'a1');
 });
 
-test('a refusal is found whichever server is asked', async (t) => {
+test('a denial can be looked up through any server', async (t) => {
   const group = await ServerGroup.start(t, 3);
   const { id: RequestID } = group.servers[1]?.server.context.denials.add(refused) ?? { id: '' };
   for (const server of group.servers) {

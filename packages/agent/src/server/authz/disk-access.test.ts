@@ -6,7 +6,7 @@ import { FileSystem_Snapshot, make, Node_UpdateDrain, Node_UpdateStatus, zeroTim
 import { payloads } from '#rpc';
 import { aclCluster, FakeRpc, mockJob, mockTaskGroup } from '#testing';
 
-test('the disk of an allocation is for the node that takes its place, and for users who may read its files', async (t) => {
+test("an allocation's disk is readable by the node of its replacement, and by users who may read its files", async (t) => {
   const { cluster, root, token, value } = await aclCluster(t);
   const first = await cluster.addNode();
   await cluster.run(mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Count: 1 })] }), { AuthToken: root });

@@ -48,7 +48,7 @@ function refusal(call: Partial<PeerCall> & Pick<PeerCall, 'method' | 'peer'>): s
 
 const status = (NodeID: string, AuthToken = '') => make(Node_UpdateStatus.request, { NodeID, AuthToken });
 
-test('servers of the region may call everything, those of another what users may', () => {
+test('servers of the region may call every method, and servers of other regions only user methods', () => {
   for (const method of [ServerJoin_State, Node_UpdateStatus, Job_GetJob, Status_Leader]) {
     assert.equal(refusal({ method, peer: peer('server') }), undefined);
   }
@@ -64,7 +64,7 @@ test('servers of the region may call everything, those of another what users may
   );
 });
 
-test('clients call for their users and for themselves, never as a server', () => {
+test('clients may call user and client methods, but not server methods', () => {
   assert.equal(refusal({ method: Job_Register, peer: peer('client') }), undefined);
   assert.match(refusal({ method: ServerJoin_State, peer: peer('client') }) ?? '', /not in expected server/);
   assert.match(
@@ -77,7 +77,7 @@ test('clients call for their users and for themselves, never as a server', () =>
   );
 });
 
-test('other names reach only what is open to anyone', () => {
+test('certificates with other names may call only public methods', () => {
   for (const stranger of [peer('cli'), peer(undefined)]) {
     assert.equal(refusal({ method: Status_Leader, peer: stranger }), undefined);
     assert.match(
@@ -87,7 +87,7 @@ test('other names reach only what is open to anyone', () => {
   }
 });
 
-test('a certificate made for a node speaks for that node only, whatever secret is shown', () => {
+test("a node's certificate acts only for that node, whatever secret is presented", () => {
   const mine = peer('client', { holder: 'n1' });
   assert.equal(refusal({ method: Node_UpdateStatus, args: status('n1'), peer: mine }), undefined);
   assert.equal(
@@ -98,7 +98,7 @@ test('a certificate made for a node speaks for that node only, whatever secret i
   assert.match(refusal({ method: Node_Register, args, peer: mine }) ?? '', /may not act for node new/);
 });
 
-test('a certificate that many nodes share needs the secret of the node, or a connection that has shown it', () => {
+test("a shared certificate requires the node's secret, or a connection that has already presented it", () => {
   const shared = peer('client');
   assert.equal(refusal({ method: Node_UpdateStatus, args: status('n1', 's1'), peer: shared }), undefined);
   assert.equal(
@@ -123,7 +123,7 @@ test('a certificate that many nodes share needs the secret of the node, or a con
 /** A node lets go of its own volumes; users detach those of any, by their rights. */
 const byNodesAndUsers = ['CSIVolume.Unpublish'];
 
-test('what a client calls for itself says for which node, and nothing is left to nobody', () => {
+test('every client-only method declares its node, and no internal method is open to other peers', () => {
   const { context } = memoryServer();
   for (const { method } of [...serverEndpoints(context), ...serverStreams(context)]) {
     const { access } = method;

@@ -60,7 +60,7 @@ function follow(stream: RpcStream): { readonly keys: string[]; readonly ended: P
   return { keys, ended: read() };
 }
 
-test('events of all namespaces are those that the token may see', async (t) => {
+test('a subscription to all namespaces gets only events that the token may read', async (t) => {
   const { cluster, register, events, write } = await setUp(t);
   const { keys, ended } = follow(await events({ Namespace: '*' }));
   await register('seen', 'default');
@@ -72,7 +72,7 @@ test('events of all namespaces are those that the token may see', async (t) => {
   assert.equal(await ended, 'ACL token not found');
 });
 
-test('the right to read nodes opens no namespace', async (t) => {
+test('permission to read nodes grants no access to namespaced events', async (t) => {
   const { cluster, register, events, write } = await setUp(t);
   const rules = 'namespace "default" { policy = "read" }\nnode { policy = "read" }';
   await write((tx) => tx.put('aclPolicies', make(ACLPolicy, { Name: 'web', Rules: rules })));
@@ -83,7 +83,7 @@ test('the right to read nodes opens no namespace', async (t) => {
   assert.deepEqual([...new Set(keys)], ['seen']);
 });
 
-test('events of volumes need the rights that reading volumes needs, in each namespace', async (t) => {
+test('volume events require permission to read volumes in each namespace', async (t) => {
   const { events, write, cluster } = await setUp(t);
   const allow = (Rules: string) =>
     write((tx) => tx.put('aclPolicies', make(ACLPolicy, { Name: 'web', Rules })));
@@ -137,7 +137,7 @@ test('variable events follow the path permissions of each subscriber', async (t)
   assert.equal(await own.ended, 'Permission denied');
 });
 
-test('an event stream ends when its token loses the right, and when it expires', async (t) => {
+test('an event stream closes when its token loses permission or expires', async (t) => {
   const expires = 120_000;
   const start = new TestCluster().clock.nowMs();
   const { cluster, events, write } = await setUp(t, {
@@ -155,7 +155,7 @@ test('an event stream ends when its token loses the right, and when it expires',
   assert.equal(await second.ended, 'ACL token expired');
 });
 
-test('all topics at once, and those that only managers see, need a management token', async (t) => {
+test('the wildcard topic and management-only topics require a management token', async (t) => {
   const { events } = await setUp(t);
   for (const Topics of [null, { '*': ['*'] }, { ACLToken: ['*'] }, { Node: ['*'] }, { constructor: ['*'] }])
     assert.equal(await follow(await events({ Topics })).ended, 'Permission denied', JSON.stringify(Topics));
@@ -174,7 +174,7 @@ function silent(): RpcStream {
   };
 }
 
-test('whoever loses the right to a stream of a client is told why, whoever is gone is not', async () => {
+test('a client stream fails with the reason when access is lost, and ends without an error on disconnect', async () => {
   for (const reason of [new AppError('denied', 'ACL token expired'), undefined]) {
     const abort = new AbortController();
     const between = { caller: silent(), remote: silent(), signal: abort.signal };

@@ -5,7 +5,7 @@ import { hash } from 'node:crypto';
 import { test } from 'node:test';
 import { TokenHasher } from './token-hash.ts';
 
-test('a token has its own hash, whichever was asked before', () => {
+test('each token gets its correct hash, regardless of which token was hashed before', () => {
   const hashes = new TokenHasher();
   const uuid = '6b1d8c52-6e6a-4d3f-8f0b-6a8f4d1c0001';
   const near = [

@@ -16,7 +16,7 @@ const make = (exemptManagement = false): TokenRateLimiter =>
     { clock: new VirtualClock(), metrics: nullMetrics },
   );
 
-test('a token that comes in through other agents has its budget here, too', () => {
+test("a token's rate limit also applies to calls forwarded by other agents", () => {
   const rates = make();
   rates.check(call, token);
   rates.check(call, token);
@@ -25,7 +25,7 @@ test('a token that comes in through other agents has its budget here, too', () =
   rates.check(call, { caller: { ...token.caller, kind: 'node' } });
 });
 
-test('nobody is asked who they are where it does not matter', () => {
+test('the caller is not resolved for methods that are not rate limited', () => {
   make().check(
     { ...call, method: Status_Leader },
     {
@@ -36,7 +36,7 @@ test('nobody is asked who they are where it does not matter', () => {
   );
 });
 
-test('management tokens are free only if configured', () => {
+test('management tokens are exempt from rate limits only if configured', () => {
   const management = { caller: { ...token.caller, acl: managementAcl } };
   const spend = (rates: TokenRateLimiter): void => {
     for (let i = 0; i < 3; i++) rates.check(call, management);

@@ -28,7 +28,7 @@ async function setUp(t: TestContext, shown = diagnostics) {
 
 const textOf = (payload: string | null): string => Buffer.from(payload ?? '', 'base64').toString();
 
-test('a server answers for itself: by its name, by its id, and as the leader', async (t) => {
+test('a server handles requests that address it by name, by ID or as the leader', async (t) => {
   const { server, rpc } = await setUp(t);
   const { name, region, serverId } = server.context.options;
   for (const ServerID of ['', 'leader', name, `${name}.${region}`, serverId]) {
@@ -48,7 +48,7 @@ test('a server answers for itself: by its name, by its id, and as the leader', a
   }
 });
 
-test('who is not there is named', async (t) => {
+test('an unknown server or node is named in the error', async (t) => {
   const { server, rpc } = await setUp(t);
   const Region = server.context.options.region;
   const ask = (args: { NodeID?: string; ServerID?: string }) =>
@@ -61,7 +61,7 @@ test('who is not there is named', async (t) => {
   });
 });
 
-test('without enable_debug neither profiles nor the machine are shown, the log is', async (t) => {
+test('without enable_debug, profiles and host data are denied, but the log is available', async (t) => {
   const { server, rpc } = await setUp(t, { ...diagnostics, debug: false });
   const Region = server.context.options.region;
   const denied = { message: 'Permission denied', status: 403 };
@@ -76,7 +76,7 @@ test('without enable_debug neither profiles nor the machine are shown, the log i
   assert.deepEqual(seen, ['a line at warn, json true\n']);
 });
 
-test('what is meant for a node goes over the connection of the node', async (t) => {
+test("a request for a node is forwarded over that node's connection", async (t) => {
   const { server, rpc } = await setUp(t);
   const Region = server.context.options.region;
   const node = mockNode();
@@ -99,7 +99,7 @@ test('what is meant for a node goes over the connection of the node', async (t) 
   assert.deepEqual(seen, ['from there']);
 });
 
-test('an unknown kind of profile request, and an unknown level of the log', async (t) => {
+test('an unknown profile type or log level is rejected', async (t) => {
   const { server, rpc } = await setUp(t);
   const Region = server.context.options.region;
   await assert.rejects(

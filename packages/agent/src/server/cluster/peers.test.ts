@@ -13,7 +13,7 @@ const member = (name: string, id: string, status: Member['status'] = 'alive'): M
     tags: { role: 'nomad', region: 'global', port: '4647', id },
   }) as unknown as Member;
 
-test('a server that got another name is shown once, and is not one that failed', () => {
+test('a renamed server is listed once, and not as failed', () => {
   const members = [
     member('self', 'a'),
     member('self-before', 'a', 'failed'),
@@ -29,7 +29,7 @@ test('a server that got another name is shown once, and is not one that failed',
   assert.deepEqual(shown, ['two.global alive', 'three.global failed']);
 });
 
-test('while its old name still counts as alive, the new one is shown', () => {
+test('a renamed server is listed under its new name while the old name is still alive', () => {
   const members = [member('self', 'a'), member('z-before', 'b')];
   const membership = { self: () => members[0], members: () => members } as Partial<Membership> as Membership;
   const peers = gossipPeers(membership);

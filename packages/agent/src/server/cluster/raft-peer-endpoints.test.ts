@@ -15,7 +15,7 @@ import {
 import { TestCluster } from '#testing';
 
 describe('the autopilot configuration', () => {
-  test('has a default, is set, outlives a restart, and check-and-set looks at its index', async (t) => {
+  test('has a default, can be set, survives a restart and supports check-and-set', async (t) => {
     const cluster = await TestCluster.start(t);
     const read = (): Promise<AutopilotConfig> => cluster.call(Operator_AutopilotGetConfiguration, {});
     const before = await read();
@@ -36,8 +36,8 @@ describe('the autopilot configuration', () => {
   });
 });
 
-describe('the only server', () => {
-  test('is healthy while it leads, and may not fail', async (t) => {
+describe('a single server', () => {
+  test('is healthy as the leader, with a failure tolerance of zero', async (t) => {
     const cluster = await TestCluster.start(t);
     const health = await cluster.call(Operator_ServerHealth, {});
     assert.deepEqual([health.Healthy, health.FailureTolerance, health.Servers?.length], [true, 0, 1]);
@@ -45,7 +45,7 @@ describe('the only server', () => {
     assert.deepEqual([server?.Leader, server?.Voter, server?.SerfStatus], [true, true, 'alive']);
   });
 
-  test('can not be removed, and leads already', async (t) => {
+  test('cannot be removed, and a leadership transfer to it is a no-op', async (t) => {
     const cluster = await TestCluster.start(t);
     const [peer] = (await cluster.call(Operator_RaftGetConfiguration, {})).Servers ?? [];
     const ID = peer?.ID ?? '';
@@ -57,7 +57,7 @@ describe('the only server', () => {
     assert.deepEqual([moved.Noop, moved.To.ID, moved.From.ID, moved.Err], [true, ID, ID, null]);
   });
 
-  test('knows no other one', async (t) => {
+  test('rejects operations on unknown peers', async (t) => {
     const cluster = await TestCluster.start(t);
     await assert.rejects(cluster.call(Operator_RaftRemovePeerByID, { ID: 'x' }), {
       status: 500,

@@ -164,7 +164,7 @@ test('a blocking query follows the service, and ends when its allocation stops',
   assert.deepEqual(await ports('db', blue.as()), [2]);
 });
 
-test("a task reads its job's keys, and not those of another job or namespace", async (t) => {
+test("a task can read its job's keys, but not those of another job or namespace", async (t) => {
   const { put, keys, call, red } = await setUp(t);
   const own = 'serai/jobs/red/app/a';
   const others = ['serai/jobs/blue/app/a', 'serai/jobs/red/app-admin/a', 'shared/a'];
@@ -352,7 +352,7 @@ test('a shared name stays with the namespace that had it first, until ten minute
   assert.deepEqual(await ports('db', {}), [2]);
 });
 
-test('a job does not answer for a service that is registered outside jobs, even while that restarts', async (t) => {
+test("a job's service does not take over the name of an external service, even while that service restarts", async (t) => {
   const { cluster, call, registerOutside, ports } = await setUp(t);
   await registerOutside('cache', 5);
   assert.deepEqual(await ports('cache', {}), [5]);
@@ -364,7 +364,7 @@ test('a job does not answer for a service that is registered outside jobs, even 
   assert.deepEqual(await ports('cache', {}), [3]);
 });
 
-test("every datacenter of the region's nodes stands for the region", async (t) => {
+test('the datacenter of any node in the region resolves to the region', async (t) => {
   const { cluster, ports, red, node } = await setUp(t);
   await cluster.server.context.writes.write('move', (tx) => tx.put('nodes', { ...node, Datacenter: 'dc2' }));
   await cluster.settle();

@@ -62,7 +62,7 @@ async function stage(t: TestContext) {
 const statuses = (instance: CatalogInstance | undefined): string[] =>
   (instance?.Checks ?? []).map(({ CheckID, Status }) => `${CheckID} ${Status}`);
 
-test('a service of a job is in the catalog with its checks, and goes with its node', async (t) => {
+test("a job's service is in the catalog with its checks, and is removed with its node", async (t) => {
   const { server, rpc, instances } = await stage(t);
   const node = mockNode({ Name: 'one' });
   await rpc.call(Node_Register, make(Node_Register.request, { ...region, Node: node }));
@@ -138,7 +138,7 @@ test("a job service's meta, weights and tagged addresses reach the catalog and N
   await assert.rejects(upsert('x'.repeat(300_000)), /meta and tagged_addresses must have at most/);
 });
 
-test('a server that runs a client has one address, whoever tells of it last', async (t) => {
+test('a server that also runs a client keeps one address, regardless of registration order', async (t) => {
   const { server, rpc } = await stage(t);
   const attributes = { ...mockNode().Attributes, 'unique.network.ip-address': '192.0.2.7' };
   const node = mockNode({ Name: server.context.options.name, Attributes: attributes });
@@ -151,7 +151,7 @@ test('a server that runs a client has one address, whoever tells of it last', as
   assert.equal(address(), '192.0.2.7');
 });
 
-test('who waits for a service is woken by its own changes alone', async (t) => {
+test('a blocking query on a service wakes only when that service changes', async (t) => {
   const { instances, register } = await stage(t);
   await register('web');
   const { Index } = await instances('web');
@@ -167,7 +167,7 @@ test('who waits for a service is woken by its own changes alone', async (t) => {
   assert.ok((await instances('web')).Index > Index);
 });
 
-test('a wait for a service that is not there yet ends with its first instance', async (t) => {
+test('a blocking query on a missing service returns when its first instance registers', async (t) => {
   const { rpc, instances, register } = await stage(t);
   const { Index, Instances } = await instances('late');
   assert.deepEqual([Instances, Index >= 1], [[], true]);
@@ -181,7 +181,7 @@ test('a wait for a service that is not there yet ends with its first instance', 
   assert.equal(Services?.['late'], undefined);
 });
 
-test('a lock is lost with its session, and nobody gets it before the delay is over', async (t) => {
+test('a lock is released with its session, and cannot be acquired until the lock delay has passed', async (t) => {
   const { rpc, register } = await stage(t);
   await register('web');
   const session = async (LockDelay: number) => {
@@ -204,7 +204,7 @@ test('a lock is lost with its session, and nobody gets it before the delay is ov
   await assert.rejects(lock(other, 'another'), /invalid session/);
 });
 
-test('a lock delay above a minute lasts a minute', async (t) => {
+test('a lock delay is capped at one minute', async (t) => {
   const { server, rpc, register } = await stage(t);
   await register('web');
   const apply = (Op: string, fields: Partial<CatalogSession>) =>
@@ -221,7 +221,7 @@ test('a lock delay above a minute lasts a minute', async (t) => {
   assert.ok(leftMs > 30_000 && leftMs <= 60_000, `${leftMs} ms`);
 });
 
-test('a session ends with its node, one without checks only by its time', async (t) => {
+test('a session is invalidated when its node goes down, unless it has no checks', async (t) => {
   const { rpc } = await stage(t);
   const node = mockNode({ Name: 'one' });
   await rpc.call(Node_Register, make(Node_Register.request, { ...region, Node: node }));
@@ -264,7 +264,7 @@ test('transactions and recursive reads are bounded by the size of their results'
   assert.equal((await read('c/19')).Pairs?.length, 11);
 });
 
-test('the index of a tree does not go back when keys are deleted', async (t) => {
+test('the index of a key prefix does not decrease when keys are deleted', async (t) => {
   const { rpc } = await stage(t);
   const apply = (Op: string, Key: string) =>
     rpc.call(KVS_Apply, make(KVS_Apply.request, { ...region, Op, Pair: make(KvPair, { Key }) }));

@@ -10,7 +10,7 @@ import { SessionTimers } from './session-timers.ts';
 const session = make(CatalogSession, { ID: 's', TTL: '10s' });
 const state = { list: () => [session] } as unknown as StateReader;
 
-test('a session that nobody renews ends after its time, and before twice as long is over', async () => {
+test('a session that is not renewed expires between one and two TTLs', async () => {
   const clock = new VirtualClock();
   const ended: string[] = [];
   const timers = new SessionTimers({ clock, onExpired: (id) => ended.push(id) });
@@ -24,7 +24,7 @@ test('a session that nobody renews ends after its time, and before twice as long
   assert.deepEqual(ended, ['s']);
 });
 
-test('a new leader gives every session its whole time again, the old one ends none any more', async () => {
+test("a new leader restarts every session's TTL, and the old leader stops expiring sessions", async () => {
   const clock = new VirtualClock();
   const ended: string[] = [];
   const leader = (name: string) => new SessionTimers({ clock, onExpired: () => ended.push(name) });

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { contentHash } from './content-hash.ts';
 
-test('the hash is that of what a user said, whatever the order of keys', () => {
+test('the hash covers only user-supplied fields, and ignores key order', () => {
   const hash = contentHash({ Name: 'a', Meta: { x: '1', y: '2' } });
   assert.equal(Buffer.from(hash, 'base64').length, 32);
   assert.equal(

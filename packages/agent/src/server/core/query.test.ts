@@ -73,7 +73,7 @@ const web = (count: number): Parameters<TestCluster['run']>[0] =>
   });
 
 describe('a blocking query', () => {
-  test('waits at most what it was told, with a little jitter, and answers the same index', async (t) => {
+  test('times out after the requested wait plus jitter, and returns the same index', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.run(mockJob());
     const { Index } = await cluster.call(Job_List, {});
@@ -84,7 +84,7 @@ describe('a blocking query', () => {
     assert.equal(asked.reply?.Index, Index);
   });
 
-  test('without a time, or with too long a one, waits five minutes', async (t) => {
+  test('waits five minutes if the wait time is missing or too long', async (t) => {
     const cluster = await TestCluster.start(t);
     for (const MaxQueryTime of [0, 24 * 3_600 * second * ns, -1]) {
       const asked = ask(cluster, Job_List, { MinQueryIndex: 1_000, MaxQueryTime });
@@ -95,14 +95,14 @@ describe('a blocking query', () => {
     }
   });
 
-  test('without an index answers at once, also when there is nothing, with an index one can wait on', async (t) => {
+  test('returns immediately without an index, with an index to block on even if the result is empty', async (t) => {
     const cluster = await TestCluster.start(t);
     const reply = await cluster.call(Job_GetJob, { JobID: 'none' });
     assert.deepEqual([reply.Job, reply.KnownLeader, reply.LastContact], [null, true, 0]);
     assert.ok(reply.Index >= 1);
   });
 
-  test('ends when its caller gives up', async (t) => {
+  test('ends when its caller cancels', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.settle();
     const { watchers: ofLeaderDuties } = cluster.server.context.store;
@@ -116,7 +116,7 @@ describe('a blocking query', () => {
     assert.equal(cluster.server.context.store.watchers, ofLeaderDuties);
   });
 
-  test('is told when the server stops', async (t) => {
+  test('is notified when the server stops', async (t) => {
     const cluster = await TestCluster.start(t);
     const asked = ask(cluster, Job_List, { MinQueryIndex: 1_000 });
     await cluster.settle();
@@ -139,7 +139,7 @@ const reads: readonly [RpcMethod, (cluster: TestCluster) => Record<string, unkno
 ];
 
 for (const [method, args] of reads) {
-  test(`${method.name}: wakes at a change, blocks again at once after it, and sleeps while others change`, async (t) => {
+  test(`${method.name}: blocks at the returned index, wakes on each change, and keeps blocking otherwise`, async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.addNode();
     await cluster.run(web(1));
@@ -164,7 +164,7 @@ for (const [method, args] of reads) {
 }
 const minuteMs = 60 * second;
 
-test('a query for what is not there wakes when it comes, and for what goes when it goes', async (t) => {
+test('wakes when a missing object is created, and when an existing one is deleted', async (t) => {
   const cluster = await TestCluster.start(t);
   const [node] = await cluster.addNodes(1);
   await cluster.run({ ...web(1), ID: 'other' });
@@ -190,7 +190,7 @@ test('a query for what is not there wakes when it comes, and for what goes when 
   assert.equal((nodeGone.reply as { Node?: { Status?: string } } | undefined)?.Node?.Status, 'down');
 });
 
-test('versions: an older version that becomes stable is news', async (t) => {
+test('on job versions wakes when an older version becomes stable', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   await cluster.run(web(1));
@@ -204,7 +204,7 @@ test('versions: an older version that becomes stable is news', async (t) => {
   assert.ok(asked.reply);
 });
 
-test('deployments, single objects and lists of nodes wake as well', async (t) => {
+test('also wakes for deployments, single objects and node lists', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   const rolling = (count: number): Parameters<TestCluster['run']>[0] =>
@@ -236,7 +236,7 @@ test('deployments, single objects and lists of nodes wake as well', async (t) =>
   assert.ok(asked.at(-2)?.reply, 'a new node');
 });
 
-test('a restore answers everybody', async (t) => {
+test('returns after a snapshot restore', async (t) => {
   const cluster = await TestCluster.start(t);
   const asked = ask(cluster, Job_List, { MinQueryIndex: 1_000_000 });
   await cluster.settle();
@@ -247,7 +247,7 @@ test('a restore answers everybody', async (t) => {
 });
 
 describe('names and prefixes', () => {
-  test('no namespace is the default one', () => {
+  test('an empty namespace means the default namespace', () => {
     assert.equal(namespaceOf({ Namespace: '' }), 'default');
     assert.equal(namespaceOf({ Namespace: 'prod' }), 'prod');
   });
@@ -264,8 +264,8 @@ describe('names and prefixes', () => {
   });
 });
 
-describe('the cache of replies', () => {
-  test('gives the same object while the tables are the same', () => {
+describe('the reply cache', () => {
+  test('returns the same object while the tables are unchanged', () => {
     const state = new TestState();
     const cache = new ReplyCache(['jobs']);
     let built = 0;
@@ -282,7 +282,7 @@ describe('the cache of replies', () => {
     assert.equal(built, 3);
   });
 
-  test('keeps neither a reply nor the rows of a table that is gone', async () => {
+  test('does not retain replies or rows of a superseded table', async () => {
     const state = new TestState();
     const cache = new ReplyCache(['nodes', 'jobs']);
     const gone = [
@@ -298,7 +298,7 @@ describe('the cache of replies', () => {
     assert.ok(cache.get(state.snapshot, 'a', () => ({})));
   });
 
-  test('keeps of a large table only pages', () => {
+  test('caches only pages of a large table', () => {
     const snapshot = { tables: { allocs: {} }, count: () => 1_000_000 } as unknown as StateSnapshot;
     const cache = new ReplyCache(['allocs']);
     const get = (perPage: number): object =>
@@ -308,7 +308,7 @@ describe('the cache of replies', () => {
     assert.equal(get(100), get(100));
   });
 
-  test('is bounded: the oldest goes', () => {
+  test('is bounded, and evicts the oldest entry', () => {
     const state = new TestState();
     const cache = new ReplyCache(['jobs']);
     const get = (key: number): object => cache.get(state.snapshot, `${key}`, () => ({ key }));

@@ -11,7 +11,7 @@ const sources = (): { clock: VirtualClock; random: ReturnType<typeof seededRando
   random: seededRandom('stamp'),
 });
 
-test('an operation that runs again draws the same ids and times', async () => {
+test('a retried operation generates the same IDs and timestamps', async () => {
   const from = sources();
   const draw = stampFor(from);
   const first = draw();
@@ -22,7 +22,7 @@ test('an operation that runs again draws the same ids and times', async () => {
   assert.deepEqual([again.nowMs, again.nowNs, again.nowIso], [5_000, 5e9, '1970-01-01T00:00:05.000Z']);
 });
 
-test('ids are uuids and differ, within a stamp and between stamps', () => {
+test('IDs are UUIDs, and are unique within and across stamps', () => {
   const from = sources();
   const seen = new Set<string>();
   for (let i = 0; i < 50; i++) {

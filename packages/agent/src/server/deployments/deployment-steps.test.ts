@@ -123,7 +123,7 @@ const fail = (of: World): number | undefined =>
   );
 
 describe('the next step of a deployment', () => {
-  test('has the scheduler look at the job, with the priority of the deployment', () => {
+  test("creates an evaluation with the deployment's priority", () => {
     const of = world({ allocs: [health(true)] });
     advance(of);
     assert.deepEqual(
@@ -132,7 +132,7 @@ describe('the next step of a deployment', () => {
     );
   });
 
-  test('lets unhealthy allocations be replaced, each once', () => {
+  test('marks each unhealthy allocation for rescheduling once', () => {
     const of = world({ allocs: [health(false), health(null), health(true)] });
     advance(of);
     const flags = (): unknown[] =>
@@ -144,7 +144,7 @@ describe('the next step of a deployment', () => {
     assert.equal(of.deployment().Status, 'running');
   });
 
-  test('fails it at once when its group has no progress deadline', () => {
+  test('fails the deployment on an unhealthy allocation if the group has no progress deadline', () => {
     const of = world({
       groups: { web: group({ ProgressDeadline: 0, RequireProgressBy: zeroTime }) },
       allocs: [health(false)],
@@ -156,7 +156,7 @@ describe('the next step of a deployment', () => {
     );
   });
 
-  test('promotes when every group with canaries does so by itself and all canaries are healthy', () => {
+  test('promotes when every canary group has auto_promote and all canaries are healthy', () => {
     const canaries = { DesiredCanaries: 1, AutoPromote: true };
     const of = world({
       groups: { web: group(canaries) },
@@ -186,7 +186,7 @@ describe('the next step of a deployment', () => {
     assert.equal(paused.deployment().TaskGroups?.['web']?.Promoted, false);
   });
 
-  test('is none for a deployment that ended or is gone, a newer version, a stopped job', () => {
+  test('does nothing for a terminal or missing deployment, a newer job version or a stopped job', () => {
     for (const status of ['failed', 'successful', 'cancelled']) {
       const of = world({ status, allocs: [health(true)] });
       assert.equal(of.state.dryRun((tx) => advanceDeployment(tx, 'd', options())).size, 0, status);
@@ -205,7 +205,7 @@ describe('the next step of a deployment', () => {
 describe('a deployment that fails', () => {
   const reverting = { web: group({ AutoRevert: true }) };
 
-  test('without auto_revert leaves the job as it is and has it evaluated', () => {
+  test('without auto_revert leaves the job unchanged and creates an evaluation', () => {
     const of = world({ stable: [0] });
     assert.equal(fail(of), undefined);
     assert.deepEqual(
@@ -216,7 +216,7 @@ describe('a deployment that fails', () => {
     assert.equal(of.evals().length, 1);
   });
 
-  test('does not go back to a version that its namespace no longer allows', () => {
+  test('does not roll back to a version that its namespace no longer allows', () => {
     const of = world({ stable: [0], groups: reverting });
     const Capabilities = make(NamespaceCapabilities, { EnabledTaskDrivers: ['qemu'] });
     of.state.write((tx) => tx.put('namespaces', make(Namespace, { Name: 'default', Capabilities })));
@@ -250,7 +250,7 @@ describe('a deployment that fails', () => {
     });
   }
 
-  test('goes back to the newest stable version, which becomes a new one with its source', () => {
+  test('rolls back to the newest stable version by registering it as a new version', () => {
     const of = world({
       versions: [web('a'), web('b'), web('c'), web('bad')],
       stable: [0, 1],
@@ -273,7 +273,7 @@ describe('a deployment that fails', () => {
     );
   });
 
-  test('does not go back to what runs already', () => {
+  test('does not roll back to a version with the same specification as the current one', () => {
     const of = world({ versions: [web('a'), web('b'), web('a')], stable: [0], groups: reverting });
     assert.equal(fail(of), undefined);
     assert.equal(
@@ -283,7 +283,7 @@ describe('a deployment that fails', () => {
     assert.equal(of.state.snapshot.job('default', 'web')?.Version, 2);
   });
 
-  test('says when there is no stable version', () => {
+  test('reports that there is no stable version to roll back to', () => {
     const of = world({ groups: reverting });
     fail(of);
     assert.equal(
@@ -292,7 +292,7 @@ describe('a deployment that fails', () => {
     );
   });
 
-  test('of an older version does not touch the newer one', () => {
+  test('for an older job version leaves the newer version unchanged', () => {
     const of = world({ stable: [0], groups: reverting });
     of.state.write((tx) => upsertJob(tx, { job: web('c') }));
     assert.equal(fail(of), undefined);
@@ -300,7 +300,7 @@ describe('a deployment that fails', () => {
     assert.equal(of.deployment().Status, 'failed');
   });
 
-  test('keeps as many versions as the server is told', () => {
+  test('keeps the configured number of job versions', () => {
     const of = world({ versions: [web('a'), web('b'), web('c'), web('d')], stable: [0], groups: reverting });
     of.state.write((tx) =>
       failDeployment(
@@ -320,7 +320,7 @@ describe('the progress deadline', () => {
   const due = (groups: Record<string, DeploymentState>, Status = 'running'): number =>
     progressDeadlineMs(make(Deployment, { Status, TaskGroups: groups }));
 
-  test('is the earliest of the groups that are not finished', () => {
+  test('is the earliest deadline among the unfinished groups', () => {
     const groups = {
       done: group({ HealthyAllocs: 2, RequireProgressBy: at(1) }),
       late: group({ RequireProgressBy: at(9) }),
@@ -329,13 +329,13 @@ describe('the progress deadline', () => {
     assert.equal(due(groups), Date.parse(at(5)));
   });
 
-  test('is none while nothing was placed, while it is paused, and once it ended', () => {
+  test('is unset before the first placement, while paused, and after the deployment ends', () => {
     assert.equal(due({ web: group({ RequireProgressBy: zeroTime }) }), 0);
     for (const status of ['paused', 'failed', 'successful']) assert.equal(due({ web: group() }, status), 0);
     assert.equal(due({}), 0);
   });
 
-  test('is none for healthy canaries that wait for a promotion, and begins again after it', () => {
+  test('is unset while healthy canaries await promotion, and applies again afterward', () => {
     const canaries = { DesiredCanaries: 2, HealthyAllocs: 2, DesiredTotal: 4 };
     assert.equal(due({ web: group(canaries) }), 0);
     assert.notEqual(due({ web: group({ ...canaries, HealthyAllocs: 1 }) }), 0);
@@ -343,7 +343,7 @@ describe('the progress deadline', () => {
     assert.equal(due({ web: group({ ...canaries, Promoted: true, HealthyAllocs: 4 }) }), 0);
   });
 
-  test('counts from the moment a paused deployment goes on', () => {
+  test('restarts when a paused deployment resumes', () => {
     const deployment = make(Deployment, {
       TaskGroups: { web: group({ RequireProgressBy: at(-30) }), new: group({ RequireProgressBy: zeroTime }) },
     });

@@ -69,7 +69,7 @@ async function flush(): Promise<void> {
   for (let i = 0; i < 10; i++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-test('news of many allocations in one commit is one step; what is no news is none', async (t) => {
+test('health changes in one commit trigger one step, and irrelevant changes trigger none', async (t) => {
   const { cluster, watcher, evals } = await watching(t);
   watcher.restore(cluster.state);
   await flush();
@@ -83,7 +83,7 @@ test('news of many allocations in one commit is one step; what is no news is non
   assert.equal(evals(), 2);
 });
 
-test('news that comes while a step is written makes one more step', async (t) => {
+test('changes that arrive while a step is being written trigger one more step', async (t) => {
   const { cluster, engine, watcher, evals } = await watching(t);
   watcher.restore(cluster.state);
   await flush();
@@ -97,7 +97,7 @@ test('news that comes while a step is written makes one more step', async (t) =>
   assert.equal(evals(), 3);
 });
 
-test('a step that could not be written is tried again', async (t) => {
+test('a step whose write fails is retried', async (t) => {
   const { cluster, engine, watcher, evals } = await watching(t);
   watcher.restore(cluster.state);
   await flush();
@@ -112,7 +112,7 @@ test('a step that could not be written is tried again', async (t) => {
   assert.equal(evals(), 2);
 });
 
-test('deployments are followed from their first row to their end', async (t) => {
+test('a deployment is watched from its creation until it ends', async (t) => {
   const { cluster, watcher } = await watching(t);
   watcher.restore(cluster.state);
   assert.equal(watcher.active, 1);
@@ -135,7 +135,7 @@ test('deployments are followed from their first row to their end', async (t) => 
   assert.equal(watcher.active, 0);
 });
 
-test('the deadline fails it; a write that fails then is tried again', async (t) => {
+test('a missed deadline fails the deployment, and the write is retried if it fails', async (t) => {
   const { cluster, engine } = await watching(t);
   const { context } = cluster.server;
   await context.writes.write('test', (tx) =>

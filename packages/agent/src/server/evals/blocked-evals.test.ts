@@ -22,7 +22,7 @@ const evaluation = (fields: Partial<Evaluation>): Evaluation =>
     ...fields,
   });
 
-test('capacity on an eligible or unknown class unblocks, on an ineligible one it does not', () => {
+test('new capacity in an eligible or unknown node class unblocks an evaluation, but not in an ineligible one', () => {
   const { blocked, unblocked } = tracker();
   blocked.block(evaluation({ ID: 'a', JobID: 'a', ClassEligibility: { big: true, small: false } }));
   blocked.unblock('small', 11);
@@ -32,7 +32,7 @@ test('capacity on an eligible or unknown class unblocks, on an ineligible one it
   assert.deepEqual(blocked.stats(), { blocked: 0, escaped: 0 });
 });
 
-test('an escaped evaluation is woken by any class', () => {
+test('an escaped evaluation is unblocked by any node class', () => {
   const { blocked, unblocked } = tracker();
   blocked.block(evaluation({ EscapedComputedClass: true, ClassEligibility: { small: false } }));
   assert.deepEqual(blocked.stats(), { blocked: 1, escaped: 1 });
@@ -40,7 +40,7 @@ test('an escaped evaluation is woken by any class', () => {
   assert.deepEqual(unblocked, ['e1']);
 });
 
-test('capacity that came between snapshot and block is not missed', () => {
+test('capacity added between the snapshot and blocking is not missed', () => {
   const { blocked, unblocked } = tracker();
   blocked.unblock('big', 11);
   blocked.block(evaluation({ ClassEligibility: { big: true } }));
@@ -71,7 +71,7 @@ test('system evaluations wait for their node', () => {
   assert.deepEqual(unblocked, ['s2']);
 });
 
-test('a stopped job is forgotten', () => {
+test("a stopped job's blocked evaluation is removed", () => {
   const { blocked, unblocked } = tracker();
   blocked.block(evaluation({}));
   blocked.block(evaluation({ ID: 'other', Namespace: 'other' }));
@@ -80,7 +80,7 @@ test('a stopped job is forgotten', () => {
   assert.deepEqual(unblocked, ['other']);
 });
 
-test('turned off it keeps nothing', () => {
+test('a disabled tracker keeps no evaluations', () => {
   const { blocked, unblocked } = tracker();
   blocked.block(evaluation({}));
   blocked.setEnabled(false);
@@ -105,7 +105,7 @@ test('a system job has one blocked evaluation per node', () => {
   assert.equal(blocked.stats().blocked, 2);
 });
 
-test('capacity that came while a system evaluation was worked on is not missed', () => {
+test('capacity added while a system evaluation is being processed is not missed', () => {
   const { blocked, unblocked } = tracker();
   blocked.unblock('any', 11);
   blocked.block(evaluation({ ID: 's1', NodeID: 'n1' }));
@@ -114,7 +114,7 @@ test('capacity that came while a system evaluation was worked on is not missed',
   assert.deepEqual(unblocked, ['s1']);
 });
 
-test('those whose plans were refused are tried again now and then, the others are not', () => {
+test('only evaluations that were blocked by plan conflicts are retried periodically', () => {
   const { blocked, unblocked } = tracker();
   blocked.block(evaluation({ ID: 'refused', JobID: 'a', TriggeredBy: 'max-plan-attempts' }));
   blocked.block(evaluation({ ID: 'waits', JobID: 'b', TriggeredBy: 'queued-allocs' }));
@@ -122,7 +122,7 @@ test('those whose plans were refused are tried again now and then, the others ar
   assert.deepEqual(unblocked, ['refused']);
 });
 
-test('all get one try, and wait again with the index they saw', () => {
+test('unblockAll retries each evaluation once, based on its snapshot index', () => {
   const { blocked, unblocked } = tracker();
   blocked.block(evaluation({ ID: 'e', ClassEligibility: { big: false } }));
   blocked.unblockAll(30);
@@ -133,7 +133,7 @@ test('all get one try, and wait again with the index they saw', () => {
   assert.deepEqual(unblocked, ['e', 'older'], 'the same change does not wake it again and again');
 });
 
-test('forgets the indexes of another history when it is turned off', () => {
+test('disabling the tracker clears its recorded unblock indexes', () => {
   const { blocked, unblocked } = tracker();
   blocked.unblock('big', 5_000);
   blocked.unblockAll(6_000);
@@ -145,7 +145,7 @@ test('forgets the indexes of another history when it is turned off', () => {
   assert.deepEqual(unblocked, []);
 });
 
-test('remembers a bounded number of classes; what it forgot counts as changed', () => {
+test('the number of tracked node classes is bounded, and an evicted class counts as changed', () => {
   const { blocked, unblocked } = tracker();
   for (let i = 0; i <= maxRememberedClasses; i++) blocked.unblock(`class ${i}`, 100 + i);
   const none = Object.fromEntries(
@@ -157,7 +157,7 @@ test('remembers a bounded number of classes; what it forgot counts as changed', 
   assert.deepEqual(unblocked, ['before']);
 });
 
-test('one that is over is forgotten', () => {
+test('a removed evaluation is no longer tracked or unblocked', () => {
   const { blocked, unblocked } = tracker();
   blocked.block(evaluation({ ID: 'a', NodeID: 'n1' }));
   assert.ok(blocked.has('a'));

@@ -34,7 +34,7 @@ function broker(): { broker: EvalBroker; clock: VirtualClock } {
   return { broker: made, clock };
 }
 
-test('hands out the highest priority first, then the oldest', async () => {
+test('dequeues by highest priority, then by age', async () => {
   const { broker: b } = broker();
   const low = evaluation({ Priority: 20 });
   const first = evaluation({});
@@ -46,7 +46,7 @@ test('hands out the highest priority first, then the oldest', async () => {
   assert.deepEqual(order, [high.ID, first.ID, second.ID, low.ID]);
 });
 
-test('picks only from the queues that were asked for', async () => {
+test('dequeues only from the requested queues', async () => {
   const { broker: b } = broker();
   const batch = evaluation({ Type: 'batch' });
   b.enqueue(batch);
@@ -54,7 +54,7 @@ test('picks only from the queues that were asked for', async () => {
   assert.equal((await b.dequeue(['batch', 'system']))?.evaluation.ID, batch.ID);
 });
 
-test('keeps one evaluation of a job in work, then hands out the newest and cancels the rest', async () => {
+test('keeps one evaluation per job in flight, then delivers the newest and cancels the rest', async () => {
   const { broker: b } = broker();
   const [one, two, three] = [1, 2, 3].map(() => evaluation({ JobID: 'web' }));
   assert.ok(one && two && three);
@@ -86,7 +86,7 @@ test('a waiting dequeue gets the next evaluation', async () => {
   assert.equal((await waiting)?.evaluation.ID, e.ID);
 });
 
-test('a waiting dequeue ends when the broker is turned off or the caller gives up', async () => {
+test('a waiting dequeue ends when the broker is disabled or the caller cancels', async () => {
   const { broker: b } = broker();
   const abort = new AbortController();
   const given = b.dequeue(['service'], abort.signal);
@@ -97,7 +97,7 @@ test('a waiting dequeue ends when the broker is turned off or the caller gives u
   assert.equal(await off, undefined);
 });
 
-test('a nacked evaluation comes back after a pause, and after three deliveries goes to the failed queue', async () => {
+test('a nacked evaluation is redelivered after a delay, and moves to the failed queue after three deliveries', async () => {
   const { broker: b, clock } = broker();
   const e = evaluation({});
   b.enqueue(e);
@@ -117,7 +117,7 @@ test('a nacked evaluation comes back after a pause, and after three deliveries g
   assert.equal(failed?.queue, failedQueue);
 });
 
-test('a worker that stays silent loses its evaluation, and its late ack is refused', async () => {
+test('an unresponsive worker loses its evaluation, and its late ack is rejected', async () => {
   const { broker: b, clock } = broker();
   const e = evaluation({});
   b.enqueue(e);
@@ -129,7 +129,7 @@ test('a worker that stays silent loses its evaluation, and its late ack is refus
   assert.ok(await b.dequeue(['service']));
 });
 
-test('an evaluation with WaitUntil is handed out when its time has come', async () => {
+test('an evaluation with WaitUntil becomes ready at that time', async () => {
   const { broker: b, clock } = broker();
   b.enqueue(evaluation({ WaitUntil: new Date(clock.nowMs() + 5_000).toISOString() }));
   assert.equal(b.stats().waiting, 1);
@@ -137,7 +137,7 @@ test('an evaluation with WaitUntil is handed out when its time has come', async 
   assert.equal(b.stats().ready, 1);
 });
 
-test('a newer copy of an evaluation in work runs again after the ack', async () => {
+test('a newer copy of an in-flight evaluation runs again after the ack', async () => {
   const { broker: b } = broker();
   const e = evaluation({});
   b.enqueue(e);
@@ -147,7 +147,7 @@ test('a newer copy of an evaluation in work runs again after the ack', async () 
   assert.equal((await b.dequeue(['service']))?.evaluation.ID, e.ID);
 });
 
-test('a paused broker hands out nothing until it goes on', async () => {
+test('a paused broker delivers nothing until it resumes', async () => {
   const { broker: b } = broker();
   b.setPaused(true);
   b.enqueue(evaluation({}));
@@ -157,7 +157,7 @@ test('a paused broker hands out nothing until it goes on', async () => {
   assert.ok(await waiting);
 });
 
-test('turned off it takes nothing and forgets everything', async () => {
+test('a disabled broker accepts no evaluations and drops those that it has', async () => {
   const { broker: b, clock } = broker();
   b.enqueue(evaluation({}));
   b.enqueue(evaluation({ Wait: 5e9 }));
@@ -168,7 +168,7 @@ test('turned off it takes nothing and forgets everything', async () => {
   assert.equal(clock.pendingTimers, 0);
 });
 
-test('evaluations that wait for one node each do not replace each other, a newer one of the job replaces all', async () => {
+test('evaluations for different nodes do not supersede each other, but a newer job-wide one supersedes all', async () => {
   const { broker: b } = broker();
   const forNode = (NodeID: string): Evaluation =>
     evaluation({ JobID: 'agent', Type: 'system', Status: 'blocked', NodeID });
@@ -197,13 +197,13 @@ test('evaluations that wait for one node each do not replace each other, a newer
   assert.deepEqual(b.stats(), { ready: 0, unacked: 0, pending: 0, waiting: 0, failed: 0 });
 });
 
-test('WaitUntil counts, not the duration beside it: a restart does not begin the wait anew', () => {
+test('WaitUntil takes precedence over Wait, so a restart does not reset the delay', () => {
   const { broker: b, clock } = broker();
   b.enqueue(evaluation({ Wait: 60e9, WaitUntil: new Date(clock.nowMs() - 1).toISOString() }));
   assert.equal(b.stats().ready, 1);
 });
 
-test('an evaluation behind a nacked one of its job is not lost', async () => {
+test('an evaluation queued behind a nacked one of the same job is not lost', async () => {
   const { broker: b, clock } = broker();
   const [one, two] = [evaluation({ JobID: 'web' }), evaluation({ JobID: 'web' })];
   b.enqueue(one);
@@ -217,7 +217,7 @@ test('an evaluation behind a nacked one of its job is not lost', async () => {
   assert.equal((await b.dequeue(['service']))?.evaluation.ID, two.ID);
 });
 
-test('a second copy of an evaluation that waits or is ready is ignored', async () => {
+test('a duplicate of a waiting or ready evaluation is ignored', async () => {
   const { broker: b } = broker();
   const e = evaluation({});
   b.enqueue(e);
@@ -225,7 +225,7 @@ test('a second copy of an evaluation that waits or is ready is ignored', async (
   assert.equal(b.stats().ready, 1);
 });
 
-test('of many that come together the most important is handed out first', async () => {
+test('the highest-priority evaluation of a batch is delivered first', async () => {
   const { broker: b } = broker();
   const low = evaluation({ Priority: 10 });
   const high = evaluation({ Priority: 90 });
@@ -238,7 +238,7 @@ test('of many that come together the most important is handed out first', async 
   assert.equal((await b.dequeue(['service']))?.evaluation.ID, low.ID);
 });
 
-test('a failure among those that come together does not hold up the broker', async () => {
+test('an exception during a batch does not stall the broker', async () => {
   const { broker: b } = broker();
   const waiting = b.dequeue(['service']);
   const e = evaluation({});

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { aclCluster } from '#testing';
 import { eventJson, eventsOf } from './events-of.ts';
 
-test('changes of access control are told, without secrets', async (t) => {
+test('ACL changes are published without secrets', async (t) => {
   const { cluster, value, root } = await aclCluster(t);
   const told: string[] = [];
   const seen: string[] = [];

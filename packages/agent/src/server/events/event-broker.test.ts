@@ -39,7 +39,7 @@ function drain(subscription: Subscription): string[] {
   return seen;
 }
 
-test('what is published reaches those who were there and those who ask for it later', () => {
+test('published events reach both existing and later subscribers', () => {
   const events = broker();
   const early = events.subscribe(everything, 0);
   assert.equal(early.take(), undefined);
@@ -52,7 +52,7 @@ test('what is published reaches those who were there and those who ask for it la
   assert.deepEqual(drain(early), []);
 });
 
-test('a commit of which nothing is wanted is passed over', () => {
+test('a commit without matching events is skipped', () => {
   const events = broker();
   const only = events.subscribe(eventFilter({ Node: ['c'] }, scope), 0);
   for (const [index, id] of ['a', 'b', 'c', 'd'].entries())
@@ -60,7 +60,7 @@ test('a commit of which nothing is wanted is passed over', () => {
   assert.deepEqual(drain(only), ['3: c']);
 });
 
-test('a reader is woken once per wait, at once when something is there', () => {
+test('a subscriber is woken once per wait, and immediately if events are pending', () => {
   const events = broker();
   const subscription = events.subscribe(everything, 0);
   let woken = 0;
@@ -77,7 +77,7 @@ test('a reader is woken once per wait, at once when something is there', () => {
   assert.equal(woken, 2);
 });
 
-test('a reader that falls too far behind is cut off, the others stay', () => {
+test('a subscriber that falls too far behind is dropped without affecting the others', () => {
   for (const [commits, ids] of [
     [maxBehindBatches + 1, ['a']],
     [2, Array.from({ length: maxBehindEvents / 2 + 1 }, (_, i) => `n${i}`)],
@@ -98,7 +98,7 @@ test('a reader that falls too far behind is cut off, the others stay', () => {
   }
 });
 
-test('a restore ends all subscriptions and forgets the events', () => {
+test('a restore ends all subscriptions and clears the buffered events', () => {
   const events = broker();
   events.publish(9, registration('old'), state);
   const subscription = events.subscribe(everything, 0);
@@ -110,7 +110,7 @@ test('a restore ends all subscriptions and forgets the events', () => {
   assert.deepEqual(drain(events.subscribe(everything, 9)), ['4: new']);
 });
 
-test('a closed broker takes nobody', () => {
+test('a closed broker ends its subscriptions and rejects new ones', () => {
   const events = broker();
   const subscription = events.subscribe(everything, 0);
   events.close();
@@ -118,7 +118,7 @@ test('a closed broker takes nobody', () => {
   assert.throws(() => events.subscribe(everything, 0), /the server is stopping/);
 });
 
-test('the number of subscriptions has a limit, and each that ends makes room', () => {
+test('the number of subscriptions is limited, and ending one frees a slot', () => {
   const events = broker();
   const all = Array.from({ length: maxSubscriptions }, () => events.subscribe(everything, 0));
   assert.throws(() => events.subscribe(everything, 0), { code: 'limit' });
@@ -127,7 +127,7 @@ test('the number of subscriptions has a limit, and each that ends makes room', (
   assert.equal(events.subscribers, maxSubscriptions);
 });
 
-test('what was encoded for subscribers is forgotten with the last of them', () => {
+test('cached frames are released when the last subscriber leaves', () => {
   const events = broker();
   const readers = [events.subscribe(everything, 0), events.subscribe(everything, 0)];
   events.publish(5, registration('a'), state);
@@ -141,7 +141,7 @@ test('what was encoded for subscribers is forgotten with the last of them', () =
   assert.notEqual(send()[0], frame);
 });
 
-test('in any order of commits and reads each reader gets what it asked for from its start on, once and in order', () => {
+test('for any order of commits and reads, each subscriber gets its matching events exactly once and in order', () => {
   const ids = ['a', 'b', 'c'] as const;
   const step = fc.oneof(
     { weight: 4, arbitrary: fc.record({ do: fc.constant('commit' as const), ids: fc.subarray([...ids]) }) },

@@ -28,25 +28,25 @@ function buffer(size: number, ...indexes: readonly number[]): EventBuffer {
   return made;
 }
 
-test('0 starts at the oldest that is kept', () => {
+test('index 0 starts at the oldest buffered commit', () => {
   assert.deepEqual(after(buffer(3, 1, 2, 3, 4).cursorAt(0)), [2, 3, 4]);
 });
 
-test('an index starts at itself, or at the next one', () => {
+test('a cursor starts at the requested index, or at the next buffered one', () => {
   const indexes = buffer(10, 2, 4, 6);
   assert.deepEqual(after(indexes.cursorAt(4)), [4, 6]);
   assert.deepEqual(after(indexes.cursorAt(3)), [4, 6]);
   assert.deepEqual(after(indexes.cursorAt(6)), [6]);
 });
 
-test('an index older than everything starts at the oldest, a newer one at the newest', () => {
+test('an index before the buffer starts at the oldest commit, and one after it at the newest', () => {
   const indexes = buffer(2, 2, 4, 6);
   assert.equal(indexes.oldestIndex, 4);
   assert.deepEqual(after(indexes.cursorAt(1)), [4, 6]);
   assert.deepEqual(after(indexes.cursorAt(7)), [6]);
 });
 
-test('an empty buffer, and one that keeps nothing, start with what comes', () => {
+test('a cursor on an empty or zero-size buffer starts at the next commit', () => {
   for (const empty of [buffer(5), buffer(0), buffer(0, 1, 2)]) {
     for (const index of [0, 1, 9]) {
       const place = empty.cursorAt(index);
@@ -58,7 +58,7 @@ test('an empty buffer, and one that keeps nothing, start with what comes', () =>
   }
 });
 
-test('a place leads on although what it points at is not kept any more', () => {
+test('a cursor keeps working after its commit is evicted from the buffer', () => {
   const indexes = buffer(2, 1);
   const place = indexes.cursorAt(0);
   for (let index = 2; index <= 10; index++) indexes.append(index, [one]);
@@ -66,14 +66,14 @@ test('a place leads on although what it points at is not kept any more', () => {
   assert.deepEqual(after(indexes.cursorAt(0)), [9, 10]);
 });
 
-test('few large commits are bounded by their events', () => {
+test('the buffer is also bounded by its total number of events', () => {
   const half = Array.from({ length: maxBufferedEvents / 2 + 1 }, () => one);
   const large = new EventBuffer(100);
   for (const index of [1, 2, 3]) large.append(index, half);
   assert.deepEqual(after(large.cursorAt(0)), [3]);
 });
 
-test('clearing forgets everything and lets nobody see it', () => {
+test('clearing the buffer hides all earlier commits from new cursors', () => {
   const indexes = buffer(5, 1, 2);
   indexes.clear();
   assert.deepEqual([after(indexes.cursorAt(0)), indexes.oldestIndex], [[], undefined]);
@@ -81,7 +81,7 @@ test('clearing forgets everything and lets nobody see it', () => {
   assert.deepEqual(after(indexes.cursorAt(0)), [1]);
 });
 
-test('whatever was appended, a reader gets what is kept from its index on, and how far it is behind is exact', () => {
+test('after any appends, a reader gets the buffered commits from its index on, and its lag is exact', () => {
   const gaps = fc.array(
     fc.record({ gap: fc.integer({ min: 1, max: 3 }), events: fc.integer({ min: 1, max: 4 }) }),
     {

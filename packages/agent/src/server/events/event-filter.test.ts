@@ -34,19 +34,19 @@ function lets(
   return eventFilter(topics, scope(namespace)).matches(of);
 }
 
-test('no topics, and all topics, are everything', () => {
+test('no topics and the wildcard topic both match all events', () => {
   for (const topics of [null, {}, { '*': ['*'] }, { '*': [] }])
     assert.deepEqual([lets(topics, event({})), lets(topics, alloc), lets(topics, node)], [true, true, true]);
 });
 
-test('a topic lets its own events through', () => {
+test('a topic matches its own events', () => {
   assert.equal(lets({ Job: ['*'] }, event({})), true);
   assert.equal(lets({ Job: ['*'] }, alloc), false);
   assert.equal(lets({ Job: ['*'], Node: ['*'] }, node), true);
   assert.equal(lets({ Unheard: ['*'] }, node), false);
 });
 
-test('a key is the key of the object or one of its filter keys', () => {
+test("a key matches the object's key or one of its filter keys", () => {
   assert.equal(lets({ Allocation: ['a1'] }, alloc), true);
   assert.equal(lets({ Allocation: ['web'] }, alloc), true);
   assert.equal(lets({ Allocation: ['other', 'web'] }, alloc), true);
@@ -55,33 +55,33 @@ test('a key is the key of the object or one of its filter keys', () => {
   assert.equal(lets({ '*': ['web'] }, node), false);
 });
 
-test('an empty filter key is nobody', () => {
+test('an empty filter key matches nothing', () => {
   assert.equal(lets({ Allocation: [''] }, alloc), false);
 });
 
-test('a star counts beside other keys', () => {
+test('a wildcard key applies even alongside other keys', () => {
   assert.equal(lets({ Allocation: ['other', '*'] }, alloc), true);
 });
 
-test('namespaces: the own one, all, and objects of none', () => {
+test('a filter matches events in its namespace, in all for the wildcard, and events without a namespace', () => {
   assert.equal(lets(null, event({}), 'other'), false);
   assert.equal(lets(null, event({}), '*'), true);
   assert.equal(lets(null, node, 'other'), true);
 });
 
-test('names of JavaScript are names like others', () => {
+test('Object.prototype property names are treated as ordinary topics and keys', () => {
   assert.equal(lets({ constructor: ['*'] }, event({})), false);
   assert.equal(lets({ Job: ['__proto__'] }, event({})), false);
 });
 
-test('too many topics and too many keys are refused', () => {
+test('too many topics or keys are rejected', () => {
   const topics = Object.fromEntries(Array.from({ length: maxTopics + 1 }, (_, i) => [`t${i}`, ['*']]));
   assert.throws(() => eventFilter(topics, scope('default')), /may name 64 topics, not 65/);
   const keys = Array.from({ length: maxTopicKeys + 1 }, (_, i) => `k${i}`);
   assert.throws(() => eventFilter({ Job: keys }, scope('default')), /may name 1024 keys, not 1025/);
 });
 
-test('the same signature means the same events', () => {
+test('filters with the same signature match the same events', () => {
   const names = fc.constantFrom('Job', 'Allocation', '*', 'web', 'a1');
   const topics = fc.dictionary(names, fc.array(names, { maxLength: 3 }), { maxKeys: 3 });
   const namespace = fc.constantFrom('default', '*', 'other');

@@ -39,12 +39,12 @@ test('a frame has the index and the events', () => {
   ]);
 });
 
-test('evaluations of one job come in separate frames', () => {
+test('evaluations of one job are sent in separate frames', () => {
   const events = ['a', 'a', 'b'].map((job) => ({ ...event('e'), topic: 'Evaluation', filterKeys: [job] }));
   assert.equal([...new EncodedFrames().of({ index: 3, events }, 'x')].length, 2);
 });
 
-test('a large commit is several frames of one index', () => {
+test('a large commit is split into several frames with the same index', () => {
   const events = Array.from({ length: 2 * maxFrameEvents + 1 }, (_, i) => event(`k${i}`));
   const frames = parsed(new EncodedFrames().of({ index: 8, events }, 'x')) as {
     Index: number;
@@ -64,7 +64,7 @@ test('a large commit is several frames of one index', () => {
   );
 });
 
-test('large events go out alone', () => {
+test('large events are sent in frames of their own', () => {
   const large = 'x'.repeat(maxFrameLength);
   const events = [event('a'), event('b', () => ({ large })), event('c', () => ({ large })), event('d')];
   const frames = parsed(new EncodedFrames().of({ index: 8, events }, 'x')) as { Events: { Key: string }[] }[];
@@ -87,7 +87,7 @@ test('the same frame is encoded once for each filter', () => {
   assert.equal(encoded, 4);
 });
 
-test('what is kept has a limit; a frame above it is sent all the same', () => {
+test('the frame cache is bounded, and a frame above the limit is still sent', () => {
   const frames = new EncodedFrames();
   let encoded = 0;
   const large = 'x'.repeat(maxEncodedBytes / 4);
@@ -101,7 +101,7 @@ test('what is kept has a limit; a frame above it is sent all the same', () => {
   assert.equal([...frames.of({ index: 9, events: huge }, 'x')].length, 1);
 });
 
-test('kept frames share no memory with others, and all of it counts', () => {
+test('each cached frame has its own buffer of exactly its size', () => {
   const frames = new EncodedFrames();
   const kept = Array.from({ length: 100 }, (_, index) => [
     ...frames.of({ index, events: [event('a')] }, 'x'),

@@ -66,7 +66,7 @@ async function subscribe(
 
 const job = (id: string) => mockJob({ ID: id, TaskGroups: [mockTaskGroup({ Count: 1 })] });
 
-test('a job is followed from its registration to its end', async (t) => {
+test("a job's events are streamed from its registration to its end", async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   const reader = await subscribe(t, cluster, { Topics: { Job: ['web'], Allocation: ['web'] }, Index: 0 });
@@ -85,7 +85,7 @@ test('a job is followed from its registration to its end', async (t) => {
   while (!seen.includes('Job JobDeregistered web')) seen.push(...(await reader.events()));
 });
 
-test('what is kept is told to who comes later, from the index they name', async (t) => {
+test('buffered events are replayed to a later subscriber from the requested index', async (t) => {
   const cluster = await TestCluster.start(t);
   const first = await cluster.register(job('a'));
   const second = await cluster.register(job('b'));
@@ -99,7 +99,7 @@ test('what is kept is told to who comes later, from the index they name', async 
   assert.deepEqual(await between.events(), ['Job JobRegistered b']);
 });
 
-test('namespaces keep events apart; nodes are of none', async (t) => {
+test('events are isolated by namespace, and node events have no namespace', async (t) => {
   const cluster = await TestCluster.start(t);
   const other = await subscribe(t, cluster, { Namespace: 'other' });
   const node = await cluster.addNode();
@@ -113,7 +113,7 @@ test('namespaces keep events apart; nodes are of none', async (t) => {
   );
 });
 
-test('a sign of life comes every 30 seconds', async (t) => {
+test('a heartbeat is sent every 30 seconds', async (t) => {
   const cluster = await TestCluster.start(t);
   const reader = await subscribe(t, cluster, { Topics: { Job: ['none'] } });
   for (let i = 0; i < 3; i++) {
@@ -129,7 +129,7 @@ test('a sign of life comes every 30 seconds', async (t) => {
   }
 });
 
-test('a subscription ends with its caller', async (t) => {
+test('a subscription ends when its caller disconnects', async (t) => {
   const cluster = await TestCluster.start(t);
   const reader = await subscribe(t, cluster);
   const { events } = cluster.server.context;
@@ -139,7 +139,7 @@ test('a subscription ends with its caller', async (t) => {
   assert.equal(events?.subscribers, 0);
 });
 
-test('a reader that takes nothing holds nobody up and is ended when it is too far behind', async (t) => {
+test('a stalled subscriber blocks nothing, and is dropped when it falls too far behind', async (t) => {
   const cluster = await TestCluster.start(t);
   const { events } = cluster.server.context;
   assert.ok(events);
@@ -162,7 +162,7 @@ test('a reader that takes nothing holds nobody up and is ended when it is too fa
   }, /too slow/);
 });
 
-test('a restore and a stop end the stream with the reason', async (t) => {
+test('a restore or server shutdown ends the stream with the reason', async (t) => {
   const cluster = await TestCluster.start(t);
   const restored = await subscribe(t, cluster, { Topics: { Job: ['x'] } });
   cluster.server.context.events?.reset();
@@ -172,7 +172,7 @@ test('a restore and a stop end the stream with the reason', async (t) => {
   await assert.rejects(stopped.next(), /the server is stopping/);
 });
 
-test('without the broker the stream is refused, and bad filters are', async (t) => {
+test('a subscription is rejected if the broker is disabled or the filter is invalid', async (t) => {
   const off = await TestCluster.start(t, { options: { events: { enabled: false, bufferSize: 100 } } });
   await assert.rejects(subscribe(t, off), { status: 500, message: 'EventBroker not configured' });
   const cluster = await TestCluster.start(t);

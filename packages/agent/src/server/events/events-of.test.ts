@@ -33,7 +33,7 @@ const shown = (list: readonly Event[]): string[] =>
 const put = (job: Job) => (tx: Tx) => upsertJob(tx, { job, evals: [mockEval({ ID: 'e', JobID: job.ID })] });
 
 describe('events of a commit', () => {
-  test('a write has one type in all its topics', () => {
+  test('a write has the same event type in all its topics', () => {
     const state = new TestState();
     const list = events(state, 'register job', put(mockJob({ ID: 'web' })));
     assert.deepEqual(shown(list), ['Job JobRegistered web', 'Evaluation JobRegistered e']);
@@ -66,7 +66,7 @@ describe('events of a commit', () => {
     ]);
   });
 
-  test('an allocation comes without its job and without the tokens of its tasks', () => {
+  test("an allocation event omits the job and the tasks' identity tokens", () => {
     const state = new TestState();
     const job = mockJob({ ID: 'web' });
     state.write(put(job));
@@ -86,7 +86,7 @@ describe('events of a commit', () => {
     assert.ok(state.snapshot.alloc('a')?.Job, 'the row keeps its job');
   });
 
-  test('a node comes without its secret, and in no namespace', () => {
+  test('a node event omits the secret and has no namespace', () => {
     const [event] = events(new TestState(), 'register node', (tx) =>
       tx.put('nodes', mockNode({ ID: 'n', SecretID: 'password' })),
     );
@@ -110,7 +110,7 @@ describe('events of a commit', () => {
     );
   });
 
-  test('deleting is news for nodes, pools and jobs, not for what was over long ago', () => {
+  test('deletions produce events for nodes, pools and jobs, but not for evaluations or allocations', () => {
     const state = new TestState();
     state.write((tx) => {
       tx.put('nodes', mockNode({ ID: 'n' }));
@@ -136,7 +136,7 @@ describe('events of a commit', () => {
     assert.equal((purged.payload() as { Job: Job }).Job.ID, 'web');
   });
 
-  test('what a new region starts with is no news', () => {
+  test('initializing a new region produces no events', () => {
     const pool = make(NodePool, { Name: 'default' });
     assert.deepEqual(
       events(new TestState(), 'initialize state', (tx) => tx.put('nodePools', pool)),
@@ -145,11 +145,11 @@ describe('events of a commit', () => {
   });
 });
 
-describe('types where the operation has no name', () => {
+describe('event types of unnamed operations', () => {
   const unnamed = (state: TestState, operation: (tx: Tx) => unknown): string[] =>
     shown(events(state, '', operation));
 
-  test('jobs: registered, stopped, touched', () => {
+  test('are inferred for registered, updated and stopped jobs', () => {
     const state = new TestState();
     const job = mockJob({ ID: 'web' });
     assert.deepEqual(unnamed(state, put(job)), ['Job JobRegistered web', 'Evaluation EvaluationUpdated e']);
@@ -165,7 +165,7 @@ describe('types where the operation has no name', () => {
     );
   });
 
-  test('allocations: placed, reported, asked to move, stopped', () => {
+  test('are inferred for allocation placements, client updates, migrations and stops', () => {
     const state = new TestState();
     const alloc = mockAlloc({ ID: 'a', Job: null });
     const write = (fields: object): string | undefined =>
@@ -181,7 +181,7 @@ describe('types where the operation has no name', () => {
     assert.equal(write({ DesiredStatus: 'stop' }), 'Allocation PlanResult a');
   });
 
-  test('deployments: made, moved on, promoted, healthy', () => {
+  test('are inferred for deployment creation, health, promotion and status changes', () => {
     const state = new TestState();
     const group = (Promoted: boolean, HealthyAllocs: number) => ({
       web: make(DeploymentState, { Promoted, HealthyAllocs }),
@@ -197,7 +197,7 @@ describe('types where the operation has no name', () => {
     assert.equal(write({ Status: 'successful' }), 'Deployment DeploymentStatusUpdate d');
   });
 
-  test('nodes and pools', () => {
+  test('are inferred for nodes and node pools', () => {
     const state = new TestState();
     const node = mockNode({ ID: 'n' });
     assert.deepEqual(
@@ -215,7 +215,7 @@ describe('types where the operation has no name', () => {
   });
 });
 
-test('services come and go in the same words, whatever write does it', () => {
+test('service registration and deregistration events have the same types, whichever write causes them', () => {
   const state = new TestState();
   const alloc = mockAlloc({ ID: 'a', ClientStatus: 'running' });
   state.write((tx) => tx.put('allocs', alloc));
@@ -231,7 +231,7 @@ test('services come and go in the same words, whatever write does it', () => {
   assert.ok(shown(ended).includes('Service ServiceDeregistration s1'), shown(ended).join());
 });
 
-test('every operation that has a type is one that the server runs', () => {
+test("every operation name with an event type appears in the server's source", () => {
   const server = new URL('../', import.meta.url);
   const text = globSync('{allocs,deployments,evals,jobs,leader,node-pools,nodes,services}/**/*.ts', {
     cwd: server,

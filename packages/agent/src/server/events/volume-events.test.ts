@@ -30,7 +30,7 @@ function events(state: TestState, name: string, operation: (tx: Tx) => unknown):
 const shown = (list: readonly Event[]): string[] =>
   list.map(({ topic, type, key }) => `${topic} ${type} ${key}`);
 
-test('a host volume is told once its node has it', () => {
+test('a host volume event is published once the node has created the volume', () => {
   const state = new TestState();
   const volume = make(HostVolume, {
     ID: 'v',
@@ -54,7 +54,7 @@ test('a host volume is told once its node has it', () => {
   assert.deepEqual(shown(gone), ['HostVolume HostVolumeDeleted v']);
 });
 
-test('a CSI volume is told with who has it, without what is secret', () => {
+test('a CSI volume event includes its claims and omits secrets', () => {
   const state = new TestState();
   const row = {
     ID: 'db',
@@ -104,7 +104,7 @@ test('a CSI volume is told with who has it, without what is secret', () => {
   assert.doesNotMatch(JSON.stringify(told.map((event) => event.payload())), /canary/);
 });
 
-test('a plugin is told when it comes, changes and goes, by the write that did it', () => {
+test('adding, changing or removing a plugin publishes an event with the type of the causing write', () => {
   const state = new TestState();
   const node = (Healthy: boolean, Status = 'ready') =>
     mockNode({

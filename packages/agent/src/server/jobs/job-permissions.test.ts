@@ -19,7 +19,7 @@ function asked(attributes: Readonly<Record<string, string>> | undefined, taskNam
   return actions;
 }
 
-test('a program beside a task needs the right to be on the node, unless the node says that the driver isolates', () => {
+test('exec into a task requires alloc-node-exec unless the node reports that the driver isolates tasks', () => {
   const node = [{ on: 'namespace', namespace: 'default', capability: 'alloc-node-exec' }];
   const isolation = isolationAttribute('some');
   assert.deepEqual(asked({ [isolation]: 'chroot' }), []);

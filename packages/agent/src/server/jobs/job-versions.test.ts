@@ -37,7 +37,7 @@ const tag = (cluster: TestCluster, fields: Partial<RequestOf<typeof Job_TagVersi
   });
 
 describe('tags', () => {
-  test('are set with the time of the server, and unset', async (t) => {
+  test("are set with the server's timestamp, and can be unset", async (t) => {
     const cluster = await TestCluster.start(t);
     await threeVersions(cluster);
     const set = await tag(cluster, { Version: 1, Tag: { Name: 'other', Description: 'd', TaggedTime: 1 } });
@@ -54,7 +54,7 @@ describe('tags', () => {
     });
   });
 
-  test('with bad names are refused', async (t) => {
+  test('with invalid names are rejected', async (t) => {
     const cluster = await TestCluster.start(t);
     await threeVersions(cluster);
     await assert.rejects(tag(cluster, { Name: '' }), { status: 400, message: 'missing name of the tag' });
@@ -65,7 +65,7 @@ describe('tags', () => {
     await assert.rejects(tag(cluster, { Tag }), /longer than 1000/);
   });
 
-  test('keep a job that is over from being collected', async (t) => {
+  test('prevent a dead job from being garbage collected', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.register(web(1));
     await tag(cluster, { Version: 0 });
@@ -80,7 +80,7 @@ describe('tags', () => {
 });
 
 describe('differences', () => {
-  test('are those to the version before, or to the one that is named', async (t) => {
+  test('are computed against the previous version, or against the specified one', async (t) => {
     const cluster = await TestCluster.start(t);
     await threeVersions(cluster);
     await tag(cluster, { Version: 0 });
@@ -103,14 +103,14 @@ describe('differences', () => {
   });
 });
 
-describe('statuses of jobs', () => {
+describe('job statuses', () => {
   const ask = async (
     cluster: TestCluster,
     fields: Partial<RequestOf<typeof Job_Statuses>> = {},
   ): Promise<readonly JobStatusesJob[]> =>
     (await cluster.call(Job_Statuses, { Namespace: '*', ...fields })).Jobs ?? [];
 
-  test('say what runs and what is being deployed', async (t) => {
+  test('include the allocations and the latest deployment', async (t) => {
     const cluster = await TestCluster.start(t);
     const node = await cluster.addNode();
     await cluster.run(web(50, { TaskGroups: [mockTaskGroup({ Count: 2, Update: mockUpdate() })] }));
@@ -131,7 +131,7 @@ describe('statuses of jobs', () => {
     assert.equal(typeof status.LatestDeployment?.IsActive, 'boolean');
   });
 
-  test('come newest change first, in pages, of the jobs and namespaces that were asked for', async (t) => {
+  test('are sorted by most recent change, paginated, and filtered by job and namespace', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.call(Namespace_UpsertNamespaces, { Namespaces: [make(Namespace, { Name: 'dev' })] });
     for (const ID of ['a', 'b', 'c']) await cluster.register(web(50, { ID, Name: ID }));
@@ -158,7 +158,7 @@ describe('statuses of jobs', () => {
     await assert.rejects(ask(cluster, { Jobs: many }), { code: 'limit' });
   });
 
-  test('of a parameterized job tell of its children, which are listed on request', async (t) => {
+  test('of a parameterized job summarize its children, which are listed on request', async (t) => {
     const cluster = await TestCluster.start(t);
     const ParameterizedJob = make(ParameterizedJobConfig, { Payload: 'optional' });
     await cluster.register(mockBatchJob({ ID: 'encode', ParameterizedJob }));
@@ -177,7 +177,7 @@ describe('statuses of jobs', () => {
   });
 });
 
-test('a deployment that waits for no other region can not be unblocked', async (t) => {
+test('a deployment that is not waiting for another region cannot be unblocked', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   await cluster.register(web(50, { TaskGroups: [mockTaskGroup({ Count: 1, Update: mockUpdate() })] }));

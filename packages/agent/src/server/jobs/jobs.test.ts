@@ -65,7 +65,7 @@ function source(text: string): JobSubmission {
 }
 
 describe('registering a job', () => {
-  test('answers with its evaluation and indexes', async (t) => {
+  test('returns its evaluation and indexes', async (t) => {
     const cluster = await TestCluster.start(t);
     const reply = await cluster.register(web(), { EvalPriority: 77 });
     const evaluation = cluster.state.evaluation(reply.EvalID);
@@ -79,7 +79,7 @@ describe('registering a job', () => {
     assert.equal(reply.Warnings, '');
   });
 
-  test('takes nothing that only servers say', async (t) => {
+  test('ignores server-owned fields', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.register(
       web(1, {
@@ -103,7 +103,7 @@ describe('registering a job', () => {
     assert.notEqual(job.CreateIndex, 7);
   });
 
-  test('refuses what is not valid, with all reasons, and stores nothing', async (t) => {
+  test('rejects an invalid job with all errors, and stores nothing', async (t) => {
     const cluster = await TestCluster.start(t);
     const bad = web(1, { Type: 'nope', Priority: 1_000, NodePool: 'nowhere', Region: 'mars' });
     await assert.rejects(cluster.register(bad), (error: { status: number; message: string }) => {
@@ -119,7 +119,7 @@ describe('registering a job', () => {
     assert.deepEqual([...cluster.state.evalsByPrefix('')], []);
   });
 
-  test('keeps to the namespace that was asked for, which must exist', async (t) => {
+  test('uses the requested namespace, which must exist', async (t) => {
     const cluster = await TestCluster.start(t);
     await assert.rejects(cluster.register(web(1, { Namespace: 'prod' })), /nonexistent namespace "prod"/);
     await cluster.server.context.writes.write('test', (tx) =>
@@ -138,7 +138,7 @@ describe('registering a job', () => {
     assert.equal((await cluster.call(Job_GetJob, { JobID: 'web' })).Job, null);
   });
 
-  test('a template that is launched later gets no evaluation', async (t) => {
+  test('creates no evaluation for a periodic or parameterized job', async (t) => {
     const cluster = await TestCluster.start(t);
     const Periodic = make(PeriodicConfig, { Enabled: true, Spec: '0 0 1 1 *', SpecType: 'cron' });
     const ParameterizedJob = make(ParameterizedJobConfig, { Payload: 'optional' });
@@ -177,7 +177,7 @@ describe('registering a job', () => {
     assert.equal(await submission(3), 'one', 'a revert brings the source along');
   });
 
-  test('is closed when the operator says so; planning is not', async (t) => {
+  test('is denied when RejectJobRegistration is set, but planning is not', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.register(web());
     await cluster.call(Operator_SchedulerSetConfiguration, {
@@ -192,7 +192,7 @@ describe('registering a job', () => {
     await cluster.call(Job_Plan, { Job: web(2), Namespace: 'default' });
   });
 
-  test('too many writes at once: the rest is told to come again, with status 429', async (t) => {
+  test('rejects excess concurrent writes with status 429', async (t) => {
     const engine = new GatedEngine();
     const cluster = await TestCluster.start(t, { dependencies: { engine } });
     await cluster.settle();
@@ -215,7 +215,7 @@ describe('registering a job', () => {
 });
 
 describe('validating and planning', () => {
-  test('validation tells errors and warnings without storing', async (t) => {
+  test('validation returns errors and warnings without storing the job', async (t) => {
     const cluster = await TestCluster.start(t);
     const good = await cluster.call(Job_Validate, { Job: web() });
     assert.deepEqual([good.ValidationErrors, good.Error, good.DriverConfigValidated], [null, '', true]);
@@ -225,7 +225,7 @@ describe('validating and planning', () => {
     assert.deepEqual([...cluster.state.jobs()], []);
   });
 
-  test('a plan says what would happen and changes nothing', async (t) => {
+  test('a plan reports what would happen and changes nothing', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.addNode();
     const before = cluster.state.index;
@@ -260,7 +260,7 @@ describe('validating and planning', () => {
     assert.equal(cluster.job('web').Version, 0);
   });
 
-  test('a plan explains what finds no room', async (t) => {
+  test('a plan explains placement failures', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.addNode();
     const huge = mockTask({ Resources: make(Resources, { CPU: 99_000, MemoryMB: 64 }) });
@@ -278,7 +278,7 @@ describe('validating and planning', () => {
     await assert.rejects(cluster.call(Job_Plan, { Job: web(-1) }), { status: 500 });
   });
 
-  test('a plan of a periodic job tells its next launch', async (t) => {
+  test('a plan of a periodic job reports its next launch', async (t) => {
     const cluster = await TestCluster.start(t);
     const Periodic = make(PeriodicConfig, {
       Enabled: true,
@@ -291,8 +291,8 @@ describe('validating and planning', () => {
   });
 });
 
-describe('what is done to a job that is there', () => {
-  test('evaluating, stopping, reverting what is not there', async (t) => {
+describe('job operations', () => {
+  test('evaluating, stopping or reverting fails for a missing job or invalid arguments', async (t) => {
     const cluster = await TestCluster.start(t);
     await assert.rejects(cluster.call(Job_Evaluate, { JobID: 'web' }), {
       status: 500,
@@ -306,7 +306,7 @@ describe('what is done to a job that is there', () => {
     await assert.rejects(cluster.call(Job_Deregister, { JobID: 'web', EvalPriority: 500 }), { status: 400 });
   });
 
-  test('stopping can leave out the shutdown delay, and has a priority of its own', async (t) => {
+  test('stopping can skip the shutdown delay and set the evaluation priority', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.addNode();
     await cluster.run(web(2));
@@ -321,7 +321,7 @@ describe('what is done to a job that is there', () => {
     assert.ok(cluster.allocs('web').every((alloc) => alloc.DesiredTransition.NoShutdownDelay === true));
   });
 
-  test('several jobs are stopped or purged by a server', async (t) => {
+  test('a server can stop or purge several jobs in one call', async (t) => {
     const cluster = await TestCluster.start(t);
     for (const ID of ['a', 'b']) await cluster.run(web(1, { ID, Name: ID }));
     const evaluation = mockEval({ JobID: 'a', TriggeredBy: 'job-deregister' });
@@ -341,7 +341,7 @@ describe('what is done to a job that is there', () => {
 });
 
 describe('reading jobs', () => {
-  test('lists are filtered, paged, reversed and narrowed, and may show metadata', async (t) => {
+  test('lists support filters, prefixes and pagination, and can include metadata', async (t) => {
     const cluster = await TestCluster.start(t);
     for (const [i, ID] of ['a-1', 'a-2', 'b-1', 'b-2'].entries())
       await cluster.register(web(1, { ID, Name: ID, Meta: { n: `${i}` } }));
@@ -362,7 +362,7 @@ describe('reading jobs', () => {
     await assert.rejects(ids({ Filter: '==' }), { status: 400 });
   });
 
-  test('one job in all its parts', async (t) => {
+  test('a job can be read with its summary, versions and related objects', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.addNode();
     const rolling = (count: number): Job =>
@@ -399,7 +399,7 @@ describe('reading jobs', () => {
     assert.equal((await cluster.call(Job_LatestDeployment, of)).Deployment?.JobVersion, 1);
   });
 
-  test('what belongs to a job of the same name that was purged is shown only when asked for', async (t) => {
+  test('allocations of a purged job with the same ID are listed only on request', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.addNode();
     await cluster.run(mockSystemJob({ ID: 'web' }));
@@ -411,7 +411,7 @@ describe('reading jobs', () => {
   });
 });
 
-test('the actions of a job, each with its place', async (t) => {
+test("a job's actions are listed with their group and task", async (t) => {
   const cluster = await TestCluster.start(t);
   const actions = [make(TaskAction, { Name: 'migrate', Command: 'migrate', Args: ['--now'] })];
   const task = mockTask({ Name: 'web', Actions: actions });

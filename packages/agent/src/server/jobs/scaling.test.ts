@@ -49,7 +49,7 @@ test('scaling with an outdated JobModifyIndex is rejected', async (t) => {
   assert.equal(cluster.job('web').TaskGroups?.[0]?.Count, 3);
 });
 
-test('scaling makes a new version with that count, and an event', async (t) => {
+test('scaling creates a job version with the new count, and a scaling event', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNodes(2);
   await cluster.run(job());
@@ -141,7 +141,7 @@ const refusals: readonly {
   },
 ];
 
-test('what can not be done is refused and leaves no trace', async (t) => {
+test('an invalid scaling request is rejected and writes nothing', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.run(job());
   const { index } = cluster.state;
@@ -156,7 +156,7 @@ test('system jobs have no count to change', async (t) => {
   await assert.rejects(scale(cluster, { Count: 1 }), { message: 'cannot scale jobs of type "system"' });
 });
 
-test('a deployment that is under way blocks scaling', async (t) => {
+test('an active deployment blocks scaling', async (t) => {
   const cluster = await TestCluster.start(t);
   // Nobody to place it on.
   await cluster.run(job());
@@ -168,7 +168,7 @@ test('a deployment that is under way blocks scaling', async (t) => {
   await scale(cluster, { Message: 'a note is taken all the same' });
 });
 
-test('job_max_count holds when scaling and when registering', async (t) => {
+test('job_max_count applies to both scaling and registration', async (t) => {
   const cluster = await TestCluster.start(t, { options: { jobMaxCount: 10 } });
   await cluster.run(job({}, null));
   const message = 'total count was greater than configured job_max_count: 11 > 10';
@@ -179,7 +179,7 @@ test('job_max_count holds when scaling and when registering', async (t) => {
   await endless.run(large);
 });
 
-test('a closed door is closed for scaling too', async (t) => {
+test('RejectJobRegistration also denies scaling', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.run(job());
   await cluster.call(Operator_SchedulerSetConfiguration, {
@@ -197,12 +197,12 @@ test('a batch job is scaled without a deployment', async (t) => {
   assert.equal(cluster.job('web').TaskGroups?.[0]?.Count, 3);
 });
 
-test('the status of a job that is not there is null', async (t) => {
+test('the scaling status of a missing job is null', async (t) => {
   const cluster = await TestCluster.start(t);
   assert.equal((await cluster.call(Job_ScaleStatus, { JobID: 'x' })).JobScaleStatus, null);
 });
 
-test('policies are listed by job, type, prefix and namespace, and go with the job', async (t) => {
+test('policies are listed by job, type, prefix and namespace, and are deleted with their job', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.run(job());
   await cluster.run(job({ ID: 'api' }));

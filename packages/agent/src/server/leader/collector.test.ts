@@ -53,7 +53,7 @@ async function put(
   });
 }
 
-test('ages count from the last change, in a cluster where nothing else happens', async (t) => {
+test('age is measured from the last change, even in an idle cluster', async (t) => {
   const cluster = await TestCluster.start(t, { options: { gc } });
   const job = mockJob({ ID: 'gone' });
   await put(cluster, { evals: [mockEvalOf(job, { ID: 'e1', ...done })] });
@@ -63,7 +63,7 @@ test('ages count from the last change, in a cluster where nothing else happens',
   assert.equal(cluster.state.evaluation('e1'), undefined);
 });
 
-test('ages go on over a restart', async (t) => {
+test('ages are preserved across a restart', async (t) => {
   const cluster = await TestCluster.start(t, { options: { gc } });
   const job = mockJob({ ID: 'gone' });
   const at = (): { CreateTime: number; ModifyTime: number } => ({
@@ -79,7 +79,7 @@ test('ages go on over a restart', async (t) => {
   assert.ok(cluster.state.evaluation('young'), '11 minutes old');
 });
 
-test('two years that only the clock has seen make nothing old, and end no token', async (t) => {
+test('a two-year clock jump does not cause objects or tokens to be collected', async (t) => {
   const cluster = await TestCluster.start(t, { options: { gc } });
   const { clock } = cluster;
   await put(cluster, { evals: [mockEvalOf(mockJob({ ID: 'gone' }), { ID: 'e1', ...done })] });
@@ -101,7 +101,7 @@ test('two years that only the clock has seen make nothing old, and end no token'
   assert.equal(cluster.state.get('aclTokens', 'token'), undefined, 'it ended an hour ago');
 });
 
-test('much garbage goes in several writes, and nothing is left of it', async (t) => {
+test('a large amount of garbage is collected completely, in several writes', async (t) => {
   const cluster = await TestCluster.start(t);
   const job = mockBatchJob({ ID: 'sums' });
   await cluster.server.context.writes.write('test', (tx) => upsertJob(tx, { job }));
@@ -166,7 +166,7 @@ test('an allocation whose node came back in the meantime is kept', async (t) => 
   assert.equal(cluster.state.alloc('lost')?.ClientStatus, 'running');
 });
 
-test('what was told to stop on a node that is gone is marked lost, then collected', async (t) => {
+test('a stopping allocation on a deleted node is marked lost, then collected', async (t) => {
   const cluster = await TestCluster.start(t);
   const { context } = cluster.server;
   const node = mockNode();
@@ -186,7 +186,7 @@ test('what was told to stop on a node that is gone is marked lost, then collecte
   assert.equal(cluster.state.alloc('stray'), undefined);
 });
 
-test('a purged node takes along what it was told to stop', async (t) => {
+test('purging a node marks its stopping allocations as lost', async (t) => {
   const cluster = await TestCluster.start(t);
   const [node] = await cluster.addNodes(2);
   await cluster.run(mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Count: 2 })] }));
@@ -203,7 +203,7 @@ test('a purged node takes along what it was told to stop', async (t) => {
   );
 });
 
-test('two rounds at once do not disturb each other; a failed one does not end all', async (t) => {
+test('concurrent collections do not interfere, and a failed one does not block the next', async (t) => {
   const cluster = await TestCluster.start(t);
   const { context } = cluster.server;
   const job = mockJob({ ID: 'gone' });

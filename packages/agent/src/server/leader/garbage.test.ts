@@ -86,7 +86,7 @@ const unlimited: ReschedulePolicy = {
 };
 
 describe('jobs', () => {
-  test('which kinds may be collected', () => {
+  test('batch and sysbatch jobs are collectable, and other jobs only when stopped', () => {
     const Periodic = {
       Enabled: true,
       Spec: '',
@@ -103,7 +103,7 @@ describe('jobs', () => {
     }
   });
 
-  test('a dead batch job goes with all that belongs to it', () => {
+  test('a dead batch job is collected with its evaluations and allocations', () => {
     const world = new World();
     const job = world.job(mockBatchJob({ ID: 'sums' }));
     world.evals(mockEvalOf(job, { ID: 'e1', ...done }));
@@ -116,7 +116,7 @@ describe('jobs', () => {
     assert.deepEqual([found.evals, found.allocs], [[], []], 'they are listed once');
   });
 
-  test('not while something of it is open, or young', () => {
+  test('a job is kept while it has open evaluations or running allocations, or is too recent', () => {
     const open: readonly Partial<Evaluation>[] = [{ Status: 'pending' }, { Status: 'blocked' }];
     for (const fields of open) {
       const world = new World();
@@ -138,7 +138,7 @@ describe('jobs', () => {
     assert.equal(young.find({ jobs: young.state.index }).jobs.length, 1);
   });
 
-  test('a service that failed everywhere stays until it is stopped', () => {
+  test('a dead service job is kept until it is stopped', () => {
     const world = new World();
     const job = world.job(mockJob({ ID: 'web' }));
     world.evals(mockEvalOf(job, { ID: 'e1', ...done }));
@@ -153,7 +153,7 @@ describe('evaluations and allocations', () => {
   const group = (ReschedulePolicy: ReschedulePolicy | null): Job =>
     mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ ReschedulePolicy })] });
 
-  test('an evaluation goes with all its allocations or not at all', () => {
+  test('an evaluation is collected with all its allocations or not at all', () => {
     const world = new World();
     const job = world.job(group(null));
     world.evals(mockEvalOf(job, { ID: 'e1', ...done }), mockEvalOf(job, { ID: 'e2', ...done }));
@@ -166,7 +166,7 @@ describe('evaluations and allocations', () => {
     assert.deepEqual([evals, allocs], [['e2'], ['a3']]);
   });
 
-  test('batch and service have thresholds of their own', () => {
+  test('batch and service evaluations have separate thresholds', () => {
     const world = new World();
     const service = world.job(group(null));
     const batch = world.job(mockBatchJob({ ID: 'sums' }));
@@ -179,7 +179,7 @@ describe('evaluations and allocations', () => {
     assert.deepEqual(world.find({ evals: world.state.index - 1 }).evals, []);
   });
 
-  test('the history of a batch version that is not over stays: without it it would run again', () => {
+  test('terminal allocations of an unfinished batch version are kept, so that they do not run again', () => {
     for (const make_ of [mockBatchJob, mockSysbatchJob]) {
       const world = new World();
       const old = world.job(make_({ ID: 'sums', Meta: { v: '0' } }));
@@ -194,7 +194,7 @@ describe('evaluations and allocations', () => {
     }
   });
 
-  test('a failed allocation stays until it is replaced or stopped', () => {
+  test('a failed allocation is kept until it is replaced or stopped', () => {
     const failed = { ClientStatus: 'failed' };
     const cases: readonly [string, ReschedulePolicy | null, Partial<Allocation>, boolean][] = [
       ['no policy', null, failed, false],
@@ -214,7 +214,7 @@ describe('evaluations and allocations', () => {
     }
   });
 
-  test('of a job that was purged, or registered anew, everything that ended goes', () => {
+  test('terminal allocations of a purged or re-registered job are collected', () => {
     const world = new World();
     const before = mockJob({
       ID: 'web',
@@ -229,7 +229,7 @@ describe('evaluations and allocations', () => {
     assert.deepEqual(world.find().allocs.toSorted(), ['before', 'purged'], 'their evaluations are gone');
   });
 
-  test('orphans: allocations whose evaluation is gone are found too', () => {
+  test('orphaned allocations whose evaluation was deleted are collected', () => {
     const world = new World();
     const job = world.job(group(null));
     world.evals(mockEvalOf(job, { ID: 'e1', Status: 'pending' }));
@@ -247,7 +247,7 @@ describe('deployments and nodes', () => {
   const deployment = (ID: string, fields: Partial<Deployment>): Deployment =>
     make(Deployment, { ID, Namespace: 'default', JobID: 'web', Status: 'successful', ...fields });
 
-  test('a deployment goes when it is over, nothing of it runs, and it decides nothing', () => {
+  test('a terminal deployment is collected unless it has running allocations or belongs to the current version', () => {
     const world = new World();
     const job = world.job(mockJob({ ID: 'web' }));
     const of = { JobCreateIndex: job.CreateIndex };
@@ -270,7 +270,7 @@ describe('deployments and nodes', () => {
     assert.ok(world.find().deployments.includes('newest'), 'of a stopped job it goes');
   });
 
-  test('a node goes when it is down and nothing is meant to run there', () => {
+  test('a node is collected when it is down and has no allocations that should run', () => {
     const world = new World();
     const nodes = [
       mockNode({ ID: 'down', Status: 'down' }),
@@ -286,7 +286,7 @@ describe('deployments and nodes', () => {
     assert.deepEqual(world.find({ nodes: 0 }).nodes, []);
   });
 
-  test('strays: stopped ones on nodes that are down or gone', () => {
+  test('stopping allocations on down or missing nodes are identified as strays', () => {
     const world = new World();
     for (const node of [mockNode({ ID: 'down', Status: 'down' }), mockNode({ ID: 'up' })]) {
       world.state.write((tx) => upsertNode(tx, { node, nowIso: '' }));
@@ -309,7 +309,7 @@ describe('deployments and nodes', () => {
   });
 });
 
-test('a round is bounded, and what it takes it takes whole', () => {
+test('a collection round is bounded, and never separates an evaluation from its allocations', () => {
   const world = new World();
   const job = world.job(mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ ReschedulePolicy: null })] }));
   const perEval = 700;
@@ -326,7 +326,7 @@ test('a round is bounded, and what it takes it takes whole', () => {
   assert.ok(allocs.length <= maxCollected + perEval && allocs.length >= maxCollected - perEval);
 });
 
-test('times come from what never changes again', () => {
+test('index times are derived from immutable creation times', () => {
   const world = new World();
   const job = world.job(mockJob({ ID: 'web' }));
   world.evals(mockEvalOf(job, { ID: 'e1', CreateTime: 7e6, ModifyTime: 9e6 }));
@@ -340,7 +340,7 @@ test('times come from what never changes again', () => {
   );
 });
 
-test('much to look at is looked at in slices', () => {
+test('a large state is scanned in slices', () => {
   const world = new World();
   const job = world.job(mockJob({ ID: 'web' }));
   for (let e = 0; e < 20; e++) {

@@ -37,7 +37,7 @@ async function store(cluster: TestCluster, ...evals: Evaluation[]): Promise<void
   await cluster.server.context.writes.write('test', (tx) => upsertEvals(tx, evals));
 }
 
-test('needless evaluations are canceled in state, each with its reason', async (t) => {
+test('superseded and duplicate evaluations are canceled in the state, each with its reason', async (t) => {
   const cluster = await TestCluster.start(t);
   await store(cluster, open('older'), open('twice'));
   await new Housekeeping(
@@ -53,7 +53,7 @@ test('needless evaluations are canceled in state, each with its reason', async (
   ]);
 });
 
-test('what ended or went meanwhile stays so', async (t) => {
+test('evaluations that have completed or been deleted in the meantime are left unchanged', async (t) => {
   const cluster = await TestCluster.start(t);
   await store(cluster, { ...open('done'), Status: 'complete' });
   const { index } = cluster.state;
@@ -63,7 +63,7 @@ test('what ended or went meanwhile stays so', async (t) => {
   assert.equal(cluster.state.index, index);
 });
 
-test('when the queue is full they are kept for the next round', async (t) => {
+test('cancellations are retried in the next round if the write queue is full', async (t) => {
   const cluster = await TestCluster.start(t);
   await store(cluster, open('older'));
   const { writes } = cluster.server.context;
@@ -83,7 +83,7 @@ test('when the queue is full they are kept for the next round', async (t) => {
   assert.equal(cluster.state.evaluation('older')?.Status, 'canceled');
 });
 
-test('the gauges are set', async (t) => {
+test('housekeeping sets the blocked evaluation, heartbeat and plan queue gauges', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNodes(2);
   const seen = new Map<string, number>();

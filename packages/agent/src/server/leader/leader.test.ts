@@ -16,7 +16,7 @@ const web = (count: number): Parameters<TestCluster['run']>[0] =>
     TaskGroups: [mockTaskGroup({ Count: count, Update: mockUpdate({ MaxParallel: 0 }) })],
   });
 
-test('a new leader takes up pending, waiting and blocked evaluations', async (t) => {
+test('a new leader restores pending, waiting and blocked evaluations', async (t) => {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode();
   await cluster.run(web(1));
@@ -36,7 +36,7 @@ test('a new leader takes up pending, waiting and blocked evaluations', async (t)
   assert.equal(cluster.live('web').length, 1);
 });
 
-test('capacity that came just before the change of leaders is found', async (t) => {
+test('capacity added just before a leader change is not missed', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.run(web(1));
   // The node is stored, and the leader dies before anybody was woken.
@@ -51,7 +51,7 @@ test('capacity that came just before the change of leaders is found', async (t) 
   assert.deepEqual(cluster.blockedEvals(), []);
 });
 
-test('a new leader gives silent nodes the fail-over time before it counts them as down', async (t) => {
+test('a new leader waits for the failover TTL before it marks unresponsive nodes as down', async (t) => {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode();
   node.goSilent();
@@ -62,7 +62,7 @@ test('a new leader gives silent nodes the fail-over time before it counts them a
   assert.equal(cluster.state.node(node.id)?.Status, 'down');
 });
 
-test('leaders that come and go do not keep a node that is off', async (t) => {
+test('repeated leader changes do not prevent an unresponsive node from being marked down', async (t) => {
   const cluster = await TestCluster.start(t);
   const [off, on] = await cluster.addNodes(2);
   off?.goSilent();
@@ -76,7 +76,7 @@ test('leaders that come and go do not keep a node that is off', async (t) => {
   assert.equal(cluster.state.node(on?.id ?? '')?.Status, 'ready');
 });
 
-test('drains go on under a new leader', async (t) => {
+test('drains continue under a new leader', async (t) => {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode();
   node.outcome = () => ({ status: 'running', healthy: null });
@@ -94,7 +94,7 @@ test('drains go on under a new leader', async (t) => {
   assert.equal(cluster.state.node(node.id)?.LastDrain?.Status, 'complete');
 });
 
-test('leading begins, ends and begins again', async (t) => {
+test('leadership can be established and revoked repeatedly', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   await cluster.settle();
@@ -117,7 +117,7 @@ test('leading begins, ends and begins again', async (t) => {
   await leader.stop();
 });
 
-test('a server that can not begin leaves nothing behind', async (t) => {
+test('a server that fails to start closes its storage engine and leaves no timers', async (t) => {
   const clock = new VirtualClock();
   class Broken extends GatedEngine {
     closed = false;
@@ -137,7 +137,7 @@ test('a server that can not begin leaves nothing behind', async (t) => {
   assert.equal(clock.pendingTimers, 0);
 });
 
-test('a server that stops leaves no timer, no waiting call and no work', async (t) => {
+test('a stopped server leaves no timers or blocking queries', async (t) => {
   const clock = new VirtualClock();
   const cluster = new TestCluster({ clock });
   t.after(() => cluster.stop());
@@ -150,7 +150,7 @@ test('a server that stops leaves no timer, no waiting call and no work', async (
   assert.equal(cluster.server.context.store.watchers, 0);
 });
 
-test('a node that could not be marked as silent is looked at again', async (t) => {
+test('marking an unresponsive node as down is retried if the write fails', async (t) => {
   const engine = new GatedEngine();
   const cluster = await TestCluster.start(t, { dependencies: { engine } });
   const node = await cluster.addNode();
@@ -165,7 +165,7 @@ test('a node that could not be marked as silent is looked at again', async (t) =
   assert.equal(cluster.state.node(node.id)?.Status, 'down');
 });
 
-test('a node that is heard in time is not marked, even when its timer had fired', async (t) => {
+test('a node that sends a heartbeat just after its timer has fired ends up ready', async (t) => {
   const engine = new GatedEngine();
   const cluster = await TestCluster.start(t, { dependencies: { engine } });
   const node = await cluster.addNode();

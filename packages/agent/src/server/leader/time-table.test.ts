@@ -8,7 +8,7 @@ import { TimeTable } from './time-table.ts';
 const minute = 60_000;
 const hour = 60 * minute;
 
-test('answers the newest index that was current then, never a later one', () => {
+test('returns the newest index at the given time, never a later one', () => {
   const table = new TimeTable(hour);
   table.record(5, 10 * minute);
   table.record(9, 12 * minute);
@@ -18,21 +18,21 @@ test('answers the newest index that was current then, never a later one', () => 
   assert.equal(table.indexAt(20 * minute), 9);
 });
 
-test('keeps one entry a minute', () => {
+test('keeps one entry per minute', () => {
   const table = new TimeTable(hour);
   for (let second = 0; second < 600; second++) table.record(second, second * 1000);
   assert.equal(table.size, 10);
   assert.equal(table.indexAt(61_000), 60);
 });
 
-test('forgets what is older than anyone asks for, but still answers the oldest question', () => {
+test('drops entries beyond the retention period, but still resolves the oldest time within it', () => {
   const table = new TimeTable(hour);
   for (let i = 0; i <= 600; i++) table.record(i, i * minute);
   assert.ok(table.size < 70, `${table.size}`);
   assert.equal(table.indexAt(600 * minute - hour), 540);
 });
 
-test('a threshold of months costs no more entries', () => {
+test('a threshold of months keeps the number of entries bounded', () => {
   const days = 24 * hour;
   const table = new TimeTable(90 * days);
   for (let i = 0; i <= 100 * 24 * 6; i++) table.record(i, i * 10 * minute);
@@ -43,7 +43,7 @@ test('a threshold of months costs no more entries', () => {
   assert.ok(answer <= exact && answer > exact - 10, `${answer} of ${exact}`);
 });
 
-test('a clock that goes back, or an index that does, changes nothing', () => {
+test('an entry with an earlier time or a lower index is ignored', () => {
   const table = new TimeTable(hour);
   table.record(10, hour);
   table.record(11, hour - 5 * minute);
@@ -52,7 +52,7 @@ test('a clock that goes back, or an index that does, changes nothing', () => {
   assert.equal(table.indexAt(2 * hour), 10);
 });
 
-test('restored from what rows tell, in any order; the future is not believed', () => {
+test('is restored from row timestamps in any order, ignoring those in the future', () => {
   const table = new TimeTable(hour);
   table.record(999, 10 * hour);
   table.restore(
@@ -71,7 +71,7 @@ test('restored from what rows tell, in any order; the future is not believed', (
   );
 });
 
-test('two years that only the clock has seen make nothing old', () => {
+test('a two-year clock jump does not make entries appear old', () => {
   const table = new TimeTable(10 * hour);
   const jumpMs = 2 * 365 * 24 * hour;
   const known = [
@@ -87,7 +87,7 @@ test('two years that only the clock has seen make nothing old', () => {
   );
 });
 
-test('times that contradict each other are read the safe way: nothing looks older than it is', () => {
+test('inconsistent timestamps are resolved conservatively, so that nothing appears older than it is', () => {
   fc.assert(
     fc.property(
       fc.array(

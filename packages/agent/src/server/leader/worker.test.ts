@@ -33,7 +33,7 @@ class BreakableEngine extends MemoryEngine {
   }
 }
 
-test('an evaluation that fails again and again is given up, and tried anew later', async (t) => {
+test('an evaluation that reaches the delivery limit fails, and is retried by a follow-up', async (t) => {
   const engine = new BreakableEngine();
   const cluster = await TestCluster.start(t, { dependencies: { engine } });
   await cluster.addNode();
@@ -56,7 +56,7 @@ test('an evaluation that fails again and again is given up, and tried anew later
   assert.equal(cluster.state.evaluation(followUp?.ID ?? '')?.Status, 'complete');
 });
 
-test('a failed write of the outcome leaves nothing undone: the evaluation runs again and finds its work done', async (t) => {
+test('an evaluation whose status write fails runs again without duplicating its placements', async (t) => {
   const engine = new BreakableEngine();
   const cluster = await TestCluster.start(t, { dependencies: { engine } });
   await cluster.addNode();
@@ -77,7 +77,7 @@ test('a failed write of the outcome leaves nothing undone: the evaluation runs a
   assert.equal(cluster.evals('web')[0]?.Status, 'complete');
 });
 
-test('an evaluation that was canceled or deleted while it was queued is not worked on', async (t) => {
+test('an evaluation that is canceled or deleted while queued is not processed', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   const { broker, writes } = cluster.server.context;
@@ -97,7 +97,7 @@ test('an evaluation that was canceled or deleted while it was queued is not work
   assert.deepEqual(cluster.evals('other'), []);
 });
 
-test('an evaluation of a type that nobody schedules ends as failed', async (t) => {
+test('an evaluation of a type without a scheduler fails', async (t) => {
   const cluster = await TestCluster.start(t);
   const strange: Evaluation = mockEvalOf(web(1), { Type: '_core' });
   await cluster.server.context.writes.write('test', (tx) => upsertEvals(tx, [strange]));
@@ -109,7 +109,7 @@ test('an evaluation of a type that nobody schedules ends as failed', async (t) =
   );
 });
 
-test('capacity that comes while a blocked evaluation is worked on wakes it again', async (t) => {
+test('capacity added while a blocked evaluation is being processed unblocks it again', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.run(web(1));
   const [blocked] = cluster.blockedEvals();
@@ -124,7 +124,7 @@ test('capacity that comes while a blocked evaluation is worked on wakes it again
   assert.deepEqual(cluster.blockedEvals(), []);
 });
 
-test('many workers on one job place it once', async (t) => {
+test('concurrent workers do not duplicate the placements of one job', async (t) => {
   const cluster = await TestCluster.start(t, {
     options: { numSchedulers: 8, evalBroker: { ...defaultEvalBrokerOptions, nackTimeoutMs: 1 } },
   });
@@ -137,7 +137,7 @@ test('many workers on one job place it once', async (t) => {
   assert.equal(cluster.live('web').length, 5);
 });
 
-test('workers that have taken room from each other plan large jobs one by one', async (t) => {
+test('after plan conflicts, workers plan large jobs serially', async (t) => {
   let refusals = 0;
   const incr = (name: string): void => {
     if (name === 'nomad.nomad.plan.node_rejected') refusals += 1;

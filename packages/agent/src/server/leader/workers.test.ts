@@ -18,7 +18,7 @@ const job = (Type: string, ID: string): Parameters<TestCluster['run']>[0] =>
     ],
   });
 
-test('as many workers as configured, each with an id of its own', async (t) => {
+test('the configured number of workers starts, each with a unique ID', async (t) => {
   const cluster = await TestCluster.start(t, { options: { numSchedulers: 3 } });
   const { workers } = cluster.server;
   const { server_id, schedulers } = workers.list();
@@ -30,7 +30,7 @@ test('as many workers as configured, each with an id of its own', async (t) => {
   assert.equal(workers.list().schedulers?.[0]?.workload_status, 'Paused');
 });
 
-test('another number and other types, from now on', async (t) => {
+test('the number of workers and their scheduler types can be changed at run time', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   const { workers } = cluster.server;
@@ -58,7 +58,7 @@ test('without workers nothing is scheduled', async (t) => {
   assert.deepEqual(cluster.server.workers.list().schedulers, []);
 });
 
-test('what makes no sense is refused and changes nothing', async (t) => {
+test('an invalid configuration is rejected and changes nothing', async (t) => {
   const cluster = await TestCluster.start(t);
   const { workers } = cluster.server;
   const before = workers.config;

@@ -5,7 +5,7 @@ import { JobSummary, make } from '@serai/api';
 import { mockJob } from '#testing';
 import { cachedJobStub } from './job-stubs.ts';
 
-test('the line of a job stays until the job or its summary changes', () => {
+test("a job's list stub is cached until the job or its summary changes", () => {
   const [job, summary] = [mockJob(), make(JobSummary, { ModifyIndex: 1 })];
   assert.equal(cachedJobStub(job, summary), cachedJobStub(job, summary));
   assert.equal(cachedJobStub(job, { ...summary, ModifyIndex: 2 }).JobSummary?.ModifyIndex, 2);

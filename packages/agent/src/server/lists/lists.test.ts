@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { Alloc_List, Eval_List, Job_List, Job_Statuses, Node_List, type ReplyOf } from '@serai/api';
 import { mockJob, mockTaskGroup, TestCluster } from '#testing';
 
-test('lists come in the order that is asked for, in pages, with the number of all rows', async (t) => {
+test('lists are sorted as requested and paginated, and include the total row count', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNodes(3);
   const group = (Count: number) => mockTaskGroup({ Count });

@@ -6,7 +6,7 @@ import { ClientLogs_Search, LogSearchLine, Logs_Search, make, Node_UpdateStatus 
 import { formatLogCursor } from '#model';
 import { FakeRpc, mockNode, TestCluster } from '#testing';
 
-test('a log search merges the newest lines of all nodes, and reports a silent node', async (t) => {
+test('a log search merges the newest lines of all nodes, and reports an unresponsive node', async (t) => {
   const cluster = await TestCluster.start(t);
   const Attributes = { ...mockNode().Attributes, 'serai.version': '0.3.0' };
   await cluster.addNode({ Attributes });

@@ -54,7 +54,7 @@ async function oldCluster(t: TestContext): Promise<{ old: TestCluster; lines: Li
   return { old, lines };
 }
 
-test('allocations stay as they are, and the same job again replaces nothing', async (t) => {
+test('imported allocations are unchanged, and resubmitting the same job replaces none', async (t) => {
   const { old, lines } = await oldCluster(t);
   const own = await TestCluster.start(t);
   const trial = await send(own, lines, true);
@@ -109,7 +109,7 @@ test('an auth method whose client secret Nomad has redacted is reported', async 
   assert.match(Remarks?.[0] ?? '', /client secret of auth method "sso"/);
 });
 
-test('an imported node says its secret once; nobody speaks for it after that', async (t) => {
+test("an imported node's first secret is recorded, and any other secret is then rejected", async (t) => {
   const { lines } = await oldCluster(t);
   const own = await TestCluster.start(t);
   await send(own, lines);
@@ -127,7 +127,7 @@ test('an imported node says its secret once; nobody speaks for it after that', a
   await assert.rejects(list('c0000000-0000-4000-8000-00000000000c'), /secret ID does not match/);
 });
 
-test('what is here already is not overwritten, and another region is refused', async (t) => {
+test('an import does not overwrite existing state, and one from another region is rejected', async (t) => {
   const { lines } = await oldCluster(t);
   const own = await TestCluster.start(t);
   await own.run(mockJob({ ID: 'web' }));
@@ -140,7 +140,7 @@ test('what is here already is not overwritten, and another region is refused', a
   assert.equal(own.state.index, index);
 });
 
-test('identities that a root key of Nomad has signed stay valid', async (t) => {
+test('workload identities signed by a Nomad root key remain valid', async (t) => {
   const { lines } = await oldCluster(t);
   const own = await TestCluster.start(t);
   // Signed with this seed by the rules of Nomad 1.6: no audience, the id of the key as kid.
@@ -160,7 +160,7 @@ test('identities that a root key of Nomad has signed stay valid', async (t) => {
   assert.equal(verifyWorkload(own.server.context, token).kind, 'valid');
 });
 
-test('a client that ran tasks for others is not let into an empty region', async (t) => {
+test('a client that ran tasks for another cluster cannot register in an empty region', async (t) => {
   const own = await TestCluster.start(t);
   const Node = mockNode({ SecretID: secret });
   const register = (AuthToken: string) =>
@@ -208,7 +208,7 @@ test('a Nomad client with a node identity from other servers is rejected, but no
   );
 });
 
-test('Nomad 1.6.3, as it was recorded: its own job files change nothing', async (t) => {
+test('after importing a recorded Nomad 1.6.3 cluster, resubmitting its job files changes nothing', async (t) => {
   const path = new URL('../../../test/fixtures/nomad/cluster.ndjson', import.meta.url);
   const lines = readFileSync(path, 'utf8')
     .trim()
@@ -229,7 +229,7 @@ test('Nomad 1.6.3, as it was recorded: its own job files change nothing', async 
   assert.deepEqual(live(), before);
 });
 
-test('a CSI volume comes with those who have it: nobody else gets it', async (t) => {
+test('a CSI volume is imported with its claims, so that no other allocation can claim it', async (t) => {
   const { old, lines } = await oldCluster(t);
   const own = await TestCluster.start(t);
   const [alloc] = old.live('web');

@@ -41,7 +41,7 @@ describe('namespaces', () => {
     await put('Prod');
   });
 
-  test('are created and changed; the hash follows what they say', async (t) => {
+  test('can be created and updated, and their hash reflects their content', async (t) => {
     const cluster = await TestCluster.start(t);
     const read = async () => (await cluster.call(Namespace_GetNamespace, { Name: 'dev' })).Namespace;
     const { Index } = await cluster.call(Namespace_UpsertNamespaces, { Namespaces: [dev()] });
@@ -55,7 +55,7 @@ describe('namespaces', () => {
     assert.equal((await read())?.Hash, first?.Hash);
   });
 
-  test('are refused with the reason', async (t) => {
+  test('are rejected with the reason if invalid', async (t) => {
     const cluster = await TestCluster.start(t);
     const put = (namespaces: readonly Namespace[]) =>
       cluster.call(Namespace_UpsertNamespaces, { Namespaces: namespaces });
@@ -70,7 +70,7 @@ describe('namespaces', () => {
     await assert.rejects(put(many), { code: 'limit' });
   });
 
-  test('stay while something runs in them', async (t) => {
+  test('cannot be deleted while they have non-terminal jobs or allocations', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.addNode();
     const remove = () => cluster.call(Namespace_DeleteNamespaces, { Namespaces: ['dev'] });
@@ -90,7 +90,7 @@ describe('namespaces', () => {
     });
   });
 
-  test('decide over the drivers of their jobs, also when a job is only checked', async (t) => {
+  test('restrict the drivers of their jobs, at both registration and validation', async (t) => {
     const cluster = await TestCluster.start(t);
     const Capabilities = make(NamespaceCapabilities, { EnabledTaskDrivers: ['none'] });
     await cluster.call(Namespace_UpsertNamespaces, { Namespaces: [dev({ Capabilities })] });
@@ -106,7 +106,7 @@ describe('namespaces', () => {
 });
 
 describe('node pools', () => {
-  test('are created, changed, and hold jobs and nodes of their own', async (t) => {
+  test('can be created and updated, and have their own jobs and nodes', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.call(NodePool_UpsertNodePools, { NodePools: [gpu({ Description: 'a' })] });
     await cluster.call(NodePool_UpsertNodePools, { NodePools: [gpu({ Description: 'b' })] });
@@ -129,7 +129,7 @@ describe('node pools', () => {
     assert.equal(alloc?.NodeID, inPool.id, 'its allocation is on the node of the pool');
   });
 
-  test('come with the first node that names them', async (t) => {
+  test('are created by the first node that names them', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.addNode({ NodePool: 'edge' });
     const { NodePool: pool } = await cluster.call(NodePool_GetNodePool, { Name: 'edge' });
@@ -139,7 +139,7 @@ describe('node pools', () => {
     });
   });
 
-  test('are refused with the reason', async (t) => {
+  test('are rejected with the reason if the pool is invalid', async (t) => {
     const cluster = await TestCluster.start(t);
     const put = (...NodePools: NodePool[]) => cluster.call(NodePool_UpsertNodePools, { NodePools });
     const remove = (...Names: string[]) => cluster.call(NodePool_DeleteNodePools, { Names });

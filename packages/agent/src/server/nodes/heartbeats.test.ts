@@ -31,7 +31,7 @@ test('many nodes get longer TTLs', () => {
   assert.ok(beats.reset('n1') >= 100_000);
 });
 
-test('a silent node expires after TTL and grace, a heard one does not', async () => {
+test('a node expires after its TTL and grace period unless it sends a heartbeat', async () => {
   const { beats, clock, expired } = heartbeats();
   beats.enable([]);
   const ttlMs = beats.reset('n1');
@@ -44,7 +44,7 @@ test('a silent node expires after TTL and grace, a heard one does not', async ()
   assert.equal(beats.active, 0);
 });
 
-test('a new leader gives all nodes the fail-over TTL', async () => {
+test('a new leader gives all nodes the failover TTL', async () => {
   const { beats, clock, expired } = heartbeats();
   beats.enable(['n1', 'n2'].map((id) => ({ id, silentMs: 0 })));
   await clock.advance(299_000);
@@ -63,7 +63,7 @@ test('a follower keeps no timer', () => {
   assert.equal(clock.pendingTimers, 0);
 });
 
-test('a longer grace counts at once, a shorter one from the next heartbeat', async () => {
+test('a longer grace period applies immediately, and a shorter one from the next heartbeat', async () => {
   const { beats, clock, expired } = heartbeats();
   beats.enable([]);
   const options = { minTtlMs: 10_000, maxPerSecond: 50, graceMs: 10_000, failoverTtlMs: 300_000 };
@@ -79,7 +79,7 @@ test('a longer grace counts at once, a shorter one from the next heartbeat', asy
   assert.deepEqual(expired, ['n1']);
 });
 
-test('silence under earlier leaders is counted, and leaves enough time for one that lives', async () => {
+test('time without heartbeats under earlier leaders counts, but leaves a live node enough time to report', async () => {
   const { beats, clock, expired } = heartbeats();
   beats.enable([
     { id: 'n1', silentMs: 200_000 },

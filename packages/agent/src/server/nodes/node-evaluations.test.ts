@@ -50,7 +50,7 @@ function stateWith(of: { node?: Node; jobs?: readonly Job[]; allocs?: readonly A
   return state;
 }
 
-test('each job with something on the node is evaluated once, and each system job that is not stopped', () => {
+test('each job with allocations on the node, and each system job that is not stopped, is evaluated once', () => {
   const node = mockNode();
   const web = mockJob({ ID: 'web' });
   const other = mockJob({ ID: 'other' });
@@ -81,7 +81,7 @@ test('each job with something on the node is evaluated once, and each system job
   }
 });
 
-test('what ended on the node is no reason; what is left of a purged job is one', () => {
+test('terminal allocations cause no evaluation, but live allocations of a purged job do', () => {
   const node = mockNode();
   const state = stateWith({
     node,
@@ -98,7 +98,7 @@ test('what ended on the node is no reason; what is left of a purged job is one',
   );
 });
 
-test('which transitions need an evaluation', () => {
+test('only status transitions that affect scheduling need an evaluation', () => {
   const yes = [
     [undefined, 'ready'],
     ['initializing', 'ready'],
@@ -120,7 +120,7 @@ test('which transitions need an evaluation', () => {
     assert.ok(!transitionNeedsEvaluation(before, after), `${before} → ${after}`);
 });
 
-test('a node offers something else when class or resources differ, not when an equal copy registers', () => {
+test('a changed node class or changed resources affect placement, but an identical registration does not', () => {
   const node = mockNode();
   assert.ok(!changesPlacement(node, structuredClone(node)));
   assert.ok(changesPlacement(node, { ...node, ComputedClass: 'v1:1' }));
@@ -129,7 +129,7 @@ test('a node offers something else when class or resources differ, not when an e
   assert.ok(changesPlacement(node, { ...node, NodeResources: { ...resources, Memory: { MemoryMB: 1 } } }));
 });
 
-test('only a ready, eligible node that does not drain takes allocations', () => {
+test('only a ready, eligible node that is not draining accepts allocations', () => {
   const node = mockNode();
   const DrainStrategy = { Deadline: 0, IgnoreSystemJobs: false, ForceDeadline: '', StartedAt: '' };
   assert.ok(acceptsAllocs(node));
@@ -138,7 +138,7 @@ test('only a ready, eligible node that does not drain takes allocations', () => 
   }
 });
 
-test('a silent node is disconnected only while one of its allocations may wait for it', () => {
+test('an unresponsive node is marked disconnected only while an allocation is within its disconnect timeout', () => {
   const node = mockNode();
   const patient = mockJob({ TaskGroups: [mockTaskGroup({ MaxClientDisconnect: 10 * minuteNs })] });
   const at = (agoMs: number): Allocation['AllocStates'] => [

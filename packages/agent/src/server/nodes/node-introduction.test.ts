@@ -36,7 +36,7 @@ function refusal(
 const create = ({ value, root }: AclCluster, body: object): Promise<{ JWT: string }> =>
   value(root, 'PUT /v1/acl/identity/client-introduction-token', body);
 
-test('where introduction is strict, somebody vouches for each new node', async (t) => {
+test('with strict enforcement, a new remote node requires an introduction token', async (t) => {
   const { context } = (await aclCluster(t)).cluster.server;
   const strict = { enforcement: 'strict' } as const;
   assert.match(refusal(context, strict), /Permission denied: new nodes need an introduction token/);
@@ -48,13 +48,13 @@ test('where introduction is strict, somebody vouches for each new node', async (
   assert.equal(refusal(context, { enforcement: 'none' }), '');
 });
 
-test('without ACLs everybody may come, unless the operator says otherwise', async (t) => {
+test('without ACLs, any node can register unless enforcement is strict', async (t) => {
   const { context } = (await TestCluster.start(t)).server;
   assert.equal(refusal(context, {}), '');
   assert.match(refusal(context, { enforcement: 'strict' }), /introduction token/);
 });
 
-test('an introduction is for a pool, a name and a while', async (t) => {
+test('an introduction token is bound to a node pool and a node name, and expires', async (t) => {
   const all = await aclCluster(t);
   const { cluster } = all;
   const { context } = cluster.server;
@@ -75,7 +75,7 @@ test('an introduction is for a pool, a name and a while', async (t) => {
   );
 });
 
-test('nothing else introduces a node', async (t: TestContext) => {
+test('other tokens are not accepted as introduction tokens', async (t: TestContext) => {
   const { cluster, token, value, root, ask } = await aclCluster(t);
   const { context } = cluster.server;
   const node = { Name: 'a', NodePool: 'default' };

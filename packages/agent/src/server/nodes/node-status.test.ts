@@ -37,7 +37,7 @@ function stateWith(...allocs: Allocation[]): TestState {
 const on = (ID: string, fields: Partial<Allocation> = {}): Allocation =>
   mockAlloc({ ID, Job: web, NodeID: node.ID, ClientStatus: 'running', ...fields });
 
-test('stray are those that should stop and have not; nobody but the node could tell', () => {
+test('unconfirmed stops are allocations that should stop but that the client has not reported as stopped', () => {
   const state = stateWith(
     on('runs'),
     on('stops', { DesiredStatus: 'stop' }),
@@ -51,7 +51,7 @@ test('stray are those that should stop and have not; nobody but the node could t
   assert.deepEqual(unconfirmedStoppedAllocs(state.snapshot, 'another'), []);
 });
 
-test('a node that is down takes what it was told to stop with it; the rest is for the scheduler', () => {
+test('a node that goes down has its stopping allocations marked lost, and the rest left to the scheduler', () => {
   const state = stateWith(on('runs'), on('stops', { DesiredStatus: 'stop', DesiredDescription: 'why' }));
   const evals = state.write((tx) =>
     changeNodeStatus(
@@ -80,7 +80,7 @@ test('a node that is down takes what it was told to stop with it; the rest is fo
   );
 });
 
-test('other transitions lose nothing', () => {
+test('other status transitions mark no allocations as lost', () => {
   const state = stateWith(on('stops', { DesiredStatus: 'stop' }));
   state.write((tx) => changeNodeStatus(tx, { nodeId: node.ID, status: 'disconnected' }, stamp()));
   assert.equal(state.snapshot.alloc('stops')?.ClientStatus, 'running');
@@ -90,7 +90,7 @@ test('other transitions lose nothing', () => {
   );
 });
 
-test('losing nothing writes nothing', () => {
+test('marking no allocations as lost writes nothing', () => {
   const state = stateWith();
   assert.equal(state.dryRun((tx) => markAllocsLost(tx, [], stamp())).size, 0);
 });

@@ -52,7 +52,7 @@ const web = (count: number): Job =>
   });
 
 describe('registration', () => {
-  test('refuses what is incomplete, in the order and words that clients know', () => {
+  test('rejects an incomplete node with the errors that clients expect, in the same order', () => {
     const node = mockNode();
     const cases: readonly [Partial<Node> | null, string][] = [
       [null, 'missing node for client registration'],
@@ -73,7 +73,7 @@ describe('registration', () => {
     checkRegistration({ ...node, Status: '', NodePool: '' });
   });
 
-  test('fills in defaults, computes the class, tells the cluster', async (t) => {
+  test('fills in defaults, computes the node class and returns cluster information', async (t) => {
     const cluster = await TestCluster.start(t);
     const node = mockNode({ Status: '', SchedulingEligibility: '', NodePool: '', ComputedClass: 'made up' });
     const reply = await cluster.call(Node_Register, { Node: node });
@@ -92,7 +92,7 @@ describe('registration', () => {
     assert.ok(reply.HeartbeatTTL >= 10 * second * ns && reply.HeartbeatTTL <= 20 * second * ns);
   });
 
-  test('a new pool comes with its first node; another secret is refused', async (t) => {
+  test('creates a new node pool for its first node, and rejects a mismatched secret', async (t) => {
     const cluster = await TestCluster.start(t);
     const node = await cluster.addNode({ NodePool: 'gpu' });
     assert.ok(cluster.state.nodePool('gpu'));
@@ -102,7 +102,7 @@ describe('registration', () => {
     );
   });
 
-  test('a node that registers again keeps what servers know of it', async (t) => {
+  test('a node that registers again keeps its server-owned fields', async (t) => {
     const cluster = await TestCluster.start(t);
     const node = await cluster.addNode();
     await cluster.call(Node_UpdateEligibility, { NodeID: node.id, Eligibility: 'ineligible' });
@@ -114,7 +114,7 @@ describe('registration', () => {
     );
   });
 
-  test('decides on the newest row, not on what was read before: a heartbeat in between counts', () => {
+  test('uses the latest stored node, so that a concurrent heartbeat is not overwritten', () => {
     const state = new TestState();
     const clock = new VirtualClock();
     const node = mockNode({ Status: 'initializing' });
@@ -124,7 +124,7 @@ describe('registration', () => {
     assert.deepEqual([state.snapshot.node(node.ID)?.Status, evals], ['ready', []]);
   });
 
-  test('binds the connection, so that the node can be called back', async (t) => {
+  test('binds the connection to the node for server-to-client calls', async (t) => {
     const cluster = await TestCluster.start(t);
     const caller = cluster.server.localCaller({ reverse: new FakeRpc() });
     const node = mockNode();
@@ -142,7 +142,7 @@ describe('registration', () => {
 });
 
 describe('heartbeats', () => {
-  test('an unknown node and a strange status are refused', async (t) => {
+  test('an unknown node or an invalid status is rejected', async (t) => {
     const cluster = await TestCluster.start(t);
     const beat = (NodeID: string, Status = 'ready'): Promise<unknown> =>
       cluster.call(Node_UpdateStatus, { NodeID, Status });
@@ -166,7 +166,7 @@ describe('heartbeats', () => {
     assert.equal(down.HeartbeatTTL, 0, 'no heartbeat is expected from a node that is down');
   });
 
-  test('a node that was silent is ready only after it has reported', () => {
+  test('a node that was down becomes ready immediately if it has no allocations to report', () => {
     const state = new TestState();
     const node = mockNode({ Status: 'down', LastMissedHeartbeatIndex: 9, LastAllocUpdateIndex: 4 });
     assert.equal(nextNodeStatus(state.snapshot, node, 'ready'), 'ready', 'there is nothing to report');
@@ -175,7 +175,7 @@ describe('heartbeats', () => {
   });
 });
 
-describe('reports of allocations', () => {
+describe('allocation updates from clients', () => {
   test('refusals', async (t) => {
     const cluster = await TestCluster.start(t);
     const node = await cluster.addNode();
@@ -193,7 +193,7 @@ describe('reports of allocations', () => {
     }
   });
 
-  test('an allocation of another node stays as it is', async (t) => {
+  test("an update to another node's allocation is ignored", async (t) => {
     const cluster = await TestCluster.start(t);
     const [one, other] = await cluster.addNodes(2);
     await cluster.run(web(2));
@@ -231,7 +231,7 @@ describe('reports of allocations', () => {
     assert.equal(new Set(running.map((alloc) => alloc.Name)).size, 2);
   });
 
-  test('several failures of a job make one evaluation', async (t) => {
+  test('several failures of one job create a single evaluation', async (t) => {
     const cluster = await TestCluster.start(t);
     const node = await cluster.addNode();
     await cluster.run(web(3));
@@ -244,7 +244,7 @@ describe('reports of allocations', () => {
   });
 });
 
-describe('the work list of a client', () => {
+describe("a client's allocation list", () => {
   const list = (
     cluster: TestCluster,
     node: { id: string; node: Node },
@@ -264,7 +264,7 @@ describe('the work list of a client', () => {
     await assert.rejects(cluster.call(Node_GetClientAllocs, { NodeID: 'nope' }), /node not found/);
   });
 
-  test('wakes the client for what a server changed, not for its own reports', async (t) => {
+  test('wakes the client on server changes, but not on its own updates', async (t) => {
     const cluster = await TestCluster.start(t);
     const node = await cluster.addNode();
     await cluster.run(web(1));
@@ -307,7 +307,7 @@ describe('the work list of a client', () => {
     assert.ok(empty.Index > after.Index, 'also when nothing is left');
   });
 
-  test('a node that was collected and comes back hears at once that nothing is left of what it ran', async (t) => {
+  test('is returned immediately and empty to a node that registers again after garbage collection', async (t) => {
     const cluster = await TestCluster.start(t);
     const node = await cluster.addNode();
     await cluster.run(web(1));
@@ -323,7 +323,7 @@ describe('the work list of a client', () => {
     assert.ok(after.Index > before.Index);
   });
 
-  test('what was deleted before a server started is told once', async (t) => {
+  test('reports deletions that happened before the server started', async (t) => {
     const cluster = await TestCluster.start(t);
     const node = await cluster.addNode();
     await cluster.run(web(1));
@@ -336,7 +336,7 @@ describe('the work list of a client', () => {
     assert.ok(told.Index > last);
   });
 
-  test('what it names is fetched by id; a missing one makes the client ask for its list again', async (t) => {
+  test('has allocations that are fetched by ID, and a missing one makes the client request the list again', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.addNode();
     await cluster.run(web(2));
@@ -361,7 +361,7 @@ describe('the work list of a client', () => {
 });
 
 describe('reading nodes', () => {
-  test('lists show what was asked for; nobody gets the secret', async (t) => {
+  test('lists return the requested nodes and fields, and never the node secret', async (t) => {
     const cluster = await TestCluster.start(t);
     const [one] = await cluster.addNodes(3);
     const nodes = (await cluster.call(Node_List, {})).Nodes ?? [];
@@ -388,7 +388,7 @@ describe('reading nodes', () => {
     await assert.rejects(cluster.call(Node_List, { Prefix: 'abc' }), /even length/);
   });
 
-  test('allocations of a node', async (t) => {
+  test("a node's allocations can be listed", async (t) => {
     const cluster = await TestCluster.start(t);
     const node = await cluster.addNode();
     await cluster.run(web(2));
@@ -396,8 +396,8 @@ describe('reading nodes', () => {
   });
 });
 
-describe('operating nodes', () => {
-  test('evaluating a node makes evaluations for its jobs', async (t) => {
+describe('node operations', () => {
+  test('evaluating a node creates evaluations for its jobs', async (t) => {
     const cluster = await TestCluster.start(t);
     const node = await cluster.addNode();
     await cluster.run(web(1));
@@ -406,7 +406,7 @@ describe('operating nodes', () => {
     await assert.rejects(cluster.call(Node_Evaluate, { NodeID: 'nope' }), { status: 500 });
   });
 
-  test('a drain has a date, keeps its start, and closes the node', async (t) => {
+  test('a drain gets a deadline, keeps its start time, and makes the node ineligible', async (t) => {
     const cluster = await TestCluster.start(t);
     const node = await cluster.addNode();
     node.outcome = () => ({ status: 'running', healthy: null });
@@ -442,7 +442,7 @@ describe('operating nodes', () => {
     await assert.rejects(cluster.call(Node_UpdateDrain, { NodeID: 'nope' }), { status: 500 });
   });
 
-  test('several nodes are purged at once, or none', async (t) => {
+  test('several nodes are purged atomically', async (t) => {
     const cluster = await TestCluster.start(t);
     const nodes = await cluster.addNodes(2);
     const NodeIDs = nodes.map((node) => node.id);
@@ -461,7 +461,7 @@ describe('operating nodes', () => {
     assert.equal(cluster.server.context.heartbeats.active, 0);
   });
 
-  test('events of a client are kept with its node', async (t) => {
+  test("a client's events are stored on its node", async (t) => {
     const cluster = await TestCluster.start(t);
     const node = await cluster.addNode();
     const event = {

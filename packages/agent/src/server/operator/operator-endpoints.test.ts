@@ -36,7 +36,7 @@ const web = (count: number): Parameters<TestCluster['run']>[0] =>
   });
 
 describe('the scheduler configuration', () => {
-  test('has a default, is set, and with check-and-set only at its index', async (t) => {
+  test('has a default, can be set, and supports check-and-set', async (t) => {
     const cluster = await TestCluster.start(t);
     const read = async (): Promise<SchedulerConfiguration | null> =>
       (await cluster.call(Operator_SchedulerGetConfiguration, {})).SchedulerConfig;
@@ -56,7 +56,7 @@ describe('the scheduler configuration', () => {
     });
   });
 
-  test('a paused broker lets evaluations wait; a change lets what was blocked try again', async (t) => {
+  test('can pause the broker, which holds evaluations until it is resumed', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.addNode();
     const set = (PauseEvalBroker: boolean): Promise<unknown> =>
@@ -75,7 +75,7 @@ describe('the scheduler configuration', () => {
 });
 
 describe('garbage collection on demand', () => {
-  test('takes everything that is over, at once', async (t) => {
+  test('immediately collects all terminal objects', async (t) => {
     const cluster = await TestCluster.start(t);
     const node = await cluster.addNode();
     node.outcome = (alloc) =>
@@ -98,7 +98,7 @@ describe('garbage collection on demand', () => {
     );
   });
 
-  test('leaves a job that was registered again while it was at work', async (t) => {
+  test('keeps a job that is registered again during the collection', async (t) => {
     const cluster = await TestCluster.start(t);
     const node = await cluster.addNode();
     node.outcome = () => ({ status: 'complete' });
@@ -113,7 +113,7 @@ describe('garbage collection on demand', () => {
     assert.equal(cluster.allocs('sums').filter((alloc) => alloc.Job?.Version === 1).length, 10);
   });
 
-  test('summaries are counted anew', async (t) => {
+  test('job summaries can be reconciled', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.addNode();
     await cluster.run(web(2));
@@ -166,7 +166,7 @@ describe('snapshots', () => {
     );
   });
 
-  test('what was saved comes back, on the same server and on another one', async (t) => {
+  test('a snapshot can be restored on the same server and on another one', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.addNode();
     await cluster.run(web(2));
@@ -195,7 +195,7 @@ describe('snapshots', () => {
     assert.equal(other.live('more').length, 1, 'it goes on working');
   });
 
-  test('what was going on at the time of the snapshot goes on after the restore', async (t) => {
+  test('work in progress at the time of the snapshot continues after the restore', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.run(web(2));
     assert.equal(cluster.blockedEvals().length, 1);
@@ -215,7 +215,7 @@ describe('snapshots', () => {
     assert.equal(other.live('web').length, 2);
   });
 
-  test('a damaged or broken archive is refused and changes nothing', async (t) => {
+  test('a corrupt or truncated archive is rejected and changes nothing', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.run(web(1));
     const { archive } = await save(cluster);
@@ -233,7 +233,7 @@ describe('snapshots', () => {
     assert.equal(cluster.job('web').Version, 0);
   });
 
-  test('a caller that goes away in the middle leaves everything as it is', async (t) => {
+  test('a caller that disconnects midway leaves the state unchanged', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.run(web(1));
     const { index } = cluster.state;
@@ -250,8 +250,8 @@ describe('snapshots', () => {
   });
 });
 
-describe('who is there', () => {
-  test('leader, peers, members, version, region', async (t) => {
+describe('cluster information', () => {
+  test('reports the leader, peers, members, version and region', async (t) => {
     const cluster = await TestCluster.start(t);
     const leader = await cluster.call(Status_Leader, {});
     assert.match(leader, /^127\.0\.0\.1:\d+$/);
@@ -272,7 +272,7 @@ describe('who is there', () => {
     );
   });
 
-  test('namespaces and node pools', async (t) => {
+  test('lists and reads namespaces and node pools', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.addNode({ NodePool: 'gpu' });
     const namespaces = await cluster.call(Namespace_ListNamespaces, {});

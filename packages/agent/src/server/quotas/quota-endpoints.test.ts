@@ -61,7 +61,7 @@ const waiting = (cluster: TestCluster, id: string) =>
   cluster.blockedEvals().find((evaluation) => evaluation.JobID === id);
 
 describe('a quota', () => {
-  test('for a region that is not there is refused: it would limit nothing', async (t) => {
+  test('for an unknown region is rejected, since it would limit nothing', async (t) => {
     const cluster = await TestCluster.start(t);
     const limit = make(QuotaLimit, { Region: 'Global', RegionLimit: make(Resources, { MemoryMB: 10 }) });
     await assert.rejects(
@@ -70,7 +70,7 @@ describe('a quota', () => {
     );
   });
 
-  test('counts whole cores as CPU, and says so', async (t) => {
+  test('counts reserved cores as CPU, and reports CPU as exhausted', async (t) => {
     const cluster = await under(t, { CPU: 100 });
     const Tasks = [mockTask({ Resources: make(Resources, { Cores: 1, MemoryMB: 100 }) })];
     await cluster.run(job('web', 1, { TaskGroups: [mockTaskGroup({ Count: 1, Networks: null, Tasks })] }));
@@ -78,7 +78,7 @@ describe('a quota', () => {
     assert.match(metric?.QuotaExhausted?.join() ?? '', /^cpu exhausted/);
   });
 
-  test('lets run what fits; the rest waits, says why, and comes when there is room', async (t) => {
+  test('admits what fits, and blocks the rest with a reason until capacity is freed', async (t) => {
     const cluster = await under(t, { MemoryMB: 350 });
     await cluster.run(job('web', 2));
     await cluster.run(job('api', 3));
@@ -94,7 +94,7 @@ describe('a quota', () => {
     assert.equal(waiting(cluster, 'api'), undefined);
   });
 
-  test('counts allocations, cpu and memory_max as well, and below zero allows nothing', async (t) => {
+  test('also limits allocations, cpu and memory_max, and a negative limit allows nothing', async (t) => {
     const cluster = await under(t, { count: 2 });
     await cluster.run(job('web', 3));
     assert.equal(cluster.live('web').length, 2);
@@ -108,7 +108,7 @@ describe('a quota', () => {
     assert.deepEqual(counts, [2, 3, 0]);
   });
 
-  test('that grows wakes what waits for it', async (t) => {
+  test('that is raised unblocks waiting evaluations', async (t) => {
     const cluster = await under(t, { count: 1 });
     await cluster.run(job('web', 3));
     assert.equal(cluster.live('web').length, 1);
@@ -117,7 +117,7 @@ describe('a quota', () => {
     assert.equal(cluster.live('web').length, 3);
   });
 
-  test('that is full lets a job be updated: the old allocation makes room for the new one', async (t) => {
+  test('that is exhausted still allows an update, because the old allocation frees its share', async (t) => {
     const cluster = await under(t, { count: 2 });
     await cluster.run(job('web', 2));
     const before = new Set(cluster.live('web').map(({ ID }) => ID));
@@ -130,7 +130,7 @@ describe('a quota', () => {
     assert.ok(after.every(({ ID }) => !before.has(ID)));
   });
 
-  test('holds system jobs too, and jobs that are placed at the same time', async (t) => {
+  test('also applies to system jobs and to jobs that are placed concurrently', async (t) => {
     const cluster = await under(t, { count: 3 });
     await cluster.run(job('agent', 1, { Type: 'system' }));
     await Promise.all([cluster.register(job('a', 2)), cluster.register(job('b', 2))]);
@@ -139,7 +139,7 @@ describe('a quota', () => {
     assert.equal(cluster.live('a').length + cluster.live('b').length, 1);
   });
 
-  test('counts what ran before the namespace came to it; other namespaces are free', async (t) => {
+  test('counts allocations that ran before it was attached, and does not limit other namespaces', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.addNode();
     await cluster.run(job('web', 2));
@@ -157,7 +157,7 @@ describe('a quota', () => {
   });
 });
 
-test('quotas are refused with the reason', async (t) => {
+test('invalid quota operations are rejected with the reason', async (t) => {
   const cluster = await TestCluster.start(t);
   const put = (quota: Partial<QuotaSpec>) =>
     cluster.call(Quota_UpsertQuotaSpecs, { Quotas: [{ ...small({ count: 1 }), ...quota }] });

@@ -79,7 +79,7 @@ describe('prefix search', () => {
         .filter(([, ids]) => ids.length > 0),
     );
 
-  test('finds ids of every kind', () => {
+  test('finds IDs of every object type', () => {
     assert.deepEqual(find('aa'), {
       allocs: ['aa-alloc'],
       nodes: ['aa-node'],
@@ -91,18 +91,18 @@ describe('prefix search', () => {
     assert.deepEqual(find('nothing'), {});
   });
 
-  test('stays in its namespace unless all are asked for', () => {
+  test('is limited to its namespace unless all namespaces are requested', () => {
     assert.deepEqual(find('web', 'prod')['jobs'], ['web-1', 'web-2']);
     assert.deepEqual(find('web', '*')['jobs'], ['web-1', 'web-1', 'web-2']);
     assert.deepEqual(find('a', 'prod')['evals'], ['ab-eval']);
     assert.deepEqual(find('aa', 'prod'), { nodes: ['aa-node'] });
   });
 
-  test('an upper-case letter is another letter', () => {
+  test('is case-sensitive', () => {
     assert.deepEqual(find('AA'), {});
   });
 
-  test('more than 20 are cut, exactly 20 are not', () => {
+  test('truncates more than 20 matches, but not exactly 20', () => {
     const many = new TestState();
     const add = (from: number, to: number): void =>
       many.write((tx) => {
@@ -122,14 +122,14 @@ describe('prefix search', () => {
 });
 
 describe('contexts', () => {
-  test('one, all, and those that are empty here', () => {
+  test('a single context, all contexts and unsupported empty contexts are accepted', () => {
     assert.deepEqual(parseSearchContexts('jobs'), ['jobs']);
     assert.deepEqual(parseSearchContexts('all'), searchContexts);
     assert.deepEqual(parseSearchContexts(''), searchContexts);
     assert.deepEqual(parseSearchContexts('volumes'), []);
   });
 
-  test('another one is refused with the list', () => {
+  test('an unknown context is rejected with the list of valid ones', () => {
     assert.throws(() => parseSearchContexts('planets'), {
       status: 400,
       message: /^context must be one of \[allocs .*\] or 'all' for all contexts; got "planets"$/,
@@ -142,7 +142,7 @@ describe('fuzzy search', () => {
   const find = (text: string, namespace = 'default', contexts = searchContexts): FuzzyResults =>
     fuzzySearch(state, { contexts, text, namespace, visible: inNamespace(namespace) }, limits);
 
-  test('finds names of objects and of parts of jobs, with where they are', () => {
+  test('finds names of objects and of parts of jobs, with their scope', () => {
     const { matches } = find('nginx');
     assert.deepEqual(matches, {
       allocs: [{ ID: 'nginx.front[0]', Scope: ['default', 'aa-alloc'] }],
@@ -161,11 +161,11 @@ describe('fuzzy search', () => {
     assert.deepEqual(find('front').matches['groups'], [{ ID: 'front', Scope: ['default', 'web-1'] }]);
   });
 
-  test('upper and lower case are the same', () => {
+  test('is case-insensitive', () => {
     assert.deepEqual(find('NgInX').matches, find('nginx').matches);
   });
 
-  test('objects without a name are found by the beginning of their id', () => {
+  test('finds objects without a name by ID prefix', () => {
     const { matches } = find('aa');
     assert.deepEqual(matches['evals'], [{ ID: 'aa-eval' }]);
     assert.deepEqual(matches['deployment'], [{ ID: 'aa-deployment' }]);
@@ -177,7 +177,7 @@ describe('fuzzy search', () => {
     assert.deepEqual(find('prod').matches, { namespaces: [{ ID: 'prod' }] });
   });
 
-  test('stays in its namespace unless all are asked for', () => {
+  test('searches only its namespace unless all namespaces are requested', () => {
     const ids = (namespace: string) => find('web-', namespace).matches['jobs']?.map(({ Scope }) => Scope);
     assert.deepEqual(ids('default'), undefined);
     assert.deepEqual(ids('prod'), [
@@ -187,12 +187,12 @@ describe('fuzzy search', () => {
     assert.equal(find('nginx', 'prod').matches['allocs'], undefined);
   });
 
-  test('one context is searched alone', () => {
+  test('can be limited to one context', () => {
     assert.deepEqual(Object.keys(find('nginx', 'default', ['nodes'] as never).matches), ['nodes']);
     assert.deepEqual(find('nginx', 'default', ['nodes'] as never).truncations, { nodes: false });
   });
 
-  test('what matches earlier in its name comes first, then the shorter one', () => {
+  test('ranks earlier matches first, then shorter names', () => {
     const many = new TestState();
     many.write((tx) => {
       for (const Name of ['a-web', 'web-long', 'web', 'xweb'])
@@ -209,7 +209,7 @@ describe('fuzzy search', () => {
     );
   });
 
-  test('limits cut and say so', () => {
+  test('truncates results at the limits and reports the truncation', () => {
     const many = new TestState();
     many.write((tx) => {
       for (let i = 0; i < 30; i++) tx.put('nodes', mockNode({ ID: `n${i}`, Name: `host-${i}` }));
@@ -228,7 +228,7 @@ describe('fuzzy search', () => {
 });
 
 describe('the endpoints', () => {
-  test('answer with matches and truncations of every context', async (t) => {
+  test('return matches and truncations for every context', async (t) => {
     const cluster = await TestCluster.start(t);
     const node = await cluster.addNode({ Name: 'host-web' });
     await cluster.run(web());
@@ -241,7 +241,7 @@ describe('the endpoints', () => {
     assert.deepEqual(fuzzy.Matches, { nodes: [{ ID: 'host-web', Scope: [node.id] }] });
   });
 
-  test('refuse what they can not search', async (t) => {
+  test('reject invalid searches', async (t) => {
     const cluster = await TestCluster.start(t);
     await assert.rejects(cluster.call(Search_FuzzySearch, { Text: 'x', Context: 'all' }), {
       status: 500,

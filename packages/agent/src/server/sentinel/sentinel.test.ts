@@ -51,8 +51,8 @@ const docker = (config: Readonly<Record<string, unknown>>, more: Partial<Job> = 
 const counted = (Count: number, more: Partial<Job> = {}): Job =>
   mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Count })], ...more });
 
-describe('a policy as the long guide has it', () => {
-  test('refuses privileged containers, and them alone', async (t) => {
+describe('the example policy from the guide', () => {
+  test('rejects only privileged containers', async (t) => {
     const cluster = await withPolicy(t, { Name: 'restrict-privileged', Policy: guide });
     await cluster.register(docker({}));
     await cluster.register(docker({ privileged: false }));
@@ -66,7 +66,7 @@ describe('a policy as the long guide has it', () => {
     });
   });
 
-  test('binds one namespace hard, and warns in the others', async (t) => {
+  test('can be mandatory in one namespace and advisory in the others', async (t) => {
     const cluster = await withPolicy(t, { Name: 'a', Policy: guide, EnforcementLevel: 'advisory' });
     await write(cluster, { Name: 'a-production', Policy: guide, Namespace: 'production' });
     await cluster.call(Namespace_UpsertNamespaces, { Namespaces: [make(Namespace, { Name: 'production' })] });
@@ -83,21 +83,21 @@ describe('a policy as the long guide has it', () => {
 describe('levels', () => {
   const over = { Job: counted(3), PolicyOverride: true };
 
-  test('a soft one can be overridden, and that is a warning', async (t) => {
+  test('a soft-mandatory policy can be overridden, with a warning', async (t) => {
     const cluster = await withPolicy(t, { Policy: smallCounts, EnforcementLevel: 'soft-mandatory' });
     await assert.rejects(cluster.call(Job_Register, { Job: counted(3) }), /-policy-override/);
     assert.match((await cluster.call(Job_Register, over)).Warnings, /rule : Result: false \(allowed/);
   });
 
-  test('a hard one never, whatever else fails', async (t) => {
+  test('a hard-mandatory policy cannot be overridden, even if a soft-mandatory one also fails', async (t) => {
     const cluster = await withPolicy(t, { Policy: smallCounts });
     await write(cluster, { Name: 'another', Policy: smallCounts, EnforcementLevel: 'soft-mandatory' });
     await assert.rejects(cluster.call(Job_Register, over), /rule : Result: false/);
   });
 });
 
-describe('every way by which a job changes is asked about', () => {
-  test('plan, scale and revert', async (t) => {
+describe('policies are enforced on every kind of job change', () => {
+  test('plan, scale and revert are checked', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.register(counted(5));
     await cluster.register(counted(1));
@@ -112,7 +112,7 @@ describe('every way by which a job changes is asked about', () => {
     await cluster.call(Job_Plan, { Job: counted(2) });
   });
 
-  test('dispatch, with the meta that it brings', async (t) => {
+  test('a dispatch is checked with its metadata', async (t) => {
     const cluster = await TestCluster.start(t);
     const ParameterizedJob = make(ParameterizedJobConfig, { MetaOptional: ['image'] });
     await cluster.register(mockBatchJob({ ID: 'web', ParameterizedJob }));
@@ -125,7 +125,7 @@ describe('every way by which a job changes is asked about', () => {
   });
 });
 
-test('policies see the job before, but no secret', async (t) => {
+test('policies can read the existing job, but not secrets', async (t) => {
   const text =
     'main = rule { job_exists and existing_job.priority is 50 and job.vault_token is not defined }';
   const cluster = await TestCluster.start(t);
@@ -135,7 +135,7 @@ test('policies see the job before, but no secret', async (t) => {
   await assert.rejects(cluster.register(counted(1, { ID: 'new' })), /existing_job|job_exists/);
 });
 
-test('what can not be read is not stored, and says where', async (t) => {
+test('an invalid policy is rejected, with the position of a syntax error', async (t) => {
   const cluster = await TestCluster.start(t);
   for (const [fields, message] of [
     [{ Policy: 'main = rule {\n  and\n}' }, /rule:2:3: /],
@@ -146,7 +146,7 @@ test('what can not be read is not stored, and says where', async (t) => {
     await assert.rejects(write(cluster, fields), message);
 });
 
-test('lists leave the text out; what is deleted is not asked any more', async (t) => {
+test('lists omit the policy source, and a deleted policy is no longer enforced', async (t) => {
   const cluster = await withPolicy(t, { Policy: 'main = false', Description: 'nothing' });
   const { Policies } = await cluster.call(Sentinel_ListPolicies, {});
   assert.deepEqual(
@@ -160,7 +160,7 @@ test('lists leave the text out; what is deleted is not asked any more', async (t
   await assert.rejects(cluster.call(Sentinel_DeletePolicies, { Names: ['rule'] }), /"rule" not found/);
 });
 
-test('the policies that come with the program: what they refuse, and what not', async (t) => {
+test('the bundled policies reject violating jobs and accept compliant ones', async (t) => {
   const task = (fields: Parameters<typeof mockTask>[0], group = {}): Job =>
     mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Count: 1, Tasks: [mockTask(fields)], ...group })] });
   const image = (name: string): Job => docker({ image: name });

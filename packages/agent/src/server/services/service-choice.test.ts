@@ -9,30 +9,30 @@ const alloc = mockAlloc();
 const instances = (count: number) =>
   Array.from({ length: count }, (_, i) => mockRegistration(alloc, { ID: `id-${i}` }));
 
-test('a choice is a number and a key', () => {
+test('the choose parameter is parsed as a count and a key', () => {
   assert.equal(parseChoice(''), undefined);
   assert.deepEqual(parseChoice('2|me'), { count: 2, key: 'me' });
   assert.deepEqual(parseChoice('10|a|b'), { count: 10, key: 'a|b' });
 });
 
-test('anything else is refused with the form that is expected', () => {
+test('a malformed choose parameter is rejected with the expected format', () => {
   for (const text of ['2', '|me', '0|me', '-1|me', 'x|me', '2|', '1e3|me', `1|${'x'.repeat(2_000)}`])
     assert.throws(() => parseChoice(text), /malformed choose parameter.*"<number>\|<key>"/, text);
 });
 
-test('no more than there are', () => {
+test('no more instances are returned than exist', () => {
   assert.equal(chooseInstances(instances(2), { count: 5, key: 'k' }).length, 2);
   assert.deepEqual(chooseInstances([], { count: 5, key: 'k' }), []);
 });
 
-test('keys spread over the instances', () => {
+test('different keys are distributed across the instances', () => {
   const first = new Set(
     Array.from({ length: 100 }, (_, i) => chooseInstances(instances(4), { count: 1, key: `k${i}` })[0]?.ID),
   );
   assert.equal(first.size, 4);
 });
 
-test('the same key gets the same instances, and one that leaves changes nothing for the others', () => {
+test('the same key gets the same instances, and removing one does not affect the others', () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 2, max: 12 }),
@@ -56,7 +56,7 @@ test('the same key gets the same instances, and one that leaves changes nothing 
   );
 });
 
-test('the choice is the one that Nomad 1.11.3 made for the same instances', () => {
+test('the selection matches that of Nomad 1.11.3 for the same instances', () => {
   const recorded = Object.entries({
     '62db5280-b212-86d4-d7ea-4bab082cf1b8': 28596,
     'a38e4fde-7062-4fe2-430c-794075258d4c': 30622,

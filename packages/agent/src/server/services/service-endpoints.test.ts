@@ -34,7 +34,7 @@ const list = async (cluster: TestCluster, Namespace = '') =>
 const get = async (cluster: TestCluster, args: object = {}) =>
   (await cluster.call(ServiceRegistration_GetService, { ServiceName: 'api', ...args })).Services ?? [];
 
-test('what clients register is listed by name with the tags of all instances', async (t) => {
+test('registered services are listed by name with the tags of all instances', async (t) => {
   const { cluster, allocs } = await withAllocs(t);
   assert.deepEqual(await list(cluster), []);
   await upsert(
@@ -55,7 +55,7 @@ test('what clients register is listed by name with the tags of all instances', a
   assert.deepEqual(await list(cluster, 'other'), []);
 });
 
-test('instances of a service: all, filtered, by page, chosen by key', async (t) => {
+test("a service's instances can be listed, filtered, paginated and selected by key", async (t) => {
   const { cluster, allocs } = await withAllocs(t);
   await upsert(cluster, ...allocs.map((alloc, i) => mockRegistration(alloc, { Tags: [`t${i}`] })));
   assert.equal((await get(cluster)).length, 3);
@@ -76,7 +76,7 @@ test('instances of a service: all, filtered, by page, chosen by key', async (t) 
   await assert.rejects(get(cluster, { ServiceName: '' }), /missing service name/);
 });
 
-test('services of an allocation and of a job; those of unknown ones are null', async (t) => {
+test('services are listed by allocation and by job, and are null for unknown ones', async (t) => {
   const { cluster, allocs } = await withAllocs(t);
   const [alloc] = allocs as [Allocation];
   await upsert(cluster, ...allocs.map((each) => mockRegistration(each)));
@@ -90,7 +90,7 @@ test('services of an allocation and of a job; those of unknown ones are null', a
   assert.equal((await cluster.call(Job_GetServiceRegistrations, { JobID: 'none' })).Services, null);
 });
 
-test('a client may speak for its own allocations only', async (t) => {
+test('a client can register services only for its own allocations', async (t) => {
   const { cluster, allocs } = await withAllocs(t);
   const [alloc] = allocs as [Allocation];
   for (const overrides of [{ NodeID: 'other' }, { JobID: 'other' }, { Namespace: 'other' }])
@@ -102,7 +102,7 @@ test('a client may speak for its own allocations only', async (t) => {
   assert.deepEqual(await list(cluster, '*'), []);
 });
 
-test('a client that repeats itself costs no write and wakes nobody', async (t) => {
+test('a repeated identical registration causes no write and wakes no blocking query', async (t) => {
   const { cluster, allocs } = await withAllocs(t);
   const services = allocs.map((alloc) => mockRegistration(alloc));
   await upsert(cluster, ...services);
@@ -129,7 +129,7 @@ test('a blocking read of one service wakes for that service only', async (t) => 
   assert.deepEqual((await waiting).Services?.[0]?.Tags, ['new']);
 });
 
-test('deleting by id and by node', async (t) => {
+test('registrations can be deleted by ID and by node', async (t) => {
   const { cluster, allocs } = await withAllocs(t);
   await upsert(cluster, ...allocs.map((alloc) => mockRegistration(alloc)));
   const { ID } = mockRegistration(must(allocs[0], 'alloc'));
@@ -142,7 +142,7 @@ test('deleting by id and by node', async (t) => {
   assert.deepEqual(await list(cluster), []);
 });
 
-test('services go with a node that is lost and with a job that is stopped', async (t) => {
+test('services are removed when their node is lost or their job is stopped', async (t) => {
   const { cluster, allocs } = await withAllocs(t);
   await upsert(cluster, ...allocs.map((alloc) => mockRegistration(alloc)));
   const [alloc] = allocs as [Allocation];
@@ -152,7 +152,7 @@ test('services go with a node that is lost and with a job that is stopped', asyn
   assert.deepEqual(await list(cluster), []);
 });
 
-test('they survive a restart of the server', async (t) => {
+test('registrations survive a server restart', async (t) => {
   const { cluster, allocs } = await withAllocs(t);
   await upsert(cluster, ...allocs.map((alloc) => mockRegistration(alloc)));
   const before = await get(cluster);

@@ -10,12 +10,12 @@ const alloc = mockAlloc();
 const check = (overrides: Partial<ServiceRegistration>) => () =>
   checkRegistrations([mockRegistration(alloc, overrides)]);
 
-test('a registration as clients make it is taken', () => {
+test('a typical client registration is accepted', () => {
   assert.equal(checkRegistrations([mockRegistration(alloc)]).length, 1);
   assert.doesNotThrow(check({ Tags: null, Address: '', Port: 0 }));
 });
 
-test('none, and too many at once', () => {
+test('a request with no registrations or too many is rejected', () => {
   assert.throws(() => checkRegistrations([]), /missing service registrations/);
   const many = Array.from({ length: maxRegistrationsPerCall + 1 }, () => mockRegistration(alloc));
   assert.throws(
@@ -24,12 +24,12 @@ test('none, and too many at once', () => {
   );
 });
 
-test('every id it is found by is required', () => {
+test('every indexed field is required', () => {
   for (const field of ['ID', 'ServiceName', 'Namespace', 'NodeID', 'JobID', 'AllocID'] as const)
     assert.throws(check({ [field]: '' }), new RegExp(`missing ${field}`));
 });
 
-test('texts, tags and ports are bounded', () => {
+test('strings, tags and ports are bounded', () => {
   const long = 'x'.repeat(maxServiceTextLength + 1);
   for (const overrides of [{ ServiceName: long }, { Address: long }, { ID: 'a\0b' }])
     assert.throws(check(overrides), /id, name and address must have at most 1024 characters and no NUL/);

@@ -81,7 +81,7 @@ test('the upgrade check lists jobs, tokens and nodes without workload identity',
   );
 });
 
-test('a token is made for one task, and revoked when its allocation is over', async (t) => {
+test('a token is created for one task, and revoked when its allocation ends', async (t) => {
   const { cluster, vault, derive } = await scene(t);
   await cluster.run(jobOf('web'));
   const [alloc] = cluster.live('shop');
@@ -105,7 +105,7 @@ test('a token is made for one task, and revoked when its allocation is over', as
   assert.equal(cluster.state.count('vaultAccessors'), 0);
 });
 
-test('a vault that is away gets what is to be revoked later, also from the next server', async (t) => {
+test('a revocation is retried if Vault is unavailable, even after a server restart', async (t) => {
   const { cluster, vault, derive } = await scene(t);
   await cluster.run(jobOf('web'));
   const [alloc] = cluster.live('shop');
@@ -132,7 +132,7 @@ test('a vault that is away gets what is to be revoked later, also from the next 
   assert.equal(vault.tokens.size, made - 1);
 });
 
-test('when one of several can not be made none is left', async (t) => {
+test('if one of several tokens cannot be created, none is left behind', async (t) => {
   const { cluster, vault, derive } = await scene(t);
   await cluster.run(jobOf('web', 'side'));
   const [alloc] = cluster.live('shop');
@@ -149,7 +149,7 @@ test('when one of several can not be made none is left', async (t) => {
   assert.deepEqual([vault.tokens.size, cluster.state.count('vaultAccessors')], [before, 0]);
 });
 
-test('a node gets no tokens but those of its own tasks', async (t) => {
+test('a node gets tokens only for its own tasks', async (t) => {
   const { cluster, derive } = await scene(t);
   const job = jobOf('web');
   await cluster.run(job);
@@ -171,7 +171,7 @@ test('a node gets no tokens but those of its own tasks', async (t) => {
   await assert.rejects(derive(alloc), /terminal allocation/);
 });
 
-test('who submits a job must have its policies, where servers ask for that', async (t) => {
+test("without allow_unauthenticated, the submitter's Vault token must have the job's policies", async (t) => {
   const { cluster, vault } = await scene(t, { allowUnauthenticated: false });
   vault.add('alice', { policies: ['default', 'db'] });
   vault.add('bob', { policies: ['default'] });
@@ -190,7 +190,7 @@ test('who submits a job must have its policies, where servers ask for that', asy
   assert.equal(JSON.stringify(cluster.job('shop')).includes('alice'), false);
 });
 
-test('what the web UI sends to start or revert a job has no Vault token: the answer says who takes one', async (t) => {
+test('starting or reverting a job without a Vault token fails with the commands that accept one', async (t) => {
   const { cluster, vault } = await scene(t, { allowUnauthenticated: false });
   vault.add('alice', { policies: ['default', 'db'] });
   const submit = (Job: Job): Promise<unknown> => cluster.call(Job_Register, { Job, Namespace: 'default' });
@@ -206,7 +206,7 @@ test('what the web UI sends to start or revert a job has no Vault token: the ans
   assert.equal(cluster.job('shop').TaskGroups?.[0]?.Tasks?.length, 1);
 });
 
-test('identities win over allow_unauthenticated, also for a version of before them', async (t) => {
+test('workload identities take precedence over allow_unauthenticated, even for an older job version', async (t) => {
   const { cluster, vault } = await scene(t, { allowUnauthenticated: false });
   vault.add('alice', { policies: ['default', 'db'] });
   const submit = (Job: Job): Promise<unknown> => cluster.call(Job_Register, { Job, Namespace: 'default' });

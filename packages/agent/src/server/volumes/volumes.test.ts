@@ -77,7 +77,7 @@ function user(id: string, volume: object, count = 1): Job {
   return mockJob({ ID: id, TaskGroups: [mockTaskGroup({ Count: count, Networks: null, Volumes })] });
 }
 
-test('a volume is made on a node that can, and is ready when the node offers it', async (t) => {
+test('a volume is created on a feasible node, and is ready once the node reports it', async (t) => {
   const { create, register, stateOf, cluster, client } = await scene(t);
   const first = await create({ RequestedCapacityMinBytes: 5, Parameters: { mode: '0755' } });
   assert.equal(first.State, 'pending');
@@ -122,7 +122,7 @@ test("a volume stays within its namespace's node pools", async (t) => {
     await assert.rejects(create(fields, 'team'), /node pool "default" is not allowed in namespace "team"/);
 });
 
-test('a volume that the servers have forgotten is given to nobody until an operator registers it again', async (t) => {
+test('a volume that is missing from the state cannot be used until an operator registers it again', async (t) => {
   const { create, register, cluster } = await scene(t, 1);
   const failures = async (Namespace: string): Promise<string> => {
     const { FailedTGAllocs } = await cluster.call(Job_Plan, {
@@ -183,7 +183,7 @@ test('a namespace with a host volume is not deleted', async (t) => {
   await cluster.call(Namespace_DeleteNamespaces, { Namespaces: ['other'] });
 });
 
-test('what a node could not make leaves nothing behind', async (t) => {
+test('a failed or invalid volume creation leaves no volume behind', async (t) => {
   const { create, cluster } = await scene(t);
   await assert.rejects(create({ Name: 'bad' }), /could not provide the volume: disk is full/);
   assert.equal((await cluster.call(HostVolume_List, {})).Volumes?.length ?? 0, 0);
@@ -193,7 +193,7 @@ test('what a node could not make leaves nothing behind', async (t) => {
   await assert.rejects(create({ Namespace: 'nowhere' }), /no namespace "nowhere"/);
 });
 
-test('a folder is registered where it is', async (t) => {
+test('an existing directory is registered at its host path', async (t) => {
   const { cluster, register, stateOf } = await scene(t, 1);
   const NodeID = cluster.nodes[0]?.id ?? '';
   const put = (fields: object) =>
@@ -206,7 +206,7 @@ test('a folder is registered where it is', async (t) => {
   assert.equal(await stateOf(Volume?.ID ?? ''), 'ready');
 });
 
-test('a volume in use is not deleted; one whose node is silent only by force', async (t) => {
+test('a volume in use cannot be deleted, and one that its node fails to delete requires force', async (t) => {
   const { cluster, create, register, client } = await scene(t, 1);
   const { ID } = await create({});
   await register();
@@ -224,7 +224,7 @@ test('a volume in use is not deleted; one whose node is silent only by force', a
   assert.equal((await cluster.call(HostVolume_Get, { ID })).Volume, null);
 });
 
-test('a volume for one writer is given to one', async (t) => {
+test('a single-writer volume admits one writer at a time', async (t) => {
   const { cluster, create, register } = await scene(t, 1);
   const mode = { AccessMode: 'single-node-single-writer', AttachmentMode: 'file-system' };
   await create({ RequestedCapabilities: [mode] });
@@ -242,7 +242,7 @@ test('a volume for one writer is given to one', async (t) => {
   assert.equal(cluster.live('two').length, 1, 'its turn');
 });
 
-test('a sticky group comes back to its volume, and waits for it', async (t) => {
+test('a group with a sticky volume is placed on the same volume again', async (t) => {
   const { cluster, create, register } = await scene(t);
   await create({});
   await create({});
@@ -267,7 +267,7 @@ test('a sticky group comes back to its volume, and waits for it', async (t) => {
   assert.equal((await cluster.call(TaskGroupHostVolumeClaim_List, {})).Claims?.length ?? 0, 0);
 });
 
-test('an ephemeral disk that moves with its allocation is kept where it is if there is room', async (t) => {
+test('an allocation with a sticky or migrating ephemeral disk stays on its node if there is capacity', async (t) => {
   for (const disk of [{ Sticky: true }, { Migrate: true }]) {
     const cluster = await TestCluster.start(t);
     await cluster.addNodes(8);

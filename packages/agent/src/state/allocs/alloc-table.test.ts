@@ -190,7 +190,7 @@ test('a table below the limit is never packed, however often its rows change', (
   assert.equal(table.get('a'), row);
 });
 
-test('a node has another version when one of its allocations changed, and only then', () => {
+test("a node's version changes if and only if one of its allocations changes", () => {
   const row = { ...base, ID: 'a', NodeID: 'n1' };
   const first = changed(AllocTable.empty(allocIndexes), 'a', row);
   const second = changed(first, 'b', { ...base, ID: 'b', NodeID: 'n2' });
@@ -200,7 +200,7 @@ test('a node has another version when one of its allocations changed, and only t
   assert.notEqual(changed(third, 'a').onNode('n1').version, third.onNode('n1').version);
 });
 
-test('one that left an index and came back is there once', () => {
+test('a row that leaves an index and returns is listed once', () => {
   const row = { ...base, ID: 'a', EvalID: 'e1' };
   let table = changed(changed(AllocTable.empty(allocIndexes), 'b', { ...row, ID: 'b' }), 'a', row);
   table = changed(changed(table, 'a', { ...row, EvalID: 'e2' }), 'a', row);
@@ -209,7 +209,7 @@ test('one that left an index and came back is there once', () => {
   assert.deepEqual(table.inIndex('eval', 'e2'), []);
 });
 
-test('a value that no row has any more leaves no bucket behind, in either kind of table', () => {
+test('an index value without rows leaves no empty bucket, in either kind of table', () => {
   const row = { ...base, ID: 'a', NodeID: 'n1', EvalID: 'e1', DeploymentID: 'd1' };
   for (const empty of [AllocTable.empty(allocIndexes), new TreeTable(indexes)]) {
     const table = changed(changed(empty, 'a', row), 'a');

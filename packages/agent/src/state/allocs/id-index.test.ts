@@ -10,7 +10,7 @@ class Slots extends Map<number, string> {
   }
 }
 
-test('ids with the same hash are told apart', () => {
+test('IDs with the same hash are distinguished', () => {
   const seen = new Map<number, string>();
   let second = '';
   for (let i = 0; !seen.has(hash32(second)); i++) {
@@ -26,7 +26,7 @@ test('ids with the same hash are told apart', () => {
   assert.deepEqual([slotOf(both, rows, first), slotOf(both, rows, second)], [1, 2]);
 });
 
-test('ids that come and go leave nothing behind', () => {
+test('IDs that are added and removed leave no entries behind', () => {
   const rows = new Slots();
   let index = noIds;
   for (let slot = 1; slot <= 5_000; slot++) {

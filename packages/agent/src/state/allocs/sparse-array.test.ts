@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { newEdit } from '../tree/tree.ts';
 import { SparseArray } from './sparse-array.ts';
 
-test('every version holds what was set in it, also beyond 32 bits', () => {
+test('every version keeps its values, including beyond 32 bits', () => {
   const slot = fc.oneof(
     fc.nat(40),
     fc.nat(5_000),

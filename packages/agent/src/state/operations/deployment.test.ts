@@ -85,8 +85,8 @@ function report(state: TestState, id: string, healthy: boolean, time: string): v
   );
 }
 
-describe('health that clients report', () => {
-  test('counts, moves the deadline, and may turn', () => {
+describe('health reported by clients', () => {
+  test('is counted, extends the progress deadline, and can change to unhealthy', () => {
     const state = deploying();
     assert.deepEqual(
       [web(state)?.PlacedAllocs, web(state)?.RequireProgressBy],
@@ -108,7 +108,7 @@ describe('health that clients report', () => {
     assert.equal(web(state)?.RequireProgressBy, '2026-01-01T00:15:00.000Z');
   });
 
-  test('of the deployment status only health and time are taken', () => {
+  test('updates only the health and timestamp of the deployment status', () => {
     const state = deploying({ canary: false });
     report(state, 'a', true, '2026-01-01T00:05:00Z');
     const status = state.snapshot.alloc('a')?.DeploymentStatus;
@@ -123,7 +123,7 @@ describe('health that clients report', () => {
     });
   });
 
-  test('without a progress deadline none is set', () => {
+  test('sets no deadline if the group has no progress deadline', () => {
     const state = deploying();
     state.write((tx) => {
       const deployment = tx.deployment('d');
@@ -135,8 +135,8 @@ describe('health that clients report', () => {
   });
 });
 
-describe('health that is set', () => {
-  test('counts like reported health, and the deployment may fail in the same batch', () => {
+describe('health set explicitly', () => {
+  test('is counted like reported health, and can fail the deployment in the same batch', () => {
     const state = deploying();
     const evaluation = mockEval({ ID: 'e', JobID: 'web' });
     state.write((tx) =>
@@ -159,7 +159,7 @@ describe('health that is set', () => {
     assert.ok(state.snapshot.evaluation('e'));
   });
 
-  test('refuses allocations that are unknown or of another deployment', () => {
+  test('is rejected for allocations that are unknown or belong to another deployment', () => {
     const state = deploying();
     const set = (ids: string[]) => () =>
       state.write((tx) =>
@@ -192,7 +192,7 @@ describe('status', () => {
     assert.equal(state.snapshot.job('default', 'web')?.Version, 0);
   });
 
-  test('a deployment that is over does not change any more', () => {
+  test('a terminal deployment cannot be updated', () => {
     const state = deploying();
     set(state, 'failed');
     assert.throws(() => set(state, 'running'), { code: 'conflict', message: /has terminal status "failed"/ });
@@ -207,7 +207,7 @@ describe('status', () => {
     );
   });
 
-  test('a failed one can register the job it reverts to in the same batch', () => {
+  test('a failed deployment can register its rollback job in the same batch', () => {
     const state = deploying();
     const job = state.snapshot.job('default', 'web');
     assert.ok(job);
@@ -231,7 +231,7 @@ describe('promotion', () => {
       promoteDeployment(tx, { deploymentId: 'd', nowNs: startNs + 60e9, ...(groups ? { groups } : {}) }),
     );
 
-  test('needs healthy canaries and says what is missing', () => {
+  test('requires healthy canaries, and reports how many are healthy', () => {
     const state = deploying({ canaries: 2, canary: true });
     assert.deepEqual(web(state)?.PlacedCanaries, ['a', 'b']);
     report(state, 'a', true, '2026-01-01T00:00:30Z');
@@ -254,7 +254,7 @@ describe('promotion', () => {
     assert.deepEqual([web(state)?.HealthyAllocs, web(state)?.PlacedAllocs], [2, 2]);
   });
 
-  test('of a group that was promoted before asks nothing of its canaries', () => {
+  test('of an already promoted group does not check its canaries', () => {
     const state = deploying({ canaries: 2, canary: true });
     for (const id of ['a', 'b']) report(state, id, true, '2026-01-01T00:00:30Z');
     promote(state);
@@ -264,14 +264,14 @@ describe('promotion', () => {
     assert.deepEqual(web(state), before);
   });
 
-  test('of another group leaves this one alone', () => {
+  test('of another group leaves this group unchanged', () => {
     const state = deploying({ canaries: 2, canary: true });
     promote(state, ['other']);
     assert.equal(web(state)?.Promoted, false);
   });
 });
 
-test('one write counts for each of its groups, and leaves the others as they are', () => {
+test('one write updates the counts of each affected group, and leaves the others unchanged', () => {
   const state = new TestState();
   const TaskGroups = { web: group(), db: group(), idle: group() };
   const deployment = make(Deployment, { ID: 'd', Namespace: 'default', JobID: 'web', TaskGroups });

@@ -31,7 +31,7 @@ function withJob(): TestState {
 const put = (state: TestState, ...evals: Evaluation[]): void => state.write((tx) => upsertEvals(tx, evals));
 
 describe('evaluations', () => {
-  test('keep create index and time when they change', () => {
+  test('keep their create index and create time when updated', () => {
     const state = withJob();
     put(state, mockEvalOf(web, { ID: 'e', CreateTime: 5, ModifyTime: 5 }));
     put(state, mockEvalOf(web, { ID: 'e', CreateTime: 9, ModifyTime: 9, Status: 'complete' }));
@@ -42,7 +42,7 @@ describe('evaluations', () => {
     );
   });
 
-  test('blocked and pending ones can be listed; the others are not among them', () => {
+  test('are listed as open only while blocked or pending', () => {
     const state = withJob();
     put(
       state,
@@ -59,7 +59,7 @@ describe('evaluations', () => {
     assert.equal(state.snapshot.openEvals('pending').length, 2);
   });
 
-  test('one that placed everything cancels the blocked ones of its job only', () => {
+  test("one that placed everything cancels only its own job's blocked evaluations", () => {
     const state = withJob();
     put(
       state,
@@ -77,7 +77,7 @@ describe('evaluations', () => {
     assert.equal(state.snapshot.evaluation('other')?.Status, 'blocked');
   });
 
-  test('one that waited for a node leaves those of other nodes waiting', () => {
+  test('one that was blocked on a node does not cancel those blocked on other nodes', () => {
     const state = withJob();
     const waiting = (ID: string, NodeID: string): Evaluation =>
       mockEvalOf(web, { ID, NodeID, Status: 'blocked' });
@@ -100,7 +100,7 @@ describe('evaluations', () => {
     assert.equal(state.snapshot.evaluation('blocked')?.Status, 'blocked');
   });
 
-  test('say what is queued, until the job stops', () => {
+  test("set the job's queued count, which is reset when the job stops", () => {
     const state = withJob();
     const queued = (): number | undefined =>
       state.snapshot.jobSummary('default', 'web')?.Summary?.['web']?.Queued;
@@ -126,7 +126,7 @@ describe('allocations', () => {
     return state;
   };
 
-  test('of an update from a client only its own fields are taken, and those that are gone are skipped', () => {
+  test('a client update changes only client-owned fields, and skips missing allocations', () => {
     const state = setup();
     const alloc = state.snapshot.alloc('a');
     assert.ok(alloc);
@@ -157,7 +157,7 @@ describe('allocations', () => {
     assert.ok(state.snapshot.evaluation('e'));
   });
 
-  test('transitions add to what was asked before, and the client sees them', () => {
+  test('desired transitions are merged with earlier ones, and advance AllocModifyIndex', () => {
     const state = setup();
     const none = { Migrate: null, Reschedule: null, ForceReschedule: null, NoShutdownDelay: null };
     const ask = (transition: Partial<typeof none | Record<keyof typeof none, boolean>>): void =>
@@ -193,7 +193,7 @@ describe('allocations', () => {
     assert.equal(state.snapshot.alloc('b')?.DesiredStatus, 'run');
   });
 
-  test('collecting them leaves their counts', () => {
+  test('garbage collection keeps their counts in the job summary', () => {
     const state = setup();
     const alloc = state.snapshot.alloc('a');
     assert.ok(alloc);
@@ -219,7 +219,7 @@ describe('configuration', () => {
     assert.equal(state.dryRun(initializeState).size, 0);
   });
 
-  test('a new region starts with the scheduler configuration of its first leader, later ones change nothing', () => {
+  test("a new region uses its first leader's scheduler configuration, and ignores those of later leaders", () => {
     const state = new TestState();
     const seed = (SchedulerAlgorithm: string) => make(SchedulerConfiguration, { SchedulerAlgorithm });
     state.write((tx) => initializeState(tx, seed('spread')));
@@ -228,7 +228,7 @@ describe('configuration', () => {
     assert.equal(state.dryRun((tx) => initializeState(tx, seed('binpack'))).size, 0);
   });
 
-  test('the scheduler configuration has a default, and is checked and set by its index', () => {
+  test('the scheduler configuration has a default and supports check-and-set', () => {
     const state = new TestState();
     assert.deepEqual(state.snapshot.schedulerConfig(), defaultSchedulerConfig);
     const config = { ...defaultSchedulerConfig, SchedulerAlgorithm: 'spread' };
@@ -248,7 +248,7 @@ describe('configuration', () => {
     assert.equal(state.snapshot.schedulerConfig().CreateIndex, 2);
   });
 
-  test('node pools: the built-in ones stay, used ones stay, others go', () => {
+  test('a node pool can be deleted only if it is neither built in nor in use', () => {
     const state = new TestState();
     state.write(initializeState);
     state.write((tx) =>
@@ -269,7 +269,7 @@ describe('configuration', () => {
     });
   });
 
-  test('namespaces: default stays, those with live jobs stay', () => {
+  test('the default namespace and namespaces with non-terminal jobs cannot be deleted', () => {
     const state = new TestState();
     state.write(initializeState);
     state.write((tx) => upsertNamespaces(tx, [make(Namespace, { Name: 'dev' })]));

@@ -44,7 +44,7 @@ describe('registering a node', () => {
     assert.equal(state.snapshot.nodePool('gpu')?.CreateIndex, 1);
   });
 
-  test('again takes what the client knows and keeps what the server owns', () => {
+  test('again updates client-owned fields and keeps server-owned ones', () => {
     const state = registered();
     state.write((tx) => updateNodeDrain(tx, { nodeId: 'n1', drain, nowIso }));
     state.write((tx) =>
@@ -68,14 +68,14 @@ describe('registering a node', () => {
     assert.deepEqual(messages(state), ['Node registered']);
   });
 
-  test('after it was down is an event', () => {
+  test('after it was down adds an event', () => {
     const state = registered();
     state.write((tx) => updateNodeStatus(tx, { nodeId: 'n1', status: 'down', updatedAt: 9 }));
     state.write((tx) => upsertNode(tx, { node: base, nowIso }));
     assert.deepEqual(messages(state), ['Node registered', 'Node re-registered']);
   });
 
-  test('with another secret is refused', () => {
+  test('with a different secret is rejected', () => {
     const state = registered();
     assert.throws(
       () => state.write((tx) => upsertNode(tx, { node: { ...base, SecretID: 'other' }, nowIso })),
@@ -94,7 +94,7 @@ describe('registering a node', () => {
 });
 
 describe('status', () => {
-  test('a missed heartbeat is remembered until the node reports its allocations', () => {
+  test('a missed heartbeat is tracked until the node reports its allocations', () => {
     const state = registered();
     state.write((tx) => tx.put('allocs', mockAlloc({ ID: 'a', NodeID: 'n1' })));
     const reports = (): void => {
@@ -112,7 +112,7 @@ describe('status', () => {
     assert.equal(node(state).LastAllocUpdateIndex, 6);
   });
 
-  test('carries event, description and evaluations', () => {
+  test('an update stores its event, description and evaluations', () => {
     const state = registered();
     state.write((tx) =>
       updateNodeStatus(tx, {
@@ -129,7 +129,7 @@ describe('status', () => {
     assert.equal(state.snapshot.evaluation('e')?.NodeModifyIndex, 2);
   });
 
-  test('of an unknown node is an error', () => {
+  test('updating an unknown node is an error', () => {
     const state = new TestState();
     assert.throws(
       () => state.write((tx) => updateNodeStatus(tx, { nodeId: 'x', status: 'down', updatedAt: 1 })),
@@ -142,7 +142,7 @@ describe('status', () => {
 });
 
 describe('drain and eligibility', () => {
-  test('draining makes a node ineligible and records who asked', () => {
+  test('draining makes a node ineligible and records the requester', () => {
     const state = registered();
     state.write((tx) =>
       updateNodeDrain(tx, { nodeId: 'n1', drain, nowIso, meta: { message: 'kernel' }, accessorId: 'token' }),
@@ -157,7 +157,7 @@ describe('drain and eligibility', () => {
     });
   });
 
-  test('canceling keeps it ineligible unless asked otherwise; completing says so', () => {
+  test('canceling a drain keeps the node ineligible unless requested, and completing one is recorded as such', () => {
     const later = '2026-01-01T00:05:00Z';
     const state = registered();
     state.write((tx) => updateNodeDrain(tx, { nodeId: 'n1', drain, nowIso, accessorId: 'token' }));
@@ -177,7 +177,7 @@ describe('drain and eligibility', () => {
     );
   });
 
-  test('changing a running drain keeps its start', () => {
+  test('updating an active drain keeps its start time', () => {
     const state = registered();
     state.write((tx) => updateNodeDrain(tx, { nodeId: 'n1', drain, nowIso }));
     const longer = { ...drain, Deadline: 7200e9, StartedAt: '2026-01-01T00:09:00Z' };
@@ -188,7 +188,7 @@ describe('drain and eligibility', () => {
     );
   });
 
-  test('a draining node can not be made eligible', () => {
+  test('a draining node cannot be made eligible', () => {
     const state = registered();
     state.write((tx) => updateNodeDrain(tx, { nodeId: 'n1', drain, nowIso }));
     assert.throws(
@@ -204,7 +204,7 @@ describe('drain and eligibility', () => {
 });
 
 describe('events', () => {
-  test('the first and the newest nine are kept', () => {
+  test('the first event and the newest nine are kept', () => {
     const state = registered();
     for (let i = 0; i < 15; i++) {
       const event = { message: `event ${i}`, subsystem: 'Driver', timestamp: nowIso };
@@ -228,7 +228,7 @@ describe('events', () => {
 });
 
 describe('purging', () => {
-  test('takes the node, keeps its allocations, creates evaluations', () => {
+  test('deletes the node, keeps its allocations and creates evaluations', () => {
     const state = registered();
     state.write((tx) => tx.put('allocs', mockAlloc({ ID: 'a', NodeID: 'n1' })));
     state.write((tx) => deleteNodes(tx, ['n1'], [mockEval({ ID: 'e' })]));

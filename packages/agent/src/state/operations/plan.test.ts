@@ -72,7 +72,7 @@ describe('placements', () => {
     apply(state, { place: [mockAlloc({ ID: 'c', Job: job(state), PreviousAllocation: 'gone' })] });
   });
 
-  test('of a job that was purged meanwhile keep their version', () => {
+  test('of a job that was purged in the meantime keep their job version', () => {
     const state = withJob();
     const planned = mockAlloc({ ID: 'a', Job: job(state) });
     state.write((tx) => deleteJob(tx, { namespace: 'default', jobId: 'web' }));
@@ -82,7 +82,7 @@ describe('placements', () => {
     assert.equal(state.snapshot.job('default', 'web'), undefined);
   });
 
-  test('move the evaluation, and create follow-ups in the same batch', () => {
+  test("advance the evaluation's index, and create follow-ups in the same batch", () => {
     const state = withJob();
     const evaluation = mockEvalOf(job(state), { ID: 'e' });
     state.write((tx) => tx.put('evals', evaluation));
@@ -97,7 +97,7 @@ describe('placements', () => {
 });
 
 describe('in-place updates', () => {
-  test('take the new job but keep what the client reported', () => {
+  test('use the new job version but keep client-reported fields', () => {
     const state = withJob();
     apply(state, { place: [mockAlloc({ ID: 'a', Job: job(state) })] });
     const planned = alloc(state, 'a');
@@ -122,7 +122,7 @@ describe('in-place updates', () => {
     assert.deepEqual([counts(state)?.Running, counts(state)?.Starting], [1, 0]);
   });
 
-  test('keep the health within a deployment and start anew in the next', () => {
+  test('keep the health within a deployment, and reset it for the next one', () => {
     const state = withJob();
     const status = { Healthy: true, Timestamp: zeroTime, Canary: false, ModifyIndex: 5 };
     apply(state, {
@@ -148,7 +148,7 @@ const state0 = {
 };
 
 describe('stops', () => {
-  test('change what is wanted and keep what the client says', () => {
+  test('change the desired status and keep the client status', () => {
     const state = withJob();
     apply(state, { place: [mockAlloc({ ID: 'a', Job: job(state), ClientStatus: 'running' })] });
     const planned = alloc(state, 'a');
@@ -165,7 +165,7 @@ describe('stops', () => {
     assert.equal(counts(state)?.Failed, 1);
   });
 
-  test('may mark as lost what did not end by itself', () => {
+  test('can mark an allocation as lost unless it is already terminal', () => {
     const state = withJob();
     apply(state, {
       place: ['a', 'b'].map((ID) => mockAlloc({ ID, Job: job(state), ClientStatus: 'running' })),
@@ -184,7 +184,7 @@ describe('stops', () => {
     assert.deepEqual([counts(state)?.Lost, counts(state)?.Complete, counts(state)?.Running], [1, 1, 0]);
   });
 
-  test('of allocations that are gone are skipped', () => {
+  test('of missing allocations are skipped', () => {
     const state = withJob();
     apply(state, { stop: [mockAlloc({ ID: 'gone' })], preempt: [mockAlloc({ ID: 'gone2' })] });
     assert.equal(state.snapshot.count('allocs'), 0);
@@ -192,7 +192,7 @@ describe('stops', () => {
 });
 
 describe('preemptions', () => {
-  test('evict and name the allocation that took the place', () => {
+  test('evict the allocation and record which allocation preempted it', () => {
     const state = withJob();
     apply(state, { place: [mockAlloc({ ID: 'a', Job: job(state) })] });
     const other = mockEval({ JobID: 'web', ID: 'again' });
@@ -211,7 +211,7 @@ describe('preemptions', () => {
 });
 
 describe('deployments in plans', () => {
-  test('are created with the placements, which count in them', () => {
+  test('are created with their placements counted', () => {
     const state = withJob();
     const group = {
       AutoRevert: false,

@@ -46,7 +46,7 @@ const upsert = (state: TestState, ...services: ServiceRegistration[]): void =>
 const ids = (services: Iterable<ServiceRegistration>): string[] => [...services].map(({ ID }) => ID);
 
 describe('registering', () => {
-  test('sets indexes and is found by name, job, allocation and node', () => {
+  test('sets indexes, and makes the service findable by name, job, allocation and node', () => {
     const { state, a, b } = running();
     const [one, two] = [mockRegistration(a), mockRegistration(b)];
     upsert(state, one, two);
@@ -62,7 +62,7 @@ describe('registering', () => {
     assert.equal(snapshot.tableIndex('services'), state.index);
   });
 
-  test('again changes nothing when it says nothing new, so nobody who waits is woken', () => {
+  test('an identical service again writes nothing', () => {
     const { state, a } = running();
     upsert(state, mockRegistration(a));
     const before = state.snapshot.serviceRegistration(mockRegistration(a).ID);
@@ -74,7 +74,7 @@ describe('registering', () => {
     assert.deepEqual([after?.Tags, after?.ModifyIndex], [['b'], state.index]);
   });
 
-  test('leaves out what comes too late: allocations that ended or are not known', () => {
+  test('skips services of terminal or unknown allocations', () => {
     const { state, a } = running();
     state.write((tx) =>
       updateAllocsFromClient(tx, { allocs: [{ ...a, ClientStatus: 'complete' }], nowNs: 2 }),
@@ -83,7 +83,7 @@ describe('registering', () => {
     assert.deepEqual([...state.snapshot.services()], []);
   });
 
-  test('of an id that another allocation has is refused', () => {
+  test('an ID that belongs to another allocation is rejected', () => {
     const { state, a, b } = running();
     upsert(state, mockRegistration(a));
     assert.throws(
@@ -94,7 +94,7 @@ describe('registering', () => {
 });
 
 describe('deregistering', () => {
-  test('by id, in its own namespace only', () => {
+  test("by ID works only in the service's namespace", () => {
     const { state, a } = running();
     const { ID: id } = mockRegistration(a);
     upsert(state, mockRegistration(a));
@@ -107,7 +107,7 @@ describe('deregistering', () => {
     assert.throws(() => remove('default'), /service registration not found/);
   });
 
-  test('by node', () => {
+  test("by node removes only that node's services", () => {
     const { state, a, b } = running();
     upsert(state, mockRegistration(a), mockRegistration(a, { ServiceName: 'db' }), mockRegistration(b));
     assert.equal(
@@ -117,7 +117,7 @@ describe('deregistering', () => {
     assert.deepEqual(ids(state.snapshot.services()), [mockRegistration(b).ID]);
   });
 
-  test('a node that is down or purged has no services; one that is disconnected keeps them', () => {
+  test('a down or purged node loses its services, but a disconnected one keeps them', () => {
     for (const end of ['down', 'disconnected', 'purged']) {
       const { state, a, b } = running();
       upsert(state, mockRegistration(a), mockRegistration(b));
@@ -131,7 +131,7 @@ describe('deregistering', () => {
     }
   });
 
-  test('the end of an allocation ends its services, however it is told', () => {
+  test("an allocation's services are removed when it ends, whichever write ends it", () => {
     for (const status of ['complete', 'failed', 'lost']) {
       const { state, a, b } = running();
       upsert(state, mockRegistration(a), mockRegistration(b));
@@ -144,7 +144,7 @@ describe('deregistering', () => {
     assert.deepEqual(ids(state.snapshot.services()), []);
   });
 
-  test('an allocation that runs on, or is only told to stop, keeps its services', () => {
+  test('an allocation that is still running, or only marked to stop, keeps its services', () => {
     const { state, a } = running();
     upsert(state, mockRegistration(a));
     state.write((tx) =>

@@ -95,7 +95,7 @@ async function archiveOf(entries: readonly (readonly [string, Buffer])[]): Promi
 const sum = (bytes: Buffer): string => createHash('sha256').update(bytes).digest('hex');
 
 describe('snapshot files', () => {
-  test('hold meta.json, state.bin and their checksums, and say their digest', async (t) => {
+  test('contain meta.json, state.bin and their checksums, and report their digest', async (t) => {
     const from = await harness(t);
     await from.writes.write('job', someJob('web'));
     const { bytes, index, checksum } = await packed(from);
@@ -118,7 +118,7 @@ describe('snapshot files', () => {
     assert.equal(checksum, `sha-256=${createHash('sha256').update(bytes).digest('base64')}`);
   });
 
-  test('restore into another region, with a larger index, and wake those who wait there', async (t) => {
+  test('restore into another region at a higher index, and wake its blocking queries', async (t) => {
     const from = await harness(t);
     for (const id of ['web', 'db']) await from.writes.write('job', someJob(id));
     const { bytes } = await packed(from);
@@ -150,7 +150,7 @@ describe('snapshot files', () => {
     assert.equal(after.index, 7);
   });
 
-  test('writes that come during a restore follow it', async (t) => {
+  test('writes that arrive during a restore are applied after it', async (t) => {
     const from = await harness(t);
     await from.writes.write('job', someJob('web'));
     const { bytes } = await packed(from);
@@ -164,7 +164,7 @@ describe('snapshot files', () => {
     assert.deepEqual(snapshotRows(again.snapshot()), snapshotRows(from.store.snapshot()));
   });
 
-  test('can be inspected: rows and bytes of each table', async (t) => {
+  test('can be inspected for the rows and bytes of each table', async (t) => {
     const from = await harness(t);
     for (const id of ['web', 'db']) await from.writes.write('job', someJob(id));
     const { bytes } = await packed(from);
@@ -200,8 +200,8 @@ function unpacked(bytes: Uint8Array): Buffer | undefined {
   }
 }
 
-describe('snapshot files that can not be used', () => {
-  test('any damage is found before anything changes', async (t) => {
+describe('invalid snapshot files', () => {
+  test('any corruption is detected before the state changes', async (t) => {
     const from = await harness(t);
     await from.writes.write('job', someJob('web'));
     const { bytes } = await packed(from);
@@ -280,7 +280,7 @@ describe('snapshot files that can not be used', () => {
       ],
     ];
   for (const [what, message, change] of cases) {
-    test(`one ${what}`, async (t) => {
+    test(`a file ${what} is rejected`, async (t) => {
       const from = await harness(t);
       await from.writes.write('job', someJob('web'));
       const entries = await entriesOf((await packed(from)).bytes);
@@ -290,7 +290,7 @@ describe('snapshot files that can not be used', () => {
     });
   }
 
-  test('text, nothing, and a source that breaks off', async (t) => {
+  test('plain text, empty input and an interrupted stream are rejected', async (t) => {
     const from = await harness(t);
     for (const bytes of [
       Buffer.from('hello'),

@@ -52,7 +52,7 @@ function throughJson(value: unknown): unknown {
 
 const job = { CreateIndex: 7, Version: 3 } as Allocation['Job'];
 
-test('any allocation comes back as it was, with a reference in the place of its job', () => {
+test('any allocation round-trips, with a reference in place of its job', () => {
   fc.assert(
     fc.property(anyOf(Allocation), fc.boolean(), (value, hasJob) => {
       const alloc = { ...(value as Allocation), Job: hasJob ? job : null };
@@ -62,7 +62,7 @@ test('any allocation comes back as it was, with a reference in the place of its 
   );
 });
 
-test('any object comes back from its packed form', () => {
+test('any object round-trips through its packed form', () => {
   fc.assert(
     fc.property(anyOf(Allocation), (value) => {
       assert.deepEqual(restoreZeroFields(Allocation, throughJson(stripZeroFields(Allocation, value))), {
@@ -74,7 +74,7 @@ test('any object comes back from its packed form', () => {
   );
 });
 
-test('the fields come back in their order, since answers are printed in it', () => {
+test('decoding preserves the field order, which responses depend on', () => {
   const row = unpackAlloc(
     JSON.parse(String(encodeAlloc(make(Allocation, { ID: 'a', SignedIdentities: { t: 'x' } })))),
   );
@@ -105,7 +105,7 @@ const metrics = (...ScoreMetaData: readonly object[]): Allocation['Metrics'] =>
     CoalescedFailures: 0,
   }) as unknown as Allocation['Metrics'];
 
-test('scores of one kind are stored in columns, others as they are', () => {
+test('scores with the same keys are stored in columns, and others unchanged', () => {
   const same = metrics(score('n1', { binpack: 0.25, spread: 0 }), score('n2', { binpack: 0.5, spread: 1 }));
   const mixed = metrics(score('n1', { binpack: 0.25 }), score('n2', { spread: 1, binpack: 0.5 }));
   for (const Metrics of [same, mixed, metrics()]) {
@@ -116,7 +116,7 @@ test('scores of one kind are stored in columns, others as they are', () => {
   assert.equal(names?.length, 1);
 });
 
-test('a row takes less than half of its object', () => {
+test('an encoded row is less than half the size of its JSON object', () => {
   const alloc = mockAlloc({
     Metrics: metrics(
       ...['n1', 'n2', 'n3', 'n4', 'n5'].map((id) => score(id, { binpack: 0.01, 'node-affinity': 0 })),
@@ -126,12 +126,12 @@ test('a row takes less than half of its object', () => {
   assert.ok(encodeRow('allocs', alloc).length < asObject / 2);
 });
 
-test('rows of the form before are read as they are', () => {
+test('rows in the previous format are still decoded', () => {
   const alloc = { ...mockAlloc(), Job: job };
   assert.deepEqual(decodeAlloc(Buffer.from(JSON.stringify(alloc))), alloc);
 });
 
-test('a form of the future is refused with the reason', () => {
+test('a row in a newer format is rejected with the reason', () => {
   const future = Buffer.from(JSON.stringify([allocFormatVersion + 1, 'id']));
   assert.throws(() => decodeAlloc(future), {
     code: 'internal',
@@ -139,7 +139,7 @@ test('a form of the future is refused with the reason', () => {
   });
 });
 
-test('the places of the stored form stay as they are', () => {
+test('field positions in the stored format are stable', () => {
   const alloc = make(Allocation, {
     ID: 'id',
     Namespace: 'default',
@@ -162,7 +162,7 @@ test('the places of the stored form stay as they are', () => {
   );
 });
 
-test('every field of a packed allocation reads as in the allocation, whichever is read first', () => {
+test('every field of a packed allocation equals the original, whichever is read first', () => {
   const fields = Object.entries(Object.getOwnPropertyDescriptors(PackedAlloc.prototype))
     .filter(([name, { get }]) => get && name !== 'DesiredTransition')
     .map(([name]) => name as keyof PackedAlloc & keyof Allocation);

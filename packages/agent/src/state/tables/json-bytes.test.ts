@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { anyUnicodeCharacter, repetitions } from '#testing';
 import { JsonByteWriter } from './json-bytes.ts';
 
-test('writes what is read as that of JSON.stringify, whatever came before', () => {
+test('the output parses to the same value as that of JSON.stringify, regardless of earlier writes', () => {
   const out = new JsonByteWriter();
   const text = fc.oneof(
     fc.string(),
@@ -34,7 +34,7 @@ test('writes what is read as that of JSON.stringify, whatever came before', () =
   );
 });
 
-test('rows stay as they were finished, and what is repeated is what was written of it', () => {
+test('finished rows are not modified by later writes, and repeated objects are encoded correctly', () => {
   const out = new JsonByteWriter();
   const objects = Array.from({ length: 50 }, (_, i) => ({ text: 'ü'.repeat(i * i) }));
   const row = fc.record({ parts: fc.array(fc.constantFrom(...objects)), isFinished: fc.boolean() });
@@ -50,7 +50,7 @@ test('rows stay as they were finished, and what is repeated is what was written 
   );
 });
 
-test('times in nanoseconds come back exactly', () => {
+test('nanosecond timestamps round-trip exactly', () => {
   const out = new JsonByteWriter();
   const billions = fc.oneof(fc.nat(2 ** 31 - 1), fc.constantFrom(4, 5, 2 ** 32 - 1, 2 ** 32, 2 ** 33));
   const rest = fc.oneof(fc.nat(1e9), fc.integer({ min: -600, max: 600 }));

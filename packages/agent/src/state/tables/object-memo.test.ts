@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ObjectMemo } from './object-memo.ts';
 
-test('what is made of an object is made once, until many others came', () => {
+test('the value for an object is computed once, until many other objects evict it', () => {
   let made = 0;
   const recent = new ObjectMemo(() => ++made);
   const first = {};

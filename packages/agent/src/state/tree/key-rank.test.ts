@@ -16,7 +16,7 @@ test('a smaller key never has a larger rank', () => {
   );
 });
 
-test('ids are told apart by seven digits, within 30 bits', () => {
+test('ranks distinguish IDs by seven digits, and fit in 30 bits', () => {
   assert.ok(keyRank('ffffffe0') < keyRank('fffffff0'));
   assert.ok(keyRank('ffffffzz') < 2 ** 30);
 });

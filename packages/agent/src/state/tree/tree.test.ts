@@ -31,7 +31,7 @@ const steps = fc.array(fc.record({ key, remove: fc.boolean(), edit: fc.nat(3) })
 });
 
 describe('tree', () => {
-  test('an empty tree has nothing', () => {
+  test('an empty tree has no entries', () => {
     const tree = Tree.empty<number>();
     assertEqual(tree, new Map());
     assert.equal(tree.get('a'), undefined);
@@ -79,7 +79,7 @@ describe('tree', () => {
     );
   });
 
-  test('trees that go on from the same older one know nothing of each other', () => {
+  test('trees forked from the same version are independent', () => {
     const fork = fc.record({ key, kind: fc.nat(9), back: fc.nat(5) });
     fc.assert(
       fc.property(fc.array(fork, { maxLength: 300, size: 'max' }), (list) => {
@@ -101,7 +101,7 @@ describe('tree', () => {
     );
   });
 
-  test('stays whole at three levels, with ids that come and go in any order', () => {
+  test('stays consistent at three levels when random IDs are added and removed', () => {
     const random = seededRandom(1);
     const model = new Map(Array.from({ length: 20_000 }, (_, i) => [random.uuid(), i]));
     let tree = Tree.empty<number>();
@@ -116,7 +116,7 @@ describe('tree', () => {
     assertEqual(whole, all);
   });
 
-  test('an array that was handed out does not change within the same edit', () => {
+  test('a returned array is not modified later in the same edit', () => {
     for (const count of [3, 300]) {
       const edit = newEdit();
       let tree = Tree.empty<number>();
@@ -130,13 +130,13 @@ describe('tree', () => {
     }
   });
 
-  test('the same tree gives the same array', () => {
+  test('the same tree returns the same array', () => {
     let tree = Tree.empty<number>();
     for (let i = 0; i < 500; i++) tree = tree.set(String(i), i);
     assert.equal(tree.values(), tree.values());
   });
 
-  test('ranges start where they should, in both directions', () => {
+  test('ranges start at the correct key in both directions', () => {
     fc.assert(
       fc.property(fc.uniqueArray(key, { maxLength: 400, size: 'max' }), key, (keys, from) => {
         let tree = Tree.empty<number>();
@@ -159,7 +159,7 @@ describe('tree', () => {
     );
   });
 
-  test('stays shallow and whole when a hundred thousand keys come in order and go again', () => {
+  test('stays shallow and consistent when a hundred thousand keys are added in order and removed', () => {
     const edit = newEdit();
     let tree = Tree.empty<number>();
     const count = 100_000;

@@ -18,7 +18,7 @@ async function all(source: AsyncIterable<Buffer>): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-test('what was sealed opens with the same key, whatever its size and pieces', async () => {
+test('encrypted data decrypts with the same key, for any size and chunking', async () => {
   for (const size of [0, 1, 64 * 1024 - 1, 64 * 1024, 64 * 1024 + 1, 300_000]) {
     const plain = Buffer.alloc(size, 'state ');
     const sealed = await all(encryptSnapshot(inPieces(plain, 10_000), key));
@@ -28,7 +28,7 @@ test('what was sealed opens with the same key, whatever its size and pieces', as
   }
 });
 
-test('two files of the same state differ', async () => {
+test('two encryptions of the same state differ', async () => {
   const plain = Buffer.from('state');
   const [a, b] = await Promise.all([
     all(encryptSnapshot(one(plain), key)),
@@ -37,7 +37,7 @@ test('two files of the same state differ', async () => {
   assert.ok(!a.equals(b));
 });
 
-test('a passphrase works as well; a short one is refused', async () => {
+test('a passphrase can be used as the key, and a short one is rejected', async () => {
   const passphrase = new Secret('correct horse battery');
   const sealed = await all(encryptSnapshot(one(Buffer.from('state')), passphrase));
   assert.equal(String(await all(decryptSnapshot(one(sealed), passphrase))), 'state');
@@ -47,7 +47,7 @@ test('a passphrase works as well; a short one is refused', async () => {
   await assert.rejects(all(encryptSnapshot(one(Buffer.alloc(0)), new Secret('short'))), /too short/);
 });
 
-test('another key, a flipped bit, a missing, moved or foreign chunk and any other end are refused', async () => {
+test('a wrong key, a flipped bit, a missing, reordered or foreign chunk, and trailing data are rejected', async () => {
   const sealed = await all(encryptSnapshot(inPieces(Buffer.alloc(200_000, 1), 50_000), key));
   const refused = (bytes: Buffer, with_ = key) =>
     assert.rejects(all(decryptSnapshot(one(bytes), with_)), { code: 'invalid' });

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '#testing';
 import { expiredSnapshots, saveOnSchedule } from './schedule.ts';
 
-test('the newest are kept, and what somebody else put there', () => {
+test('retention keeps the newest snapshots and ignores unrelated files', () => {
   const names = ['nomad-1700000000003.snap', 'nomad-1700000000001.snap', 'nomad-1700000000002.snap'];
   const others = [
     'nomad-notes.txt',
@@ -20,7 +20,7 @@ test('the newest are kept, and what somebody else put there', () => {
   assert.deepEqual(expiredSnapshots([...names, ...others], { prefix: 'nomad', retain: 0 }), []);
 });
 
-test('snapshots follow each other, a failure is tried again, and too many in a row end it', async (t) => {
+test('snapshots are saved periodically, failures are retried, and too many consecutive ones end the loop', async (t) => {
   const directory = await mkdtemp(`${tmpdir()}/serai-schedule-`);
   t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   const clock = new VirtualClock();

@@ -14,7 +14,7 @@ const hybrid = `24 1 0:22 / /sys/fs/cgroup rw - tmpfs tmpfs rw,mode=755
 26 24 0:24 / /sys/fs/cgroup/unified rw - cgroup2 cgroup2 rw
 `;
 
-test('version 2 is found alone, beside version 1, and under an odd path', () => {
+test('cgroup v2 is detected alone, alongside v1, and under a path with escaped characters', () => {
   const alone = '29 23 0:26 / /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 cgroup2 rw';
   assert.deepEqual(findCgroups(alone), {
     root: '/sys/fs/cgroup/serai.slice',
@@ -44,7 +44,7 @@ function fakeTree(t: TestContext, name: string): { cgroups: Cgroups; dir: string
   return { cgroups: new Cgroups({ root }, { clock: new VirtualClock() }), dir };
 }
 
-test('a cgroup is made, read, killed and removed through its files', async (t) => {
+test('a cgroup is created, read and killed through its files', async (t) => {
   const { cgroups, dir } = fakeTree(t, 'task-1');
   assert.equal(await cgroups.create('task-1'), dir);
   writeFileSync(join(dir, 'cgroup.procs'), '12\n34\n');
@@ -55,13 +55,13 @@ test('a cgroup is made, read, killed and removed through its files', async (t) =
   assert.equal(readFileSync(join(dir, 'cgroup.kill'), 'utf8'), '1');
 });
 
-test('where the kernel can not kill a cgroup, there is none', async (t) => {
+test('no cgroup is used if the kernel lacks cgroup.kill', async (t) => {
   const { cgroups } = fakeTree(t, 'other');
   // a plain directory has no cgroup.kill, as before Linux 5.14
   assert.equal(await cgroups.create('task-1'), undefined);
 });
 
-test('without the right to make cgroups there is none, and every call on one that is gone is harmless', async () => {
+test('no cgroup is used if none can be created, and calls on a missing cgroup are harmless', async () => {
   for (const root of [undefined, '/proc/no/such/place']) {
     const cgroups = new Cgroups({ root }, { clock: new VirtualClock() });
     assert.equal(await cgroups.create('task-1'), undefined);
@@ -73,18 +73,18 @@ test('without the right to make cgroups there is none, and every call on one tha
   }
 });
 
-test('a name that is a path is refused', async () => {
+test('a cgroup name that is a path is rejected', async () => {
   const cgroups = new Cgroups({ root: '/sys/fs/cgroup' }, { clock: new VirtualClock() });
   await assert.rejects(cgroups.create('../x'), AppError);
 });
 
-test('a cgroup is one plain directory', () => {
+test('a cgroup name must be a single plain directory name', () => {
   for (const name of ['task-1', 'a.b_c-D9']) checkCgroupName(name);
   for (const name of ['', '.', '..', '.x', 'a/b', 'a b', 'x'.repeat(300), 'a\0'])
     assert.throws(() => checkCgroupName(name), AppError);
 });
 
-test('a container has its cgroup in each hierarchy, and its limits and use are with whichever version has the controller', async (t) => {
+test('a container has a cgroup in each hierarchy, and limits and usage use the version with the controller', async (t) => {
   const base = mkdtempSync(join(tmpdir(), 'serai-cgroup-'));
   t.after(() => rmSync(base, { recursive: true, maxRetries: 10 }));
   const write = (path: string, text: string): void => {

@@ -20,7 +20,7 @@ const failure = (text: string, data: unknown = {}): string => {
   return 'no error';
 };
 
-test('an error names line and column, both from one', () => {
+test('an error reports its line and column', () => {
   assert.equal(failure('a\n  {{ nope }}'), 'template: format:2:6: function "nope" not defined');
   assert.equal(failure('{{ .A'), 'template: format:1:6: unclosed action');
   assert.equal(
@@ -33,7 +33,7 @@ test('an error names line and column, both from one', () => {
   );
 });
 
-test('an error inside a named template says which', () => {
+test("an error inside a named template reports the template's name", () => {
   const text = '{{define "row"}}{{index . 9}}{{end}}\n{{template "row" .List}}';
   assert.equal(
     failure(text, { List: [1] }),
@@ -49,7 +49,7 @@ const job = toTemplateValue(
 );
 const onJob = (text: string): string => GoTemplate.parse('format', text).run(job);
 
-test('a field that the API does not have is an error, a key of a map is no value', () => {
+test('an unknown API field is an error, but a missing map key renders as no value', () => {
   assert.throws(
     () => onJob('{{.Nme}}'),
     /format:1:3: executing "format": <\.Nme>: can't evaluate field Nme in type \*api\.Job/,
@@ -60,14 +60,14 @@ test('a field that the API does not have is an error, a key of a map is no value
   assert.equal(onJob('{{range .Tasks}}{{.Config.n}} {{.Config.m}}{{end}}'), '1 <no value>');
 });
 
-test('json gives the object as the API does', () => {
+test('json serializes an object as the API does', () => {
   assert.equal(onJob('{{json .Tasks}}'), '[{"Name":"a","Config":{"n":1}}]');
   assert.equal(onJob('{{toJSON .Meta}}'), 'null');
   assert.equal(run('{{json .}}', { b: 1, a: [true, null, 'x'] }), '{"b":1,"a":[true,null,"x"]}');
   assert.equal(run('{{toPrettyJson .}}', { a: 1 }), '{\n  "a": 1\n}');
 });
 
-test('functions beyond those of Go take the value last', () => {
+test('additional functions take the piped value as their last argument', () => {
   for (const [text, expected] of [
     ['{{.l | join ", "}}', 'b, a'],
     ['{{join "-" .l}}', 'b-a'],
@@ -97,7 +97,7 @@ test('functions beyond those of Go take the value last', () => {
   assert.match(failure('{{upper .}}'), /expected string; got map/);
 });
 
-test('nothing of the object prototype can be reached', () => {
+test('templates cannot access Object.prototype', () => {
   assert.match(failure('{{constructor}}'), /function "constructor" not defined/);
   assert.match(failure('{{toString}}'), /function "toString" not defined/);
   assert.equal(
@@ -107,7 +107,7 @@ test('nothing of the object prototype can be reached', () => {
   assert.match(failure('{{.a.length}}', { a: 'text' }), /can't evaluate field length in type string/);
 });
 
-test('too deep, too long, without an end: an error', () => {
+test('exceeding the nesting, length, step or output limit is an error', () => {
   assert.match(failure(`{{${'('.repeat(300)}1${')'.repeat(300)}}}`), /levels of nesting/);
   assert.match(failure('{{if 1}}'.repeat(maxTemplateDepth + 1)), /levels of nesting/);
   assert.match(
@@ -119,7 +119,7 @@ test('too deep, too long, without an end: an error', () => {
   assert.match(failure('{{range 99999}}{{printf "%9999d" 1}}{{end}}'), /characters of output/);
 });
 
-test('a width that nobody means is bounded', () => {
+test('the printf width is limited', () => {
   assert.equal(run('{{printf "%10000d" 1 | len}}'), '10000');
   assert.throws(() => run('{{printf "%999999999d" 1}}'), /width or precision must not exceed 10000/);
 });

@@ -27,7 +27,7 @@ function answering(answers: Readonly<Record<string, object>>): VaultCaller {
   };
 }
 
-test('what keeps a server token from making tokens is told with what to change', async () => {
+test('a server token that cannot create tokens is reported with the fix', async () => {
   const check = async (answers: object, rules: object = {}): Promise<string> => {
     const vault = answering({
       'auth/token/lookup-self': facts,
@@ -76,7 +76,7 @@ const auth: TokenAuthMode = {
   taskTokenTtlMs: 3_600_000,
 };
 
-test('a server runs without its vault, finds it later, and keeps its token alive', async (t) => {
+test('a server starts without Vault, connects later, and keeps renewing its token', async (t) => {
   const clock = new VirtualClock();
   const vault = new FakeVault(clock);
   vault.add('server', { role: 'nomad-cluster', policies: ['nomad-server'], period: 3_600 });
@@ -106,7 +106,7 @@ test('a server runs without its vault, finds it later, and keeps its token alive
   assert.ok((await create()).accessor);
 });
 
-test('pauses after failures grow, end before the token does, and never get short', () => {
+test('the renewal backoff grows, ends before the token expires, and has a minimum', () => {
   assert.ok(renewBackoffMs(1, 600_000, 0) < renewBackoffMs(5, 600_000, 0));
   assert.equal(renewBackoffMs(50, 20_000, 1), 10_000);
   assert.equal(renewBackoffMs(1, 100, 0), 5_000);

@@ -131,7 +131,7 @@ function scene(t: TestContext, role: Role, seed = 1) {
 
 const kinds = ['lease', 'token', 'certificate'] as const;
 
-test('a secret is replaced early enough for the task to switch before it ends', async (t) => {
+test('a secret is replaced early enough for the task to switch before it expires', async (t) => {
   for (const kind of kinds)
     for (const [ttlSeconds, maxSeconds] of [
       [30, 80],

@@ -74,7 +74,7 @@ function scene(t: TestContext): Scene {
 const read = (path: string): Dependency => ({ kind: 'vault.read', path });
 const dataOf = (value: unknown): unknown => (value as VaultSecret).Data;
 
-test('a value of the key-value engine is read again, and told when it is another', async (t) => {
+test('a KV secret is polled, and reported when it changes', async (t) => {
   const { clock, vault, watch } = scene(t);
   vault.secrets.set('secret/data/db', { data: { password: 'one' } });
   // With and without `data/`: both are written in templates.
@@ -90,7 +90,7 @@ test('a value of the key-value engine is read again, and told when it is another
   assert.match((await short.failed).message, /sealed/);
 });
 
-test('what is not there is told with what to write; what "kv put secret/data/x" stored is found', async (t) => {
+test('a missing secret is reported with the command to write it, and one from "kv put secret/data/x" is found', async (t) => {
   const { clock, vault, watch } = scene(t);
   const missing = watch(read('secret/data/db'));
   await clock.advance(1);
@@ -105,7 +105,7 @@ test('what is not there is told with what to write; what "kv put secret/data/x" 
   assert.deepEqual(found.values.map(dataOf), [{ data: { password: 'one' } }]);
 });
 
-test('a lease is renewed, outlives the agent, and is taken anew when its end has come', async (t) => {
+test('a lease is renewed, survives an agent restart, and is replaced when it expires', async (t) => {
   const { clock, vault, watch } = scene(t);
   let made = 0;
   let ended = false;
@@ -138,7 +138,7 @@ test('a lease is renewed, outlives the agent, and is taken anew when its end has
   assert.deepEqual(second.values.map(dataOf), [{ username: 'u1' }, { username: 'u2' }]);
 });
 
-test('a refusal lets the task look at its token', async (t) => {
+test("a denied read triggers a check of the task's token", async (t) => {
   const { clock, vault, watch, doubts } = scene(t);
   const call = vault.call.bind(vault);
   vault.call = async (of): Promise<VaultResponse> => {
@@ -153,7 +153,7 @@ test('a refusal lets the task look at its token', async (t) => {
   assert.equal(doubts(), 1);
 });
 
-test('paths of both versions of the key-value engine', () => {
+test('API paths are resolved for KV versions 1 and 2', () => {
   const two: VaultMount = { path: 'secret/', isKeyValue: true, version: 2 };
   const one: VaultMount = { ...two, version: 1 };
   assert.equal(secretApiPath('/secret/db', two, 'data'), 'secret/data/db');
@@ -167,7 +167,7 @@ test('paths of both versions of the key-value engine', () => {
   assert.equal(doubledDataPath('secret/data/db', one), undefined);
 });
 
-test('when a secret is read again', () => {
+test("the refresh interval depends on a secret's lease, engine and rotation schedule", () => {
   const answer = (data: object, leaseSeconds = 0): VaultResponse =>
     ({ data, leaseSeconds, leaseId: '', renewable: false }) as unknown as VaultResponse;
   const of = { nowMs: 0, random: 0, defaultLeaseMs: 300_000, isKeyValue: false, countdownAgeMs: 3_000_000 };

@@ -76,7 +76,7 @@ async function scene(t: TestContext) {
   return { clock, rpc, calls, alive, mounts, mount, claimed };
 }
 
-test('a volume that the storage has made larger gets a larger file system where it is mounted, then or now', async (t) => {
+test("an expanded volume's file system is grown, either at mount time or while mounted", async (t) => {
   const { rpc, calls, mounts, mount, claimed } = await scene(t);
   rpc.on(CSIVolume_Claim, () => claimed(2 * mib));
   const request = {
@@ -94,7 +94,7 @@ test('a volume that the storage has made larger gets a larger file system where 
   ]);
 });
 
-test('what could not be given back is tried again in a moment: somebody may wait for it', async (t) => {
+test('a failed unpublish is retried after a short delay', async (t) => {
   const { clock, rpc, alive, mounts, mount, claimed } = await scene(t);
   rpc.on(CSIVolume_Claim, () => claimed(0));
   let tries = 0;

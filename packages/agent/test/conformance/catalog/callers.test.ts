@@ -34,7 +34,7 @@ const node = (name: string, port: number): object => ({
   Service: { ID: `web-${port}`, Service: 'web', Port: port, Tags: ['traefik.enable=true'] },
 });
 
-test('Prometheus: flags without a value, times in milliseconds, and an index that moves with an instance', async (t) => {
+test('Prometheus: valueless flags and millisecond durations work, and the index advances with an instance', async (t) => {
   const { url } = await catalogAgent(t);
   await put(url, 'catalog/register', node('one', 80));
   const services = await ask(url, 'catalog/services?stale=&wait=120000ms&index=0&node-meta=');
@@ -49,7 +49,7 @@ test('Prometheus: flags without a value, times in milliseconds, and an index tha
   assert.ok(second.index > first.index);
 });
 
-test('Traefik: both lists of a service name its instances in one order', async (t) => {
+test('Traefik: both lists of a service return its instances in the same order', async (t) => {
   const { url } = await catalogAgent(t);
   for (const [name, port] of [
     ['b', 83],
@@ -69,13 +69,13 @@ test('Traefik: both lists of a service name its instances in one order', async (
   );
 });
 
-test('every answer has an index above zero, also that there is nothing', async (t) => {
+test('every response has an index above zero, even if it is empty', async (t) => {
   const { url } = await catalogAgent(t);
   for (const path of ['kv/none', 'health/service/none', 'catalog/node/none', 'session/list', 'query'])
     assert.ok((await ask(url, path)).index > 0, path);
 });
 
-test('a client that follows the log hears at once that it does, also while nothing is logged', async (t) => {
+test('the log monitor responds immediately, even if nothing is logged', async (t) => {
   const { url } = await catalogAgent(t);
   const end = new AbortController();
   const answer = await fetch(`${url}/v1/agent/monitor?loglevel=error`, { signal: end.signal });
@@ -83,7 +83,7 @@ test('a client that follows the log hears at once that it does, also while nothi
   end.abort();
 });
 
-test('who brings no token has that of the agent: the default one, and never its own', async (t) => {
+test('a request without a token uses the default token, never the agent token', async (t) => {
   const { url } = await catalogAgent(t, secret);
   const headers = { 'X-Consul-Token': secret };
   const set = async (path: string, body: object): Promise<unknown> =>
@@ -97,7 +97,7 @@ test('who brings no token has that of the agent: the default one, and never its 
   assert.deepEqual(await names(), ['consul']);
 });
 
-test('an agent whose default token may only read still tells of its own node', async (t) => {
+test('an agent with a read-only default token still syncs its own node', async (t) => {
   const { url } = await catalogAgent(t, secret);
   const headers = { 'X-Consul-Token': secret };
   const set = async (path: string, body: object): Promise<unknown> =>
@@ -113,7 +113,7 @@ test('an agent whose default token may only read still tells of its own node', a
   }, 'the maintenance is in the catalog');
 });
 
-test('Patroni: a session of no check is unknown after its end, and a lock with it names the session', async (t) => {
+test('Patroni: a destroyed session without checks is unknown, and a lock attempt names it in the error', async (t) => {
   const { url } = await catalogAgent(t);
   const made = await put(url, 'session/create', { TTL: '10s', LockDelay: '0.001s', Checks: [] });
   const { ID: id } = made.body as { readonly ID: string };

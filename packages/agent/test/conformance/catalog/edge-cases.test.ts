@@ -87,7 +87,7 @@ test('a path without its trailing slash is redirected', async (t) => {
   assert.deepEqual(await location('nothing'), [404, null]);
 });
 
-test('an empty tag is a tag, and agent health is text for a client that accepts text', async (t) => {
+test('an empty tag filter is not ignored, and agent health is returned as text to a client that accepts text', async (t) => {
   const { get, put } = await stage(t);
   await put('agent/service/register', { Name: 'web', Tags: ['a'] });
   await put('catalog/register', { Node: 'e', Address: '10.0.0.1', Service: { Service: 'db', Tags: ['a'] } });

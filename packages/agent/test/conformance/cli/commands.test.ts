@@ -47,13 +47,13 @@ function flagFaults(name: string, specs: FlagSpecs, wanted: readonly ExpectedFla
   });
 }
 
-test('the contract was read', () => {
+test('the CLI contract loads with its commands, aliases and general flags', () => {
   assert.ok(contract.commands.length >= 160, `${contract.commands.length} commands`);
   assert.ok(contract.aliases.length >= 18);
   assert.ok(contract.general.length >= 12);
 });
 
-test('every command is there, or said to be missing', () => {
+test('every command in the contract exists or is listed as missing', () => {
   const missing = contract.commands.filter(({ name }) => !entries.has(name) && !excused(name));
   assert.deepEqual(
     missing.map(({ name }) => name),
@@ -61,14 +61,14 @@ test('every command is there, or said to be missing', () => {
   );
 });
 
-test('nothing is said to be missing that is there', () => {
+test('no implemented command is listed as missing', () => {
   const present = Object.keys(commandsNotYet).filter((row) =>
     commandTable.some(({ name }) => covers(row, name)),
   );
   assert.deepEqual(present, []);
 });
 
-test('every flag is there, of its kind and with its default', async () => {
+test('every flag in the contract exists with the same type and default', async () => {
   const wanted = new Map(contract.commands.map(({ name, flags }) => [name, flags]));
   const faults = (await loaded()).flatMap(({ name, command }) =>
     flagFaults(name, command.flags, wanted.get(name) ?? []),
@@ -76,7 +76,7 @@ test('every flag is there, of its kind and with its default', async () => {
   assert.deepEqual(faults, []);
 });
 
-test('the general flags, on every command but those that ask no agent', async () => {
+test('every command has the general flags, except those that contact no agent', async () => {
   const missing = contract.general.filter(({ name }) => !apiFlags[name]);
   assert.deepEqual(missing, []);
   const wrong = (await loaded())
@@ -89,7 +89,7 @@ test('the general flags, on every command but those that ask no agent', async ()
   );
 });
 
-test('other names lead to the same command, hidden or with a warning as they should be', () => {
+test('aliases resolve to the same command, and are hidden or deprecated as the contract specifies', () => {
   for (const { name, of, how } of contract.aliases) {
     const entry = entries.get(name);
     if (!entry) {
@@ -102,7 +102,7 @@ test('other names lead to the same command, hidden or with a warning as they sho
   }
 });
 
-test('exit codes beside 0 and 1 stand in the help text', async () => {
+test('exit codes other than 0 and 1 are documented in the help text', async () => {
   for (const [name, codes] of contract.exits) {
     const entry = entries.get(name);
     if (!entry) {
@@ -214,7 +214,7 @@ const ours: Readonly<Record<string, string>> = {
   'tls cert create -exact-region': 'a certificate that region global does not accept',
 };
 
-test('flags that nobody knows from Nomad are few and have a reason', async () => {
+test('every flag that Nomad lacks has a documented reason', async () => {
   const wanted = new Map(contract.commands.map(({ name, flags }) => [name, flags.map((flag) => flag.name)]));
   const extra = (await loaded()).flatMap(({ name, command }) =>
     Object.entries(command.flags)

@@ -134,12 +134,12 @@ function resultOf(project: object): { readonly hcl: string; readonly messages: r
   }
 }
 
-test('the list has the keys of the specification', () => {
+test('the key list contains the keys of the Compose specification', () => {
   assert.ok(types.size >= 344, `${types.size} keys`);
   assert.equal(types.get('services.*.deploy.placement.constraints'), 'array');
 });
 
-test('every key of the Compose specification is carried over or reported', () => {
+test('every key of the Compose specification is converted or reported', () => {
   const paths = [...types.keys()];
   // A mapping is covered by its keys. Compose ignores `version`, too.
   const leaves = paths.filter(

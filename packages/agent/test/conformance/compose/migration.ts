@@ -60,7 +60,7 @@ secrets: { password: { file: password.txt } }
 `;
 
 if (isInDockerBox(import.meta.filename))
-  test('a running stack moves from Docker Compose with its data, and back', async (t) => {
+  test('a running stack migrates from Docker Compose with its data, and back', async (t) => {
     const machine = await ComposeMachine.start();
     t.after(() => machine.stop());
     const { daemon } = machine;

@@ -49,7 +49,7 @@ const job = `job "app" {
   ${task('escapes', '{{ key "../agent/self" }}')}
 }`;
 
-test('agents register in a real Consul, find each other there, and render templates from it', {
+test('agents register in a real Consul, discover each other there, and render templates from it', {
   skip: program === undefined && 'Consul is not installed here',
 }, async (t) => {
   const stage = new Stage(t);

@@ -15,7 +15,7 @@ const golden = new URL('../../fixtures/consul/cli.txt', import.meta.url);
 const program = peerProgram('consul');
 const shown = ({ line, out, code }: Said): string => `$ consul ${line}\n${out}\n[exit ${code}]\n`;
 
-test('the command line at a real Consul', {
+test('the CLI works against a real Consul', {
   skip: program === undefined && 'Consul is not installed here',
 }, async (t) => {
   const cwd = mkdtempSync(join(tmpdir(), 'serai-consul-lines-'));

@@ -66,7 +66,7 @@ const many = Array.from({ length: 60 }, (_, i) => ({
   service: 'many',
 }));
 
-test('dig understands the answers', { skip }, async (t) => {
+test('dig parses the DNS responses', { skip }, async (t) => {
   const port = await serve(t, [...web, ...many]);
   const srv = await ask(port, 'web.service.consul', 'SRV');
   assert.match(srv, /status: NOERROR/);
@@ -84,7 +84,7 @@ test('dig understands the answers', { skip }, async (t) => {
   );
 });
 
-test('names of other domains are asked of recursors, over the way that the client came', {
+test("queries for other domains are forwarded to recursors over the client's transport", {
   skip,
 }, async (t) => {
   const settings = { ...defaultDnsSettings, domains: ['example.org'], enableTruncate: true } as const;
@@ -109,7 +109,7 @@ test('names of other domains are asked of recursors, over the way that the clien
   assert.match(await ask(closed, 'web.service.example.org'), /status: REFUSED/);
 });
 
-test('a connection with garbage is closed, and others are answered', async (t) => {
+test('a connection that sends garbage is closed, and other connections are still served', async (t) => {
   const port = await serve(t, web);
   const answers = await Promise.all(
     [
@@ -142,7 +142,7 @@ const otherAddress = Object.values(networkInterfaces())
   .flat()
   .find((each) => each?.family === 'IPv4' && !each.internal)?.address;
 
-test('a server on all addresses responds from the one that was asked', {
+test('a server bound to all addresses responds from the address that was queried', {
   skip: (process.platform !== 'linux' || !otherAddress) && 'needs Linux and an address besides the loopback',
 }, async (t) => {
   const port = await serve(t, web, { listeners: [{ host: '0.0.0.0', port: 0 }] });

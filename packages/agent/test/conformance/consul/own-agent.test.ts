@@ -12,7 +12,7 @@ import { byUs } from './run-lines.ts';
 
 const secret = 'aaaaaaaa-0000-0000-0000-000000000001';
 
-test('the command line at our own agent', async (t) => {
+test('the CLI works against a Serai agent', async (t) => {
   const cwd = mkdtempSync(join(tmpdir(), 'serai-consul-own-'));
   t.after(() => rmSync(cwd, { recursive: true, force: true }));
   for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);

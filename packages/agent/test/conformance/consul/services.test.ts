@@ -104,7 +104,7 @@ test('services in a real Consul', {
   const [up, inside] = checks;
   assert.ok(up && inside);
 
-  await t.test('are found once Consul’s own checks and ours pass', async () => {
+  await t.test("are discoverable once both Consul's and Serai's checks pass", async () => {
     // The outcome is unknown until the check is registered.
     await until(async () => (await services.outcome(up).catch(() => undefined))?.status === 'passing');
     assert.deepEqual(await passing(), [], 'the script has not said anything yet');
@@ -115,18 +115,18 @@ test('services in a real Consul', {
     assert.deepEqual(found?.Checks.map(({ Name }) => Name).sort(), ['Serf Health Status', 'inside', 'up']);
   });
 
-  await t.test('are not found while sick', async () => {
+  await t.test('are not discoverable while unhealthy', async () => {
     await services.report(inside, { status: 'critical', output: 'ill' });
     await until(async () => (await passing()).length === 0);
   });
 
-  await t.test('are gone when the allocation offers them no more', async () => {
+  await t.test('are deregistered when the allocation no longer provides them', async () => {
     services.set(allocId, []);
     await services.untilRemoved(allocId, new AbortController().signal);
     assert.deepEqual(await consul.get('agent/services'), {});
   });
 
-  await t.test('without the right to register it says what to do', async () => {
+  await t.test('a denied registration names the missing permission', async () => {
     const other = agentOf('');
     t.after(() => other.close());
     await assert.rejects(other.call('PUT', 'agent/service/register', { Name: 'x' }), /service:write/);

@@ -95,7 +95,7 @@ export const smallPlugin: PluginUnderTest = {
 const waits = 'trap "exit 0" INT; while :; do sleep 0.1; done';
 
 export function csiSuite(plugin: PluginUnderTest): void {
-  test(`volumes of ${plugin.name}: made, used, kept over a crash${plugin.reachesAll ? ', taken along from a lost node' : ', waited for when its node is lost'}`, {
+  test(`volumes of ${plugin.name}: created, used, preserved across a crash${plugin.reachesAll ? ', moved from a lost node' : ', kept for a lost node'}`, {
     skip: noContainers,
   }, async (t) => {
     const stage = new Stage(t);

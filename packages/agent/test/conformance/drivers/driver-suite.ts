@@ -107,15 +107,15 @@ async function failsWith(code: ErrorCode, work: Promise<unknown>): Promise<AppEr
 }
 
 export function driverSuite(name: string, harness: DriverHarness): void {
-  suite(`driver ${name}: start and end`, () => startAndEnd(harness));
+  suite(`driver ${name}: start and exit`, () => startAndEnd(harness));
   suite(`driver ${name}: stop and signal`, () => stopAndSignal(harness));
-  suite(`driver ${name}: programs beside a task`, () => beside(harness));
+  suite(`driver ${name}: exec`, () => beside(harness));
   suite(`driver ${name}: recovery`, () => recovery(harness));
-  suite(`driver ${name}: what is refused`, () => refusals(harness, name));
+  suite(`driver ${name}: errors`, () => refusals(harness, name));
 }
 
 function startAndEnd(harness: DriverHarness): void {
-  test('exit codes are told as they are', async (t) => {
+  test('exit codes are reported unchanged', async (t) => {
     const { driver, begin } = fixtureOf(harness, t);
     for (const code of [0, 1, 2, 137, 255]) {
       const { id } = await begin({ kind: 'exit', code });
@@ -127,7 +127,7 @@ function startAndEnd(harness: DriverHarness): void {
     }
   });
 
-  test('a death by signal is not an exit with 128 + signal, though the code is the same', async (t) => {
+  test('termination by a signal is distinguished from an exit with code 128 + signal', async (t) => {
     const { driver, begin } = fixtureOf(harness, t);
     for (const signal of harness.deaths ?? [9, 15, 11]) {
       const { id } = await begin({ kind: 'die', signal });
@@ -136,7 +136,7 @@ function startAndEnd(harness: DriverHarness): void {
     }
   });
 
-  test('many can wait, also after the end, and a waiter can give up', async (t) => {
+  test('wait supports multiple callers, calls after the exit, and cancellation', async (t) => {
     const { driver, begin } = fixtureOf(harness, t);
     const { id } = await begin({ kind: 'run' });
     const impatient = new AbortController();
@@ -150,14 +150,14 @@ function startAndEnd(harness: DriverHarness): void {
     await assert.rejects(driver.wait(id, AbortSignal.abort(new Error('at once'))), /at once/);
   });
 
-  test('output is in the log file', async (t) => {
+  test('output is written to the log file', async (t) => {
     const { driver, begin, sandbox } = fixtureOf(harness, t);
     const { id } = await begin({ kind: 'print', text: 'héllo\n' });
     await driver.wait(id, never);
     assert.equal(sandbox.output().toString(), 'héllo\n');
   });
 
-  test('statistics are told while it runs and after it', async (t) => {
+  test('stats are reported while the task runs and after it exits', async (t) => {
     const { driver, begin } = fixtureOf(harness, t);
     const { id } = await begin({ kind: 'run' });
     const running = await driver.stats(id);
@@ -168,7 +168,7 @@ function startAndEnd(harness: DriverHarness): void {
     assert.equal((await driver.stats(id)).ResourceUsage?.MemoryStats?.RSS, 0);
   });
 
-  test('many start at once and each has its own result', async (t) => {
+  test('tasks started concurrently each get their own result', async (t) => {
     const { driver, begin } = fixtureOf(harness, t);
     const codes = Array.from({ length: harness.crowd ?? 20 }, (_, index) => index);
     const started = await Promise.all(
@@ -182,7 +182,7 @@ function startAndEnd(harness: DriverHarness): void {
     await Promise.all(started.map(({ id }) => driver.destroy(id)));
   });
 
-  test('destroy kills what runs, forgets it, and may be called twice', async (t) => {
+  test('destroy kills a running task, removes it, and is idempotent', async (t) => {
     const { driver, begin, sandbox } = fixtureOf(harness, t);
     const { id } = await begin({ kind: 'run' });
     await driver.destroy(id);
@@ -194,7 +194,7 @@ function startAndEnd(harness: DriverHarness): void {
 }
 
 function stopAndSignal(harness: DriverHarness): void {
-  test('stop sends the signal that was asked for', async (t) => {
+  test('stop sends the requested signal', async (t) => {
     const { driver, begin } = fixtureOf(harness, t);
     for (const [signal, number] of [
       ['SIGTERM', 15],
@@ -207,14 +207,14 @@ function stopAndSignal(harness: DriverHarness): void {
     }
   });
 
-  test('without a signal, stop sends the usual one', async (t) => {
+  test('stop sends the default signal when none is given', async (t) => {
     const { driver, begin } = fixtureOf(harness, t);
     const { id } = await begin({ kind: 'run' });
     await driver.stop(id, { signal: '', timeoutMs: 10 * seconds });
     assert.deepEqual(plain(await driver.wait(id, never)), endBy(harness.stopSignal ?? 2, harness));
   });
 
-  test('what ignores the signal is killed after the timeout', async (t) => {
+  test('a task that ignores the signal is killed after the timeout', async (t) => {
     const { driver, begin, sandbox } = fixtureOf(harness, t);
     const { id } = await begin({ kind: 'stubborn' });
     await eventually('the task is ready', () => sandbox.output().includes('ready'));
@@ -222,7 +222,7 @@ function stopAndSignal(harness: DriverHarness): void {
     assert.deepEqual(plain(await driver.wait(id, never)), endBy(9, harness));
   });
 
-  test('stopping what has ended is done at once, and changes nothing', async (t) => {
+  test('stopping an exited task returns immediately and changes nothing', async (t) => {
     const { driver, begin } = fixtureOf(harness, t);
     const { id } = await begin({ kind: 'exit', code: 3 });
     await driver.wait(id, never);
@@ -230,7 +230,7 @@ function stopAndSignal(harness: DriverHarness): void {
     assert.deepEqual(plain(await driver.wait(id, never)), { exitCode: 3, signal: 0 });
   });
 
-  test('a signal reaches a running task only', async (t) => {
+  test('only a running task can be signaled', async (t) => {
     const { driver, begin, sandbox } = fixtureOf(harness, t);
     const { id } = await begin({ kind: 'stubborn' });
     await eventually('the task is ready', () => sandbox.output().includes('ready'));
@@ -254,7 +254,7 @@ function beside(harness: DriverHarness): void {
     return text;
   };
 
-  test('what goes in comes out, and the end of the input is the end', async (t) => {
+  test('exec passes stdin to the command, including EOF, and returns its output', async (t) => {
     const { driver, begin, sandbox } = fixtureOf(harness, t);
     assert.equal(driver.capabilities.exec, true);
     const { id } = await begin({ kind: 'run' });
@@ -265,7 +265,7 @@ function beside(harness: DriverHarness): void {
     assert.deepEqual(plain(await session.wait()), { exitCode: 0, signal: 0 });
   });
 
-  test('a program ends when it is killed, also in a terminal, and may be killed twice', async (t) => {
+  test('killing an exec command terminates it, with or without a terminal, and is idempotent', async (t) => {
     const { driver, begin, sandbox } = fixtureOf(harness, t);
     const { id } = await begin({ kind: 'run' });
     for (const terminal of [undefined, { rows: 24, columns: 80 }]) {
@@ -280,7 +280,7 @@ function beside(harness: DriverHarness): void {
     }
   });
 
-  test('a program ends with its task', async (t) => {
+  test('an exec command is terminated with its task', async (t) => {
     const { driver, begin, sandbox } = fixtureOf(harness, t);
     const { id } = await begin({ kind: 'run' });
     const session = await driver.exec(id, request(sandbox));
@@ -288,7 +288,7 @@ function beside(harness: DriverHarness): void {
     assert.deepEqual(plain(await session.wait()), { exitCode: 137, signal: 9 });
   });
 
-  test('a task that was found again can have programs beside it', async (t) => {
+  test('exec works in a recovered task', async (t) => {
     const { begin, reopen, sandbox } = fixtureOf(harness, t);
     const { id, task, handle } = await begin({ kind: 'run' });
     const second = reopen();
@@ -298,7 +298,7 @@ function beside(harness: DriverHarness): void {
     assert.equal(await textOf(session.stdout), 'again');
   });
 
-  test('nothing runs beside a task that has ended or is unknown, and nothing is no program', async (t) => {
+  test('exec rejects an exited task, an unknown task and an empty command', async (t) => {
     const { driver, begin, sandbox } = fixtureOf(harness, t);
     const { id } = await begin({ kind: 'run' });
     await failsWith('invalid', driver.exec(id, request(sandbox, { command: [] })));
@@ -311,7 +311,7 @@ function beside(harness: DriverHarness): void {
 }
 
 function recovery(harness: DriverHarness): void {
-  test('a running task is found again and can be stopped by another agent', async (t) => {
+  test('another agent can recover and stop a running task', async (t) => {
     const { begin, reopen } = fixtureOf(harness, t);
     const { id, task, handle } = await begin({ kind: 'run' });
     const second = reopen();
@@ -322,7 +322,7 @@ function recovery(harness: DriverHarness): void {
     await second.destroy(id);
   });
 
-  test('an exit that nobody watched is told with its own code', async (t) => {
+  test('an exit that no agent observed is reported with its exit code', async (t) => {
     const { begin, driver, reopen } = fixtureOf(harness, t);
     const { id, task, handle } = await begin({ kind: 'run-briefly', code: 42 });
     await driver.wait(id, never);
@@ -332,7 +332,7 @@ function recovery(harness: DriverHarness): void {
     await failsWith('not-found', second.signal(id, 'SIGTERM'));
   });
 
-  test('a handle is small JSON and holds nothing of the environment', async (t) => {
+  test('a handle is small JSON and contains no environment values', async (t) => {
     const { begin } = fixtureOf(harness, t);
     const { handle } = await begin({ kind: 'exit', code: 0 }, { env: { TOKEN: 'canary-7f3a' } });
     const text = JSON.stringify(handle);
@@ -341,7 +341,7 @@ function recovery(harness: DriverHarness): void {
     assert.doesNotMatch(text, /canary/);
   });
 
-  test('without a usable handle there is nothing to recover', async (t) => {
+  test('recovery fails without a usable handle', async (t) => {
     const { sandbox, driver } = fixtureOf(harness, t);
     const task = sandbox.task(driver, { config: harness.config({ kind: 'run' }) });
     for (const handle of [null, undefined, {}, 'x', 7, [], { version: 99 }])
@@ -350,7 +350,7 @@ function recovery(harness: DriverHarness): void {
 }
 
 function refusals(harness: DriverHarness, name: string): void {
-  test('what can not be started is an error, and the same id can be used for the next attempt', async (t) => {
+  test('a failed start returns an error, and the task ID can be reused for the next attempt', async (t) => {
     const { driver, sandbox } = fixtureOf(harness, t);
     const broken = sandbox.task(driver, { config: harness.config({ kind: 'unstartable' }) });
     await failsWith('invalid', driver.start(broken));
@@ -360,7 +360,7 @@ function refusals(harness: DriverHarness, name: string): void {
     assert.equal((await driver.wait(fixed.id, never)).exitCode, 0);
   });
 
-  test('one id is one task', async (t) => {
+  test('starting a task with an ID that is in use is a conflict', async (t) => {
     const { driver, sandbox } = fixtureOf(harness, t);
     const task = sandbox.task(driver, { config: harness.config({ kind: 'run' }) });
     await driver.start(task);
@@ -368,7 +368,7 @@ function refusals(harness: DriverHarness, name: string): void {
     await driver.destroy(task.id);
   });
 
-  test('an unknown key of the configuration is named, with the one that was meant', async (t) => {
+  test('the error for an unknown config key names it and suggests the intended key', async (t) => {
     const { driver } = fixtureOf(harness, t);
     const [known = ''] = Object.keys(harness.config({ kind: 'run' }));
     const misspelt = `${known.slice(0, -1)}x`;
@@ -386,7 +386,7 @@ function refusals(harness: DriverHarness, name: string): void {
     );
   });
 
-  test('a driver is reported, and one that is turned off starts nothing and is not', async (t) => {
+  test('an enabled driver is fingerprinted; a disabled one is undetected and starts no tasks', async (t) => {
     const sandbox = new TaskSandbox(t);
     const driver = harness.openDisabled?.(sandbox);
     if (driver) {

@@ -59,7 +59,7 @@ else
     crowd: 4,
   });
 
-test('a JVM takes its share of the memory that the task has, not of the machine', { skip }, async (t) => {
+test("a JVM sizes its heap from the task's memory limit, not the host's memory", { skip }, async (t) => {
   const sandbox = new TaskSandbox(t);
   const driver = opener(javaDriver)(sandbox);
   copyFileSync(jar, join(sandbox.allocDir, 'alloc', 'behaviour.jar'));

@@ -455,7 +455,7 @@ const cases: readonly Case[] = [
   },
 ];
 
-test('each request becomes the call that it stands for', async (t) => {
+test('each HTTP request maps to the expected RPC method and arguments', async (t) => {
   const { ask, rpc, agent } = await testHttp(t);
   agent.node = 'here';
   rpc.on(NodePool_GetNodePool, () => ({
@@ -537,7 +537,7 @@ const refused: readonly (readonly [line: string, body: object | undefined, statu
     ['PUT /v1/namespace/p', { Name: 'q' }, 400, 'Namespace name does not match request path'],
   ];
 
-test('a request that contradicts itself reaches nobody', async (t) => {
+test('a self-contradictory request is rejected without an RPC call', async (t) => {
   const { ask, rpc } = await testHttp(t);
   for (const [line, body, status, text] of refused) {
     const answer = await ask(line, body ? { body: JSON.stringify(body) } : {});
@@ -546,7 +546,7 @@ test('a request that contradicts itself reaches nobody', async (t) => {
   assert.deepEqual(rpc.calls, []);
 });
 
-test('an unknown node pool is 404 for all that belongs to it', async (t) => {
+test('an unknown node pool returns 404 for the pool, its nodes and its jobs', async (t) => {
   const { ask } = await testHttp(t);
   for (const path of ['p', 'p/nodes', 'p/jobs']) {
     const answer = await ask(`GET /v1/node/pool/${path}`);
@@ -554,7 +554,7 @@ test('an unknown node pool is 404 for all that belongs to it', async (t) => {
   }
 });
 
-test('a job file is parsed by the parser that was handed in, and its error says so', async (t) => {
+test('a job file and its variables are passed to the injected parser', async (t) => {
   const seen: unknown[] = [];
   const { ask } = await testHttp(t, {
     dependencies: {

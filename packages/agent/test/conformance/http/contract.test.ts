@@ -36,7 +36,7 @@ for (const { path, methods } of allRoutes) {
   declared.set(shape(path), known);
 }
 
-test("every endpoint of Nomad's is declared, or named with the reason why not yet", () => {
+test('every Nomad endpoint is declared, or listed as missing with a reason', () => {
   assert.ok(listed.length > 150);
   const used = new Set<RegExp>();
   const missing: string[] = [];
@@ -167,7 +167,7 @@ const ours = new Set([
   'DELETE /v1/pki/join-token/:x',
 ]);
 
-test('nothing is declared that neither Nomad has nor the list of our own', () => {
+test('every declared endpoint is a Nomad endpoint or a listed extension', () => {
   const known = new Set(listed.flatMap(({ path, methods }) => methods.map((m) => `${m} ${shape(path)}`)));
   const extra = allRoutes.flatMap(({ path, methods }) =>
     methods.map((m) => `${m} ${shape(path)}`).filter((line) => !known.has(line)),

@@ -20,7 +20,7 @@ const recorded = readFileSync(new URL('../../fixtures/http/go-client.jsonl', imp
   .split('\n')
   .map((line) => JSON.parse(line) as Recorded);
 
-test('what the Go client sends is understood', async (t) => {
+test('requests from the Go client are accepted', async (t) => {
   const { ask, root } = await aclCluster(t);
   assert.ok(recorded.length >= 25);
   for (const { what, line, status, text = '', body } of recorded) {
@@ -30,7 +30,7 @@ test('what the Go client sends is understood', async (t) => {
   }
 });
 
-test('lists that never held anything are at index 0, as long as they do', async (t) => {
+test('lists report index 0 until their first write', async (t) => {
   const { cluster, port, root, value } = await aclCluster(t);
   const index = async (path: string): Promise<string | null> => {
     const answer = await fetch(`http://127.0.0.1:${port}${path}`, { headers: { 'X-Nomad-Token': root } });

@@ -30,7 +30,7 @@ const rows: readonly Row[] = readFileSync(
     return { route, line: `${method} ${path}`, wanted };
   });
 
-test('every route takes the parameters of the table', () => {
+test('every route accepts the parameters in the table', () => {
   for (const { route, line, wanted } of rows) {
     const own = wanted.filter((word) => word !== 'BLOCKS' && word !== 'PAGES');
     const missing = own.filter((name) => !(name in route.query));
@@ -40,7 +40,7 @@ test('every route takes the parameters of the table', () => {
   }
 });
 
-test('a route with parameters of its own, or that blocks, stands in the table', () => {
+test('every route that has its own parameters or supports blocking queries is in the table', () => {
   // what Nomad does not have: certificates, and settings of this program
   const ours =
     /^\/(\.well-known|v1\/(pki|usage|acl\/(explain|session|who)|agent\/(tls|reload)|operator\/(attention|catalog|impact|changes|calls)|nodes\/map|jobs\/(statuses|overview|launches)|job\/:id\/(placement|logs|log-search)|job\/:id\/(actions|dispatch\/payload)))/;
@@ -117,7 +117,7 @@ const lists: readonly ListCase[] = [
   { path: '/v1/deployments', least: 3, key: 'ID', reverse: true, uuid: true },
 ];
 
-test('lists: pages, filters, prefixes and order', async (t) => {
+test('lists support pagination, filters, prefixes and ordering', async (t) => {
   const http = await setUp(t);
   for (const { path, least, key, reverse, uuid, noPrefix } of lists) {
     const names = async (query: string): Promise<unknown[]> =>
@@ -164,7 +164,7 @@ test('lists: pages, filters, prefixes and order', async (t) => {
   }
 });
 
-test('columns that are asked for', async (t) => {
+test('optional list fields are returned only on request', async (t) => {
   const http = await setUp(t);
   const has = async (path: string, field: string): Promise<boolean> => {
     const [item] = await list(http, path);
@@ -182,7 +182,7 @@ test('columns that are asked for', async (t) => {
   }
 });
 
-test('what every route says to common parameters that make no sense', async (t) => {
+test('routes reject invalid values for common parameters', async (t) => {
   const http = await setUp(t);
   // Those of access control refuse where there is none.
   const reads = rows.filter(

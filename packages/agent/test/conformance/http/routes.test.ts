@@ -211,7 +211,7 @@ function prepare({ rpc, agent }: TestHttp): void {
 const missingObject =
   /^(job|alloc|eval|deployment|node|Namespace|job source|job versions|node pool|policy|Sentinel policy|posture report|(attention|impact|audit) report|node map|job overview|quota|key|variable|volume|plugin|ACL (policy|token|role|refusal|auth-method|binding rule)).* not found$/;
 
-test('every route answers each of its methods and reaches what is behind it', async (t) => {
+test('every route serves each of its methods and reaches its handler', async (t) => {
   const http = await testHttp(t);
   prepare(http);
   for (const route of allRoutes) {
@@ -247,7 +247,7 @@ test('a key write or deletion that fails its check-and-set is a conflict, not a 
   assert.equal((await ask('DELETE /v1/operator/catalog/key/a?cas=7')).status, 409);
 });
 
-test('every other method is refused', async (t) => {
+test('every other method is rejected', async (t) => {
   const { ask } = await testHttp(t);
   const methodsOf = new Map<string, Set<string>>();
   for (const { path, methods } of allRoutes)
@@ -261,7 +261,7 @@ test('every other method is refused', async (t) => {
   }
 });
 
-test('region, namespace and token reach every call', async (t) => {
+test('region, namespace and token are passed to every RPC call', async (t) => {
   const http = await testHttp(t);
   prepare(http);
   for (const route of allRoutes) {
@@ -281,7 +281,7 @@ test('region, namespace and token reach every call', async (t) => {
   }
 });
 
-test('an error of the call is the answer of every route', async (t) => {
+test('every route returns the error of its RPC call', async (t) => {
   const http = await testHttp(t);
   const failing = {
     call: () => Promise.reject(new AppError('unavailable', 'No cluster leader')),
@@ -302,7 +302,7 @@ test('an error of the call is the answer of every route', async (t) => {
   }
 });
 
-test('who is not let in learns nothing from any route', async (t) => {
+test('every route returns only 403 to a caller that fails authentication', async (t) => {
   const { ask, rpc } = await testHttp(t, {
     dependencies: {
       authenticator: {
@@ -320,7 +320,7 @@ test('who is not let in learns nothing from any route', async (t) => {
   assert.deepEqual(rpc.calls, []);
 });
 
-test('blocking routes take index and wait, the others ignore them', async (t) => {
+test('blocking routes accept index and wait, and other routes ignore them', async (t) => {
   const http = await testHttp(t);
   prepare(http);
   for (const route of allRoutes.filter((known) => known.blocking)) {
@@ -331,7 +331,7 @@ test('blocking routes take index and wait, the others ignore them', async (t) =>
   }
 });
 
-test('a route with a body refuses an empty one, one that is no JSON, and one that is too large', async (t) => {
+test('a route with a body rejects an empty, non-JSON or oversized body', async (t) => {
   const { ask, rpc } = await testHttp(t);
   for (const route of allRoutes) {
     if (route.request.kind !== 'json') continue;
@@ -352,7 +352,7 @@ test('a route with a body refuses an empty one, one that is no JSON, and one tha
   );
 });
 
-test('the api client understands the answer of every JSON route', async (t) => {
+test('the API client decodes the response of every JSON route', async (t) => {
   const http = await testHttp(t);
   prepare(http);
   const transport = new NodeTransport({ address: `http://127.0.0.1:${http.port}` });

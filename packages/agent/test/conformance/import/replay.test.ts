@@ -290,7 +290,7 @@ test("intentions keep Consul's default, and those with HTTP permissions deny", a
   assert.match(JSON.stringify(consul.findings), /HTTP permissions \(web => api\)/);
 });
 
-test('an import that would be incomplete or overwrite something is rejected whole', async (t) => {
+test('an import that would be incomplete or overwrite something is rejected entirely', async (t) => {
   await assert.rejects(
     replay({ 'consul /v1/acl/token/self': { Policies: [{ ID: 'other' }] } }),
     /global-management/,
@@ -309,7 +309,7 @@ test('an import that would be incomplete or overwrite something is rejected whol
   assert.deepEqual([cluster.state.count('jobs'), cluster.state.count('kvPairs')], [0, 0]);
 });
 
-test('the dry run reports what submitting each job again would', async (t) => {
+test('the dry run reports the same results as resubmitting each job', async (t) => {
   const key = 'nomad /v1/job/plain?namespace=default';
   const job = JSON.parse(responses[key]?.content ?? '');
   job.TaskGroups[0].Tasks[0].Config.unknown = 1;
@@ -325,7 +325,7 @@ test('the dry run reports what submitting each job again would', async (t) => {
   );
 });
 
-test('an imported client may be silent for five minutes, until its agent is replaced', async (t) => {
+test('an imported client may miss heartbeats for five minutes, until its agent is replaced', async (t) => {
   const cluster = await imported(t);
   const node = [...cluster.state.nodes()].find(({ Name }) => Name === 'n2') ?? assert.fail();
   const { Imported: _, ...reported } = { ...node, SecretID: n2.secret };

@@ -25,7 +25,7 @@ const job = `job "take" {
 }
 `;
 
-test('job dispatch passes every byte of a payload on', async (t) => {
+test('job dispatch preserves every byte of a payload', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-payload-'));
   t.after(() => rmSync(directory, { recursive: true, maxRetries: 10 }));
   const stage = await Stage.open(t, directory);

@@ -140,7 +140,7 @@ const readers: readonly Reader[] = [
 const plain = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 
 for (const { name, syntax, text, read } of readers) {
-  test(`${name}: every ordinary way to save it is read as meant, or told`, async () => {
+  test(`${name}: every common way to save the file is parsed correctly or rejected with a clear error`, async () => {
     const meant = plain(await read(Buffer.from(text)));
     for (const variant of variants) {
       if (variant.syntax && !variant.syntax.includes(syntax)) continue;

@@ -68,7 +68,7 @@ const spellings: readonly (readonly [keyof typeof readers, string, string | RegE
   ['agent configuration', 'leave_on_terminate = "true"', 'leave_on_terminate = true'],
 ];
 
-test('names in other letters and numbers as text are read as meant, or told', () => {
+test('names in a different case and numbers given as strings are parsed correctly or rejected', () => {
   for (const [reader, written, meant] of spellings) {
     const read = (text: string): unknown => JSON.parse(JSON.stringify(readers[reader](text)));
     if (typeof meant === 'string') assert.deepEqual(read(written), read(meant), `${reader}: ${written}`);
@@ -83,7 +83,7 @@ test('names in other letters and numbers as text are read as meant, or told', ()
   }
 });
 
-test('numbers that would become another text are told', () => {
+test('a number that changes when converted to a string produces a warning', () => {
   const told = (written: string, block: (line: string) => string): string =>
     parseJob({ source: block(`a = ${written}`), filename: 'file' }, { random }).warnings.join();
   const inBlock = (line: string): string => `job "x" {\n  meta {\n    ${line}\n  }\n}`;

@@ -237,20 +237,23 @@ test('real peers in the service mesh', { skip: skipWithoutMachines(), timeout: 9
     if (traefik) assert.equal(await get(viaAlias), 'from-blue');
   });
 
-  await t.test('go-spiffe gets its SVID from a restarted client agent without a server', async () => {
-    const client = await boot('client', '10.77.0.11');
-    const joinToken = /serai-1-client-\S+/.exec(
-      await server.ok(['join-token', 'create', '-role=client']),
-    )?.[0];
-    await client.ok(['join', ...client.place(), `${joinToken}@${server.address}`]);
-    await (await meshTenant(server, 'green')).run([spiffe.replace('\n', `\n${onNode('client')}\n`)]);
-    const svids = (): number =>
-      taskLines(client, 'spiffe').filter((line) => line === svid(2).replace('default', 'green')).length;
-    await holds('it has an SVID', () => svids() === 1);
-    server.killAgent();
-    client.killAgent();
-    // It would wait for a server.
-    void client.serai(['up', `-data-dir=${client.data}`]).catch(() => {});
-    await holds('it has the SVID again', () => svids() === 2);
-  });
+  await t.test(
+    'go-spiffe gets its SVID from a restarted client agent while no server is available',
+    async () => {
+      const client = await boot('client', '10.77.0.11');
+      const joinToken = /serai-1-client-\S+/.exec(
+        await server.ok(['join-token', 'create', '-role=client']),
+      )?.[0];
+      await client.ok(['join', ...client.place(), `${joinToken}@${server.address}`]);
+      await (await meshTenant(server, 'green')).run([spiffe.replace('\n', `\n${onNode('client')}\n`)]);
+      const svids = (): number =>
+        taskLines(client, 'spiffe').filter((line) => line === svid(2).replace('default', 'green')).length;
+      await holds('it has an SVID', () => svids() === 1);
+      server.killAgent();
+      client.killAgent();
+      // It would wait for a server.
+      void client.serai(['up', `-data-dir=${client.data}`]).catch(() => {});
+      await holds('it has the SVID again', () => svids() === 2);
+    },
+  );
 });

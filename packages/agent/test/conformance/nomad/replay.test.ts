@@ -19,7 +19,7 @@ import { hasCgroupsV1, runMachine, seraiProgram, skipWithoutMachine } from './ru
 test('templates render as in Nomad', () =>
   assertExplained('templates', recorded('templates'), renderTemplates()));
 
-test('artifacts arrive as in Nomad', async () =>
+test('artifacts are downloaded as in Nomad', async () =>
   assertExplained('artifacts', recorded('artifacts'), await downloadArtifacts()));
 
 test('jobs run as in Nomad', { skip: skipWithoutMachine(), timeout: 600_000 }, async (t) => {
@@ -62,7 +62,7 @@ test('every template function has a case or a reason', () => {
   assert.deepEqual(uncovered.sort(), Object.keys(functionsWithoutCase).sort());
 });
 
-test('docs/compatibility.md has the row of every explained difference', () => {
+test('docs/compatibility.md has a row for every explained difference', () => {
   const page = readFileSync(new URL('../../../../../docs/compatibility.md', import.meta.url), 'utf8');
   assert.deepEqual(
     Object.values(knownDifferences)

@@ -41,7 +41,7 @@ export function rpcCallerContract(name: string, setUp: SetUp): void {
 }
 
 function callContract(name: string, setUp: SetUp): void {
-  test(`${name}: arguments and reply arrive as they are`, async (t) => {
+  test(`${name}: arguments and reply arrive unchanged`, async (t) => {
     const { caller, router } = await setUp(t);
     router.handle(Job_List, (args) =>
       make(Job_List.reply, { Jobs: null, Index: args.MinQueryIndex, NextToken: args.Prefix }),
@@ -69,7 +69,7 @@ function callContract(name: string, setUp: SetUp): void {
     }
   });
 
-  test(`${name}: an error without a status of its own ends with its text`, async (t) => {
+  test(`${name}: an error without its own status becomes a 500 that ends with its message`, async (t) => {
     const { caller, router } = await setUp(t);
     router.handle(Status_Leader, () => {
       throw new AppError('unavailable', 'No path to region');
@@ -98,7 +98,7 @@ function callContract(name: string, setUp: SetUp): void {
     await assert.rejects(caller.call(Status_Leader, query), { code: 'internal', message: /x is undefined$/ });
   });
 
-  test(`${name}: giving up rejects at once and aborts the handler`, async (t) => {
+  test(`${name}: canceling a call rejects immediately and aborts the handler`, async (t) => {
     const { caller, router } = await setUp(t);
     const started = Promise.withResolvers<void>();
     const aborted = Promise.withResolvers<void>();
@@ -116,7 +116,7 @@ function callContract(name: string, setUp: SetUp): void {
     await aborted.promise;
   });
 
-  test(`${name}: a time-out rejects and aborts the handler`, async (t) => {
+  test(`${name}: a timeout rejects and aborts the handler`, async (t) => {
     const { caller, router } = await setUp(t);
     // Connect first, because a timeout while connecting is a different error.
     await assert.rejects(caller.call(Status_Leader, query), { code: 'unsupported' });
@@ -138,7 +138,7 @@ function callContract(name: string, setUp: SetUp): void {
     await aborted.promise;
   });
 
-  test(`${name}: slow and quick calls do not wait for each other`, async (t) => {
+  test(`${name}: slow and fast calls do not block each other`, async (t) => {
     const { caller, router } = await setUp(t);
     const release = Promise.withResolvers<void>();
     router.handle(Job_List, async () => {
@@ -178,7 +178,7 @@ function streamContract(name: string, setUp: SetUp): void {
     assert.deepEqual(out, ['a', 'b', 'c']);
   });
 
-  test(`${name}: the failure of a stream handler is its last frame`, async (t) => {
+  test(`${name}: a stream handler's error is sent as the last frame`, async (t) => {
     const { caller, router } = await setUp(t);
     router.handleStream(FileSystem_Logs, async (_, stream) => {
       await stream.send({ Error: null, Payload: Buffer.from('x') });
@@ -190,7 +190,7 @@ function streamContract(name: string, setUp: SetUp): void {
     assert.deepEqual([error?.code, error?.status, error?.message], ['not-found', 404, 'no such task']);
   });
 
-  test(`${name}: a caller that closes, stops reading or aborts ends the handler`, async (t) => {
+  test(`${name}: the handler stops when the caller closes, stops reading or aborts`, async (t) => {
     const { caller, router } = await setUp(t);
     let ended = Promise.withResolvers<void>();
     router.handleStream(FileSystem_Logs, async (_, stream, context) => {
@@ -215,7 +215,7 @@ function streamContract(name: string, setUp: SetUp): void {
     await ended.promise;
   });
 
-  test(`${name}: a reader that is slow holds the sender back`, async (t) => {
+  test(`${name}: a slow reader applies backpressure to the sender`, async (t) => {
     const { caller, router } = await setUp(t);
     let sent = 0;
     router.handleStream(FileSystem_Logs, async (_, stream, context) => {
@@ -233,7 +233,7 @@ function streamContract(name: string, setUp: SetUp): void {
     stream.close();
   });
 
-  test(`${name}: a sender learns that the handler has ended, and still reads its answer`, async (t) => {
+  test(`${name}: sending fails once the handler has returned, and its response is still readable`, async (t) => {
     const { caller, router } = await setUp(t);
     router.handleStream(Operator_SnapshotRestore, async () => {
       throw new AppError('denied', 'Permission denied');

@@ -5,7 +5,7 @@ import { Allocation, list } from '@serai/api';
 import { encodeMsgpack } from '#base';
 import { mockAlloc, mockJob } from '#testing';
 
-test('allocations that share their job have the bytes of those that each have a copy', () => {
+test('allocations that share a job object encode to the same bytes as allocations with copies', () => {
   // More than is remembered at one time.
   const jobs = [0, 1, 2].map((Version) =>
     mockJob({ Version, Meta: { text: 'x'.repeat(200_000 * Version) } }),

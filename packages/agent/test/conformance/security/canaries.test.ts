@@ -51,7 +51,7 @@ function filesBelow(directory: string): string[] {
   return names.map((name) => join(directory, name)).filter((path) => statSync(path).isFile());
 }
 
-test('no secret is in an answer, a log, an event, a metric, an audit line or a snapshot', async (t) => {
+test('no secret appears in a response, log, event, metric, audit record or snapshot', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-secrets-'));
   t.after(() => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }));
   const lines: string[] = [];

@@ -72,7 +72,7 @@ describe('a region with ACLs and two teams', () => {
     rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
   });
 
-  test('CVE-2023-1782: nobody gets more through a client agent than through a server', async () => {
+  test('CVE-2023-1782: a client agent grants no more access than a server', async () => {
     const lines = [
       'GET /v1/jobs',
       'GET /v1/nodes',
@@ -88,14 +88,14 @@ describe('a region with ACLs and two teams', () => {
       }
   });
 
-  test('CVE-2022-24685: a job file is parsed only for those who may', async () => {
+  test('CVE-2022-24685: parsing a job file requires permission', async () => {
     const body = { JobHCL: 'job "x" {}' };
     for (const agent of [server, client])
       assert.equal((await ask(agent, '', 'PUT /v1/jobs/parse', body)).status, 403);
     assert.notEqual((await ask(server, root, 'PUT /v1/jobs/parse', body)).status, 403);
   });
 
-  test('CVE-2023-3300: a search finds nothing that lists would not show', async () => {
+  test('CVE-2023-3300: search returns nothing that list endpoints would hide', async () => {
     for (const kind of ['prefix', 'fuzzy'])
       for (const namespace of ['*', 'a', 'b', 'default']) {
         const line = `PUT /v1/search${kind === 'fuzzy' ? '/fuzzy' : ''}?namespace=${namespace}`;
@@ -111,7 +111,7 @@ describe('a region with ACLs and two teams', () => {
     );
   });
 
-  test('CVE-2025-0937: events of all namespaces are those of the namespaces that one may read', async () => {
+  test('CVE-2025-0937: an event stream for all namespaces includes only those that the token can read', async () => {
     const [address] = server.httpAddresses;
     const stop = new AbortController();
     const url = `http://127.0.0.1:${address?.port}/v1/event/stream?namespace=*&index=1&topic=Job:*`;
@@ -130,7 +130,7 @@ describe('a region with ACLs and two teams', () => {
     stop.abort();
   });
 
-  test('CVE-2024-10975, CVE-2019-16742: the namespace of the object counts, not that of the query', async () => {
+  test('CVE-2024-10975, CVE-2019-16742: ACLs check the namespace of the object, not that of the query', async () => {
     const job = { ...mockJob(), ID: 'sneaked', Namespace: 'b' };
     const Rules = 'namespace "a" { policy = "write" }';
     await value('PUT /v1/acl/policy/writer', { Name: 'writer', Rules });
@@ -149,7 +149,7 @@ describe('a region with ACLs and two teams', () => {
   });
 });
 
-test('CVE-2024-12678: an allocation is shown without the identities of its tasks', async (t) => {
+test('CVE-2024-12678: an allocation is returned without the workload identities of its tasks', async (t) => {
   const cluster = await TestCluster.start(t);
   const alloc = { ...mockAlloc(), SignedIdentities: { web: 'secret.token' } };
   await cluster.server.context.writes.write('test', (tx) => tx.put('allocs', alloc));

@@ -238,7 +238,7 @@ async function routeRows(t: TestContext, { address, server }: Stage): Promise<st
   ];
 }
 
-test('who gets where with which certificate', async (t) => {
+test('the ports, RPC methods and routes that each certificate can access match the golden matrix', async (t) => {
   const ports = await portRows(t, await stage(t));
   const methods = await methodRows(t);
   const routes = await routeRows(t, await stage(t));

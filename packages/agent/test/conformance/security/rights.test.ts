@@ -90,7 +90,7 @@ async function openStream({ cluster }: Region, method: StreamMethod, args: objec
 /** They decide by what a token holds itself, and are tested where they are: anybody may ask them for nothing. */
 const ofHolder = (requirement: Requirement): boolean => requirement === 'none' || requirement === 'holder';
 
-test('whoever lacks one of the rights that a method needs is refused', async (t) => {
+test('a caller that lacks any permission required by a method is denied', async (t) => {
   const all = await region(t);
   const { cluster, token } = all;
   const endpoints = serverEndpoints(cluster.server.context);
@@ -149,7 +149,7 @@ test('whoever lacks one of the rights that a method needs is refused', async (t)
   assert.ok(asked > 150, `${asked}`);
 });
 
-test('objects of other namespaces appear in no answer', async (t) => {
+test('no response contains objects from other namespaces', async (t) => {
   const { cluster, token } = await region(t);
   const own = await token(
     `namespace "own" { policy = "write" }\nnode { policy = "read" }\nnode_pool "*" { policy = "read" }\n`,
@@ -220,7 +220,7 @@ async function anonymousRoutes(t: TestContext, all: Region, authenticator: Authe
   return open;
 }
 
-test('without a token every route is closed that is not open to anyone, whichever agent is asked', async (t) => {
+test('every non-public route denies requests without a token, on any agent', async (t) => {
   const all = await region(t);
   const { cluster } = all;
   const viaServer = await anonymousRoutes(t, all, new ServerAuthenticator(cluster.server));

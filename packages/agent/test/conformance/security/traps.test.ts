@@ -96,7 +96,7 @@ async function pair(): Promise<{ cert: string; key: string }> {
   return { cert: mine.certificatePem, key: mine.keyPem };
 }
 
-test('N1: who shows no certificate stays out, also with a session of somebody who did', async (t) => {
+test('N1: a peer without a certificate is rejected, even when it resumes an authenticated session', async (t) => {
   for (const maxVersion of versions) {
     const port = await rpcPort(t, await ca.setup());
     const first = await shake(t, port, { ...(await pair()), maxVersion });
@@ -134,7 +134,7 @@ test('N2: open connections do not outlive the revocation of their certificate', 
   assert.equal(port.served(), 2);
 });
 
-test('N3: a session from before a change of CAs opens nothing after it', async (t) => {
+test('N3: a TLS session from before a CA change cannot be resumed after it', async (t) => {
   for (const maxVersion of versions) {
     const port = await rpcPort(t, await ca.setup());
     const mine = await pair();
@@ -145,7 +145,7 @@ test('N3: a session from before a change of CAs opens nothing after it', async (
   }
 });
 
-test('N4: no ticket with a session in it is given, and no ticket keys are set that servers could share', async (t) => {
+test('N4: no stateless session tickets are issued, and no shareable ticket keys are set', async (t) => {
   const port = await rpcPort(t, await ca.setup());
   const options = port.store.current?.contextOptions;
   assert.ok(((options?.secureOptions ?? 0) & constants.SSL_OP_NO_TICKET) !== 0);
@@ -163,7 +163,7 @@ test('N4: no ticket with a session in it is given, and no ticket keys are set th
   }
 });
 
-test('N5: the name of a server is checked on every connection, not only on the first', async (t) => {
+test('N5: the server name is verified on every connection, not only the first', async (t) => {
   const port = await rpcPort(t, await ca.setup());
   const mine = new TlsStore(await ca.setup({ role: 'client' }), { clock: systemClock, log: nullLogger });
   const expect = { role: 'server', region: 'global' } as const;
@@ -178,7 +178,7 @@ test('N5: the name of a server is checked on every connection, not only on the f
   }
 });
 
-test('N6: revocation does not hang on lists that expire: none are loaded', async (t) => {
+test('N6: revocation does not depend on CRLs, which can expire: none are loaded', async (t) => {
   const port = await rpcPort(t, await ca.setup());
   assert.equal(port.store.current?.contextOptions.crl, undefined);
   port.store.setRevoked(({ certified }) => (certified?.holder === 'bad' ? 'revoked' : undefined));
@@ -187,7 +187,7 @@ test('N6: revocation does not hang on lists that expire: none are loaded', async
   assert.equal(port.served(), 1);
 });
 
-test('N7: what is revoked of one CA does not refuse the clients of another', async (t) => {
+test('N7: a revocation under one CA does not reject the clients of another', async (t) => {
   const setup = await ca.setup();
   const both = { ...setup.material, caPem: setup.material.caPem + otherCa.issuer.certificatePem };
   const port = await rpcPort(t, { rules: strictTls, material: both });

@@ -34,7 +34,7 @@ const registry = new DriverRegistry(
 
 for (const name of registry.names) {
   const file = join(import.meta.dirname, `${name.replaceAll('_', '-')}.table.ts`);
-  test(`${name}: every task option has a verdict that holds`, async (t) => {
+  test(`${name}: every task option has a verdict that matches the driver's behavior`, async (t) => {
     assert.ok(existsSync(file), `driver ${name} needs a table of verdicts in ${file}`);
     const { table } = (await import(file)) as { readonly table: OptionTable<unknown> };
     // The driver lists its options when it rejects an unknown one, which shows that the table has the real schema.
@@ -57,7 +57,7 @@ test('an option without a verdict fails, and so does a verdict without an option
   );
 });
 
-test('a verdict fails when the driver does not behave as it says', async () => {
+test("a verdict fails when the driver's behavior does not match it", async () => {
   const check = (verdict: Verdict<unknown>, run: () => unknown): Promise<void> =>
     checkVerdict({ schema: { a: stringField() }, run, verdicts: { a: verdict } }, 'a');
   const accepts = (): string => 'escaped';

@@ -299,12 +299,12 @@ async function whileDown(stage: LifeCycleStage): Promise<void> {
 export function lifeCycleSuite(program: string): void {
   const postgres = postgresDirectory();
   const skip = program === '' ? 'needs VAULT_PROGRAM' : !postgres && 'needs PostgreSQL, or POSTGRES_BIN';
-  test('the life cycle of secrets', { skip, concurrency: true }, async (t) => {
+  test('the secret lifecycle', { skip, concurrency: true }, async (t) => {
     const stage = await LifeCycleStage.start(t, program, postgres ?? '');
     await prepare(stage);
     await Promise.all(Object.entries(whileRunning).map(([name, run]) => t.test(name, () => run(stage))));
     await t.test(
-      'what ends while the agent is down is replaced, and the rest outlasts that and a sealed Vault',
+      'secrets that expire or are revoked while the agent is down are replaced; others survive that and a sealed Vault',
       () => whileDown(stage),
     );
   });

@@ -52,7 +52,7 @@ async function answering(
 
 const token = new Secret('hvs.CAESIJ-one');
 
-test('tokens are opaque: long ones of Vault, those of a namespace in OpenBao', async (t) => {
+test('tokens are treated as opaque, including long Vault tokens and OpenBao namespace tokens', async (t) => {
   for (const text of ['hvs.CAESIJ-long_one', 's.abcdef.k3Yd1', 'hvb.batch']) {
     const auth = {
       client_token: text,
@@ -67,7 +67,7 @@ test('tokens are opaque: long ones of Vault, those of a namespace in OpenBao', a
   }
 });
 
-test('a standby node leads to the active one with method, body and token', async (t) => {
+test('a redirect from a standby node to the active node keeps the method, body and token', async (t) => {
   const auth = { client_token: 'x', lease_duration: 5, renewable: true };
   const active = await answering(t, { status: 200, body: { auth } });
   const location = `${active.address}/v1/auth/token/renew-self`;
@@ -79,7 +79,7 @@ test('a standby node leads to the active one with method, body and token', async
   await assert.rejects(renewSelf(elsewhere.vault, { token }), /not followed/);
 });
 
-test('what passes is asked again: a node that lags, a limit, a change of the active node', async (t) => {
+test('transient errors are retried: replication lag, rate limits and a change of the active node', async (t) => {
   const body = { request_id: 'r', data: { policies: ['p'], ttl: 1, role: 'x' } };
   for (const status of [412, 429, 500, 503]) {
     const { vault, asked } = await answering(
@@ -97,7 +97,7 @@ test('what passes is asked again: a node that lags, a limit, a change of the act
   assert.match(error.message, /returned 503 for "auth\/token\/lookup-self": Vault is sealed/);
 });
 
-test('the version of OpenBao is one of its own, and nothing is derived from it', async (t) => {
+test('the OpenBao version is reported as is, without being interpreted', async (t) => {
   const body = { type: 'shamir', sealed: false, version: '2.5.0', cluster_name: 'bao', cluster_id: 'id' };
   const { vault } = await answering(t, { status: 200, body });
   assert.deepEqual(await vaultStatus(vault), {
@@ -127,7 +127,7 @@ function jwtConfig(): { readonly vault: VaultCaller; readonly written: Readonly<
   return { vault: { call }, written };
 }
 
-test('a vault that asks for the keys itself is given their address, whatever it had before', async () => {
+test('setup with a JWKS URL replaces the keys that Vault was configured with before', async () => {
   const { vault, written } = jwtConfig();
   const { publicKey } = generateKeyPairSync('rsa', { modulusLength: 2_048 });
   const url = { kind: 'url', url: 'https://serai.example.com/.well-known/jwks.json', caPem: 'PEM' } as const;
@@ -148,7 +148,7 @@ test('a vault that asks for the keys itself is given their address, whatever it 
   assert.equal(written.length, 2);
 });
 
-test('no path leads out of the API, and no error shows a token', async (t) => {
+test('no path escapes the API, and no error contains a token', async (t) => {
   const { vault, asked } = await answering(t, { status: 403, body: { errors: ['permission denied'] } });
   for (const path of ['../x', 'secret/%2E%2e/x', 'a/./b'])
     await assert.rejects(vault.call({ path, token }), /invalid Vault path/);

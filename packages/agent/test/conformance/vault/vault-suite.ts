@@ -51,14 +51,14 @@ export function vaultSuite(name: string, start: (scope: SuiteScope) => Promise<T
       for (const end of ends) await end();
     });
 
-    test('says who it is without a token', async () => {
+    test('reports its version and seal status without a token', async () => {
       const { vault } = open();
       const { version, sealed } = await vaultStatus(vault);
       assert.match(version, /^\d+\.\d+\.\d+/);
       assert.equal(sealed, false);
     });
 
-    test('makes tokens from a role that are opened once, renewed and revoked', async () => {
+    test('creates tokens from a role that can be unwrapped once, renewed and revoked', async () => {
       const { vault, token } = open();
       const write = async (path: string, body: object): Promise<void> =>
         void (await vault.call({ path, body, token }));
@@ -138,7 +138,7 @@ export function vaultSuite(name: string, start: (scope: SuiteScope) => Promise<T
 
     test('issues certificates for templates', () => certificateCase(open(), `${own}-pki`));
 
-    test('tells a refusal from an outage', async () => {
+    test('distinguishes a denial from an outage', async () => {
       const { vault, token } = open();
       const refused = await lookUpToken(vault, { token, of: token })
         .then(() => vault.call({ path: 'auth/token/lookup-self' }))

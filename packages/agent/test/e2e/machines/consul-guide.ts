@@ -10,7 +10,7 @@ import { root } from '../stage/program.ts';
 import { GuideMachine } from './stage/guide.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
 
-test('a Consul cluster as in the guide, and DNS for the tasks of a job', {
+test('a Consul cluster set up as in the guide provides DNS to the tasks of a job', {
   skip: skipWithoutMachines(),
 }, async (t) => {
   const guide = await GuideMachine.boot(t);

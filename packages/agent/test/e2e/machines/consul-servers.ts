@@ -91,7 +91,7 @@ class Consuls {
   }
 }
 
-test('a cluster as in the guide: it loses its leader, reads its files again, and lets agents leave', {
+test('a cluster set up as in the guide survives losing its leader, reloads its configuration, and lets agents leave', {
   skip: withoutEtcd,
 }, async (t) => {
   const consuls = new Consuls(t);

@@ -55,7 +55,7 @@ const appJob = `job "app" {
   }
 }`;
 
-test('an application starts after its database, at first and after a cold start', {
+test('an application starts after its database, on first deployment and after a cold start', {
   skip: skipWithoutMachines(),
 }, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-depends-'));

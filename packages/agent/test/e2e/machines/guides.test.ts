@@ -41,7 +41,7 @@ async function oneNode(guide: GuideMachine): Promise<void> {
   );
 }
 
-test('the guide with cfssl, step by step', {
+test('the cfssl guide works step by step', {
   skip: skipWithout('cfssl', 'cfssljson', 'curl', 'openssl'),
   timeout: guideMs,
 }, async (t) => {
@@ -52,14 +52,14 @@ test('the guide with cfssl, step by step', {
   const server = await guide.agent('server1.hcl');
   const client = await guide.agent('client1.hcl');
 
-  await t.test('without TLS the command line is told what is wrong', async () => {
+  await t.test('the CLI explains the error when it connects without TLS', async () => {
     const plain = guide.shell('nomad node-status');
     assert.equal(plain.code, 1);
     assert.match(plain.stderr, /https:\/\//);
     await server.until(/uses plain HTTP, but tls\.http is enabled/);
   });
 
-  await t.test('node-status with flags, and with variables', async () => {
+  await t.test('node-status works with flags and with environment variables', async () => {
     await oneNode(guide);
     assert.match(guide.ok(`nomad node-status ${flags}`), /^ID .*Status\n[0-9a-f]{8} .* ready$/m);
     assert.match(guide.ok('nomad node-status', variables), / ready$/m);
@@ -69,7 +69,7 @@ test('the guide with cfssl, step by step', {
     );
   });
 
-  await t.test('without its certificate, with another CA or with another name nobody gets in', () => {
+  await t.test('a connection with no certificate, the wrong CA or the wrong name is rejected', () => {
     const without = guide.shell('nomad node-status -ca-cert=nomad-ca.pem -address=https://127.0.0.1:4646');
     assert.match(without.stderr, /-client-cert and -client-key/);
     const unknown = guide.shell(`nomad node-status -address=https://127.0.0.1:4646`);
@@ -81,7 +81,7 @@ test('the guide with cfssl, step by step', {
     );
   });
 
-  await t.test('nomad init and nomad run', () => {
+  await t.test('nomad init and nomad run work', () => {
     guide.ok('nomad init', variables);
     assert.match(
       guide.shell('nomad run -detach example.nomad', variables).stdout,
@@ -89,7 +89,7 @@ test('the guide with cfssl, step by step', {
     );
   });
 
-  await t.test('curl and openssl s_client speak to it, too', () => {
+  await t.test('curl and openssl s_client can connect', () => {
     const tls = '--cacert nomad-ca.pem --cert cli.pem --key cli-key.pem';
     assert.match(guide.ok(`curl -sS ${tls} https://localhost:4646/v1/status/leader`), /:4647"/);
     assert.match(guide.ok(`curl -sS ${tls} https://localhost:5656/v1/agent/health`), /"client"/);
@@ -100,24 +100,27 @@ test('the guide with cfssl, step by step', {
     assert.match(shown.stdout, /BEGIN CERTIFICATE/);
   });
 
-  await t.test('new certificates by SIGHUP, while a call waits and a client is connected', async () => {
-    const old = served(guide);
-    guide.ok(
-      "echo '{}' | cfssl gencert -ca=nomad-ca.pem -ca-key=nomad-ca-key.pem -config=cfssl.json " +
-        '-hostname="server.global.nomad,localhost,127.0.0.1" - | cfssljson -bare new_server; ' +
-        'mv new_server-key.pem new_server_key.pem',
-    );
-    guide.config('server1.hcl', 'server1.hcl', (text) =>
-      text.replace('"server.pem"', '"new_server.pem"').replace('"server-key.pem"', '"new_server_key.pem"'),
-    );
-    guide.signal(server, 'SIGHUP');
-    await server.until(/configuration reloaded/);
-    assert.notEqual(served(guide), old);
-    assert.equal(served(guide), guide.ok('openssl x509 -in new_server.pem -noout -serial').trim());
-    await oneNode(guide);
-  });
+  await t.test(
+    'SIGHUP loads new certificates while a request is pending and a client is connected',
+    async () => {
+      const old = served(guide);
+      guide.ok(
+        "echo '{}' | cfssl gencert -ca=nomad-ca.pem -ca-key=nomad-ca-key.pem -config=cfssl.json " +
+          '-hostname="server.global.nomad,localhost,127.0.0.1" - | cfssljson -bare new_server; ' +
+          'mv new_server-key.pem new_server_key.pem',
+      );
+      guide.config('server1.hcl', 'server1.hcl', (text) =>
+        text.replace('"server.pem"', '"new_server.pem"').replace('"server-key.pem"', '"new_server_key.pem"'),
+      );
+      guide.signal(server, 'SIGHUP');
+      await server.until(/configuration reloaded/);
+      assert.notEqual(served(guide), old);
+      assert.equal(served(guide), guide.ok('openssl x509 -in new_server.pem -noout -serial').trim());
+      await oneNode(guide);
+    },
+  );
 
-  await t.test('a file that is only half written changes nothing, and the log says which', async () => {
+  await t.test('a partially written file changes nothing, and the log names the file', async () => {
     const before = served(guide);
     guide.file('new_server.pem', guide.read('server.pem').slice(0, 300));
     guide.signal(server, 'SIGHUP');
@@ -135,7 +138,7 @@ function served(guide: GuideMachine): string {
   return guide.ok(`${connect} </dev/null 2>/dev/null | openssl x509 -noout -serial`).trim();
 }
 
-test('the guide with openssl, step by step', {
+test('the openssl guide works step by step', {
   skip: skipWithout('openssl'),
   timeout: guideMs,
 }, async (t) => {
@@ -146,13 +149,16 @@ test('the guide with openssl, step by step', {
   const server = await guide.agent('server.hcl');
   const client = await guide.agent('client.hcl');
 
-  await t.test('names of the company are taken, and the log says the exact ones', async () => {
-    // The log follows the banner that `agent` waits for.
-    await server.until(/not for \\"server\.global\.nomad\\" but for the domain nomad\.example\.com/);
-    await client.until(/not for \\"client\.global\.nomad\\".* but for the domain nomad\.example\.com/);
-  });
+  await t.test(
+    'certificates with company domain names are accepted, and the log shows the exact names',
+    async () => {
+      // The log follows the banner that `agent` waits for.
+      await server.until(/not for \\"server\.global\.nomad\\" but for the domain nomad\.example\.com/);
+      await client.until(/not for \\"client\.global\.nomad\\".* but for the domain nomad\.example\.com/);
+    },
+  );
 
-  await t.test('the client registers, and its HTTPS port answers with -tls-skip-verify', async () => {
+  await t.test('the client registers, and its HTTPS port responds with -tls-skip-verify', async () => {
     await eventually('the node is ready', waitTimeoutMs, async () => {
       const env = { NOMAD_ADDR: 'https://127.0.0.1:5656' };
       return / ready$/m.test(guide.shell('nomad node status -tls-skip-verify', env).stdout)

@@ -79,7 +79,7 @@ test('published services on two machines get certificates and lose no request', 
   });
 
   await t.test(
-    'the leader orders by HTTP-01 and DNS-01, and a supplied certificate takes precedence',
+    'the leader orders certificates by HTTP-01 and DNS-01, and a supplied certificate takes precedence',
     async () => {
       assert.doesNotMatch(
         await server.ok(['ingress', 'configure', ...pebble.options, '-email=ops@example.com']),
@@ -125,7 +125,7 @@ test('published services on two machines get certificates and lose no request', 
   });
 
   await t.test(
-    'no request fails through an update, a renewal, a wrong check, and killed agents',
+    'no request fails during an update, a renewal, a misconfigured check or agent kills',
     async () => {
       const results = startLoad(visitor, { host: shop, root: pebble.root, nodes });
       const moreResults = (count: number): Promise<true> => {

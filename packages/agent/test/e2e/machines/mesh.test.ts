@@ -196,7 +196,7 @@ test('Connect jobs on two machines: denied, allowed, and no request lost', {
     assert.partialDeepStrictEqual({ ...JSON.parse(read), listed: listed.trim() }, { ...entry, listed: '' });
   });
 
-  await t.test("one command allows it, only in the tenant's own namespace", async () => {
+  await t.test("one command allows the call, only in the tenant's own namespace", async () => {
     assert.match(
       (await blue.serai('mesh', 'allow', 'web', 'red/api')).stderr,
       /403.*'submit-job' in namespace "red"/,

@@ -40,7 +40,7 @@ async function tlsBlock(cluster: Cluster, host: Host): Promise<void> {
 }`);
 }
 
-test('a live cluster is switched to TLS and its tasks run on', { skip }, async (t) => {
+test('a live cluster is migrated to TLS and its tasks keep running', { skip }, async (t) => {
   const cluster = await Cluster.start(3, 1, { heartbeatGrace: '60s' });
   t.after(() => cluster.close());
   const cli = await files(cluster, 'cli', 'cli');
@@ -59,7 +59,7 @@ test('a live cluster is switched to TLS and its tasks run on', { skip }, async (
   const before = tasks();
   assert.equal(before.length, 9);
 
-  await t.test('while an agent has no good files nothing is changed', async () => {
+  await t.test('nothing is changed while any agent lacks a valid TLS configuration', async () => {
     for (const host of cluster.hosts.slice(0, 3)) await tlsBlock(cluster, host);
     const early = await cluster.server.serai('tls migrate', { env });
     assert.equal(early.code, 1);
@@ -71,13 +71,13 @@ test('a live cluster is switched to TLS and its tasks run on', { skip }, async (
   const last = cluster.client(3);
   await tlsBlock(cluster, last);
 
-  await t.test('a dry run says what would be done', async () => {
+  await t.test('a dry run reports the planned changes', async () => {
     const plan = await cluster.server.ok('tls migrate -dry-run', { env });
     assert.match(plan, /switch c\d, c\d, c\d one after the other/);
     await cluster.untilReady();
   });
 
-  await t.test('it stops where an agent can not be reached, and goes on later', async () => {
+  await t.test('the migration stops at an unreachable agent and resumes later', async () => {
     await last.killAgent();
     const stopped = await cluster.server.serai('tls migrate -wait=2s', { env });
     assert.notEqual(stopped.code, 0);
@@ -85,14 +85,14 @@ test('a live cluster is switched to TLS and its tasks run on', { skip }, async (
     await cluster.untilReady();
   });
 
-  await t.test('it switches, step by step', async () => {
+  await t.test('the migration switches to TLS step by step', async () => {
     const said = await cluster.server.ok('tls migrate', { env });
     t.diagnostic(said);
     assert.match(said, /6\/6 Servers require TLS/);
     assert.match(said, /TLS is required by 1 servers and used by 3 clients/);
   });
 
-  await t.test('a second run finds everything done', async () => {
+  await t.test('a second run has nothing to do', async () => {
     const secure = { ...env, NOMAD_ADDR: `https://${cluster.server.address}:4646` };
     const said = await cluster.server.ok('tls migrate', { env: secure });
     assert.equal([...said.matchAll(/ok {2}client c\d .*already/g)].length, 3);
@@ -102,7 +102,7 @@ test('a live cluster is switched to TLS and its tasks run on', { skip }, async (
     assert.equal([...nodes.matchAll(/ready$/gm)].length, 3);
   });
 
-  await t.test('plain connections get no answer', async () => {
+  await t.test('plaintext connections get no response', async () => {
     const plain = await cluster.server.serai('node status');
     assert.equal(plain.code, 1);
     assert.match(plain.stderr, /https:\/\//);

@@ -20,10 +20,10 @@ await apart(
       return path;
     };
     for (const kind of kinds)
-      await test(`clients of both under a server of ${kind}`, (t) =>
+      await test(`Nomad and Serai clients work with a ${kind} server`, (t) =>
         bothClients(t, { nomad, directory: place(`clients-${kind}`), kind }));
     for (const kind of kinds)
-      await test(`a region of ${kind} decides about the ACLs of the other`, (t) =>
+      await test(`a ${kind} region is authoritative for the ACLs of the other region`, (t) =>
         sharedAcls(t, { nomad, directory: place(`regions-${kind}`), kind }));
   },
 );

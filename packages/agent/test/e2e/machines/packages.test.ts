@@ -99,7 +99,7 @@ function runsJob(clean: CleanRoot, serai: string): string {
   return pid;
 }
 
-test('the Debian package: installed, a job, an upgrade that leaves its task alone, removed', {
+test('the Debian package installs, runs a job, upgrades without restarting its task, and uninstalls', {
   skip,
 }, async (t) => {
   const clean = await machine(t, all ? debian : '/');
@@ -158,7 +158,9 @@ test('--out never empties a directory with other files', () => {
   assert.deepEqual(readdirSync(out).sort(), ['SHA256SUMS', 'notes.txt']);
 });
 
-test('the archive: unpacked anywhere; files that dpkg has only unpacked start, too', { skip }, async (t) => {
+test('the archive runs from any directory, and so does a package that dpkg has only unpacked', {
+  skip,
+}, async (t) => {
   assert.ok(statSync(file(/\.tar\.gz$/)).size < maxArchiveBytes);
   const clean = await machine(t, all ? debian : '/');
   clean.copy(file(/\.tar\.gz$/));
@@ -172,7 +174,7 @@ test('the archive: unpacked anywhere; files that dpkg has only unpacked start, t
   clean.ok('dpkg-deb -c ./serai_*.deb | grep usr/share/doc/serai/docs/guides/getting-started.md');
 });
 
-test('a machine that can not run the Node that is brought along says so, and what to do', {
+test('a machine that cannot run the bundled Node reports why and how to fix it', {
   skip,
 }, async (t) => {
   const busybox = ['/bin/busybox', '/usr/bin/busybox'].find(
@@ -193,7 +195,7 @@ test('a machine that can not run the Node that is brought along says so, and wha
   return undefined;
 });
 
-test('the same sources give the same bytes; sums and parts are listed', { skip: skipUnlessAll }, () => {
+test('builds are reproducible and include checksums and an SBOM', { skip: skipUnlessAll }, () => {
   const again = join(directory, 'again');
   makePackages('archive,deb,rpm,image', again);
   assert.equal(
@@ -212,7 +214,7 @@ test('the rpm package installs and runs', { skip: skipUnlessAll }, async (t) => 
   runsJob(clean, 'serai');
 });
 
-test('the image is a root directory that runs a server', { skip: skipUnlessAll }, async (t) => {
+test('the image contains a root file system that runs a server', { skip: skipUnlessAll }, async (t) => {
   const [image, lower] = [join(directory, 'image'), join(directory, 'image-root')];
   for (const folder of [image, lower]) mkdirSync(folder);
   execFileSync('tar', ['xf', file(/-image-.*\.tar$/), '-C', image]);

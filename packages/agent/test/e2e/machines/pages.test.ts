@@ -167,7 +167,7 @@ const pageOf = (path: string): Page => {
   return page;
 };
 
-test('after serai up', { skip }, async (t) => {
+test('the documentation pages work as written after serai up', { skip }, async (t) => {
   const guide = await machine(t);
   guide.ok('./serai up -data-dir="$PWD/data"');
   t.after(() => guide.shell('./serai down -stop-tasks'));
@@ -176,7 +176,7 @@ test('after serai up', { skip }, async (t) => {
     await t.test(path, async () => assert.deepEqual(await reader.read(pageOf(path)), []));
 });
 
-test('with a configuration of one’s own', { skip }, async (t) => {
+test('the documentation pages work as written with a custom configuration', { skip }, async (t) => {
   const guide = await machine(t);
   await guide.agent('serai.hcl');
   const reader = new Reader(guide);

@@ -297,7 +297,7 @@ test('invited tenants see and control the health of their own services', {
   const cluster = { server, client, red: new Tenant(client, 'red'), blue: new Tenant(client, 'blue') };
   await t.test('an invitation works once and grants only its policy', () => invitations(cluster));
   await t.test('a failing check makes its job unhealthy', () => health(cluster));
-  await t.test('services are at their agent, and maintenance mode survives its restart', () =>
+  await t.test('services are listed by their local agent, and maintenance mode survives its restart', () =>
     atTheAgent(cluster),
   );
   await t.test('the context opens the web UI, and renews while its token exists', () =>

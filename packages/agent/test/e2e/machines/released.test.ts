@@ -21,7 +21,7 @@ const stored: readonly (readonly [command: string, expected: RegExp])[] = [
   ['consul acl policy list', /^readers:$/m],
 ];
 
-test('a machine of 0.2.0 opens whole, and its snapshot restores', {
+test('all data from a 0.2.0 machine loads intact, and its snapshot restores', {
   skip: skipWithoutMachines(),
 }, async (t) => {
   const guide = await GuideMachine.boot(t);

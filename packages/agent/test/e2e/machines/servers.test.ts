@@ -23,7 +23,7 @@ after(async () => {
   await cluster?.close();
 });
 
-test('leaders come and go: one order of all that users saw, and tasks live on', {
+test('the client history is linearizable across leader changes, and tasks keep running', {
   skip,
 }, async (t) => {
   assert.ok(cluster);

@@ -132,7 +132,7 @@ async function resolveIn({ data }: Newcomer, namespace: string, names: readonly 
 
 const skip = skipWithoutMachines();
 
-test("tasks find their namespace's services by name and by template, follow them, and a denial names its fix", {
+test("tasks discover and track their namespace's services by name and by template, and a denial names its fix", {
   skip,
 }, async (t) => {
   const [server, client, spare] = await bootMachines(t);

@@ -9,7 +9,7 @@ import { skipWithoutMachines } from './stage/machine.ts';
 const skip =
   skipWithoutMachines() || (hasSerf() || process.env['CI'] === 'true' ? false : 'serf is not installed');
 
-test('three servers by tokens: the leader dies, keys change, a snapshot comes back, and tasks run on', {
+test('tasks keep running through leader loss, key rotation and a snapshot restore on three token-joined servers', {
   skip,
   timeout: 600_000,
 }, async (t) => {

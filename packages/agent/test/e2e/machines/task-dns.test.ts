@@ -83,7 +83,7 @@ job "shop" {
 }
 `;
 
-test('a task on a bridge network finds a service by its name', { skip }, async (t) => {
+test('a task on a bridge network resolves a service by name', { skip }, async (t) => {
   const guide = await GuideMachine.boot(t);
   guide.keepNetworks();
   guide.file('agent.hcl', config(guide.directory));

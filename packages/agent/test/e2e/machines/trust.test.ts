@@ -124,7 +124,7 @@ const tellTales = [
 
 const skip = skipWithoutMachines() || (whyNoCapture() ?? false);
 
-test('up, join, a job, revoke: nothing readable on the wire, and who is revoked is out', {
+test('up, join, job run and revoke send no plaintext, and a revoked holder loses access', {
   skip,
   timeout: scenarioMs,
 }, async (t) => {

@@ -69,7 +69,7 @@ async function operateUnderLoad(t: TestContext, machines: TutorialMachines): Pro
   const results = startLoad(visitor, { host, root: pebble.root, nodes, path: '/', pauseMs: 300 });
   let checked = 0;
   const step = (name: string, action: () => Promise<unknown>): Promise<void> =>
-    t.test(`no request fails through ${name}`, async () => {
+    t.test(`no request fails during ${name}`, async () => {
       await action();
       const count = results().length;
       await holds('more requests finish', () => results().length >= count + 12);

@@ -17,7 +17,9 @@ import { Truth } from './stage/truth.ts';
 const patient = { heartbeatGrace: '2m', failoverMs: 300_000 } as const;
 
 for (const version of ['0.1.0', '0.2.0'] as const)
-  test(`a rolling upgrade from ${version}, and the way back`, { skip: skipWithoutMachines() }, async (t) => {
+  test(`a cluster supports a rolling upgrade from ${version} and a rollback`, {
+    skip: skipWithoutMachines(),
+  }, async (t) => {
     const program = oldProgram(version);
     // Both releases store and replicate the same format, so `npm test` runs three servers only with the later one.
     const servers = version === '0.1.0' ? repetitions({ quick: 1, full: 3 }) : 3;

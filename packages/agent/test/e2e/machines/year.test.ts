@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { skipWithoutMachines } from './stage/machine.ts';
 import { passYear, shortYear } from './year.ts';
 
-test('a cluster that runs for years, in short', {
+test('a cluster runs without faults in a shortened simulation of years of operation', {
   skip: skipWithoutMachines(),
   timeout: 900_000,
 }, async (t) => {

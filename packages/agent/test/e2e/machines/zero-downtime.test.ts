@@ -125,7 +125,7 @@ const policy = `namespace "shop" {
 }
 namespace "other" { capabilities = ["submit-job", "read-job", "list-jobs"] }`;
 
-test('no request to a single instance fails through a drain, an update and a rotated secret', {
+test('no request to a single instance fails during a drain, an update or a secret rotation', {
   skip: skipWithoutMachines(),
 }, async (t) => {
   const [server, client] = await bootMachines(t);

@@ -78,7 +78,7 @@ function expected(policies: readonly ParsedPolicy[], action: Action): boolean | 
   }
 }
 
-test('every decision is that of the rules read one by one', () => {
+test('every decision matches evaluating the rules one by one', () => {
   fc.assert(
     fc.property(policyList, (policies) => {
       const acl = compileAcl(policies);
@@ -91,7 +91,7 @@ test('every decision is that of the rules read one by one', () => {
   );
 });
 
-test('the order of policies is no matter, and a decision stays the same when asked again', () => {
+test('decisions are repeatable and independent of policy order', () => {
   fc.assert(
     fc.property(policyList, anyAction, (policies, action) => {
       const acl = compileAcl(policies);
@@ -104,7 +104,7 @@ test('the order of policies is no matter, and a decision stays the same when ask
   );
 });
 
-test('a question about all is yes when there is one that may', () => {
+test('a wildcard check succeeds when any one namespace or path is allowed', () => {
   fc.assert(
     fc.property(policyList, (policies) => {
       const acl = compileAcl(policies);
@@ -118,7 +118,7 @@ test('a question about all is yes when there is one that may', () => {
   );
 });
 
-test('what an explanation proposes allows the action and takes nothing away', () => {
+test('the fix that an explanation proposes allows the action and removes no permission', () => {
   fc.assert(
     fc.property(policyList, anyAction, (policies, action) => {
       const acl = compileAcl(policies);
@@ -137,7 +137,7 @@ test('what an explanation proposes allows the action and takes nothing away', ()
   );
 });
 
-test('a remedy is missing only where a rule denies', () => {
+test('an explanation lacks a remedy only when a deny rule exists', () => {
   fc.assert(
     fc.property(policyList, anyAction, (policies, action) => {
       const { remedy } = compileAcl(policies).explain(action);
@@ -148,7 +148,7 @@ test('a remedy is missing only where a rule denies', () => {
   );
 });
 
-test('an identity never reaches the variables of jobs whose names begin like its own', () => {
+test('a workload identity cannot access the variables of jobs whose names share its prefix', () => {
   fc.assert(
     fc.property(fc.constantFrom(...names), fc.constantFrom(...names), (own, other) => {
       const acl = workloadAcl({ namespace: 'default', jobId: own }, []);
@@ -165,7 +165,7 @@ test('an identity never reaches the variables of jobs whose names begin like its
   );
 });
 
-test('an action can be read back from its text', () => {
+test('an action round-trips through its string form', () => {
   const text = fc.string({ minLength: 1, unit: 'grapheme' }).filter((each) => each !== '*');
   fc.assert(
     fc.property(anyAction, text, text, (action, name, path) => {
@@ -180,7 +180,7 @@ test('an action can be read back from its text', () => {
   );
 });
 
-test('a rule that denies grants nothing else', () => {
+test('a deny rule grants no other capability', () => {
   fc.assert(
     fc.property(policyText, (text) => {
       const { rules } = parsePolicy(text, { name: 'p' });
@@ -191,7 +191,7 @@ test('a rule that denies grants nothing else', () => {
   );
 });
 
-test('a generated policy allows what was used, and no word of it can go', () => {
+test('a generated policy allows the used actions and is minimal', () => {
   const used = fc.uniqueArray(anyAction, { maxLength: 12, selector: describeAction });
   fc.assert(
     fc.property(used, (actions) => {

@@ -62,14 +62,14 @@ const pieces = fc.constantFrom(
   ],
 );
 
-test('any text', () => {
+test('the ACL parsers handle arbitrary text without crashing', () => {
   fc.assert(
     fc.property(fc.array(fc.oneof(pieces, fc.string())), (parts) => readAll(parts.join(' '))),
     runs,
   );
 });
 
-test('policies with a piece changed', () => {
+test('the ACL parsers handle mutated policies without crashing', () => {
   const text = fc.oneof(policyText, fc.constantFrom(...examples));
   fc.assert(
     fc.property(
@@ -86,6 +86,6 @@ test('policies with a piece changed', () => {
   );
 });
 
-test('any JSON', () => {
+test('the ACL parsers handle arbitrary JSON without crashing', () => {
   fc.assert(fc.property(fc.json({ maxDepth: 4 }), readAll), runs);
 });

@@ -14,7 +14,7 @@ const inputs = Number(process.env['SERAI_FUZZ_INPUTS'] ?? 12);
 const child = fileURLToPath(new URL('./run-target.ts', import.meta.url));
 
 for (const target of ['sentinel', 'compose', 'dns']) {
-  test(`${target}: generated inputs end within ${heapMb} MB of heap`, {
+  test(`${target}: generated inputs finish within ${heapMb} MB of heap`, {
     timeout: 120_000 + inputs * 5_000,
   }, async (t) => {
     const args = [`--max-old-space-size=${heapMb}`, child, target, seed, String(inputs)];

@@ -94,14 +94,14 @@ const body: fc.Arbitrary<string> = fc.letrec<{ body: string }>((tie) => ({
     .map((lines) => lines.join('\n')),
 })).body;
 
-test('any keys with any values are a configuration or messages', () => {
+test('arbitrary keys and values yield a configuration or diagnostics', () => {
   fc.assert(
     fc.property(body, body, (a, b) => exercise(a, b)),
     { numRuns: repetitions({ quick: 100, full: 400 }) },
   );
 });
 
-test('any JSON is a configuration or messages', () => {
+test('arbitrary JSON yields a configuration or diagnostics', () => {
   const member = fc.tuple(keys, fc.json()).map(([key, json]) => `${JSON.stringify(key)}: ${json}`);
   fc.assert(
     fc.property(fc.array(member, { maxLength: 6 }), (members) => exercise(`{${members.join(',')}}`)),
@@ -109,14 +109,14 @@ test('any JSON is a configuration or messages', () => {
   );
 });
 
-test('any text is a configuration or messages', () => {
+test('arbitrary text yields a configuration or diagnostics', () => {
   fc.assert(
     fc.property(fc.string({ unit: anyUnicodeCharacter(fc) }), (text) => exercise(text)),
     { numRuns: repetitions({ quick: 50, full: 200 }) },
   );
 });
 
-test('a secret is in no message, whatever else is wrong on its line', () => {
+test('no diagnostic contains a secret, whatever else is wrong on its line', () => {
   const secret = 'top-secret-value';
   const around = fc.constantFrom(
     '',

@@ -104,7 +104,7 @@ function taught(): Victim {
   return victim;
 }
 
-test('packets that are sent again change nothing', () => {
+test('replayed packets change nothing', () => {
   const victim = taught();
   const before = victim.beliefs;
   for (const packet of packets) victim.receive(packet);
@@ -112,7 +112,7 @@ test('packets that are sent again change nothing', () => {
   assert.deepEqual([...new Set(victim.faults)], ['replay']);
 });
 
-test('packets with flipped bits, cut off or with another key change nothing', () => {
+test('corrupted, truncated and wrongly keyed packets change nothing', () => {
   const victim = taught();
   const before = victim.beliefs;
   const damage = fc.record({
@@ -138,7 +138,7 @@ test('packets with flipped bits, cut off or with another key change nothing', ()
   assert.equal(victim.beliefs, before);
 });
 
-test('whoever has the key can send anything: no exception, and no member that nobody named', () => {
+test('arbitrary content sent with the valid key throws no exception and keeps the member list bounded', () => {
   const change = fc.tuple(fc.nat(), fc.nat(255));
   const mutated = fc
     .tuple(fc.constantFrom(...contents), fc.array(change, { minLength: 1, maxLength: 8 }))
@@ -157,7 +157,7 @@ test('whoever has the key can send anything: no exception, and no member that no
   assert.ok(victim.serf.members().length < 100 + numRuns);
 });
 
-test('limit: a flood of invented members, intents and queries keeps memory flat', async () => {
+test('limit: a flood of fake members, intents and queries keeps memory usage flat', async () => {
   const victim = taught();
   const random = seededRandom(4);
   const flood = (rounds: number): void => {
@@ -174,7 +174,7 @@ test('limit: a flood of invented members, intents and queries keeps memory flat'
   assert.ok(grown < 64 * 1024 * 1024, `grew by ${grown} bytes`);
 });
 
-test('an incarnation beyond all reason is not believed, so that a member can always object', () => {
+test('an implausibly high incarnation number is ignored, so that a member can always refute', () => {
   const victim = taught();
   const { table } = victim.serf.swim;
   const before = victim.beliefs;

@@ -138,28 +138,28 @@ const pieces = fc.constantFrom(
 
 const tokenSoup = fc.array(pieces, { maxLength: 60 }).map((parts) => parts.join(''));
 
-test('any text ends in diagnostics', () => {
+test('arbitrary text yields diagnostics instead of a crash', () => {
   fc.assert(
     fc.property(fc.string({ unit: anyUnicodeCharacter(fc), maxLength: 200 }), (text) => exercise(text)),
     runs,
   );
 });
 
-test('any row of tokens ends in diagnostics', () => {
+test('any token sequence yields diagnostics instead of a crash', () => {
   fc.assert(
     fc.property(tokenSoup, (text) => exercise(text)),
     { numRuns: repetitions({ quick: 150, full: 600 }) },
   );
 });
 
-test('any row of tokens is an expression or a message', () => {
+test('any token sequence yields an expression or a diagnostic', () => {
   fc.assert(
     fc.property(tokenSoup, (text) => exercise(`x = ${text}`)),
     { numRuns: repetitions({ quick: 150, full: 600 }) },
   );
 });
 
-test('any row of tokens in the old dialect ends in diagnostics', () => {
+test('any token sequence in HCL 1 yields diagnostics instead of a crash', () => {
   fc.assert(
     fc.property(tokenSoup, (text) => exercise(text, 'hcl1')),
     runs,
@@ -168,7 +168,7 @@ test('any row of tokens in the old dialect ends in diagnostics', () => {
 
 const seed = readFileSync(new URL('seed.hcl', import.meta.url), 'utf8');
 
-test('a file that was damaged anywhere ends in diagnostics', () => {
+test('a file corrupted at any position yields diagnostics instead of a crash', () => {
   const damage = fc.record({
     at: fc.nat(seed.length),
     cut: fc.nat(20),
@@ -184,20 +184,20 @@ test('a file that was damaged anywhere ends in diagnostics', () => {
   );
 });
 
-test('the undamaged file has no mistake', () => {
+test('the uncorrupted file has no errors', () => {
   const diagnostics = new Diagnostics();
   parseHcl({ name: 'seed', text: seed }, { diagnostics });
   assert.deepEqual(diagnostics.list, []);
 });
 
-test('any JSON is read as a body', () => {
+test('arbitrary JSON is parsed as a body', () => {
   fc.assert(
     fc.property(fc.json({ depthSize: 'medium' }), (text) => exercise(`{"a": ${text}}`)),
     runs,
   );
 });
 
-test('any damaged JSON ends in diagnostics', () => {
+test('corrupted JSON yields diagnostics instead of a crash', () => {
   const damaged = fc.tuple(
     fc.json(),
     fc.nat(100),
@@ -249,7 +249,7 @@ function quote(text: string): string {
   return `"${escaped}"`;
 }
 
-test('a value that is printed and read again is the same', () => {
+test('a value round-trips through printing and parsing', () => {
   fc.assert(
     fc.property(value, (each) => {
       const diagnostics = new Diagnostics();
@@ -263,7 +263,7 @@ test('a value that is printed and read again is the same', () => {
   );
 });
 
-test('ranges of an expression cover it exactly', () => {
+test('the source ranges of an expression cover it exactly', () => {
   fc.assert(
     fc.property(value, (each) => {
       const text = print(each);

@@ -102,7 +102,7 @@ test('default, environment, file and option give the same value', () => {
   );
 });
 
-test('the last source that says something wins', () => {
+test('the last source that sets a value wins', () => {
   const given = fc.option(word, { nil: undefined });
   fc.assert(
     fc.property(
@@ -126,7 +126,7 @@ test('the last source that says something wins', () => {
   );
 });
 
-test('a value has the type of its variable or is refused', () => {
+test('a value has the type of its variable or is rejected', () => {
   const types = fc.constantFrom('string', 'number', 'bool', 'list(string)', 'map(number)', 'set(string)');
   const fits: Readonly<Record<string, (value: unknown) => boolean>> = {
     string: (value) => typeof value === 'string',
@@ -148,7 +148,7 @@ test('a value has the type of its variable or is refused', () => {
   );
 });
 
-test('validation lets through what its condition accepts', () => {
+test('validation accepts the values that satisfy its condition', () => {
   fc.assert(
     fc.property(fc.integer({ min: -20, max: 20 }), fc.integer({ min: -20, max: 20 }), (value, bound) => {
       const text = `variable "x" {
@@ -182,7 +182,7 @@ function blocks(text: string): unknown {
   return plain(result);
 }
 
-test('a dynamic block is its blocks written out', () => {
+test('a dynamic block is equivalent to its expanded blocks', () => {
   const lists = fc.oneof(fc.array(word, { maxLength: 5 }), fc.dictionary(word, word, { maxKeys: 5 }));
   fc.assert(
     fc.property(lists, fc.constantFrom('', ' iterator = it\n'), (items, iterator) => {

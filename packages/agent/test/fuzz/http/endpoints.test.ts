@@ -37,7 +37,7 @@ function reproduction({ method, path, headers, body }: FuzzRequest): string {
   return `${method} ${path} ${JSON.stringify(headers)} ${body?.toString().slice(0, 1_500) ?? ''}`;
 }
 
-test(`${requests} damaged requests for all routes: proper answers, no bug in the log, no memory kept (seed ${seed})`, async () => {
+test(`${requests} malformed requests across all routes get valid responses, log no bug and leak no memory (seed ${seed})`, async () => {
   const agent = await AgentUnderFuzz.start();
   const random = seededRandom(seed);
   const complaints: string[] = [];

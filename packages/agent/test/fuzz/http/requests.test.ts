@@ -154,7 +154,7 @@ function escapeUnsafe(value: string): string {
 const allowed = new Set([200, 204, 307, 400, 403, 404, 405, 409, 413, 415, 417, 429, 431, 500, 501]);
 const stackTrace = /\n\s+at |\.ts:\d+|node:internal|Cannot read prop|is not a function|undefined \(/;
 
-test('whatever is asked, the answer is one of the listed ones and shows nothing of the inside', async (t) => {
+test('any request gets a response with an allowed status and no internal details', async (t) => {
   const bugs: unknown[] = [];
   const log = watchfulLogger(bugs);
   const { ask } = await testHttp(t, { dependencies: { log } });
@@ -172,7 +172,7 @@ test('whatever is asked, the answer is one of the listed ones and shows nothing 
   assert.equal((await ask('GET /v1/jobs')).text, '[]');
 });
 
-test('whatever bytes come, the connection ends and the server lives on', async (t) => {
+test('after arbitrary bytes, the connection closes and the server keeps running', async (t) => {
   const { port, ask } = await testHttp(t);
   const good =
     'PUT /v1/jobs?a=b HTTP/1.1\r\nHost: x\r\nContent-Length: 18\r\nConnection: close\r\n\r\n{"Job":{"ID":"x"}}';

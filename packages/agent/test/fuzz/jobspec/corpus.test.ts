@@ -83,20 +83,20 @@ const damaged = fc
     }, file),
   );
 
-test('the files themselves are read and laid out', () => {
+test('the unmodified corpus files are formatted, except for four invalid ones', () => {
   assert.ok(files.length > 10);
   // Four of them are not valid: quoted argument names, a comma between arguments, an argument that stands twice.
   assert.equal(files.filter((file) => formatted(file) === undefined).length, 4);
 });
 
-test('a damaged file is a job or a message', () => {
+test('a corrupted file yields a job or a diagnostic', () => {
   fc.assert(
     fc.property(damaged, (text) => void outcome(text)),
     { numRuns: 250 },
   );
 });
 
-test('a damaged file that is still laid out stays so', () => {
+test('formatting a corrupted file is idempotent whenever it succeeds', () => {
   fc.assert(
     fc.property(damaged, (text) => {
       const once = formatted(text);
@@ -106,7 +106,7 @@ test('a damaged file that is still laid out stays so', () => {
   );
 });
 
-test('lines in another order are a job or a message', () => {
+test('reordered lines yield a job or a diagnostic', () => {
   const swapped = fc.tuple(fc.constantFrom(...files), fc.nat(400), fc.nat(400)).map(([file, a, b]) => {
     const lines = file.split('\n');
     const [i, j] = [a % lines.length, b % lines.length];
@@ -119,7 +119,7 @@ test('lines in another order are a job or a message', () => {
   );
 });
 
-test('the same text always has the same outcome', () => {
+test('parsing is deterministic', () => {
   fc.assert(
     fc.property(damaged, (text) => assert.equal(outcome(text), outcome(text))),
     { numRuns: 40 },

@@ -63,7 +63,7 @@ function meaning(source: string): unknown {
   }
 }
 
-test('formatting keeps the meaning, and twice is the same as once', () => {
+test('formatting preserves meaning and is idempotent', () => {
   fc.assert(
     fc.property(lines, gap, (body, x) => {
       const source = `job "a" {\n${x}group "g" {\ntask "t" {\nconfig {\n${body.map((line) => x + line).join('\n')}\n}\n}\n}\n}\n`;

@@ -80,21 +80,21 @@ const tokens = fc.constantFrom(
   '\0',
 );
 
-test('any sequence of words and brackets gives an answer', () => {
+test('any sequence of words and brackets is parsed without crashing', () => {
   fc.assert(
     fc.property(fc.array(tokens, { maxLength: 60 }), (words) => void outcome(words.join(' '))),
     runs,
   );
 });
 
-test('any text gives an answer', () => {
+test('arbitrary text is parsed without crashing', () => {
   fc.assert(
     fc.property(fc.string({ unit: anyUnicodeCharacter(fc), maxLength: 200 }), (text) => void outcome(text)),
     runs,
   );
 });
 
-test('a job file with pieces cut out or doubled gives an answer', () => {
+test('a job file with deleted or duplicated parts is parsed without crashing', () => {
   const place = fc.nat(everything.length);
   fc.assert(
     fc.property(place, place, fc.boolean(), (a, b, double) => {
@@ -111,7 +111,7 @@ function withoutBlanks(job: unknown): string {
   return JSON.stringify(job).replace(/\s/g, '');
 }
 
-test('what parses still means the same after formatting', () => {
+test('formatting preserves the meaning of any file that parses', () => {
   fc.assert(
     fc.property(fc.array(tokens, { maxLength: 12 }), (words) => {
       const source = `job "x" {\n  name = ${words.join(' ')}\n}\n`;
@@ -123,7 +123,7 @@ test('what parses still means the same after formatting', () => {
   );
 });
 
-test('every job survives the way out and in through the JSON of the API', () => {
+test("every job round-trips through the API's JSON", () => {
   fc.assert(
     fc.property(arbitraryInput(JobSpec), (value) => {
       const spec = { ...(value as Input<JobSpec>), ID: 'web' };

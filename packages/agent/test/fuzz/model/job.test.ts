@@ -21,14 +21,14 @@ const runs = { numRuns: 150 };
 const spec = arbitraryInput(JobSpec).map((value) => ({ ...(value as Input<JobSpec>), ID: 'web' }));
 const job = spec.map((value) => canonicalizeJob(value));
 
-test('canonicalizing twice is the same as once', () => {
+test('canonicalization is idempotent', () => {
   fc.assert(
     fc.property(job, (once) => assert.deepEqual(canonicalizeJob(once), once)),
     runs,
   );
 });
 
-test('canonicalizing survives the way through JSON', () => {
+test('canonicalization survives a JSON round trip', () => {
   fc.assert(
     fc.property(job, (once) =>
       assert.deepEqual(canonicalizeJob(JSON.parse(JSON.stringify(once)) as Job), once),
@@ -37,7 +37,7 @@ test('canonicalizing survives the way through JSON', () => {
   );
 });
 
-test('validation answers for every job, with text', () => {
+test('validation handles any job, and its messages are never empty', () => {
   fc.assert(
     fc.property(job, (any) => {
       const { errors, warnings } = validateJob(any);
@@ -55,7 +55,7 @@ function hasOwnNames(any: Job, group: TaskGroup): boolean {
   return new Set(names).size === names.length && same.length === 1;
 }
 
-test('a job has no difference to itself and none to its copy', () => {
+test('the diff between a job and itself or its copy is empty', () => {
   fc.assert(
     fc.property(job, (any) => {
       const copy = structuredClone(any);
@@ -70,7 +70,7 @@ test('a job has no difference to itself and none to its copy', () => {
   );
 });
 
-test('a difference is shown exactly when the job has changed', () => {
+test('the diff is non-empty exactly when the job has changed', () => {
   fc.assert(
     fc.property(job, job, (a, b) => {
       const diff = diffJobs(a, b);
@@ -81,7 +81,7 @@ test('a difference is shown exactly when the job has changed', () => {
   );
 });
 
-test('a difference is the same backwards with added and deleted swapped', () => {
+test('the reverse diff is the same with added and deleted swapped', () => {
   const swap: Readonly<Record<string, string>> = { Added: 'Deleted', Deleted: 'Added' };
   fc.assert(
     fc.property(job, job, (a, b) => {
@@ -98,7 +98,7 @@ test('a difference is the same backwards with added and deleted swapped', () => 
   );
 });
 
-test('annotating keeps the difference as it is', () => {
+test('annotating does not alter the diff', () => {
   fc.assert(
     fc.property(job, job, (a, b) => {
       const diff = diffJobs(a, b, true);

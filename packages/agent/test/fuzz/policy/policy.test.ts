@@ -131,11 +131,11 @@ function holds(text: string): void {
   assert.deepEqual(again, first, 'the same each time, and when it is watched');
 }
 
-test('words in any order', () => {
+test('random token sequences yield a located error or a deterministic result', () => {
   fc.assert(fc.property(words, holds), { numRuns: 500 });
 });
 
-test('expressions of any shape', () => {
+test('random expressions yield a located error or a deterministic result', () => {
   fc.assert(
     fc.property(expression, (text) => holds(`x = 1\nmain = rule { ${text} }`)),
     { numRuns: 500 },

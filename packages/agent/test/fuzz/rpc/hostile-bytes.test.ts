@@ -72,7 +72,7 @@ function tolerates(work: () => unknown): void {
   }
 }
 
-test('fuzz: the codec gives a value or an error that says where', async () => {
+test('fuzz: the codec returns a value or an error with a position', async () => {
   const before = await heapInUse();
   fc.assert(
     fc.property(messages, fc.nat(), (bytes, pick) => {
@@ -137,7 +137,7 @@ function serve(): { peer: Duplex; tasks: TaskSet; transport: Duplex } {
 /** Errors logged while serving: each would be a bug. */
 const failures: unknown[] = [];
 
-test('fuzz: a connection that gets nonsense ends, and everything it started with it', async () => {
+test('fuzz: a connection that receives garbage closes and stops everything it started', async () => {
   const selectors = fc.constantFrom(1, 3, 5, 6);
   const selected = fc
     .tuple(selectors, messages)

@@ -48,7 +48,7 @@ async function turns(count: number): Promise<void> {
   for (let i = 0; i < count; i++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-test('fuzz: frames in any order keep the limits, and a session always comes to its end', async () => {
+test('fuzz: limits hold for frames in any order, and a session always terminates', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(frame, { maxLength: 60 }),
@@ -92,7 +92,7 @@ test('fuzz: frames in any order keep the limits, and a session always comes to i
   );
 });
 
-test('fuzz: a server that answers nonsense makes calls fail, never hang once it is gone', async () => {
+test('fuzz: calls to a server that returns garbage fail, and never hang after it disconnects', async () => {
   const answers = fc.array(
     fc.oneof(
       frame,

@@ -40,7 +40,7 @@ const preempting = {
   },
 };
 
-test('also when they evict: what stays and what is placed fits, and nobody is evicted twice', () => {
+test('concurrent plans with preemption never oversubscribe a node or evict an allocation twice', () => {
   const priority = fc.constantFrom(10, 30, 50, 90);
   fc.assert(
     fc.property(
@@ -79,7 +79,7 @@ test('also when they evict: what stays and what is placed fits, and nobody is ev
   );
 });
 
-test('plans made at the same time never oversubscribe a node together', () => {
+test('concurrent plans never oversubscribe a node', () => {
   fc.assert(
     fc.property(
       fc.array(nodeSpec, { minLength: 1, maxLength: 8, size: 'max' }),

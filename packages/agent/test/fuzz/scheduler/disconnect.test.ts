@@ -177,7 +177,7 @@ class World {
   }
 }
 
-test('whatever leaves and comes back: in the end the count is there, each name once', () => {
+test('after any disconnects and reconnects, the group converges to its count with unique names', () => {
   fc.assert(
     fc.property(
       rules,
@@ -208,7 +208,7 @@ test('whatever leaves and comes back: in the end the count is there, each name o
   );
 });
 
-test('while clients are away at most one replacement of each runs, none when the group wants none', () => {
+test('a disconnected allocation has at most one replacement, and none if the group disables replacement', () => {
   fc.assert(
     fc.property(rules, fc.array(fc.nat(4), { maxLength: 4 }), fc.integer(), (given, leaving, seed) => {
       const world = new World(seed);
@@ -229,7 +229,7 @@ test('while clients are away at most one replacement of each runs, none when the
   );
 });
 
-test('after their time they are lost and only the count is left', () => {
+test('after lost_after, disconnected allocations are lost and exactly the desired count remains', () => {
   fc.assert(
     fc.property(rules, fc.array(fc.nat(4), { maxLength: 4 }), fc.integer(), (given, leaving, seed) => {
       const world = new World(seed);

@@ -47,7 +47,7 @@ const constraint: fc.Arbitrary<Constraint> = fc.record({
 
 const small = mockTask({ Resources: make(Resources, { CPU: 1, MemoryMB: 10 }) });
 
-test('any constraint gets an answer that adds up', () => {
+test('with any constraints, placed and queued allocations add up to the count', () => {
   fc.assert(
     fc.property(
       fc.array(constraint, { maxLength: 4 }),
@@ -73,7 +73,7 @@ test('any constraint gets an answer that adds up', () => {
   );
 });
 
-test('any affinity and spread leaves the count reachable', () => {
+test('no affinity or spread prevents reaching the count', () => {
   const affinity = fc.record({
     LTarget: text,
     Operand: fc.constantFrom(...operators),

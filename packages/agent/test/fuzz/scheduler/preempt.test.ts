@@ -122,7 +122,7 @@ function evaluate(harness: SchedulerHarness, id: string): EvalOutcome | undefine
   return outcome;
 }
 
-test('evictions are lawful, needed, and make room', () => {
+test('evictions are permitted, necessary, and free enough capacity', () => {
   fc.assert(
     fc.property(
       cluster,
@@ -148,7 +148,7 @@ test('evictions are lawful, needed, and make room', () => {
   );
 });
 
-test('it comes to an end: nobody is evicted for ever', () => {
+test('preemption converges instead of evicting forever', () => {
   fc.assert(
     fc.property(cluster, crowd, fc.integer(), (nodes, jobs, seed) => {
       const harness = new SchedulerHarness(seed);
@@ -171,7 +171,7 @@ test('it comes to an end: nobody is evicted for ever', () => {
   );
 });
 
-test('without the operator’s wish nothing is ever evicted', () => {
+test('nothing is evicted unless the operator enables preemption', () => {
   fc.assert(
     fc.property(cluster, crowd, fc.integer(), (nodes, jobs, seed) => {
       const harness = new SchedulerHarness(seed);

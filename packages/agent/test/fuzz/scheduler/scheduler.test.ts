@@ -22,7 +22,7 @@ function evaluate(harness: SchedulerHarness, id: string): EvalOutcome | undefine
   return outcome;
 }
 
-test('a first placement never oversubscribes a node and keeps to the constraints', () => {
+test('an initial placement never oversubscribes a node and satisfies the constraints', () => {
   fc.assert(
     fc.property(
       cluster,
@@ -44,7 +44,7 @@ test('a first placement never oversubscribes a node and keeps to the constraints
   );
 });
 
-test('what is not placed is counted and explained', () => {
+test('failed placements are counted and explained', () => {
   fc.assert(
     fc.property(cluster, jobSpec, (nodes, spec) => {
       const harness = new SchedulerHarness();
@@ -64,7 +64,7 @@ test('what is not placed is counted and explained', () => {
   );
 });
 
-test('the count is reached when a plain job has room', () => {
+test('a simple job reaches its count when there is enough capacity', () => {
   const roomy = fc.integer({ min: 1, max: 8 });
   fc.assert(
     fc.property(roomy, fc.integer({ min: 0, max: 40 }), fc.integer(), (nodeCount, count, seed) => {
@@ -98,7 +98,7 @@ const plain: JobSpec = {
   canary: 0,
 };
 
-test('the same seed gives the same plan, whatever the fleet remembers', () => {
+test("the same seed gives the same plan, regardless of the fleet's cached state", () => {
   fc.assert(
     fc.property(cluster, jobSpec, fc.integer(), (nodes, spec, seed) => {
       const rows = nodes.map(nodeOf);
@@ -160,7 +160,7 @@ test('a second pass over the result changes nothing', () => {
   );
 });
 
-test('whatever happens: plans hold, no node is oversubscribed, the jobs settle', () => {
+test('after any sequence of events, plans are valid, no node is oversubscribed, and jobs converge', () => {
   fc.assert(
     fc.property(cluster, threeJobs, history, fc.integer(), (nodes, jobs, happenings, seed) => {
       const harness = new SchedulerHarness(seed);

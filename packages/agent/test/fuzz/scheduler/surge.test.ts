@@ -136,7 +136,7 @@ test('a failed deployment stops the replacements, and a rollback keeps the old a
   );
 });
 
-test('promoted canaries replace their namesakes, and the rest surges', () => {
+test('promoted canaries replace the allocations of the same name, and the rest are updated by surge', () => {
   const world = new World({ surge: 1, count: 2 });
   world.submit({ count: 2, env: 1, canary: 1 });
   world.converge();

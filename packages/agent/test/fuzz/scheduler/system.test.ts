@@ -41,7 +41,7 @@ function jobOf(type: string, memoryMb: number, version: number): Job {
 
 const types = fc.constantFrom('system', 'sysbatch');
 
-test('every node that will do and has room runs it once', () => {
+test('the job runs once on every feasible node that has capacity', () => {
   fc.assert(
     fc.property(cluster, types, memory, (nodes, type, memoryMb) => {
       const harness = new SchedulerHarness();
@@ -64,7 +64,7 @@ test('every node that will do and has room runs it once', () => {
   );
 });
 
-test('through updates, failures and nodes that come and go it settles', () => {
+test('the job converges through updates, failures and node churn', () => {
   const change = fc.record({
     node: fc.nat(9),
     what: fc.constantFrom('down', 'ready', 'fail', 'complete', 'version', 'close'),

@@ -193,7 +193,7 @@ class World {
   }
 }
 
-test('whatever follows what: max_parallel holds, and in the end all is of the newest version', () => {
+test('any sequence of updates respects max_parallel and converges to the newest version', () => {
   fc.assert(
     fc.property(
       version,
@@ -223,7 +223,7 @@ test('whatever follows what: max_parallel holds, and in the end all is of the ne
   );
 });
 
-test('while canaries wait, what ran before goes on as it was', () => {
+test('old allocations are unchanged while canaries await promotion', () => {
   fc.assert(
     fc.property(version, version, fc.integer(), (first, second, seed) => {
       const world = new World(seed);

@@ -279,7 +279,7 @@ class Life {
 const firstSeed = Number(process.env['SERAI_SEED'] ?? 1);
 
 for (let seed = firstSeed; seed < firstSeed + lives; seed++) {
-  test(`a random life of a cluster, seed ${seed}`, async (t) => {
+  test(`a cluster stays consistent through a random sequence of operations, seed ${seed}`, async (t) => {
     const cluster = await TestCluster.start(t, { seed, options: { numSchedulers: 1 + (seed % 3) } });
     const life = new Life(cluster, seededRandom(seed));
     await cluster.addNodes(3);

@@ -52,7 +52,7 @@ function assertRefusal(method: RpcMethod, error: unknown): void {
 }
 
 for (const method of methods) {
-  test(`${method.name} answers or refuses whatever it is asked`, async (t) => {
+  test(`${method.name} serves or rejects any request`, async (t) => {
     const cluster = await TestCluster.start(t);
     const node = await cluster.addNode();
     const job = mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Count: 1, Update: mockUpdate() })] });

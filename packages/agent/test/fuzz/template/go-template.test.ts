@@ -79,7 +79,7 @@ function outcome(text: string): string {
   }
 }
 
-test('words of the language in any order', () => {
+test('random token sequences yield output or a located error', () => {
   const seen = new Set<string>();
   fc.assert(
     fc.property(fc.array(fc.constantFrom(...words), { maxLength: 25 }), (parts) => {
@@ -90,7 +90,7 @@ test('words of the language in any order', () => {
   assert.deepEqual([...seen].sort(), ['error', 'text']);
 });
 
-test('actions of words in any order', () => {
+test('actions made of random tokens yield output or a located error', () => {
   const action = fc
     .array(fc.constantFrom(...words.slice(5)), { maxLength: 6 })
     .map((parts) => `{{${parts.join(' ')}}}`);
@@ -102,7 +102,7 @@ test('actions of words in any order', () => {
   );
 });
 
-test('printf with any format and any values', () => {
+test('printf handles any format and any values without crashing', () => {
   const value = fc.oneof(
     fc.string(),
     fc.integer(),
@@ -139,7 +139,7 @@ test('printf with any format and any values', () => {
   );
 });
 
-test('text without braces comes out as it is', () => {
+test('text without braces is rendered unchanged', () => {
   fc.assert(
     fc.property(
       fc.string({ unit: anyUnicodeCharacter(fc) }).filter((text) => !text.includes('{{')),

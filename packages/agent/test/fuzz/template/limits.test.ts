@@ -68,7 +68,7 @@ const hostile = fc
       `{{ $a := ${first} }}{{ range loop ${rounds} }}{{ $a = ${next} }}{{ end }}{{ ${last} }}`,
   );
 
-test('hostile templates end within the limits and leave the evaluator usable', async (t) => {
+test('hostile templates finish within the limits and leave the evaluator usable', async (t) => {
   const pool = new EvaluatorPool({ entry: evaluatorEntry, timeoutMs }, { clock: systemClock });
   t.after(() => pool.stop());
   const owner = { namespace: 'a', job: 'j', signal: new AbortController().signal };

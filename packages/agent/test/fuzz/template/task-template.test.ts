@@ -43,7 +43,7 @@ const values = [secret, '-3', '2.5', 'nil', `(sprig_list ${secret} 1)`, `(sprig_
 const slow = new Set(['sprig_bcrypt', 'sprig_htpasswd']);
 const names = [...taskTemplateFunctionNames].filter((name) => !slow.has(name));
 
-test('no function shows a value in its error, whatever it gets', () => {
+test('no function includes a value in its error, for any arguments', () => {
   const calls = values.flatMap((a) => ['', secret, '2'].map((b) => `${a} ${b}`));
   for (const name of names)
     for (const args of ['', ...calls]) {
@@ -52,7 +52,7 @@ test('no function shows a value in its error, whatever it gets', () => {
     }
 });
 
-test('any pipeline ends', () => {
+test('any pipeline terminates without leaking a value in its error', () => {
   const value = fc.constantFrom(...values, '"a,b"', '"[1]"', '7', 'true', '.', '$');
   const step = fc
     .tuple(fc.constantFrom(...names), fc.array(value, { maxLength: 3 }))

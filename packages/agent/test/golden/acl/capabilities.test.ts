@@ -40,7 +40,7 @@ const everything = [
   ),
 ].sort();
 
-test('each word allows what the table says and nothing else', () => {
+test('each policy keyword allows exactly what the table lists', () => {
   assert.equal(everything.length, 21 + 3 + 2 + 4 + 4 * 2 + 3);
   for (const row of rows) {
     const acl = compile(row);
@@ -51,7 +51,7 @@ test('each word allows what the table says and nothing else', () => {
   }
 });
 
-test('a second policy adds, and one that denies ends it, for every pair of words', () => {
+test('for every pair of keywords, a second policy adds permissions and deny overrides them', () => {
   for (const first of rows) {
     for (const second of rows.filter((each) => each.block === first.block)) {
       const acl = compile(first, second);

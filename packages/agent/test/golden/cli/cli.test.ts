@@ -28,7 +28,7 @@ async function rerun(t: TestContext, text: string): Promise<string> {
 
 const names = readdirSync(scripts).filter((name) => name.endsWith('.txt'));
 
-test('there are transcripts', () => {
+test('the transcript set is not empty', () => {
   assert.ok(names.length >= 5);
 });
 
@@ -58,7 +58,7 @@ const wideByNature: readonly RegExp[] = [
   /^ *"/,
 ];
 
-test('transcripts fit into 80 columns where Nomad fits', () => {
+test("transcripts fit in 80 columns wherever Nomad's output does", () => {
   const wrong: string[] = [];
   for (const name of names) {
     for (const line of readFileSync(new URL(name, scripts), 'utf8').split('\n')) {

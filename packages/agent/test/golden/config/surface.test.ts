@@ -149,7 +149,7 @@ for (const key of keys) {
     }
   });
 
-  test(`a wrong ${key.path} is refused where it stands`, () => {
+  test(`an invalid ${key.path} is rejected with its location`, () => {
     const line = key.path.split('.').length;
     for (const text of wrong[key.type]) {
       const [headline = 'nothing'] = reported(load([hcl(key, text)]));
@@ -158,7 +158,7 @@ for (const key of keys) {
     }
   });
 
-  test(`${key.path} in two files`, () => {
+  test(`${key.path} is merged correctly from two files`, () => {
     const raw = load([hcl(key, first[0]), hcl(key, second[0])]);
     const both = {
       list: key.rule === 'replace' || key.rule === 'explicit' ? ['c'] : ['a', 'b', 'c'],
@@ -178,7 +178,7 @@ function camel(name: string): string {
 
 const sizes: Readonly<Record<string, number>> = { '1MiB': 1024 ** 2, '100GB': 100e9 };
 
-test('what nobody sets has its default', () => {
+test('unset keys have their defaults', () => {
   const raw = load([''], { server: true, 'data-dir': '/d' });
   const { config, errors } = checkConfig(raw, { network });
   assert.deepEqual(errors.map(formatHeadline), []);
@@ -208,7 +208,7 @@ const options = flags
 
 for (const [option = '', path = ''] of options) {
   const key = keys.find((each) => each.path === path);
-  test(`-${option} sets ${path} and wins over files`, () => {
+  test(`-${option} sets ${path} and overrides files`, () => {
     assert.ok(key);
     const [first, second] = samples[key.type];
     assert.ok(first && second);

@@ -54,4 +54,4 @@ for (const each of cases) {
   test(`diagnostics: ${each.name}`, () => assert.equal(print(each.input), each.expected));
 }
 
-test('there are cases', () => assert.ok(cases.length > 30));
+test('the case list is not empty', () => assert.ok(cases.length > 30));

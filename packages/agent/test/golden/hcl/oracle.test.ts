@@ -34,7 +34,7 @@ function allowed(input: string, found: Difference): boolean {
 
 for (const name of files) {
   const recording = JSON.parse(readFileSync(new URL(name, folder), 'utf8')) as Recording;
-  test(`${name}: ${recording.cases.length} inputs answer as recorded`, () => {
+  test(`${name}: ${recording.cases.length} inputs give the recorded results`, () => {
     const unexpected: string[] = [];
     for (const each of recording.cases) {
       const found = difference(recording, each);
@@ -45,8 +45,8 @@ for (const name of files) {
   });
 }
 
-test('there are recordings of every kind', () => {
+test('recordings of every kind exist', () => {
   assert.ok(files.length >= 11);
 });
 
-test('every listed difference is one', () => assert.deepEqual([...unused], []));
+test('every listed difference still occurs', () => assert.deepEqual([...unused], []));

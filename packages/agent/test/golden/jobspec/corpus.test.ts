@@ -62,21 +62,21 @@ function compare(expected: unknown, actual: unknown, path: string): string[] {
   return [...missing, ...extra];
 }
 
-test('there are 54 files with an expectation each', () => {
+test('the corpus has 54 files, each with an expected result', () => {
   assert.equal(names.length, 54);
   for (const name of names)
     assert.ok(files.has(`${name}.expected.json`) !== files.has(`${name}.rejected.txt`), name);
 });
 
 for (const name of names.filter((each) => files.has(`${each}.expected.json`))) {
-  test(`${name} parses to what Nomad makes of it`, () => {
+  test(`${name} parses to the same job as in Nomad`, () => {
     const expected: unknown = JSON.parse(read(`${name}.expected.json`));
     assert.deepEqual(compare(expected, toApiJob(parse(name).job), ''), []);
   });
 }
 
 for (const name of names.filter((each) => files.has(`${each}.rejected.txt`))) {
-  test(`${name} is accepted as later versions do, or refused at the same place`, () => {
+  test(`${name} is accepted as in later Nomad versions, or rejected at the same location`, () => {
     const [, place = ''] = /^(\S+: .*?;)/m.exec(read(`${name}.rejected.txt`)) ?? [];
     if (acceptedNow[name] !== undefined) {
       assert.ok(parse(name).job.ID);
@@ -128,7 +128,7 @@ test('every job that parses gets its defaults, is valid and survives a round tri
   }
 });
 
-test('formatting changes the layout only, and twice is the same as once', () => {
+test('formatting changes only the layout and is idempotent', () => {
   for (const name of names) {
     let before: ParsedJob;
     try {

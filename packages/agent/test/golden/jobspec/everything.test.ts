@@ -18,15 +18,15 @@ function golden(name: string, actual: unknown): void {
   assert.deepEqual(JSON.parse(text), JSON.parse(readFileSync(here(name), 'utf8')));
 }
 
-test('every block and attribute reaches its field', () => {
+test('every block and attribute maps to its field', () => {
   golden('everything.api.json', toApiJob(parsed.job));
 });
 
-test('the job with its defaults is what is stored', () => {
+test('the job with its defaults applied matches the stored form', () => {
   golden('everything.stored.json', canonicalizeJob(parsed.job));
 });
 
-test('the same job in the JSON of the API is the same', () => {
+test("the same job in the API's JSON format gives the same result", () => {
   const json = JSON.stringify(toApiJob(parsed.job));
   const again = parseJob({ source: json, filename: 'everything.json' }, { random: seededRandom(1) });
   assert.equal(again.format, 'json');

@@ -77,7 +77,7 @@ for (const block of surface) {
         assert.deepEqual(readValue(job, `${block.at}.${row.field}`), expected);
       }
     });
-    test(`${title}: a wrong ${row.name} is refused where it stands`, () => {
+    test(`${title}: an invalid ${row.name} is rejected with its location`, () => {
       for (const value of wrong[row.type]) {
         const { source, line } = fileOf(block, `${row.name} = ${value}`);
         assert.throws(
@@ -98,7 +98,7 @@ for (const block of surface) {
       else assert.deepEqual(value, row.initial);
     });
   }
-  test(`${title}: an unknown name is refused with its place`, () => {
+  test(`${title}: an unknown name is rejected with its location`, () => {
     const { source, line } = fileOf(block, 'no_such_name = 1');
     assert.throws(
       () => parse(source),

@@ -89,13 +89,13 @@ const refused: Readonly<Record<string, Parts>> = {
 };
 
 for (const [text, parts] of Object.entries(refused)) {
-  test(`refused: ${text}`, () => {
+  test(`rejects: ${text}`, () => {
     const found = flat(formatErrors(validateJob(jobOf(parts)).errors));
     assert.ok(found.includes(text), `wants ${text}\ngot ${found}`);
   });
 }
 
-test('what a file can not leave out is missed in a job that comes without it', () => {
+test('validation reports missing required fields that a job file always provides', () => {
   const job = jobOf({});
   const without: readonly (readonly [Partial<Job>, string])[] = [
     [{ Region: '' }, 'Missing job region'],
@@ -110,7 +110,7 @@ test('what a file can not leave out is missed in a job that comes without it', (
   assert.deepEqual(validateJob(job).errors, []);
 });
 
-test('several mistakes are one list, those of a group and task below their headings', () => {
+test('multiple errors form one list, with group and task errors under their own headings', () => {
   const errors = validateJob(
     jobOf({ job: 'priority = 0\ntype = "odd"', task: 'resources {\nmemory = 1\n}' }),
   ).errors;
@@ -153,7 +153,7 @@ const warned: readonly (readonly [string, Parts, ValidateOptions?])[] = [
 ];
 
 for (const [text, parts, options] of warned) {
-  test(`warned: ${text}`, () => {
+  test(`warns: ${text}`, () => {
     const found = validateJob(jobOf(parts), options).warnings;
     assert.ok(
       found.some((each) => each.includes(text)),
@@ -163,7 +163,7 @@ for (const [text, parts, options] of warned) {
   });
 }
 
-test('what a new version may not change', () => {
+test("an update cannot change a job's type or whether it is periodic or parameterized", () => {
   const service = jobOf({});
   const batch = jobOf({ job: 'type = "batch"' });
   const periodic = jobOf({ job: 'type = "batch"\nperiodic {\ncrons = ["@daily"]\n}' });

@@ -75,14 +75,14 @@ function print({ name, before, after }: Change): string {
 
 if (process.env['UPDATE_GOLDEN']) writeFileSync(path, changes.map(print).join(''));
 
-test('every change does what is recorded', () => {
+test('the effect of every change matches the golden file', () => {
   assert.deepEqual(changes.map(print).join('').split('\n'), readFileSync(path, 'utf8').split('\n'));
 });
 
 /** Tokens are handed on, not stored: they make no version. */
 const hidden: ReadonlySet<string> = new Set(['job: consul_token', 'job: vault_token']);
 
-test('every change is a new version, and the difference shows it in both directions', () => {
+test('every change creates a new version and appears in the diff in both directions', () => {
   for (const { name, before, after } of changes) {
     assert.equal(jobSpecChanged(before, after), !hidden.has(name), name);
     if (hidden.has(name)) continue;
@@ -100,7 +100,7 @@ test('no job differs from itself', () => {
   }
 });
 
-test('a replacement does not depend on the direction', () => {
+test('whether a change is destructive does not depend on its direction', () => {
   for (const { name, before, after } of changes) {
     const [there, back] = [tasksUpdatedReason(before, after, 'g'), tasksUpdatedReason(after, before, 'g')];
     assert.equal(there === undefined, back === undefined, name);

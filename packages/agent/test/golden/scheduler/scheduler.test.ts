@@ -25,7 +25,7 @@ function rerun(text: string): string {
 
 const files = readdirSync(folder).filter((name) => name.endsWith('.txt'));
 
-test('there are golden scripts', () => {
+test('the golden script set is not empty', () => {
   assert.ok(files.length >= 10);
 });
 

@@ -93,7 +93,7 @@ function render(row: Row): { readonly output: string; readonly missing: number }
   }
 }
 
-test('the corpus is there', () => {
+test('the corpus is not empty', () => {
   assert.ok(rows.length > 300);
 });
 

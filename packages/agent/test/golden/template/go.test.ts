@@ -58,7 +58,7 @@ const rows = readFileSync(new URL('./go.jsonl', import.meta.url), 'utf8')
   .split('\n')
   .map((line) => JSON.parse(line) as Row);
 
-test('the corpus is there', () => {
+test('the corpus is not empty', () => {
   assert.ok(rows.length > 150);
 });
 

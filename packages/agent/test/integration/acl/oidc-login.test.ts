@@ -87,7 +87,7 @@ test('a user logs in with a browser and gets a token that works', async (t) => {
   assert.deepEqual(await value(token.SecretID, 'GET /v1/nodes'), []);
 });
 
-test('a login can be finished only by who began it, and once', async (t) => {
+test('a login cannot be completed with the wrong code, nonce, redirect URI or state', async (t) => {
   const { ask, value, redirectUri, cluster } = await setUp(t);
   const begun = { AuthMethodName: 'company', RedirectURI: redirectUri, ClientNonce: 'n'.repeat(43) };
   const elsewhere = { ...begun, RedirectURI: 'http://evil.example.com/oidc/callback' };

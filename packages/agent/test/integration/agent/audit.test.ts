@@ -83,7 +83,7 @@ async function command(line: readonly string[], cwd: string): Promise<{ code: nu
   return { code, ui };
 }
 
-test("a guide's audit blocks: its greps, a search, and a tampered line", async (t) => {
+test("the guide's audit blocks work with its grep commands and a search, and a tampered line is detected", async (t) => {
   const text = readFileSync(guide, 'utf8');
   const { agent, directory, log, ask } = await start(t, (base) =>
     text.replace('/var/log/nomad/audit.log', join(base, 'audit.log')),
@@ -111,7 +111,7 @@ test("a guide's audit blocks: its greps, a search, and a tampered line", async (
   assert.match(verified.ui.out, /^audit\.log:\d+: line 2 appears after line \d+$/m);
 });
 
-test("an agent whose audit log can't be written does not start; Nomad's block", async (t) => {
+test("an agent with an unwritable audit log does not start, and Nomad's audit block is supported", async (t) => {
   const text = `audit {
     enabled = true
     sink "full" { type = "file"  delivery_guarantee = "enforced"  format = "json"  path = "/dev/full" }
@@ -129,7 +129,7 @@ test("an agent whose audit log can't be written does not start; Nomad's block", 
   ]);
 });
 
-test('tokens: who made them, who was refused and why, and none of their secrets', async (t) => {
+test('the audit log records who created tokens and who was denied and why, without token secrets', async (t) => {
   const { agent, lines, secrets, log, ask } = await start(t, () => 'audit {\n  enabled = true\n}', true);
   assert.equal(await ask('PUT', '/v1/acl/bootstrap'), 200);
   const [root = ''] = secrets;

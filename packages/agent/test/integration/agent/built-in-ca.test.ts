@@ -134,7 +134,7 @@ async function eventually<T>(find: () => Promise<T | undefined>): Promise<T> {
   return must(found, 'answer');
 }
 
-test('a server makes its CA and serves HTTPS and RPC with a certificate of it', async (t) => {
+test('a server creates its CA and serves HTTPS and RPC with a certificate from it', async (t) => {
   const server = await startServer(t);
   const status = await get<AgentTlsStatus>(server, '/v1/agent/tls/status');
   assert.deepEqual(status.Problems, []);
@@ -155,7 +155,7 @@ test('a server makes its CA and serves HTTPS and RPC with a certificate of it', 
   }
 });
 
-test('a client joins by a token from a file, registers, and starts again without it', async (t) => {
+test('a client joins with a token from a file, registers, and restarts without the token', async (t) => {
   const server = await startServer(t);
   const token = await tokenFile(t, server);
   const options = await clientOptions(t, server, token);
@@ -176,7 +176,7 @@ test('a client joins by a token from a file, registers, and starts again without
   assert.equal(log.includes('serai-1-client-'), false, 'no log shows a token');
 });
 
-test('a token that was used is refused, and the agent says so and does not start', async (t) => {
+test('a used token is rejected, and the agent reports it and does not start', async (t) => {
   const server = await startServer(t);
   const token = await tokenFile(t, server);
   await start(t, await clientOptions(t, server, token));
@@ -184,12 +184,12 @@ test('a token that was used is refused, and the agent says so and does not start
   await assert.rejects(second.start(), /unknown, expired or used up/);
 });
 
-test('without a token a client says how to get one', async (t) => {
+test('a client without a token explains how to get one', async (t) => {
   const options = await clientOptions(t, { rpc: '127.0.0.1:1' }, '');
   await assert.rejects(new Agent(options, () => {}).start(), /no join token: run "serai join-token/);
 });
 
-test('a client that finds no server waits, and stops when it is told to', async (t) => {
+test('a client that cannot reach a server waits, and stops when canceled', async (t) => {
   const server = await startServer(t);
   const token = await tokenFile(t, server);
   const options = await clientOptions(t, { rpc: '127.0.0.1:1' }, token);

@@ -65,7 +65,7 @@ async function listening(t: TestContext, options: Parameters<typeof side>[1] = {
   return { address: `127.0.0.1:${port}`, heard };
 }
 
-test('two etcds talk through agents whose certificates are for a role only', async (t) => {
+test('two etcd members communicate through agents whose certificates name only a role', async (t) => {
   const { address } = await listening(t);
   const { directory, carrier } = await side(t);
   const others = [address];
@@ -104,7 +104,7 @@ async function realEtcd(t: TestContext, name: string) {
   return { name, peerUrl, managed, engine };
 }
 
-test('a second etcd joins the first one through the agents, and both write', {
+test('a second etcd member joins the first through the agents, and both accept writes', {
   skip: withoutEtcd,
 }, async (t) => {
   const [a, b] = [await realEtcd(t, 'a'), await realEtcd(t, 'b')];
@@ -124,7 +124,7 @@ const strangers: readonly (readonly [string, Parameters<typeof side>[1]])[] = [
 ];
 
 for (const [who, options] of strangers)
-  test(`${who} reaches no etcd, and is none`, async (t) => {
+  test(`${who} can neither reach nor impersonate an etcd peer`, async (t) => {
     const server = await listening(t);
     const stranger = await side(t, options);
     await stranger.carrier.carry({

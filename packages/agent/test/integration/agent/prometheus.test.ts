@@ -17,7 +17,7 @@ const examples = join(import.meta.dirname, '../../../../../examples/prometheus')
 const installed = spawnSync('promtool', ['--version']).status === 0;
 const skip = installed || process.env['CI'] === 'true' ? false : 'prometheus is not installed';
 
-test('promtool accepts the files of the example, and the alerts come when they should', { skip }, () => {
+test('promtool accepts the example files, and the alerts fire when expected', { skip }, () => {
   const promtool = (...args: readonly string[]): string =>
     execFileSync('promtool', args, { cwd: examples, encoding: 'utf8', stdio: 'pipe' });
   assert.match(promtool('check', 'config', 'prometheus.yml'), /SUCCESS/);
@@ -64,7 +64,7 @@ async function scrape(t: TestContext, directory: string, target: string): Promis
   return port;
 }
 
-test('Prometheus reads an agent and evaluates the rules', { skip }, async (t) => {
+test('Prometheus scrapes an agent and evaluates the rules', { skip }, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-prometheus-'));
   t.after(() => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }));
   const agent = new Agent(testAgentOptions(directory, { client: null }), () => {});

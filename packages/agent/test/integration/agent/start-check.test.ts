@@ -29,11 +29,11 @@ const managed: AgentOptions['state'] = {
   outlivesAgent: false,
 };
 
-test('an agent that can start hears nothing', async (t) => {
+test('an agent that can start gets no errors or warnings', async (t) => {
   assert.deepEqual(await setUp(t).check({}), { errors: [], warnings: [] });
 });
 
-test('servers of a new region hear at once of the key and the certificate that they lack', async (t) => {
+test('servers of a new region get one error for both the missing gossip key and certificate', async (t) => {
   const { options, check } = setUp(t);
   const gossip = options.gossip && { ...options.gossip, expect: 3 };
   const [both = ''] = (await check({ gossip, state: managed })).errors;
@@ -47,7 +47,7 @@ test('servers of a new region hear at once of the key and the certificate that t
   assert.match(one, /cert_file =/);
 });
 
-test('files of TLS, the data directory and volumes are looked at before anything starts', async (t) => {
+test('TLS files, the data directory and volumes are checked before anything starts', async (t) => {
   const { options, check } = setUp(t);
   const tls = { ...noTls, http: true, caFile: '/nowhere/ca.pem', certFile: '/c.pem', keyFile: '/k.pem' };
   assert.match(

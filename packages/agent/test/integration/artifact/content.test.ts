@@ -67,7 +67,7 @@ test('long names, links and large numbers are read in the formats of GNU tar', a
 
 const compressors = { gz: 'gzip', bz2: 'bzip2', xz: 'xz', zst: 'zstd' };
 for (const [kind, program] of Object.entries(compressors)) {
-  test(`every stream of a .${kind} file is unpacked, and a truncated one is refused`, {
+  test(`every stream of a .${kind} file is unpacked, and a truncated one is rejected`, {
     skip: needs(program),
   }, async (t) => {
     const parts = [rows, Buffer.alloc(300_000), Buffer.from('end')];
@@ -98,7 +98,7 @@ test('the skippable frames that pzstd writes are skipped', async (t) => {
   assert.ok(readFileSync(join(await get(t, `${site.url}/a.tar.zst`), 'rows')).equals(rows));
 });
 
-test('a damaged or empty archive is refused', async (t) => {
+test('a corrupt or empty archive is rejected', async (t) => {
   const flipped = (bytes: Buffer, at: number): Buffer =>
     Buffer.from(bytes.map((byte, i) => (i === at ? byte ^ 1 : byte)));
   const gz = gzipSync(await tar([{ name: 'rows' }, rows]));

@@ -51,7 +51,7 @@ function scene(t: TestContext, options: Partial<DownloaderOptions> = {}): Scene 
   };
 }
 
-test('a fetcher works below folders that are closed to all but the agent', async (t) => {
+test('a fetcher works under directories that only the agent can access', async (t) => {
   const site = await openSite(t, { '/file': 'content' });
   const { get, directory } = scene(t);
   chmodSync(join(directory, '..'), 0o700);
@@ -60,14 +60,14 @@ test('a fetcher works below folders that are closed to all but the agent', async
   if (isRoot) assert.equal(lstatSync(join(directory, 'content/file')).uid, 4321);
 });
 
-test('without the wall it works as well, where the operator says so', async (t) => {
+test('a download works when the operator disables the sandbox', async (t) => {
   const site = await openSite(t, { '/file': 'content' });
   const { get, directory } = scene(t, { isolated: false });
   await get(`${site.url}/file`);
   assert.equal(readFileSync(join(directory, 'content/file'), 'utf8'), 'content');
 });
 
-test('a repository is cloned behind the wall', async (t) => {
+test('a repository is cloned inside the sandbox', async (t) => {
   const site = await openSite(t);
   makeRepository(t, site);
   const { get, directory } = scene(t);
@@ -75,7 +75,7 @@ test('a repository is cloned behind the wall', async (t) => {
   assert.equal(readFileSync(join(directory, 'content/dir/file'), 'utf8'), 'two');
 });
 
-test("without the wall, git reads the agent's home only if the operator passes HOME on", async (t) => {
+test("without the sandbox, git reads the agent's home directory only if the operator passes HOME", async (t) => {
   const headers = new Set<unknown>();
   const site = await openSite(t, {
     '*': (request, response) => {
@@ -94,7 +94,7 @@ test("without the wall, git reads the agent's home only if the operator passes H
   assert.deepEqual([...headers], [undefined, 'secret']);
 });
 
-test('what is wrong is told as it is; what takes too long is ended', async (t) => {
+test('errors are reported unchanged, and a slow download times out', async (t) => {
   const site = await openSite(t, { '/slow': () => {} });
   const { get } = scene(t);
   await assert.rejects(get(`${site.url}/nothing`), /\/nothing returned 404: there is no such file/);
@@ -108,7 +108,7 @@ test('what is wrong is told as it is; what takes too long is ended', async (t) =
   await assert.rejects(get(`${site.url}/slow`, { signal: canceled.signal }));
 });
 
-test('a proxy of the environment is used', async (t) => {
+test('a proxy set in the environment is used', async (t) => {
   const asked: string[] = [];
   const proxy = await openSite(t, {
     '*': (request, response) => {
@@ -145,7 +145,7 @@ console.log(JSON.stringify({
   variables: Object.keys(process.env).sort(),
 }));`;
 
-test('behind the wall there is nothing of the node but its programs', {
+test('the sandbox exposes nothing of the node except its binaries', {
   skip: !isRoot && 'needs root',
 }, async (t) => {
   const root = makeFolder(t);

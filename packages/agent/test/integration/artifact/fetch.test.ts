@@ -20,7 +20,7 @@ import { makeFolder, makeRepository, openSite } from './site.ts';
 const fixtures = join(import.meta.dirname, '../../fixtures/artifact');
 const fixture = (name: string): Buffer => readFileSync(join(fixtures, name));
 
-test('archives of every kind give the same files, with their permissions and links', async (t) => {
+test('every archive format unpacks to the same files, permissions and links', async (t) => {
   const kinds = ['tar.gz', 'tar.bz2', 'tar.xz', 'tar.zst', 'zip'];
   const site = await openSite(
     t,
@@ -36,7 +36,7 @@ test('archives of every kind give the same files, with their permissions and lin
   }
 });
 
-test('the mode says what is made of a file or an archive', async (t) => {
+test('the mode determines how a file or an archive is written', async (t) => {
   const site = await openSite(t, {
     '/app.zip': fixture('app.zip'),
     '/read.me.bz2': fixture('read.me.bz2'),
@@ -59,7 +59,7 @@ test('the mode says what is made of a file or an archive', async (t) => {
   await assert.rejects(one('/app.zip//nothing'), /"\/\/nothing" of .* does not exist/);
 });
 
-test('a checksum is compared before anything is unpacked', async (t) => {
+test('a checksum is verified before anything is unpacked', async (t) => {
   const data = fixture('app.tar.gz');
   const digest = createHash('sha256').update(data).digest('hex');
   const site = await openSite(t, {
@@ -78,7 +78,7 @@ test('a checksum is compared before anything is unpacked', async (t) => {
   );
 });
 
-test('headers go to the site that the job names, and to no other', async (t) => {
+test('headers are sent only to the site that the job names', async (t) => {
   const seen: string[] = [];
   const other = await openSite(t, {
     '/file': (request, response) => {
@@ -103,7 +103,7 @@ test('headers go to the site that the job names, and to no other', async (t) => 
   await assert.rejects(get(t, `${site.url}/closed?key=hush`), /closed returned 403: check the credentials/);
 });
 
-test('limits end a download that has no end, and an archive that grows without one; the error names the key', async (t) => {
+test('limits stop an endless download and an archive bomb, and the error names the setting', async (t) => {
   const large = Buffer.alloc(2 * mib);
   const site = await openSite(t, {
     '/told': large,
@@ -146,7 +146,7 @@ test('a tar entry whose name is not UTF-8 is an error, not a renamed file', asyn
   await assert.rejects(get(t, `${site.url}/a.tar`), /a name that is not UTF-8/);
 });
 
-test('no name and no link of an archive leads out of it', async (t) => {
+test('no entry name or link in an archive escapes the destination', async (t) => {
   const link = (name: string, linkname: string, type: 'symlink' | 'link' = 'symlink'): Item => [
     { name, linkname, type },
     '',
@@ -250,7 +250,7 @@ echo 'Host key verification failed.' >&2
 exit 255
 `;
 
-test('a repository over SSH needs a host whose key is known; the error names it and what to do', async (t) => {
+test('cloning over SSH requires a known host key, and the error names the host and the fix', async (t) => {
   const folder = makeFolder(t);
   writeFileSync(join(folder, 'ssh'), ssh, { mode: 0o755 });
   execFileSync('git', ['init', '--quiet', '--bare', join(folder, 'repo')]);

@@ -68,7 +68,7 @@ async function get(t: TestContext, source: string, options: Record<string, strin
   return readdirSync(join(folder, 'content'), { recursive: true }).map(String).sort();
 }
 
-test('objects and folders of a store are read with signed requests', async (t) => {
+test('objects and directories in a store are read with signed requests', async (t) => {
   const objects = ['/bucket/dir/a%20%2B%C3%A9', '/bucket/dir/deep/b'];
   const site = await openSite(t, {
     '*': (request, response) => {

@@ -100,7 +100,7 @@ async function health(stream: http2.ServerHttp2Stream): Promise<void> {
   stream.end(message);
 }
 
-test('grpc: the serving status and errors are reported in the words of Nomad or Consul', async (t) => {
+test("grpc: the serving status and errors are reported with Nomad's or Consul's messages", async (t) => {
   const { port, sockets } = await listen(t, http2.createServer().on('stream', health));
   const address = `127.0.0.1:${port}`;
   assert.equal(await jobCheck(port), 'passing: nomad: grpc SERVING');

@@ -84,7 +84,7 @@ COMP_LINE=$1; COMP_POINT=\${#1}; _serai_complete serai "$2" x; printf '%s\\n' "\
   });
 }
 
-test('bash offers commands, flags and jobs of the agent', { skip: !hasShell('bash') }, async (t) => {
+test("bash completes commands, flags and the agent's jobs", { skip: !hasShell('bash') }, async (t) => {
   const { address, asked } = await agent(t);
   const script = completionScript('bash', program(t));
   assert.deepEqual(await inBash({ script, line: 'serai job pl', word: 'pl', address }), [
@@ -100,14 +100,14 @@ test('bash offers commands, flags and jobs of the agent', { skip: !hasShell('bas
   assert.deepEqual(await inBash({ script, line: 'serai job run x', word: 'x', address }), ['']);
 });
 
-test('a shell that knows no words in words gets them whole', async (t) => {
+test('a shell that does not split words at "=" gets whole -flag=value candidates', async (t) => {
   const { address } = await agent(t);
   const env = { COMP_LINE: 'serai eval list -job=we', NOMAD_ADDR: address };
   assert.deepEqual(await completionCandidates({ env, argv: [] }), ['-job=web', '-job=web-2']);
   assert.deepEqual(await completionCandidates({ env, argv: ['serai', 'we', '='] }), ['web', 'web-2']);
 });
 
-test('an agent that is not there, or says no, is no candidate', async (t) => {
+test('an unreachable agent or a denied request yields no candidates', async (t) => {
   const server = createServer((_, response) => response.writeHead(403).end('Permission denied'));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   t.after(() => server.close());
@@ -119,7 +119,7 @@ test('an agent that is not there, or says no, is no candidate', async (t) => {
     );
 });
 
-test('each script is read by its shell', (t) => {
+test('each completion script is accepted by its shell', (t) => {
   const directory = folder(t);
   for (const shell of shells) {
     const script = completionScript(shell, '/opt/a "b" $c/serai');
@@ -133,7 +133,7 @@ test('each script is read by its shell', (t) => {
   }
 });
 
-test('installing twice is installing once, and uninstalling gives back what was there', async (t) => {
+test('installing is idempotent, and uninstalling restores the original content', async (t) => {
   const home = folder(t);
   const configHome = join(home, '.config');
   mkdirSync(join(configHome, 'fish'), { recursive: true });
@@ -172,7 +172,7 @@ test('installing twice is installing once, and uninstalling gives back what was 
   assert.deepEqual(await uninstallCompletion(options), []);
 });
 
-test('a start-up file that is a link stays one', async (t) => {
+test('a startup file that is a symlink stays a symlink', async (t) => {
   const home = folder(t);
   writeFileSync(join(home, 'dotfile'), 'x=1\n');
   symlinkSync(join(home, 'dotfile'), join(home, '.bashrc'));
@@ -180,14 +180,14 @@ test('a start-up file that is a link stays one', async (t) => {
   assert.match(readFileSync(join(home, 'dotfile'), 'utf8'), /^x=1\n# serai completion: begin/);
 });
 
-test('a part whose end is gone is not touched', async (t) => {
+test('a block without its end marker is left unchanged', async (t) => {
   const home = folder(t);
   writeFileSync(join(home, '.bashrc'), 'a\n# serai completion: begin\nmine now\n');
   await uninstallCompletion({ home, configHome: join(home, '.config') });
   assert.equal(readFileSync(join(home, '.bashrc'), 'utf8'), 'a\n# serai completion: begin\nmine now\n');
 });
 
-test('without any start-up file nothing is written', async (t) => {
+test('nothing is written when there is no startup file', async (t) => {
   const home = folder(t);
   assert.deepEqual(
     await installCompletion({ home, configHome: join(home, '.config'), program: 'serai' }),
@@ -195,7 +195,7 @@ test('without any start-up file nothing is written', async (t) => {
   );
 });
 
-test('-autocomplete-install and -uninstall from the command line', async (t) => {
+test('-autocomplete-install and -uninstall work from the command line', async (t) => {
   const home = folder(t);
   writeFileSync(join(home, '.bashrc'), '');
   const run = (flag: string) =>

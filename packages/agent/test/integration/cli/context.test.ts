@@ -134,7 +134,7 @@ async function putServerFiles(dataDir: string, by = ca): Promise<void> {
 const holderOf = async (context: SavedContext): Promise<X509Certificate> =>
   new X509Certificate(await readFile(context.clientCert, 'utf8'));
 
-test('past half of its life the certificate is renewed by the next command, over itself and for the same key', async (t) => {
+test('past half its lifetime, the next command uses the certificate to renew it with the same key', async (t) => {
   const server = await fake(t);
   const before = await saved(t, server, {});
   const [old, key] = [await holderOf(before), await readFile(before.clientKey, 'utf8')];
@@ -157,7 +157,7 @@ test('past half of its life the certificate is renewed by the next command, over
   assert.equal(server.asked.length, 1);
 });
 
-test('a renewal that fails stops no command while the certificate is valid; near its end it is told', async (t) => {
+test('a failed renewal blocks no command while the certificate is valid, and is reported near expiry', async (t) => {
   const server = await fake(t);
   server.broken = true;
   const nowMs = systemClock.nowMs();
@@ -168,7 +168,7 @@ test('a renewal that fails stops no command while the certificate is valid; near
   assert.match(ui.err, /expires soon and was not renewed: .*500.*no leader/);
 });
 
-test('an expired one is replaced with the certificate of the server on this machine', async (t) => {
+test("an expired certificate is replaced using the local server's certificate", async (t) => {
   const server = await fake(t);
   const before = await saved(t, server, { expiresMs: systemClock.nowMs() - 1 });
   await putServerFiles(before.dataDir);
@@ -180,7 +180,7 @@ test('an expired one is replaced with the certificate of the server on this mach
   assert.notEqual(await readFile(after.clientKey, 'utf8'), key, 'with a key of its own');
 });
 
-test('an expired one on another machine is an error that says what to do', async (t) => {
+test('an expired certificate on another machine is an error that explains the fix', async (t) => {
   const server = await fake(t);
   const before = await saved(t, server, { expiresMs: systemClock.nowMs() - 1 });
   await assert.rejects(
@@ -190,7 +190,7 @@ test('an expired one on another machine is an error that says what to do', async
   assert.equal(server.asked.length, 0);
 });
 
-test('the first one is saved for its owner only', async (t) => {
+test('the first certificate is saved with owner-only permissions', async (t) => {
   const server = await fake(t);
   const at = await directory(t);
   await putServerFiles(at);
@@ -204,7 +204,7 @@ test('the first one is saved for its owner only', async (t) => {
   assert.equal(made.renewAtMs, middleMs);
 });
 
-test('after its certificate was revoked the owner of the server begins anew, under another label', async (t) => {
+test("after a revocation, the server's owner gets a new certificate under a different label", async (t) => {
   const server = await fake(t);
   const at = await directory(t);
   await putServerFiles(at);
@@ -220,7 +220,7 @@ test('after its certificate was revoked the owner of the server begins anew, und
   assert.equal(server.asked.at(-1)?.body.Label, other, 'no third one');
 });
 
-test('after a restored snapshot a context is saved when the agent has the other CA on its port, too', async (t) => {
+test('after a snapshot restore, a context is saved only once the agent serves the restored CA', async (t) => {
   const server = await fake(t);
   const dataDir = await directory(t);
   await putServerFiles(dataDir);

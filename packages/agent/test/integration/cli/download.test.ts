@@ -29,7 +29,7 @@ const never = new AbortController().signal;
 const get = (url: string, maxBytes = 1000): Promise<string> =>
   downloadText(url, { maxBytes, signal: never }).then((file) => file.text);
 
-test('a file over http, under the name that its address has', async (t) => {
+test('a file is downloaded over HTTP and named after its URL', async (t) => {
   const asked: string[] = [];
   const url = await serve(t, (request, response) => {
     asked.push(request.url ?? '');
@@ -45,7 +45,7 @@ test('a file over http, under the name that its address has', async (t) => {
   assert.equal(await get(`http::${url}/x`), text);
 });
 
-test('another checksum, or none that is understood', async (t) => {
+test('a mismatched or malformed checksum is rejected', async (t) => {
   const url = await serve(t, (_, response) => response.end(text));
   await assert.rejects(
     get(`${url}/x?checksum=sha256:${'0'.repeat(64)}`),
@@ -55,7 +55,7 @@ test('another checksum, or none that is understood', async (t) => {
   await assert.rejects(get(`${url}/x?checksum=file:sums.txt`), /is invalid: use sha256/);
 });
 
-test('redirects are followed, not for ever', async (t) => {
+test('redirects are followed up to a limit', async (t) => {
   const url = await serve(t, (request, response) => {
     const left = Number(request.url?.slice(1));
     if (left === 0) response.end(text);
@@ -65,7 +65,7 @@ test('redirects are followed, not for ever', async (t) => {
   await assert.rejects(get(`${url}/${maxRedirects + 1}`), /more than 5 redirects/);
 });
 
-test('what is no job file', async (t) => {
+test('a response that cannot be a job file is rejected', async (t) => {
   const url = await serve(t, (request, response) => {
     switch (request.url) {
       case '/large':
@@ -91,7 +91,7 @@ test('what is no job file', async (t) => {
   await assert.rejects(get('http://127.0.0.1:1/x'), /connection refused/);
 });
 
-test('a user who gives up ends the download', async (t) => {
+test('canceling aborts the download', async (t) => {
   const abort = new AbortController();
   const url = await serve(t, (_, response) => {
     response.write('job');
@@ -100,7 +100,7 @@ test('a user who gives up ends the download', async (t) => {
   await assert.rejects(downloadText(url, { maxBytes: 100, signal: abort.signal }), { name: 'AbortError' });
 });
 
-test('other kinds of sources are refused by their name', async () => {
+test('unsupported source types are rejected by name', async () => {
   for (const [source, reason] of [
     ['git::https://host/repo.git//web.nomad.hcl', /"git::" are not supported/],
     ['s3::https://s3.amazonaws.com/bucket/web', /"s3::" are not supported/],
@@ -114,7 +114,7 @@ test('other kinds of sources are refused by their name', async () => {
   }
 });
 
-test('paths are no sources', () => {
+test('local paths are not treated as remote sources', () => {
   for (const path of [
     'web.nomad.hcl',
     './a::b/x',

@@ -148,7 +148,7 @@ async function eventually(condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise((resolve) => setTimeout(resolve, 5));
 }
 
-test('output goes where it belongs and the exit code is that of the program', async (t) => {
+test('stdout, stderr and the exit code of the command are passed through', async (t) => {
   const { run, ui, calls, alloc, terminal } = await setUp(t, async (stream) => {
     await out(stream, 'result\n');
     await out(stream, 'warning\n', 'stderr');
@@ -166,7 +166,7 @@ test('output goes where it belongs and the exit code is that of the program', as
   assert.equal(terminal.released, true);
 });
 
-test('piped input reaches the program whole, and its end', async (t) => {
+test('piped input reaches the command in full, followed by EOF', async (t) => {
   const { seen, serve } = recorder();
   const { run, terminal } = await setUp(t, serve);
   terminal.input.end('~.\none\n~.two\n');
@@ -174,7 +174,7 @@ test('piped input reaches the program whole, and its end', async (t) => {
   assert.equal(seen.join(''), '~.\none\n~.two\nend');
 });
 
-test('with -i=false nothing is read', async (t) => {
+test('with -i=false stdin is not read', async (t) => {
   const { seen, serve } = recorder();
   const { run, terminal } = await setUp(t, serve);
   terminal.input.write('not for the program');
@@ -182,7 +182,7 @@ test('with -i=false nothing is read', async (t) => {
   assert.deepEqual(seen, ['end']);
 });
 
-test('in a terminal: raw keys, size, its changes, and everything is as before at the end', async (t) => {
+test('a terminal session forwards raw keys, the size and resizes, and restores the terminal on exit', async (t) => {
   const { seen, serve } = recorder((frame) => Buffer.from(frame.Stdin?.Data ?? []).includes(4));
   const { run, terminal, ui, calls } = await setUp(t, serve);
   terminal.isTty = true;
@@ -211,7 +211,7 @@ test('the escape character ends the session', async (t) => {
   assert.ok(seen.includes('ls\r'));
 });
 
-test('Ctrl-C without a terminal ends the session as shells tell it', async (t) => {
+test('Ctrl-C without a terminal ends the session with the conventional shell exit code', async (t) => {
   const { serve } = recorder();
   const { run, ui, abort } = await setUp(t, serve);
   const running = run('alloc', 'exec', 'a1b2', 'sleep', '1000');
@@ -220,7 +220,7 @@ test('Ctrl-C without a terminal ends the session as shells tell it', async (t) =
   assert.equal(await running, 130);
 });
 
-test('why nothing was run is told, with exit code 1', async (t) => {
+test('a failure to run the command is explained, with exit code 1', async (t) => {
   const { run, ui, terminal } = await setUp(
     t,
     () => Promise.reject(new AppError('not-found', 'task "web" is not running.')),
@@ -242,13 +242,13 @@ test('why nothing was run is told, with exit code 1', async (t) => {
   }
 });
 
-test('an agent that can not be reached is named', async (t) => {
+test('the error names an unreachable agent', async (t) => {
   const { run, ui } = await setUp(t, async () => {});
   assert.equal(await run('alloc', 'exec', '-address', 'http://127.0.0.1:1', 'a1b2', 'ls'), 1);
   assert.match(ui.err, /127\.0\.0\.1:1/);
 });
 
-test('an action runs in the newest allocation, in the task that has it', async (t) => {
+test('an action runs in the newest allocation, in the task that defines it', async (t) => {
   const { run, calls, terminal, alloc, ui } = await setUp(t, async (stream) => {
     await out(stream, 'migrated\n');
     await send(stream, { exited: true, result: { exit_code: 4 } });
@@ -263,7 +263,7 @@ test('an action runs in the newest allocation, in the task that has it', async (
   );
 });
 
-test('an action that is nowhere, or in several tasks, is not run', async (t) => {
+test('an action that is defined in no task or in several tasks is not run', async (t) => {
   const { run, ui, calls, terminal } = await setUp(t, async () => {}, ['web', 'db']);
   terminal.input.end();
   for (const [argv, pattern] of [

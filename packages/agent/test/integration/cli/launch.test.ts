@@ -36,7 +36,7 @@ async function options(
 const forever = 'setInterval(() => {}, 1000);';
 const ready = "require('node:fs').writeFileSync(process.argv[1] + '/ready', String(process.pid));";
 
-test('it runs on in a session of its own when it is ready, and the pid file names it', async (t) => {
+test('a ready agent keeps running in its own session, and the pid file identifies it', async (t) => {
   const of = await options(t, forever + ready);
   const { process: started } = await launchInBackground(of, { clock: systemClock, signal: never });
   t.after(() => process.kill(started.pid, 'SIGKILL'));
@@ -47,7 +47,7 @@ test('it runs on in a session of its own when it is ready, and the pid file name
   for (const path of [of.pidFile, of.errorFile]) assert.equal((await stat(path)).mode & 0o777, 0o600);
 });
 
-test('a second one beside it is ended and told which runs', async (t) => {
+test('a second launch fails with the pid of the running agent', async (t) => {
   const of = await options(t, forever + ready);
   const { process: first } = await launchInBackground(of, { clock: systemClock, signal: never });
   t.after(() => process.kill(first.pid, 'SIGKILL'));
@@ -58,7 +58,7 @@ test('a second one beside it is ended and told which runs', async (t) => {
   assert.deepEqual(await runningProcess(of.pidFile), first);
 });
 
-test('one that ends is an error with its last words', async (t) => {
+test('an agent that exits is reported as an error with its last output', async (t) => {
   const of = await options(
     t,
     "console.error('a line before'); console.error('Error starting agent: the port is taken'); process.exit(3);",
@@ -70,7 +70,7 @@ test('one that ends is an error with its last words', async (t) => {
   assert.ok(!existsSync(of.pidFile));
 });
 
-test('one that never gets ready is ended, by force if it must be, and the reason is told', async (t) => {
+test('an agent that never becomes ready is stopped, forcibly if needed, and the reason is reported', async (t) => {
   const seen: { pid?: number } = {};
   const of = await options(t, `process.on('SIGINT', () => {});${forever}`, {
     timeoutMs: 300,
@@ -88,7 +88,7 @@ test('one that never gets ready is ended, by force if it must be, and the reason
   assert.ok(!existsSync(of.pidFile));
 });
 
-test('one that never gets ready says what its log has said since it was started', async (t) => {
+test('the error for an agent that never becomes ready quotes its log since startup', async (t) => {
   const script = `require('node:fs').appendFileSync(process.argv[1] + '/log.txt', \`
 2026-12-18T17:12:29Z [WARN]  tls: no new certificate: error="10.0.0.5:4647: connection refused"
 2026-12-18T17:12:30Z [INFO]  client: something else
@@ -116,7 +116,7 @@ async function waitFor(path: string): Promise<boolean> {
   throw new Error('ca.pem: does not exist');
 }
 
-test('one that may have to wait for others runs on, and what it waits for is told', async (t) => {
+test('an agent that may wait for others keeps running, and what it is waiting for is reported', async (t) => {
   const of = await options(t, forever, {
     timeoutMs: 100,
     mayWait: true,
@@ -130,7 +130,7 @@ test('one that may have to wait for others runs on, and what it waits for is tol
   assert.deepEqual(await runningProcess(of.pidFile), started);
 });
 
-test('the time that an agent needs to start does not count as waiting for servers', async (t) => {
+test("an agent's startup time does not count as waiting for servers", async (t) => {
   for (const [startTimeoutMs, expected] of [
     [60_000, [undefined, false]],
     [0, ['not listening', true]],
@@ -152,7 +152,7 @@ test('the time that an agent needs to start does not count as waiting for server
   }
 });
 
-test('who waits says what its log has said, an error before a warning', async (t) => {
+test("a waiting agent's reason comes from its log, preferring errors to warnings", async (t) => {
   const script = `require('node:fs').appendFileSync(process.argv[1] + '/log.txt', \`
 2026-12-18T17:12:29Z [ERROR] client: this node is held by another agent
 2026-12-18T17:12:30Z [WARN]  client: something else
@@ -168,7 +168,7 @@ test('who waits says what its log has said, an error before a warning', async (t
   assert.equal(waitsFor, 'client: this node is held by another agent');
 });
 
-test('an interrupted start leaves nothing', async (t) => {
+test('an interrupted start leaves nothing behind', async (t) => {
   const abort = new AbortController();
   const seen: { pid?: number } = {};
   const of = await options(t, forever, {
@@ -182,7 +182,7 @@ test('an interrupted start leaves nothing', async (t) => {
   assert.equal(processIdentity(seen.pid ?? 0), undefined);
 });
 
-test('a program that can’t be started is an error', async (t) => {
+test('a binary that cannot be started is an error', async (t) => {
   const of = await options(t, '', { argv: ['/does/not/exist'] });
   await assert.rejects(
     launchInBackground(of, { clock: systemClock, signal: never }),

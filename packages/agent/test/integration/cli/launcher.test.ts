@@ -36,7 +36,7 @@ function run(t: TestContext, args: readonly string[], env: NodeJS.ProcessEnv = {
   return { status: result.status, flags, error: result.stderr, malloc };
 }
 
-test('an agent may fill a share of the memory, which the environment sets', (t) => {
+test("an agent's heap limit is a share of memory, configurable with SERAI_HEAP", (t) => {
   assert.deepEqual(run(t, ['agent', '-dev']).flags, [
     '--disable-sigusr1',
     '--max-old-space-size-percentage=60',
@@ -46,26 +46,26 @@ test('an agent may fill a share of the memory, which the environment sets', (t) 
   assert.ok(run(t, ['agent'], { SERAI_HEAP: '8192' }).flags.includes('--max-old-space-size=8192'));
 });
 
-test('so may one that runs in the foreground, as under systemd', (t) => {
+test('the heap limit also applies to an agent in the foreground, as under systemd', (t) => {
   const flags = run(t, ['agent']).flags;
   assert.deepEqual(run(t, ['up', '-foreground', '-data-dir=/x']).flags, flags);
   assert.deepEqual(run(t, ['join', '-data-dir=/x', '--foreground', 'a']).flags.slice(0, flags.length), flags);
   assert.deepEqual(run(t, ['up']).flags, ['--disable-sigusr1']);
 });
 
-test('an agent gives free memory back to the system, unless the environment says otherwise', (t) => {
+test('an agent returns free memory to the system unless the environment overrides that', (t) => {
   assert.equal(run(t, ['agent']).malloc, '1048576 8388608 2');
   const others = { MALLOC_MMAP_THRESHOLD_: '4096', MALLOC_TRIM_THRESHOLD_: '8192', MALLOC_ARENA_MAX: '8' };
   assert.equal(run(t, ['agent'], others).malloc, '4096 8192 8');
   assert.equal(run(t, ['job', 'status']).malloc, '  ');
 });
 
-test('other commands run with the limit that Node has', (t) => {
+test("other commands run with Node's default heap limit", (t) => {
   assert.deepEqual(run(t, ['job', 'status'], { SERAI_HEAP: 'junk' }).flags, ['--disable-sigusr1']);
   assert.deepEqual(run(t, []).flags, ['--disable-sigusr1']);
 });
 
-test('a limit that is none is refused with what would be one', (t) => {
+test('an invalid heap limit is rejected with the accepted formats', (t) => {
   for (const value of ['junk', '0', '0%', '%', '-1', '4 GB', '8192MB', '50%%', '99999999']) {
     const { status, flags, error } = run(t, ['agent'], { SERAI_HEAP: value });
     assert.equal(status, 1, value);

@@ -53,7 +53,7 @@ function run(
 /** A port on which nobody listens. */
 const closedPort = 1;
 
-test('http: method, path, headers and body arrive, and 2xx passes', async (t) => {
+test('http: method, path, headers and body are sent, and 2xx passes', async (t) => {
   const seen: unknown[] = [];
   const port = await web(t, (request, response) => {
     let body = '';
@@ -76,7 +76,7 @@ test('http: method, path, headers and body arrive, and 2xx passes', async (t) =>
   assert.deepEqual(seen, [['POST', '/health?full=1', 'api.example.com', '1', 'a, b', '{"ask":"äö"}']]);
 });
 
-test('http: anything but 2xx is critical, with what the service says', async (t) => {
+test('http: a non-2xx status is critical, and the output includes the response', async (t) => {
   for (const status of [300, 400, 404, 500, 503]) {
     const port = await web(t, (_, response) => void response.writeHead(status).end(`status ${status}`));
     assert.deepEqual(await run(port), {
@@ -109,7 +109,7 @@ test('http: redirects within the service are followed, others and loops are not'
   }
 });
 
-test('http: an answer without end is cut off', async (t) => {
+test('http: an endless response is truncated', async (t) => {
   let closed = false;
   const port = await web(t, (_, response) => {
     response.writeHead(500);
@@ -126,19 +126,19 @@ test('http: an answer without end is cut off', async (t) => {
   while (!closed) await new Promise<void>((resolve) => setImmediate(resolve));
 });
 
-test('http: what can not be asked is critical and says why', async () => {
+test('http: a request that cannot be made is critical and reports why', async () => {
   const port = closedPort;
   assert.match((await run(port)).output, /^nomad: .*ECONNREFUSED/);
   assert.match((await run(port, { Header: { 'bad name': ['x'] } })).output, /^nomad: .*header/i);
   assert.match((await run(port, { Protocol: 'https' })).output, /^nomad: /);
 });
 
-test('http: a service that speaks no TLS fails a check by https', async (t) => {
+test('http: an HTTPS check fails against a plaintext service', async (t) => {
   const port = await web(t, (_, response) => void response.end('plain'));
   assert.equal((await run(port, { Protocol: 'https', TLSSkipVerify: true })).status, 'critical');
 });
 
-test('tcp: who takes connections passes, who does not is critical', async (t) => {
+test('tcp: a port that accepts connections passes, and any other is critical', async (t) => {
   const port = await listening(
     t,
     createTcpServer((socket) => void socket.on('error', () => {}).end()),
@@ -149,13 +149,13 @@ test('tcp: who takes connections passes, who does not is critical', async (t) =>
   assert.match(refused.output, /ECONNREFUSED/);
 });
 
-test('a service that does not answer in time is critical', async (t) => {
+test('a service that does not respond in time is critical', async (t) => {
   const port = await web(t, () => {});
   const outcome = await run(port, { Timeout: 0.05 * second });
   assert.deepEqual(outcome, { status: 'critical', output: 'nomad: no response within 0.05s' });
 });
 
-test('the end of the check ends a try that hangs', async (t) => {
+test('canceling a check aborts a hanging attempt', async (t) => {
   const asked = Promise.withResolvers<void>();
   const port = await web(t, () => asked.resolve());
   const end = new AbortController();
@@ -165,7 +165,7 @@ test('the end of the check ends a try that hangs', async (t) => {
   await assert.rejects(outcome, /over|abort/i);
 });
 
-test('script: 0 passes, 1 warns, the rest is critical; a script that hangs is ended', async () => {
+test('script: exit code 0 passes, 1 warns, others are critical, and a hanging script is killed', async () => {
   const script = { Type: 'script', Command: '/check', Args: ['-v'] };
   const ended = (exitCode: number, output = 'said') =>
     run(0, script, {
@@ -189,6 +189,6 @@ test('script: 0 passes, 1 warns, the rest is critical; a script that hangs is en
   assert.deepEqual(hanging, { status: 'critical', output: 'nomad: no response within 0.05s' });
 });
 
-test('a type that is not known is critical', async () => {
+test('an unknown check type is critical', async () => {
   assert.match((await run(0, { Type: 'smoke' })).output, /checks of type "smoke" are not known/);
 });

@@ -77,7 +77,7 @@ async function open(
   return { root, volumes };
 }
 
-test('mkdir makes a folder, once, and deletes it', async (t) => {
+test('the mkdir plugin creates a directory once and deletes it', async (t) => {
   const { volumes } = await open(t);
   const { path } = await volumes.put(order({ Parameters: { mode: '0750' } }));
   assert.equal(statSync(path).mode & 0o777, 0o750);
@@ -99,7 +99,7 @@ test('mkdir makes a folder, once, and deletes it', async (t) => {
   assert.deepEqual(Object.keys(volumes.offered), ['fixed']);
 });
 
-test('a program makes volumes, and makes them ready again for the next agent', async (t) => {
+test('an external plugin creates volumes and restores them after an agent restart', async (t) => {
   const { root, volumes } = await open(t);
   assert.deepEqual(volumes.attributes, {
     'plugins.host_volume.custom.version': '1.2.3',
@@ -126,7 +126,7 @@ test('a program makes volumes, and makes them ready again for the next agent', a
   assert.ok(!existsSync(made.path));
 });
 
-test('a registered folder is offered, and outlives its volume', async (t) => {
+test('a registered directory is offered and is kept when its volume is deleted', async (t) => {
   const { root, volumes } = await open(t);
   const HostPath = join(root, 'mine');
   await assert.rejects(volumes.put(order({ PluginID: '', HostPath })), /mine does not exist on the node/);

@@ -66,7 +66,7 @@ function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-test(`tasks outlive ${kills} kills of the agent: same pid, right exit codes, no gap in the log`, async (t) => {
+test(`tasks survive ${kills} agent kills with the same pid, correct exit codes and no gap in the log`, async (t) => {
   const random = seededRandom('re-attach');
   const agent = await AgentUnderTest.create(t);
   await agent.start();
@@ -116,7 +116,7 @@ test(`tasks outlive ${kills} kills of the agent: same pid, right exit codes, no 
   );
 });
 
-test('a process that no note and no server leads to is ended, one with a corrupt note runs once', async (t) => {
+test('an orphaned process is killed, and a task with a corrupt state record restarts without a duplicate', async (t) => {
   const agent = await AgentUnderTest.create(t);
   await agent.start();
   const lost = shellAlloc('echo "pid $$"; exec sleep 300');

@@ -38,7 +38,7 @@ function scene(t: TestContext) {
   return { root, paths, secrets: new SecretsMounts(new Mounter(supervisor), { log }) };
 }
 
-test('secrets are in memory, small, and gone with their allocation', { skip }, async (t) => {
+test('secrets are on a size-limited tmpfs that is removed with the allocation', { skip }, async (t) => {
   const { root, paths, secrets } = scene(t);
   const [first = '', second = ''] = paths;
   assert.ok(secrets.isInMemory);
@@ -58,7 +58,7 @@ test('secrets are in memory, small, and gone with their allocation', { skip }, a
   assert.deepEqual(readdirSync(first), []);
 });
 
-test('a task can not lead the agent to mount over another directory', { skip }, async (t) => {
+test('a task cannot trick the agent into mounting over another directory', { skip }, async (t) => {
   const { root, paths, secrets } = scene(t);
   const [path = ''] = paths;
   const victim = join(root, 'victim');

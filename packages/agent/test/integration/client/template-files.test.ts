@@ -12,7 +12,7 @@ import type { TaskSetup } from '#drivers';
 import type { TemplateSettings } from '../../../src/client/templates/settings.ts';
 import { outcomeOf, password, scene } from './template-scene.ts';
 
-test('each file keeps its own permissions and owner; rights of the agent are not lent', async (t) => {
+test("each file gets its own permissions and owner, and never the agent's privileges", async (t) => {
   const user = { name: 'app', uid: 12_345, gid: 23_456, groups: [], home: '/' };
   const { path, prestart } = await scene(t, {
     setup: { user: user as unknown as TaskSetup['user'] },
@@ -39,7 +39,7 @@ test('each file keeps its own permissions and owner; rights of the agent are not
   assert.deepEqual([after.mtimeMs, after.ino], [mtimeMs, ino], 'not written again');
 });
 
-test('an agent without the right to give files away says so where that was asked for, and nowhere else', async (t) => {
+test('an agent that cannot chown files reports an error only when a template requests an owner', async (t) => {
   const agent = 12_345;
   const user = { name: 'app', uid: 23_456, gid: 23_456, groups: [], home: '/' };
   const write = async (of: Partial<Template>): Promise<readonly [string, readonly string[], number]> => {
@@ -71,7 +71,7 @@ test('an agent without the right to give files away says so where that was asked
   assert.deepEqual(left, []);
 });
 
-test('files are read and written in the directories of task and group alone', async (t) => {
+test('files are read and written only in the task and group directories', async (t) => {
   const refused = async (
     of: Partial<Template>,
     settings: Partial<TemplateSettings> = {},
@@ -95,7 +95,7 @@ test('files are read and written in the directories of task and group alone', as
   assert.equal(await refused({ EmbeddedTmpl: 'x', DestPath: '../alloc/data/x' }), 'nothing');
 });
 
-test('a link that leads out shows nothing of the machine', async (t) => {
+test('reading a symlink that escapes the sandbox is reported in an error or event', async (t) => {
   const { root, path, events, prestart, until } = await scene(t, {
     templates: [{ EmbeddedTmpl: '{{ file "local/link" }}', DestPath: 'local/x' }],
   });
@@ -113,7 +113,7 @@ test('a link that leads out shows nothing of the machine', async (t) => {
   assert.match(text + events.join(), /link/);
 });
 
-test('variables of a template reach the task as they were stored', async (t) => {
+test('environment variables from a template reach the task unchanged', async (t) => {
   const { vault, prestart } = await scene(t, {
     templates: [
       {
@@ -128,7 +128,7 @@ test('variables of a template reach the task as they were stored', async (t) => 
   assert.deepEqual(await prestart(), { NAME: 'app', P: value });
 });
 
-test('a template that is wrong fails the task, with its place and without its data', async (t) => {
+test('an invalid template fails the task with the error location and without its data', async (t) => {
   const failure = async (of: Partial<Template>): Promise<string> => {
     const { vault, prestart } = await scene(t, { templates: [{ DestPath: 'local/a', ...of }] });
     vault.set('db', 'canary');
@@ -154,7 +154,7 @@ test('a template that is wrong fails the task, with its place and without its da
   assert.match(await failure({ EmbeddedTmpl: '{{ key "x" }}' }), /reads from "consul"/);
 });
 
-test('a file that is mounted by itself is changed in place', async (t) => {
+test('an individually mounted file is updated in place', async (t) => {
   const { vault, told, path, prestart, run, read, until } = await scene(t, {
     config: { volumes: ['local/a:/etc/a.conf'] },
     templates: [
@@ -190,7 +190,7 @@ test('a restart keeps what the task changed in a file, unless render_templates i
   assert.equal(await read('local/a'), 'two');
 });
 
-test("a symbolic link leads into the shared directory, but not into a sibling task's", async (t) => {
+test("a symlink may point into the shared directory, but not into a sibling task's directory", async (t) => {
   const linked = async (of: Partial<Template>, target: string): Promise<[string, string[]]> => {
     const made = await scene(t, { templates: [{ DestPath: 'local/x', ...of }] });
     for (const directory of ['../other/secrets', '../alloc/data']) {

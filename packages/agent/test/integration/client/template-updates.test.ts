@@ -12,7 +12,7 @@ import { defaultTemplateSettings } from '../../../src/client/templates/settings.
 import { maxUnpacedRenderings } from '../../../src/client/templates/task-renderer.ts';
 import { password, scene, second } from './template-scene.ts';
 
-test('a task waits for what is missing, and says for what', async (t) => {
+test('a task waits for missing data and reports what is missing', async (t) => {
   const { vault, events, prestart, read, until } = await scene(t, {
     templates: [{ EmbeddedTmpl: `p=${password}`, DestPath: 'local/a.conf' }],
   });
@@ -24,7 +24,7 @@ test('a task waits for what is missing, and says for what', async (t) => {
   assert.equal(await read('local/a.conf'), 'p=one');
 });
 
-test('a changed value is written and told of, an equal one is not', async (t) => {
+test('a changed value is written and signals the task, and an unchanged one does not', async (t) => {
   const { vault, told, prestart, run, read, until, pass } = await scene(t, {
     templates: [
       { EmbeddedTmpl: password, DestPath: 'local/a', ChangeMode: 'signal', ChangeSignal: 'sighup' },
@@ -43,7 +43,7 @@ test('a changed value is written and told of, an equal one is not', async (t) =>
   assert.equal(await read('local/a'), 'two');
 });
 
-test('a file is rendered once its data has come to rest, and at the latest after the longest wait', async (t) => {
+test('a file is rendered once its data stops changing, or after the maximum wait', async (t) => {
   const { clock, vault, told, prestart, run, pass, until } = await scene(t, {
     templates: [{ EmbeddedTmpl: password, DestPath: 'local/a', Wait: { Min: 2 * second, Max: 10 * second } }],
   });
@@ -65,7 +65,7 @@ test('a file is rendered once its data has come to rest, and at the latest after
   await until(() => told.length > 0);
 });
 
-test('after a restart of the agent a task hears of what has changed meanwhile, once, and of nothing else', async (t) => {
+test('after an agent restart, a task is notified once, and only of changes made in the meantime', async (t) => {
   const { vault, told, prestart, recover, read, until, pass } = await scene(t, {
     templates: [
       { EmbeddedTmpl: password, DestPath: 'local/a', ChangeMode: 'signal', ChangeSignal: 'SIGHUP' },
@@ -92,7 +92,7 @@ test('after a restart of the agent a task hears of what has changed meanwhile, o
   assert.equal(await read('local/a'), 'two');
 });
 
-test('a task that was taken over from Nomad is told only of output that differs from its files', async (t) => {
+test('a task migrated from Nomad is notified only of output that differs from its files', async (t) => {
   const signaled = (DestPath: string, ChangeSignal: string) => ({
     EmbeddedTmpl: password,
     DestPath,
@@ -111,7 +111,7 @@ test('a task that was taken over from Nomad is told only of output that differs 
   assert.deepEqual(told, ['SIGUSR1']);
 });
 
-test('after a restart of the agent, data that is wrong or missing leaves the task alone until it is right', async (t) => {
+test('after an agent restart, invalid or missing data does not affect the task until it is fixed', async (t) => {
   const { vault, told, events, prestart, recover, read, until, pass } = await scene(t, {
     templates: [
       { EmbeddedTmpl: '{{ with secret "db" }}{{ .Data.value | parseInt }}{{ end }}', DestPath: 'local/a' },
@@ -131,7 +131,7 @@ test('after a restart of the agent, data that is wrong or missing leaves the tas
   assert.equal(await read('local/a'), '2');
 });
 
-test('each start gets what its own variables say', async (t) => {
+test("each start renders with that start's environment variables", async (t) => {
   const { prestart, read, setup } = await scene(t, {
     templates: [{ EmbeddedTmpl: '{{ env "NOMAD_TOKEN" }}', DestPath: 'secrets/t' }],
   });
@@ -142,7 +142,7 @@ test('each start gets what its own variables say', async (t) => {
   }
 });
 
-test('a source that is away takes nothing from a running task, unless the agent counts its tries', async (t) => {
+test('an unavailable source does not affect a running task unless retry attempts are limited', async (t) => {
   for (const attempts of [0, 3]) {
     const { vault, told, prestart, run, read, pass } = await scene(t, {
       templates: [{ EmbeddedTmpl: password, DestPath: 'local/a' }],
@@ -178,7 +178,7 @@ test('a running task that loses access keeps its files, and one event reports it
   assert.deepEqual([told, await read('local/a')], [[], 'one']);
 });
 
-test('a script of the job runs in the task; its failure counts as the job says', async (t) => {
+test('a change script runs in the task, and its failure is handled as the job specifies', async (t) => {
   const ChangeScript = { Command: '/bin/reload', Args: ['now'], Timeout: 5 * second, FailOnError: true };
   const { vault, told, events, script, prestart, run, until } = await scene(t, {
     templates: [{ EmbeddedTmpl: password, DestPath: 'local/a', ChangeMode: 'script', ChangeScript }],
@@ -212,7 +212,7 @@ test('run_on_first_render runs the script when the task starts', async (t) => {
   assert.deepEqual(told, ['/bin/load']);
 });
 
-test('a script runs in a task that the next agent has found again', async (t) => {
+test('a change script runs in a task that was recovered after an agent restart', async (t) => {
   const ChangeScript = { Command: '/bin/reload', Args: null, Timeout: 5 * second, FailOnError: false };
   const { vault, told, prestart, recover, until } = await scene(t, {
     templates: [{ EmbeddedTmpl: password, DestPath: 'local/a', ChangeMode: 'script', ChangeScript }],
@@ -225,7 +225,7 @@ test('a script runs in a task that the next agent has found again', async (t) =>
   assert.deepEqual(told, ['/bin/reload']);
 });
 
-test('a task that can not be told finds the new file at its next start', async (t) => {
+test('the file is still updated for the next start when the task cannot be signaled', async (t) => {
   const { vault, told, process, prestart, run, read, pass } = await scene(t, {
     templates: [
       { EmbeddedTmpl: password, DestPath: 'local/a', ChangeMode: 'signal', ChangeSignal: 'SIGHUP' },
@@ -243,7 +243,7 @@ test('a task that can not be told finds the new file at its next start', async (
   assert.equal(await read('local/a'), 'two');
 });
 
-test('a template with once still follows a secret that expires, and says so', async (t) => {
+test('a template with once still updates an expiring secret, and reports that', async (t) => {
   const { vault, told, events, prestart, run, read, until } = await scene(t, {
     templates: [{ EmbeddedTmpl: password, DestPath: 'local/a', Once: true }],
   });
@@ -306,7 +306,7 @@ test('a running task gets its update after the evaluator was unavailable', async
   assert.equal(await read('local/a'), 'two');
 });
 
-test('a template that finds a new dependency in each rendering is slowed down', async (t) => {
+test('a template that finds a new dependency on every render is throttled', async (t) => {
   let renderings = 0;
   const evaluator: TemplateEvaluator = {
     render: (request, owner) => inlineEvaluator.render({ ...request, nowMs: ++renderings * 1_000 }, owner),

@@ -48,7 +48,7 @@ const valuesOf = (output: string): Record<string, string> =>
       .map((line) => [line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1).trim()]),
   );
 
-test('a container has what its job says, and few rights', async (t) => {
+test("a container gets the job's settings and minimal privileges", async (t) => {
   const docker = new DockerFixture(t, daemon, { extra_labels: ['job_*', 'task_name'] });
   const script = [
     'echo "uid=$(id -u)"; echo "dir=$PWD"; echo "name=$(cat /etc/hostname)"; echo "color=$COLOR"',
@@ -106,7 +106,7 @@ test('a container has what its job says, and few rights', async (t) => {
   assert.equal(labels['com.hashicorp.nomad.namespace'], undefined);
 });
 
-test('links that a task leaves do not lead a mount out of its directory', async (t) => {
+test('symlinks left by a task cannot redirect a mount outside its directory', async (t) => {
   const docker = new DockerFixture(t, daemon);
   const local = join(docker.sandbox.allocDir, 'web', 'local');
   mkdirSync(local, { recursive: true });
@@ -142,7 +142,7 @@ test('a container gets the MAC address that its job names', async (t) => {
   assert.equal((await docker.run('cat /sys/class/net/eth0/address', config)).output, '02:00:00:12:34:56\n');
 });
 
-test('a port of the group leads to the container', async (t) => {
+test('a group port is forwarded to the container', async (t) => {
   const docker = new DockerFixture(t, daemon);
   const ports = [{ Label: 'http', Value: 20_080, To: 8080, HostIP: '127.0.0.1' }];
   const server = { command: 'nc', args: ['-ll', '-p', '8080', '-e', 'echo', 'hello'] };
@@ -167,7 +167,7 @@ test('a port of the group leads to the container', async (t) => {
   await assert.rejects(docker.begin({ ...server, ports: ['htp'] }, { ports }), /did you mean "http"\?/);
 });
 
-test('a container tells the address that it has in its network', async (t) => {
+test('a container reports its address in its network', async (t) => {
   const docker = new DockerFixture(t, daemon, { allow_networks: ['shop'] });
   daemon.docker('network', 'create', '--ipv6', '--subnet=fd00:5::/64', '--subnet=10.5.0.0/24', 'shop');
   const networkOf = async (config: Config, index: number): Promise<string> => {
@@ -198,7 +198,7 @@ function hasHiddenCgroups(): boolean {
   return names.some((name) => !mounts.some((line) => line.split(' - cgroup ')[1]?.includes(name)));
 }
 
-test('too much memory is told as such', async (t) => {
+test('exceeding the memory limit is reported as an OOM kill', async (t) => {
   if (hasHiddenCgroups()) return t.skip('Docker can not tell it on this machine at the moment');
   const docker = new DockerFixture(t, daemon);
   const resources = memory(16);
@@ -214,7 +214,7 @@ test('too much memory is told as such', async (t) => {
 const untilSize = (size: string): string =>
   `until [ "$(stty size 2>/dev/null)" = "${size}" ]; do sleep 0.02; done`;
 
-test('a program in a terminal knows its size, and tells its exit code', async (t) => {
+test('an exec command in a terminal gets the terminal size and reports its exit code', async (t) => {
   const docker = new DockerFixture(t, daemon);
   const { task } = await docker.begin({ network_mode: 'none', command: 'sleep', args: ['1000'] });
   const session = await docker.driver.exec(task.id, {
@@ -227,7 +227,7 @@ test('a program in a terminal knows its size, and tells its exit code', async (t
   assert.equal((await session.wait()).exitCode, 7);
 });
 
-test('the daemon may be away: containers go on, and their end is told when it is back', async (t) => {
+test('containers keep running during a daemon outage, and their exit is reported afterward', async (t) => {
   const docker = new DockerFixture(t, daemon);
   const { task } = await docker.begin({
     network_mode: 'none',
@@ -253,7 +253,7 @@ test('the daemon may be away: containers go on, and their end is told when it is
   assert.equal((await docker.driver.fingerprint(never)).health, 'healthy');
 });
 
-test('a copied directory leads to no container', async (t) => {
+test('a container cannot be recovered from a copied state directory', async (t) => {
   const docker = new DockerFixture(t, daemon);
   const { task, handle } = await docker.begin({ network_mode: 'none', command: 'sleep', args: ['1000'] });
   const copy = openDriver(daemon, docker.sandbox);
@@ -262,7 +262,7 @@ test('a copied directory leads to no container', async (t) => {
   assert.equal(daemon.docker('inspect', '-f', '{{.State.Running}}', `web-${task.allocId}`), 'true');
 });
 
-test('what a killed agent has left is replaced by the next start, or swept away', async (t) => {
+test('containers left by a killed agent are replaced by the next start or garbage collected', async (t) => {
   const docker = new DockerFixture(t, daemon);
   const sleeps = { network_mode: 'none', command: 'sleep', args: ['1000'] };
   const first = await docker.begin(sleeps);
@@ -279,7 +279,7 @@ test('what a killed agent has left is replaced by the next start, or swept away'
   assert.equal(containers(), '');
 });
 
-test('tasks of a group share the network that the driver makes', async (t) => {
+test('tasks of a group share the network that the driver creates', async (t) => {
   const docker = new DockerFixture(t, daemon);
   const { namespaces } = docker.driver;
   assert.ok(namespaces);
@@ -308,7 +308,7 @@ test('tasks of a group share the network that the driver makes', async (t) => {
   assert.equal(daemon.docker('ps', '-aq', '--filter', `name=serai-network-${allocId}`), '');
 });
 
-test('tasks get into a network that exists, also when the container that led there is gone', async (t) => {
+test('tasks join an existing network namespace, even after its holder container is gone', async (t) => {
   const docker = new DockerFixture(t, daemon);
   const { namespaces } = docker.driver;
   assert.ok(namespaces?.mayAdopt);
@@ -332,7 +332,7 @@ test('tasks get into a network that exists, also when the container that led the
   assert.equal((await docker.run(script, options, { network, taskName: 'two' })).output, expected);
 });
 
-test('an image comes from an archive that the task has brought', async (t) => {
+test("an image is loaded from an archive in the task's directory", async (t) => {
   const docker = new DockerFixture(t, daemon);
   const { sandbox } = docker;
   const local = join(sandbox.allocDir, 'web', 'local');
@@ -370,7 +370,7 @@ test('an archive sets no tags, so it replaces nothing and no other job finds its
   while (daemon.docker('images', '-q', '--no-trunc').includes(mine)) await systemClock.sleep(20);
 });
 
-test('output survives a terminal, other logging drivers say where it is', async (t) => {
+test('output is captured with a TTY, and the log notes when another logging driver is used', async (t) => {
   const docker = new DockerFixture(t, daemon);
   const long = await docker.run('head -c 40000 /dev/zero | tr "\\0" x; echo; echo end', { tty: true });
   assert.equal(long.output, `${'x'.repeat(40_000)}\r\nend\r\n`);
@@ -379,7 +379,7 @@ test('output survives a terminal, other logging drivers say where it is', async 
   assert.match(none.output, /logging driver sends it elsewhere/);
 });
 
-test('a private image: who may pull it, once for all who wait, and gone after its last task', async (t) => {
+test('a private image requires credentials, is pulled once for concurrent tasks, and is removed after its last task', async (t) => {
   const home = daemon.directory('registry');
   const registry = await startRegistry(home);
   const image = `${registry}/team/app:1`;
@@ -439,7 +439,7 @@ test('a private image: who may pull it, once for all who wait, and gone after it
   assert.notEqual(daemon.docker('images', '-q', 'serai/test'), '');
 });
 
-test("a container of Nomad's client runs on, and its output is there once", async (t) => {
+test('a container adopted from a Nomad client keeps running, and its output is not duplicated', async (t) => {
   const { driver, sandbox } = new DockerFixture(t, daemon);
   const script = 'echo before; while [ ! -e /tmp/go ]; do sleep 0.05; done; echo after; exit 3';
   const id = daemon.docker('run', '-d', '--network=none', testImage, 'sh', '-c', script);

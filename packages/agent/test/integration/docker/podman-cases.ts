@@ -43,7 +43,7 @@ mkdirSync(home, { recursive: true });
 startPodman();
 for (let tries = 0; !existsSync(socket) && tries < 3000; tries++) await systemClock.sleep(20);
 
-test('podman: found out as such; output, exit codes, programs beside a task, stop and recovery', async (t) => {
+test('podman: is detected, and supports output, exit codes, exec, stop and recovery', async (t) => {
   // podman's own helper of a program beside a container stays for five minutes
   t.after(() => {
     for (const pid of docker.sandbox.supervisorsLeft()) process.kill(pid, 'SIGKILL');

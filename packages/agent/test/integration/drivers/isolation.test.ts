@@ -87,7 +87,7 @@ function resources(
   });
 }
 
-test('a task sees its own files, those of its group and the folders of the machine, which it can only read', {
+test("a task sees its own files, its group's files and, read-only, the host's directories", {
   skip,
 }, async (t) => {
   const script = `id -un; pwd; ls -d /local /secrets /alloc/logs
@@ -170,7 +170,7 @@ test('a downloaded command is made executable, unless it is a link, and starts i
   assert.equal(statSync(outside).mode & 0o111, 0);
 });
 
-test("the agent's files are hidden where they lie in a directory that tasks see", { skip }, async (t) => {
+test("the agent's files are hidden when they are inside a directory that tasks see", { skip }, async (t) => {
   const sandbox = new TaskSandbox(t);
   const privatePaths = ['/etc/passwd', '/usr/share', '/usr/share/missing'];
   const driver = opener((plugin, deps) => execDriver(plugin, { ...deps, privatePaths }))(sandbox);
@@ -215,7 +215,7 @@ test("a task sees its own files and mounts inside the host's directories", { ski
   assert.ok(!existsSync('/etc/new'));
 });
 
-test("a task's directory does not open a private directory of the host", { skip }, async (t) => {
+test("a task's directory does not expose a private directory of the host", { skip }, async (t) => {
   const sandbox = new TaskSandbox(t);
   const host = mkdtempSync(join(tmpdir(), 'serai-host-'));
   t.after(() => rmSync(host, { recursive: true }));
@@ -241,7 +241,7 @@ test("a task's directory does not open a private directory of the host", { skip 
   assert.equal(sandbox.output().toString(), 'own');
 });
 
-test("a task is told when it has too many files to merge with the host's", { skip }, async (t) => {
+test("a task gets an error when it has too many files to merge with the host's", { skip }, async (t) => {
   const sandbox = new TaskSandbox(t);
   const driver = opener(execDriver)(sandbox);
   const task = sandbox.task(driver, { config: shell('true') });
@@ -261,7 +261,7 @@ test('a task does not inherit the OOM score of the agent', { skip }, async (t) =
   assert.equal((await run(t, `cat ${file}`)).output, '0\n');
 });
 
-test('a task sees and signals no process but its own', { skip }, async (t) => {
+test('a task can see and signal only its own processes', { skip }, async (t) => {
   const other = spawn('sleep', ['1000']);
   t.after(() => other.kill());
   const { output } = await run(
@@ -273,7 +273,7 @@ test('a task sees and signals no process but its own', { skip }, async (t) => {
   assert.equal(other.exitCode, null);
 });
 
-test('a task can not mount, make namespaces, or become root by a program that belongs to root', {
+test('a task cannot mount, create namespaces, or become root through a setuid binary', {
   skip,
 }, async (t) => {
   const script = `mount -t tmpfs none /tmp; unshare -U true; unshare -m true; /local/id -u
@@ -293,7 +293,7 @@ test('a task can not mount, make namespaces, or become root by a program that be
   assert.equal(output.match(/No such file or directory/g)?.length, 3);
 });
 
-test('root in a container is not root of the machine', { skip }, async (t) => {
+test('root in a container is not root on the host', { skip }, async (t) => {
   const script = `cat /etc/shadow; mknod /disk b 254 0 && head -c1 /disk; mount -t proc none /tmp
     echo x >/proc/sys/kernel/hostname; grep -c . /proc/1/environ; chown nobody /local && echo may chown`;
   const user = await lookUpIdentity('root');
@@ -305,7 +305,7 @@ test('root in a container is not root of the machine', { skip }, async (t) => {
   assert.match(output, /may chown\n$/);
 });
 
-test('a task can not fork without end, and not use more memory than it has', { skip }, async (t) => {
+test('a task cannot fork without limit or exceed its memory limit', { skip }, async (t) => {
   const { output, task, driver } = await run(t, 'for i in $(seq 40); do sleep 1000 & done; echo all', {
     plugin: { pids_limit: 20 },
   });
@@ -318,7 +318,7 @@ test('a task can not fork without end, and not use more memory than it has', { s
   assert.deepEqual(hungry.result, { exitCode: 137, signal: 9, oomKilled: true });
 });
 
-test('limits are those of the job, and what is used is told', { skip }, async (t) => {
+test('resource limits match the job, and usage is reported', { skip }, async (t) => {
   const limits = resources({ CpuShares: 500, ReservedCores: [0] }, { MemoryMB: 50, MemoryMaxMB: 80 });
   const script = `grep Cpus_allowed_list /proc/self/status; cat /sys/fs/cgroup/memory/memory.limit_in_bytes \\
     /sys/fs/cgroup/memory.max 2>/dev/null; cat /sys/fs/cgroup/cpu/cpu.shares; exec 3<>/dev/fuse && echo a device
@@ -335,7 +335,7 @@ test('limits are those of the job, and what is used is told', { skip }, async (t
   assert.deepEqual(usage?.MemoryStats?.Measured, ['RSS', 'Cache', 'Swap', 'Usage', 'Max Usage']);
 });
 
-test('capabilities and namespaces of the machine are given only where the node allows it', {
+test('capabilities and host namespaces are granted only where the node allows them', {
   skip,
 }, async (t) => {
   const wants = (config: Readonly<Record<string, unknown>>, plugin = {}): Promise<Ran> =>
@@ -356,7 +356,9 @@ test('capabilities and namespaces of the machine are given only where the node a
   assert.ok(Number(processes) > 5);
 });
 
-test('a program beside a task is in its container, in a terminal that has its size', { skip }, async (t) => {
+test("an exec command runs in the task's container, in a terminal of the requested size", {
+  skip,
+}, async (t) => {
   const { sandbox, driver, task } = await begin(t, 'echo ready; exec sleep 1000', {
     config: { work_dir: '/alloc' },
   });
@@ -382,7 +384,7 @@ test('a program beside a task is in its container, in a terminal that has its si
   assert.match(text, /40 120\r\n$/);
 });
 
-test('a node without what a driver needs says what to install', async (t) => {
+test("a node that lacks a driver's dependencies reports what to install", async (t) => {
   const before = process.env['PATH'];
   t.after(() => {
     process.env['PATH'] = before;
@@ -401,7 +403,7 @@ test('a node without what a driver needs says what to install', async (t) => {
   }
 });
 
-test('nothing of a task outlives a supervisor that is killed', { skip }, async (t) => {
+test('no task process outlives a killed supervisor', { skip }, async (t) => {
   const { sandbox, driver, task } = await begin(t, 'sleep 12345 & exec sleep 12345');
   const record = readFileSync(join(task.paths.stateDir, 'pid'), 'utf8');
   process.kill(Number(/^supervisor=(\d+)$/m.exec(record)?.[1]), 'SIGKILL');
@@ -414,7 +416,7 @@ test('nothing of a task outlives a supervisor that is killed', { skip }, async (
   assert.equal(readFileSync('/proc/self/mountinfo', 'utf8').includes(sandbox.allocDir), false);
 });
 
-test('a task without log files writes to nobody', { skip }, async (t) => {
+test('a task with logs disabled writes to /dev/null', { skip }, async (t) => {
   const sandbox = new TaskSandbox(t);
   const driver = opener(execDriver)(sandbox);
   const script = 'where=$(readlink /proc/$$/fd/1); echo $where >/alloc/where; echo loud; exec sleep 1000';
@@ -430,7 +432,7 @@ test('a task without log files writes to nobody', { skip }, async (t) => {
   assert.equal(target, '/dev/null');
 });
 
-test('mounts of the job are there, read-only where it says so; the environment is in no file', {
+test("the job's mounts are present and read-only where specified, and the environment is not written to disk", {
   skip,
 }, async (t) => {
   const sandbox = new TaskSandbox(t);

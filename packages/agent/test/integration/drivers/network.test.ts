@@ -49,7 +49,7 @@ for (const [make, plugin, hostname] of [
     await driver.wait(task.id, never);
   });
 
-  test(`${name}: a namespace that is gone is told`, { skip: noContainers }, async (t) => {
+  test(`${name}: a missing network namespace is reported`, { skip: noContainers }, async (t) => {
     const sandbox = new TaskSandbox(t);
     const driver = opener(make, plugin)(sandbox);
     const network = { path: '/run/netns/no-such-place', holder: null, hostname: 'x' };

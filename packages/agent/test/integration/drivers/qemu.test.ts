@@ -100,7 +100,7 @@ function eventsOf(path: string): { readonly text: () => string } {
   return { text: () => text };
 }
 
-test('a machine runs as nobody; its power button is pressed, and then it is switched off', {
+test('a VM runs as user nobody, and stop sends an ACPI power-down before killing it', {
   skip,
 }, async (t) => {
   const args = ['-qmp', 'unix:/alloc/qmp.sock,server=on,wait=off', '-vga', 'none'];
@@ -128,7 +128,7 @@ test('a machine runs as nobody; its power button is pressed, and then it is swit
   await next.destroy(task.id);
 });
 
-test('an image out of the allocation is refused unless its folder is allowed', { skip }, async (t) => {
+test('an image outside the allocation is rejected unless its directory is allowed', { skip }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'serai-images-'));
   t.after(() => rmSync(folder, { recursive: true }));
   const image = join(folder, 'shared.img');
@@ -180,7 +180,7 @@ test('a self-contained image boots, with or without the sandbox', { skip }, asyn
   }
 });
 
-test('KVM counts only when a machine comes to its end with it in time', async (t) => {
+test('KVM is considered available only when a probe VM finishes booting in time', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'serai-kvm-'));
   t.after(() => rmSync(folder, { recursive: true }));
   const program = (name: string, script: string): string => {

@@ -65,7 +65,7 @@ describe('servers on etcd', { skip: withoutEtcd }, () => {
     return { roles, is, stop };
   }
 
-  test('what one server commits reaches the others, and only one may write', async (t) => {
+  test("one server's commits reach the others, and only one server may write", async (t) => {
     const [a, b] = (await servers(t, 2)) as [EtcdEngine, EtcdEngine];
     const seen = indexesOf(b, 0, 3);
     assert.equal(await a.commit({ expect: 0, index: 1, changes: [put('k', 'a')] }), 'committed');
@@ -94,7 +94,7 @@ describe('servers on etcd', { skip: withoutEtcd }, () => {
     assert.deepEqual(keys, ['new', 'old']);
   });
 
-  test('a server that starts again takes the place that it had before', async (t) => {
+  test('a restarted server takes over its previous position in the election', async (t) => {
     const [before, after] = (await servers(t, 2)) as [EtcdEngine, EtcdEngine];
     // Its lease is kept alive: waiting for the end of it would take forever.
     const former = candidate(before, 'a');
@@ -104,7 +104,7 @@ describe('servers on etcd', { skip: withoutEtcd }, () => {
     await Promise.all([now.stop(), former.stop()]);
   });
 
-  test('one leads; when it stops the next one does at once; leadership can be handed over', async (t) => {
+  test('one server leads, the next takes over immediately when it stops, and leadership can be transferred', async (t) => {
     const [a, b, c] = (await servers(t, 3)) as [EtcdEngine, EtcdEngine, EtcdEngine];
     const first = candidate(a, 'a');
     await first.is('leader');
@@ -132,7 +132,7 @@ describe('servers on etcd', { skip: withoutEtcd }, () => {
     assert.equal(third.roles.at(-1), 'leader');
   });
 
-  test('of many that replace a leader one gets through, and the leader stands behind it again', async (t) => {
+  test('only one of several concurrent attempts to replace the leader succeeds, and the old leader becomes a follower', async (t) => {
     const engines = await servers(t, 4);
     const candidates = engines.map((engine, i) => candidate(engine, String(i)));
     await Promise.any(candidates.map((each) => each.is('leader')));
@@ -148,7 +148,7 @@ describe('servers on etcd', { skip: withoutEtcd }, () => {
     await candidates[before]?.stop();
   });
 
-  test('a commit whose answer is lost counts, also when another server has gone on from it', async (t) => {
+  test('a commit whose response is lost succeeds, even after another server has committed on top of it', async (t) => {
     const [b] = (await servers(t, 1)) as [EtcdEngine];
     const link = await MuteLink.to(etcd.endpoint, t);
     const a = await server(t, link.endpoint, `servers/${prefixes - 1}/`);
@@ -163,7 +163,7 @@ describe('servers on etcd', { skip: withoutEtcd }, () => {
     assert.equal(await a.commit({ expect: 2, index: 3, changes: [put('k', 'late')] }), 'fenced');
   });
 
-  test('everybody hears who leads', async (t) => {
+  test('every server learns who the leader is', async (t) => {
     const [a, b] = (await servers(t, 2)) as [EtcdEngine, EtcdEngine];
     const names = b.leaders()[Symbol.asyncIterator]();
     const next = async (): Promise<unknown> => (await names.next()).value;
@@ -175,7 +175,7 @@ describe('servers on etcd', { skip: withoutEtcd }, () => {
     await names.return?.();
   });
 
-  test('etcd is killed and comes back: the leader loses its place, writes go on, nothing is missed', async (t) => {
+  test('when etcd is killed and restarts, the leader steps down, writes resume and nothing is missed', async (t) => {
     const [a, b] = (await servers(t, 2)) as [EtcdEngine, EtcdEngine];
     const leader = candidate(a, 'a');
     await leader.is('leader');

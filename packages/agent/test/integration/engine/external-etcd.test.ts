@@ -76,7 +76,7 @@ describe('external etcd', { skip: withoutEtcd }, () => {
     return opened.engine;
   }
 
-  test('takes commits over TLS; members that are gone are passed over', async (t) => {
+  test('accepts commits over TLS and skips unreachable members', async (t) => {
     const [gone] = await freePorts(1);
     const opened = await engine(t, { endpoints: [`https://127.0.0.1:${gone}`, endpoint] });
     assert.equal((await opened.open()).index, 0);
@@ -88,14 +88,14 @@ describe('external etcd', { skip: withoutEtcd }, () => {
     assert.equal(outcome, 'committed');
   });
 
-  test('is refused under another name, and refuses a server without a certificate', async (t) => {
+  test('connecting fails with the wrong server name or without a client certificate', async (t) => {
     const wrong = await engine(t, { serverName: 'other.example' });
     await assert.rejects(wrong.open(), /not match|other\.example/);
     const nobody = await engine(t, { without: true });
     await assert.rejects(nobody.open(), { code: 'denied', message: /certificate/ });
   });
 
-  test('a certificate that has expired is refused, and the one that replaces it is taken without a restart', async (t) => {
+  test('an expired certificate is rejected, and its replacement is used without a restart', async (t) => {
     const hourMs = 3_600_000;
     const old = { notBeforeMs: -2 * hourMs, notAfterMs: -hourMs };
     let files = await ca.issue({ role: 'server' });

@@ -11,7 +11,7 @@ import { withoutEtcd } from '../../fixtures/engine/test-etcd.ts';
 
 const mebibyte = 1024 * 1024;
 
-test('a full etcd heals by itself, also after a restart', { skip: withoutEtcd }, async (t) => {
+test('a full etcd recovers automatically, even after a restart', { skip: withoutEtcd }, async (t) => {
   const directory = await mkdtemp(`${tmpdir()}/serai-full-`);
   t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   const start = async (): Promise<Engine> => {

@@ -67,7 +67,7 @@ describe('a large state in etcd', { skip: withoutEtcd }, () => {
     assert.deepEqual(await sizesOf(engine), sizes);
   });
 
-  test('a row that etcd can not be trusted with is refused by name, and nothing changes', async (t) => {
+  test('a row too large for etcd is rejected by name, and nothing changes', async (t) => {
     const engine = await server(t, 'row/');
     await engine.commit({ expect: 0, index: 1, changes: [{ key: 'a', value: Buffer.from('1') }] });
     const directory = await mkdtemp(`${tmpdir()}/serai-large-`);
@@ -84,7 +84,7 @@ describe('a large state in etcd', { skip: withoutEtcd }, () => {
     assert.deepEqual([...(await sizesOf(engine)).keys()], ['a']);
   });
 
-  test('a follower that missed more than fits into a message reads the state anew', async (t) => {
+  test('a follower that missed more than fits in one message reloads the state', async (t) => {
     const [writer, follower] = [await server(t, 'missed/'), await server(t, 'missed/')];
     await fill(writer, 12);
     for await (const batch of follower.follow(0)) {

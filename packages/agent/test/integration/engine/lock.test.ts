@@ -13,7 +13,7 @@ import { EmbeddedEngine } from '#engine';
 
 const program = fileURLToPath(new URL('../../fixtures/engine/commit-loop.ts', import.meta.url));
 
-test('a second process is told who has the directory, changes nothing, and gets it when the first was killed', async (t) => {
+test('a second process reports the lock holder, changes nothing, and gets the lock after the holder is killed', async (t) => {
   const directory = await mkdtemp(`${tmpdir()}/serai-lock-`);
   t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   const child = spawn(process.execPath, [program, directory], { stdio: ['ignore', 'pipe', 'inherit'] });

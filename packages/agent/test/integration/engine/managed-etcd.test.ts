@@ -115,7 +115,7 @@ function listening(pid: number): string[] {
 }
 
 describe('managed etcd', { skip: withoutEtcd }, () => {
-  test('a server alone: no port, comes back when it dies, is taken over by the next agent, and ends in order', async (t) => {
+  test('a single member opens no port, restarts after a crash, is adopted by the next agent, and stops cleanly', async (t) => {
     const [server] = (await servers(t, [])) as [TestServer];
     await server.managed.start({ kind: 'alone' });
     const engine = await server.engine(t);
@@ -143,7 +143,7 @@ describe('managed etcd', { skip: withoutEtcd }, () => {
     }
   });
 
-  test('an etcd that can’t be started for a while is started when it can be', async (t) => {
+  test('starting etcd is retried until it succeeds', async (t) => {
     const [server] = (await servers(t, [])) as [TestServer];
     server.binary = `${server.directory}-program`;
     const program = execFileSync('/bin/sh', ['-c', 'command -v etcd'], { encoding: 'utf8' }).trim();
@@ -161,7 +161,7 @@ describe('managed etcd', { skip: withoutEtcd }, () => {
     assert.equal(await engine.commit({ expect: 1, index: 2, changes: [put('a', '2')] }), 'committed');
   });
 
-  test('another one joins over TLS and gets a vote; a client’s certificate lets nobody in; one of two can go on alone', async (t) => {
+  test('a second member joins over TLS as a voter, a client certificate is rejected, and one member can continue alone', async (t) => {
     const ca = await TestCa.create();
     const certificates = await Promise.all([ca, ca].map((each) => certificateOf(each)));
     const [a, b] = (await servers(t, certificates)) as [TestServer, TestServer];
@@ -230,7 +230,7 @@ describe('managed etcd', { skip: withoutEtcd }, () => {
     assert.equal((await b.managed.members.list()).length, 1);
   });
 
-  test('when other CAs are trusted all members start again, one after another, and writes go on; etcd is led beside the region', async (t) => {
+  test("a CA change restarts members one at a time while writes continue, and etcd's leader follows the region's", async (t) => {
     const ca = await TestCa.create();
     const certificates = await Promise.all([ca, ca, ca].map((each) => certificateOf(each)));
     const all = await servers(t, certificates);
@@ -278,7 +278,7 @@ describe('managed etcd', { skip: withoutEtcd }, () => {
     while (!(await leads(next))) await systemClock.sleep(50, t.signal);
   });
 
-  test('several servers that start together need certificates', async (t) => {
+  test('servers that bootstrap together require certificates', async (t) => {
     const [server] = (await servers(t, [])) as [TestServer];
     const members = [{ name: server.name, peerUrl: server.peerUrl }];
     await assert.rejects(server.managed.start({ kind: 'together', members, token: 'x' }), {

@@ -81,7 +81,7 @@ test('restore under load: embedded', async (t) => {
   await check(t, engine, undefined);
 });
 
-test('restore under load: etcd, with a server that follows', { skip: withoutEtcd }, async (t) => {
+test('restore under load: etcd, with a follower', { skip: withoutEtcd }, async (t) => {
   const etcd = await TestEtcd.start();
   const options = { endpoints: [etcd.endpoint], prefix: 'load/' };
   const [engine, other] = [new EtcdEngine(options, base), new EtcdEngine(options, base)];

@@ -111,7 +111,7 @@ test('the tables are the same after each restart', async (t) => {
   }
 });
 
-test('a snapshot of one region restores into another, and is there after a restart', async (t) => {
+test('a snapshot of one region restores into another and persists across a restart', async (t) => {
   const directory = await tempDirectory(t);
   const from = await opened(`${directory}/from`);
   await work(from, 20);
@@ -130,7 +130,7 @@ test('a snapshot of one region restores into another, and is there after a resta
   await again.close();
 });
 
-test('a disk that fills up refuses writes and loses nothing; they go on when there is room', async (t) => {
+test('a full disk rejects writes without data loss, and writes resume when space is freed', async (t) => {
   const directory = `${await tempDirectory(t)}/state`;
   const disk = new FaultyDisk(nodeDisk);
   const region = await opened(directory, disk);

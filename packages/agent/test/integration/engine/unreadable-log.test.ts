@@ -48,7 +48,9 @@ async function serverDirectory(t: TestContext): Promise<{ dataDir: string; start
   return { dataDir, start };
 }
 
-test('the state comes back whole, whatever its log looks like', { skip: withoutEtcd }, async (t) => {
+test("the state is fully recovered when etcd's write-ahead log is corrupt", {
+  skip: withoutEtcd,
+}, async (t) => {
   const { dataDir, start } = await serverDirectory(t);
   const engine = await start();
   await engine.open();
@@ -98,7 +100,9 @@ test('the state comes back whole, whatever its log looks like', { skip: withoutE
   assert.equal((await recoverState(options, dependencies)).kept, undefined, 'it can be read now');
 });
 
-test('a region that has no state here is told so', { skip: withoutEtcd }, async (t) => {
+test('a region with no state in the data directory is reported as not found', {
+  skip: withoutEtcd,
+}, async (t) => {
   const { dataDir, start } = await serverDirectory(t);
   await assert.rejects(stateIndex({ dataDir, region: 'global', etcd }), { code: 'not-found' });
   const engine = await start();

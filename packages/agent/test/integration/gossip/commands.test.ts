@@ -54,7 +54,7 @@ async function machine(t: TestContext, name: string, region: string): Promise<Ma
   return { agent, gossipPort: Number(port), run };
 }
 
-test('servers join, are listed, change keys together; another cluster stays outside', async (t) => {
+test('servers join, are listed and rotate keys together, and another cluster cannot join', async (t) => {
   const here = await machine(t, 'a', 'global');
   const there = await machine(t, 'b', 'eu');
   const other = await machine(t, 'c', 'global');
@@ -87,7 +87,7 @@ test('servers join, are listed, change keys together; another cluster stays outs
   assert.match(await here.run('server members'), /b\.eu .* alive /);
 });
 
-test('a server says that it belongs to the cluster whose snapshot was restored', async (t) => {
+test('a server advertises the cluster ID of the restored snapshot', async (t) => {
   const [saved, fresh] = [await machine(t, 'a', 'global'), await machine(t, 'b', 'global')];
   const api = ({ agent }: Machine): string => `http://127.0.0.1:${agent.httpAddresses[0]?.port}/v1`;
   const cluster = async (of: Machine): Promise<string> => {

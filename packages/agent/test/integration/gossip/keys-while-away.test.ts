@@ -52,7 +52,7 @@ async function start(
   return gossip;
 }
 
-test('a server that was away while the gossip keys changed joins again; others learn no key', async (t) => {
+test('a server that was down during a gossip key rotation rejoins, and outsiders learn no key', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'serai-gossip-'));
   t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   const ca = await TestCa.create();

@@ -96,7 +96,7 @@ async function serf(
 const statusOf = (gossip: Gossip, name: string): string | undefined =>
   gossip.members().find((each) => each.name === name)?.status;
 
-test('a real Serf agent joins us, is seen with its tags, leaves, comes back and fails', {
+test('a real Serf agent joins, is listed with its tags, leaves, rejoins and fails', {
   skip,
 }, async (t) => {
   const keyring = new Store();
@@ -134,7 +134,7 @@ test('a real Serf agent joins us, is seen with its tags, leaves, comes back and 
   assert.equal(statusOf(gossip, 'real.global'), 'left');
 });
 
-test('a Serf agent with another key, without one, or without the tags of a server stays outside', {
+test('a Serf agent with the wrong key, no key or no server tags cannot join', {
   skip,
 }, async (t) => {
   const keyring = new Store();

@@ -39,7 +39,7 @@ async function member(
 const names = (gossip: Gossip): string[] => gossip.members().map(({ name }) => name);
 const reason = /Nomad server of region "global".*serai import nomad/;
 
-test('a Nomad server of our region is kept out, and told why', async (t) => {
+test('a Nomad server in the same region is rejected with the reason', async (t) => {
   const ours = await member(t, 'ours.global', serai);
   const theirs = await member(t, 'theirs.global', nomad);
   await assert.rejects(theirs.gossip.join([ours.at]), reason);
@@ -48,7 +48,7 @@ test('a Nomad server of our region is kept out, and told why', async (t) => {
   assert.deepEqual(names(ours.gossip), ['ours.global']);
 });
 
-test('one of another region comes in, whoever asks', async (t) => {
+test('a Nomad server in another region can be joined', async (t) => {
   const ours = await member(t, 'ours.global', serai);
   const other = await member(t, 'other.eu', { ...nomad, region: 'eu' });
   await ours.gossip.join([other.at]);

@@ -8,7 +8,7 @@ import { runInWorker, serveWorkerRequest } from '#hcl';
 const entry = new URL('echo-worker.ts', import.meta.url);
 const clock = systemClock;
 
-test('a worker answers with its result', async () => {
+test('a worker returns its result', async () => {
   assert.deepEqual(await runInWorker({ entry, input: [1, 'a'] }, { clock }), { got: [1, 'a'] });
 });
 
@@ -20,12 +20,12 @@ test('an error in a worker keeps its code', async () => {
   );
 });
 
-test('a worker that never ends is stopped', async () => {
+test('a worker that never finishes is stopped', async () => {
   const hanging = runInWorker({ entry, input: 'hang' }, { clock, timeoutMs: 300 });
   await assert.rejects(hanging, /took more than 0\.3 seconds/);
 });
 
-test('a worker that is no longer wanted is stopped', async () => {
+test('a canceled worker is stopped', async () => {
   const abort = new AbortController();
   const hanging = runInWorker({ entry, input: 'hang' }, { clock, signal: abort.signal });
   abort.abort();
@@ -35,7 +35,7 @@ test('a worker that is no longer wanted is stopped', async () => {
   });
 });
 
-test('a worker that takes too much memory is stopped', async () => {
+test('a worker that uses too much memory is stopped', async () => {
   const growing = runInWorker({ entry, input: 'grow' }, { clock, memoryMb: 16 });
   await assert.rejects(growing, { code: 'limit' });
 });
@@ -45,7 +45,7 @@ test('a module that is missing is an error, not a crash', async () => {
   await assert.rejects(runInWorker({ entry: missing, input: 1 }, { clock }), { code: 'internal' });
 });
 
-test('outside of a worker, answering does nothing', () => {
+test('serveWorkerRequest does nothing outside a worker', () => {
   let called = false;
   serveWorkerRequest(() => {
     called = true;

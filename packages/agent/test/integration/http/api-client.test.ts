@@ -36,7 +36,7 @@ async function connected(
   return { client: new ApiClient(options, { transport: transport.send }), http, transport };
 }
 
-test('a list comes with its meta, in the types of the route', async (t) => {
+test("a list is returned with its metadata, decoded into the route's types", async (t) => {
   const { client, http } = await connected(t, { region: 'eu', namespace: 'prod', token: 'secret' });
   http.rpc.on(Job_List, () => ({ ...meta, Jobs: [make(JobListStub, { ID: 'web', Namespace: 'prod' })] }));
   const reply = await client.request(routes.jobs.list, {
@@ -60,7 +60,7 @@ test('a list comes with its meta, in the types of the route', async (t) => {
   assert.deepEqual([args['MinQueryIndex'], args['MaxQueryTime'], args['Fields']], [4, 1e9, { Meta: true }]);
 });
 
-test('an id with slashes and odd characters arrives as it is', async (t) => {
+test('an ID with slashes and special characters arrives unchanged', async (t) => {
   const { client, http } = await connected(t);
   const id = 'batch/periodic-1?x=%2F&ü #1';
   http.rpc.on(Job_GetJob, () => ({ ...meta, Job: mockJob({ ID: id }) }));
@@ -69,7 +69,7 @@ test('an id with slashes and odd characters arrives as it is', async (t) => {
   assert.equal(job.ID, id);
 });
 
-test('a job is sent as it is given', async (t) => {
+test('a job is sent unchanged', async (t) => {
   const { client, http } = await connected(t);
   http.rpc.on(Job_Register, () => ({
     ...meta,
@@ -91,7 +91,7 @@ test('a job is sent as it is given', async (t) => {
   assert.deepEqual([Job.Type, Job.Namespace, EnforceIndex, JobModifyIndex], ['batch', 'n', true, 3]);
 });
 
-test("an error reads as Nomad's client prints it", async (t) => {
+test("an error is formatted as in Nomad's client", async (t) => {
   const { client, http } = await connected(t);
   http.rpc.on(Job_List, () => {
     throw new AppError('unavailable', 'No cluster leader');
@@ -104,13 +104,13 @@ test("an error reads as Nomad's client prints it", async (t) => {
   });
 });
 
-test('an answer without an object is null', async (t) => {
+test('a response without an object is null', async (t) => {
   const { client } = await connected(t);
   assert.equal(await client.value(routes.jobs.deployment, { params: { id: 'web' } }), null);
   assert.equal(await client.value(routes.system.gc, {}), undefined);
 });
 
-test('frames of a log are put together, heartbeats left out', async (t) => {
+test('log frames are reassembled and heartbeats are dropped', async (t) => {
   const { client, http } = await connected(t);
   const text = 'ä"}{\\ odd';
   http.rpc.onStream(FileSystem_Logs, async function* () {
@@ -136,7 +136,7 @@ test('frames of a log are put together, heartbeats left out', async (t) => {
   );
 });
 
-test('leaving the frames ends the stream on the server', async (t) => {
+test('breaking out of the frame iterator closes the stream on the server', async (t) => {
   const { client, http } = await connected(t);
   const ended = Promise.withResolvers<void>();
   http.rpc.onStream(FileSystem_Logs, async function* () {
@@ -180,7 +180,7 @@ test('an archive is streamed both ways', async (t) => {
   );
 });
 
-test('a body whose source fails ends the request with that error', async (t) => {
+test('a request fails with the error of its body stream', async (t) => {
   const { client } = await connected(t);
   // biome-ignore lint/correctness/useYield: fails before its first piece
   async function* broken(): AsyncGenerator<Uint8Array> {
@@ -189,7 +189,7 @@ test('a body whose source fails ends the request with that error', async (t) => 
   await assert.rejects(client.value(routes.operator.snapshotRestore, { body: broken() }), /the file is gone/);
 });
 
-test('a request can be given up', async (t) => {
+test('a request can be canceled', async (t) => {
   const { client, http } = await connected(t);
   const given = new AbortController();
   http.rpc.on(Job_List, () => {
@@ -199,13 +199,13 @@ test('a request can be given up', async (t) => {
   await assert.rejects(client.value(routes.jobs.list, { signal: given.signal }), { code: 'canceled' });
 });
 
-test('raw requests return whatever status comes', async (t) => {
+test('raw requests return the response for any status', async (t) => {
   const { client } = await connected(t, { token: 't' });
   const response = await client.raw({ method: 'GET', path: '/v1/job/x' });
   assert.deepEqual([response.status, await response.text()], [404, 'job not found']);
 });
 
-test('an agent that cannot be reached is explained', async () => {
+test('an unreachable agent produces a clear error', async () => {
   const transport = new NodeTransport({ address: 'http://127.0.0.1:1' });
   const client = new ApiClient({}, { transport: transport.send });
   await assert.rejects(client.value(routes.jobs.list, {}), {
@@ -216,7 +216,7 @@ test('an agent that cannot be reached is explained', async () => {
     assert.throws(() => new NodeTransport({ address }), /invalid address/, address);
 });
 
-test('addresses may be a socket, have a path, or need a password', async (t) => {
+test('an address can be a Unix socket, have a path, or include a password', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'serai-sock-'));
   const socket = join(directory, 'api.sock');
   const seen: (string | undefined)[] = [];
@@ -245,7 +245,7 @@ test('addresses may be a socket, have a path, or need a password', async (t) => 
   assert.deepEqual(seen, ['/v1/status/leader', undefined, '/nomad/v1/status/leader', `Basic ${btoa('u:p')}`]);
 });
 
-test('an answer that is no JSON, or of a wrong shape, is an error that names the route', async (t) => {
+test('a non-JSON or wrongly shaped response is an error that names the route', async (t) => {
   const answers = ['<html>proxy</html>', '{"a":1}'];
   const server = createServer((_, response) => response.end(answers.shift()));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

@@ -42,13 +42,13 @@ async function serve(t: TestContext) {
   return { api: port, browsers: server.browserAddresses()[0]?.port ?? 0, ask };
 }
 
-test('pages come without a certificate, the API demands one', async (t) => {
+test('pages are served without a client certificate, but the API requires one', async (t) => {
   const { api, browsers, ask } = await serve(t);
   assert.equal((await ask(browsers, '/ui/')).status, 200);
   await assert.rejects(ask(api, '/ui/'));
 });
 
-test('every route asks for a token, also those that are open elsewhere', async (t) => {
+test('every route requires a token, including those that are public elsewhere', async (t) => {
   const { browsers, ask } = await serve(t);
   for (const path of ['/v1/agent/health', '/v1/status/leader', '/v1/jobs', '/v1/agent/self']) {
     const refused = await ask(browsers, path);

@@ -13,7 +13,7 @@ async function* framesOf(...frames: unknown[]): AsyncGenerator<unknown> {
   yield* frames;
 }
 
-test('frames become lines', async (t) => {
+test('frames are written as lines', async (t) => {
   const { ask, rpc } = await testHttp(t);
   rpc.onStream(Event_Stream, () => framesOf(data('{}'), data('{"Index":1,"Events":[]}')));
   const answer = await ask('GET /v1/event/stream');
@@ -23,7 +23,7 @@ test('frames become lines', async (t) => {
   assert.equal(answer.headers['transfer-encoding'], 'chunked');
 });
 
-test('topics, index and namespace are passed on', async (t) => {
+test('topics, index and namespace are forwarded', async (t) => {
   const { ask, rpc } = await testHttp(t);
   const asked = async (query: string): Promise<unknown[]> => {
     assert.equal((await ask(`GET /v1/event/stream${query}`)).status, 200);
@@ -43,7 +43,7 @@ test('topics, index and namespace are passed on', async (t) => {
   ]);
 });
 
-test('a bad index or topic is the mistake of the caller', async (t) => {
+test('an invalid index or topic returns 400', async (t) => {
   const { ask, rpc } = await testHttp(t);
   for (const index of ['x', '-1', '1.5', '1'.repeat(21)]) {
     const answer = await ask(`GET /v1/event/stream?index=${index}`);
@@ -58,7 +58,7 @@ test('a bad index or topic is the mistake of the caller', async (t) => {
   assert.deepEqual(rpc.calls, []);
 });
 
-test('an error before the first line is a status, one after it is the last line', async (t) => {
+test('an error before the first line sets the HTTP status, and a later one is sent as the last line', async (t) => {
   const { ask, rpc } = await testHttp(t);
   const failure = { Error: { Message: 'EventBroker not configured', Code: 500 }, Event: null };
   rpc.onStream(Event_Stream, () => framesOf(failure));
@@ -72,7 +72,7 @@ test('an error before the first line is a status, one after it is the last line'
   );
 });
 
-test('the last line tells nothing of the inside of the agent', async (t) => {
+test('the final error line exposes no agent internals', async (t) => {
   const { ask, rpc } = await testHttp(t);
   rpc.onStream(Event_Stream, async function* () {
     yield data('{}');
@@ -83,7 +83,7 @@ test('the last line tells nothing of the inside of the agent', async (t) => {
   assert.doesNotMatch(text, /secret/);
 });
 
-test('a reader that takes nothing holds the source back, not the memory', async (t) => {
+test('a stalled reader applies backpressure to the source instead of growing memory', async (t) => {
   const { port, rpc } = await testHttp(t);
   let produced = 0;
   const piece = Buffer.alloc(64 * 1024, ' ');
@@ -116,7 +116,7 @@ async function realServer(t: TestContext) {
   return { server, rpc, port };
 }
 
-test('a reader of a real server sees a job register, and its subscription ends when it goes away', async (t) => {
+test('a subscriber to a real server sees a job registration, and is unsubscribed when it disconnects', async (t) => {
   const { server, rpc, port } = await realServer(t);
   const response = await open(port, '/v1/event/stream?topic=Job:web');
   const lines: string[] = [];
@@ -142,7 +142,7 @@ test('a reader of a real server sees a job register, and its subscription ends w
   while (subscribers() !== 0) await new Promise((resolve) => setImmediate(resolve));
 });
 
-test('a stopping server ends the answer at once', async (t) => {
+test('a stopping server ends the response immediately', async (t) => {
   const { server, port } = await realServer(t);
   const response = await open(port, '/v1/event/stream');
   const ended = new Promise<void>((resolve) => {

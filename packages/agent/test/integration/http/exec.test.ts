@@ -76,7 +76,7 @@ const echo: Serve = async (_, stream) => {
   await stream.send(payload({ exited: true, result: { exit_code: 3 } }));
 };
 
-test('messages go in and out as they are in Nomad, and the end is a normal close', async (t) => {
+test("messages use Nomad's format in both directions, and the session ends with a normal close", async (t) => {
   let seen: Record<string, unknown> = {};
   const { open } = await setUp(t, async (args, stream, signal) => {
     seen = args;
@@ -110,7 +110,7 @@ test('messages go in and out as they are in Nomad, and the end is a normal close
   );
 });
 
-test('a browser brings its token in the first message', async (t) => {
+test('a browser sends its token in the first message', async (t) => {
   const tokens: unknown[] = [];
   const { open } = await setUp(t, async ({ AuthToken }) => {
     tokens.push(AuthToken);
@@ -127,7 +127,7 @@ test('a browser brings its token in the first message', async (t) => {
   assert.equal(tokens.length, 1);
 });
 
-test('a refusal names the id under which it is explained', async (t) => {
+test('a denial includes the request ID for acl explain', async (t) => {
   const { open } = await setUp(t, async () => {
     throw new AppError('denied', 'Permission denied', { context: { requestId: '08210b2c17e985f7' } });
   });
@@ -137,7 +137,7 @@ test('a refusal names the id under which it is explained', async (t) => {
   });
 });
 
-test('a failure is told by code and reason of the close', async (t) => {
+test('a failure is reported in the close code and reason', async (t) => {
   const { open } = await setUp(t, async ({ Task }) => {
     if (Task === 'internal') throw new AppError('internal', 'the disk is gone');
     if (Task === 'long') throw new AppError('not-found', 'ü'.repeat(200));
@@ -151,7 +151,7 @@ test('a failure is told by code and reason of the close', async (t) => {
   assert.deepEqual(await open(`task=long&${command}`).closed, { code: 1008, reason: 'ü'.repeat(61) });
 });
 
-test('a user who goes away takes the program along, whether politely or not', async (t) => {
+test('a clean or abrupt client disconnect terminates the command', async (t) => {
   const ended: Promise<void>[] = [];
   const { open } = await setUp(t, async (_, stream, signal) => {
     const end = Promise.withResolvers<void>();
@@ -169,7 +169,7 @@ test('a user who goes away takes the program along, whether politely or not', as
   await Promise.all(ended);
 });
 
-test('what is no message, and what is too long, ends the conversation and the program', async (t) => {
+test('a malformed or oversized message ends the session and the command', async (t) => {
   const { open } = await setUp(t, echo);
   for (const nonsense of [
     'no json',
@@ -188,7 +188,7 @@ test('what is no message, and what is too long, ends the conversation and the pr
   assert.equal((await talk.closed).code, 1009);
 });
 
-test('cross-origin requests gets nowhere', async (t) => {
+test('cross-origin requests are rejected', async (t) => {
   const { open, http } = await setUp(t, echo);
   assert.match(
     await open(`task=web&${command}`, { origin: 'https://evil.example' }).refused,
@@ -200,7 +200,7 @@ test('cross-origin requests gets nowhere', async (t) => {
   assert.equal((await own.closed).code, 1000);
 });
 
-test('what can not become a WebSocket is told why', async (t) => {
+test('a request that cannot be upgraded to a WebSocket is rejected with the reason', async (t) => {
   const { open, http } = await setUp(t, echo);
   assert.match(await open(command).refused, /^400 must provide task name/);
   for (const bad of ['', 'command=ls', 'command=[]', 'command=[7]', 'command={}'])
@@ -219,7 +219,7 @@ test('what can not become a WebSocket is told why', async (t) => {
   assert.equal((await http.ask('POST /v1/client/allocation/a1/exec')).status, 405);
 });
 
-test('an agent that stops says so, and does not wait for who does not listen', async (t) => {
+test('a stopping agent closes the session with code 1001 without waiting for the client', async (t) => {
   const { open, http } = await setUp(t, async (_, stream) => {
     for await (const _frame of stream.frames());
   });
@@ -228,7 +228,7 @@ test('an agent that stops says so, and does not wait for who does not listen', a
   assert.equal((await talk.closed).code, 1001);
 });
 
-test('much output arrives whole, and a reader that is late holds the sender up', async (t) => {
+test('large output arrives intact, and a slow reader applies backpressure', async (t) => {
   const frames = 200;
   let sent = 0;
   const { open } = await setUp(t, async (_, stream) => {

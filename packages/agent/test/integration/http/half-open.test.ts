@@ -9,7 +9,7 @@ import { nullLogger, systemClock } from '#base';
 import { TlsStore } from '#pki';
 import { openHalfOpenConnections, strictTls, TestCa, testHttp, until } from '#testing';
 
-test('10,000 half-open handshakes from one address leave others served', async (t) => {
+test('10,000 half-open handshakes from one address do not block other clients', async (t) => {
   const ca = await TestCa.create();
   const open = { ...strictTls, verifyHttpsClient: false };
   const store = new TlsStore(await ca.setup({}, open), { clock: systemClock, log: nullLogger });

@@ -90,7 +90,7 @@ async function get(stage: Stage, from: Caller, path = '/v1/agent/health'): Promi
   return response.statusCode ?? 0;
 }
 
-test('verify_https_client: a certificate of the CA gets in, whatever its names', async (t) => {
+test('verify_https_client: any certificate from the CA is accepted, regardless of its names', async (t) => {
   const stage = await serve(t, await ca.setup());
   assert.equal(await get(stage, await caller(t, ca, { role: 'cli' })), 200);
   assert.equal(await get(stage, await caller(t, ca, { names: ['laptop.example'] })), 200);
@@ -107,7 +107,7 @@ const strangers: readonly (readonly [string, TestCa | undefined, TestCertificate
   ['one that is not valid yet', ca, { role: 'cli', notBeforeMs: 3_600_000, notAfterMs: 7_200_000 }],
 ];
 for (const [what, issuer, options] of strangers) {
-  test(`verify_https_client: ${what} is refused in the handshake`, async (t) => {
+  test(`verify_https_client: ${what} is rejected in the handshake`, async (t) => {
     const stage = await serve(t, await ca.setup());
     await assert.rejects(get(stage, await caller(t, issuer, options)));
     assert.deepEqual(stage.peers, []);
@@ -115,7 +115,7 @@ for (const [what, issuer, options] of strangers) {
   });
 }
 
-test('without verify_https_client nobody is asked, and nobody is believed', async (t) => {
+test('without verify_https_client, client certificates are neither requested nor trusted', async (t) => {
   const stage = await serve(t, await ca.setup({}, open));
   assert.equal(await get(stage, await caller(t, undefined)), 200);
   assert.equal(await get(stage, await caller(t, otherCa, { role: 'server' })), 200);
@@ -134,7 +134,7 @@ async function raw(port: number, bytes: string | Buffer): Promise<string> {
   return text;
 }
 
-test('plain HTTP to the HTTPS port is told so, as Go tells it', async (t) => {
+test('plain HTTP to the HTTPS port gets the same error as in Go', async (t) => {
   const stage = await serve(t, await ca.setup());
   const answer = await raw(stage.port, 'GET /v1/nodes HTTP/1.1\r\nHost: x\r\n\r\n');
   assert.match(
@@ -145,13 +145,13 @@ test('plain HTTP to the HTTPS port is told so, as Go tells it', async (t) => {
   assert.deepEqual(stage.peers, []);
 });
 
-test('TLS to the plain port is told in the log', async (t) => {
+test('TLS to the plain HTTP port is logged', async (t) => {
   const stage = await serve(t, undefined);
   await assert.rejects(get(stage, await caller(t, ca)));
   assert.match(stage.lines.join('\n'), /uses TLS, but tls\.http is disabled/);
 });
 
-test('who says nothing after connecting is let go, and its place comes back', async (t) => {
+test('a silent connection is closed and its slot is released', async (t) => {
   const stage = await serve(t, await ca.setup({}, open), 500);
   await Promise.all(Array.from({ length: 100 }, () => raw(stage.port, '')));
   // On a busy machine the time may be too short for one who means it.
@@ -163,7 +163,7 @@ test('who says nothing after connecting is let go, and its place comes back', as
   );
 });
 
-test('after a reload an idle connection is gone, and the next one has the new certificate', async (t) => {
+test('a reload closes idle connections, and the next connection gets the new certificate', async (t) => {
   const stage = await serve(t, await ca.setup({}, open));
   const from = await caller(t, undefined);
   await get(stage, from);
@@ -185,7 +185,7 @@ test('TLS can be switched on and off by a reload', async (t) => {
   assert.match(await raw(stage.port, 'GET /v1/agent/health HTTP/1.0\r\n\r\n'), /^HTTP\/1\.1 200/);
 });
 
-test('a revoked certificate loses its keep-alive connection and gets no other', async (t) => {
+test('a revoked certificate loses its keep-alive connection and cannot reconnect', async (t) => {
   const stage = await serve(t, await ca.setup());
   const from = await caller(t, ca, { role: 'cli', holder: 'mallory' });
   await get(stage, from);
@@ -198,7 +198,7 @@ test('a revoked certificate loses its keep-alive connection and gets no other', 
   assert.equal(await get(stage, await caller(t, ca, { role: 'cli', holder: 'alice' })), 200);
 });
 
-test('a request during which its certificate is revoked is answered, but one pipelined behind it is not', async (t) => {
+test('a request in flight when its certificate is revoked completes, but one pipelined behind it does not', async (t) => {
   const store = new TlsStore(await ca.setup(), { clock: systemClock, log: nullLogger });
   let served = 0;
   const authenticate = (): { accessorId: string } => {

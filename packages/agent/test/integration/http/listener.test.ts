@@ -28,7 +28,7 @@ function untilClosed(socket: Socket): Promise<string> {
   });
 }
 
-test('one address gets so many connections and no more', async (t) => {
+test('connections per address are limited', async (t) => {
   const metrics = new MetricsRegistry({ nowMs: () => 0 });
   const { port } = await testHttp(t, {
     options: { maxConnectionsPerClient: 2 },
@@ -53,7 +53,7 @@ test('one address gets so many connections and no more', async (t) => {
   second.destroy();
 });
 
-test('stop answers waiting queries, closes idle connections and takes no new ones', async (t) => {
+test('stop responds to blocking queries, closes idle connections and accepts no new ones', async (t) => {
   const { server, port, rpc } = await testHttp(t);
   const started = Promise.withResolvers<void>();
   rpc.on(Job_List, (_, options) => {
@@ -76,7 +76,7 @@ test('stop answers waiting queries, closes idle connections and takes no new one
   );
 });
 
-test('a stopping agent ends the writes that it has begun', async (t) => {
+test('a stopping agent completes in-flight writes', async (t) => {
   const { server, port, rpc } = await testHttp(t);
   const started = Promise.withResolvers<void>();
   const written = Promise.withResolvers<void>();
@@ -96,14 +96,14 @@ test('a stopping agent ends the writes that it has begun', async (t) => {
   await stopped;
 });
 
-test('a head that does not come to its end is given up', async (t) => {
+test('incomplete request headers time out', async (t) => {
   const { port } = await testHttp(t, { options: { headTimeoutMs: 100 } });
   const slow = await open(port);
   slow.write('GET /v1/jobs HTTP/1.1\r\nHost: x\r\nX-Slow: ');
   assert.match(await untilClosed(slow), /^HTTP\/1\.1 408 Request Timeout\r\n/);
 });
 
-test('a page of elsewhere cannot register a job through the browser of somebody', async (t) => {
+test("a cross-origin page cannot register a job through a user's browser", async (t) => {
   const { ask, rpc } = await testHttp(t);
   const headers = { Origin: 'https://evil.example', 'Content-Type': 'text/plain' };
   const refused = await ask('POST /v1/jobs', { headers, body: '{"Job":{"ID":"x"}}' });
@@ -111,7 +111,7 @@ test('a page of elsewhere cannot register a job through the browser of somebody'
   assert.deepEqual(rpc.calls, []);
 });
 
-test('a taken address is named', async (t) => {
+test('the error names an address that is already in use', async (t) => {
   const { port } = await testHttp(t);
   await assert.rejects(
     testHttp(t, { options: { addresses: [{ host: '127.0.0.1', port }] } }),
@@ -119,7 +119,7 @@ test('a taken address is named', async (t) => {
   );
 });
 
-test('who may not come in is told so before anything is read', async (t) => {
+test('an unauthorized request is denied before its body is read', async (t) => {
   const { ask, rpc } = await testHttp(t, {
     dependencies: {
       authenticator: {
@@ -136,7 +136,7 @@ test('who may not come in is told so before anything is read', async (t) => {
   assert.equal((await ask('GET /v1/jobs', { headers: { 'X-Nomad-Token': 'good' } })).status, 200);
 });
 
-test('each call is recorded with its status; one that cannot be recorded does not happen', async (t) => {
+test('each request is audited with its status, and one that cannot be audited is not executed', async (t) => {
   const ended: [string, string, number][] = [];
   const { ask, rpc } = await testHttp(t, {
     dependencies: {
@@ -164,7 +164,7 @@ test('each call is recorded with its status; one that cannot be recorded does no
   assert.equal(rpc.calls.length, before);
 });
 
-test('whoever asks too much with one token is told when to come back', async (t) => {
+test('a token that exceeds the rate limit gets a response with the retry time', async (t) => {
   const { ask } = await testHttp(t, {
     options: { rates: { perToken: 1, perAddress: 1, exemptManagement: false } },
     dependencies: {
@@ -181,13 +181,13 @@ test('whoever asks too much with one token is told when to come back', async (t)
   assert.equal((await as('b')).status, 200);
 });
 
-test('headers of the configuration are on every answer', async (t) => {
+test('configured headers are set on every response', async (t) => {
   const { ask } = await testHttp(t, { options: { responseHeaders: { 'X-Own': 'yes' } } });
   for (const path of ['/v1/jobs', '/v1/nope', '/', '/v1/job/x'])
     assert.equal((await ask(`GET ${path}`)).headers['x-own'], 'yes', path);
 });
 
-test('pages of other origins may read files and logs, nothing else', async (t) => {
+test('cross-origin pages can read only files and logs', async (t) => {
   const { ask } = await testHttp(t);
   const headers = { Origin: 'https://ui.example' };
   const allowed = await ask('GET /v1/client/fs/ls/a1', { headers });
@@ -235,7 +235,7 @@ test('the UI is served with its security headers, and nothing outside its direct
   assert.equal((await ask('GET /ui')).headers.location, 'ui/');
 });
 
-test('health is 500 as soon as one mode is ill', async (t) => {
+test('health returns 500 as soon as one agent mode is unhealthy', async (t) => {
   const { ask, agent } = await testHttp(t);
   agent.modes = { server: { ok: true, message: 'ok' }, client: { ok: false, message: 'no known servers' } };
   const both = await ask('GET /v1/agent/health');
@@ -251,7 +251,7 @@ test('health is 500 as soon as one mode is ill', async (t) => {
   assert.equal((await ask('GET /v1/agent/health?type=other')).status, 400);
 });
 
-test('the servers of a client can be read and set; a server has none', async (t) => {
+test("a client's server list can be read and set, and a server has none", async (t) => {
   const { ask, agent } = await testHttp(t);
   const none = await ask('GET /v1/agent/servers');
   assert.deepEqual([none.status, none.text], [501, 'Invalid method']);
@@ -262,7 +262,7 @@ test('the servers of a client can be read and set; a server has none', async (t)
   assert.deepEqual(agent.knownServers, ['x:1', 'y:2']);
 });
 
-test('metrics come as JSON, and as Prometheus text where that is enabled', async (t) => {
+test('metrics are served as JSON, and in Prometheus format when enabled', async (t) => {
   const { ask, agent } = await testHttp(t);
   agent.totals = {
     timestampMs: 0,

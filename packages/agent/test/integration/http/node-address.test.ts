@@ -33,12 +33,12 @@ async function addressOverTls(t: TestContext, TLSEnabled: boolean): Promise<unkn
   return (JSON.parse(text) as { readonly HTTPAddr: unknown }).HTTPAddr;
 }
 
-test('over TLS a node that speaks plain HTTP has no address', async (t) => {
+test('a TLS request gets no address for a node that serves plain HTTP', async (t) => {
   assert.equal(await addressOverTls(t, false), '');
   assert.equal(await addressOverTls(t, true), HTTPAddr);
 });
 
-test('who asks in clear text is told as before', async (t) => {
+test("a plaintext request still gets the node's address", async (t) => {
   const { rpc, ask } = await testHttp(t);
   rpc.on(Node_GetNode, () => make(Node_GetNode.reply, { Node: make(Node, { HTTPAddr, TLSEnabled: false }) }));
   assert.match((await ask('GET /v1/node/x')).text, /"HTTPAddr":"192\.0\.2\.9:4646"/);

@@ -20,7 +20,7 @@ import { testHttp, until } from '#testing';
 
 const meta = { Index: 7, LastContact: 12_000_000, KnownLeader: true, NextToken: '' };
 
-test('a list carries the body and what is known about it', async (t) => {
+test('a list response has the body and the query metadata headers', async (t) => {
   const { ask, rpc } = await testHttp(t);
   rpc.on(Job_List, () => ({ ...meta, Jobs: [make(JobListStub, { ID: 'web' })], NextToken: 'default.x y' }));
   const answer = await ask(
@@ -52,7 +52,7 @@ test('a list carries the body and what is known about it', async (t) => {
   });
 });
 
-test('a null list reads []', async (t) => {
+test('a null list is encoded as []', async (t) => {
   const { ask } = await testHttp(t);
   assert.equal((await ask('GET /v1/jobs')).text, '[]');
 });
@@ -64,7 +64,7 @@ test('pretty prints with four spaces and a newline', async (t) => {
   assert.doesNotMatch((await ask('GET /v1/jobs?pretty=0')).text, /\n/);
 });
 
-test('the token comes from the header, or from Authorization', async (t) => {
+test('the token is read from X-Nomad-Token or Authorization', async (t) => {
   const { ask, rpc } = await testHttp(t);
   const cases: [Record<string, string>, string][] = [
     [{ 'X-Nomad-Token': '  abc ' }, 'abc'],
@@ -79,7 +79,7 @@ test('the token comes from the header, or from Authorization', async (t) => {
   }
 });
 
-test('an answer is compressed for those who take it', async (t) => {
+test('a response is compressed for clients that accept it', async (t) => {
   const { ask, rpc } = await testHttp(t);
   const jobs = Object.freeze(Array.from({ length: 50 }, (_, i) => make(JobListStub, { ID: `job-${i}` })));
   rpc.on(Job_List, () => ({ ...meta, Jobs: jobs }));
@@ -95,7 +95,7 @@ test('an answer is compressed for those who take it', async (t) => {
   assert.equal(inflateSync(deflated.body).toString(), plain.text);
 });
 
-test('HEAD answers like GET, without the body', async (t) => {
+test('HEAD responds like GET, without the body', async (t) => {
   const { ask, rpc } = await testHttp(t);
   rpc.on(Job_List, () => ({ ...meta, Jobs: [make(JobListStub, { ID: 'web' })] }));
   const get = await ask('GET /v1/jobs');
@@ -106,7 +106,7 @@ test('HEAD answers like GET, without the body', async (t) => {
   assert.equal((await ask('HEAD /v1/system/gc')).status, 405);
 });
 
-test('paths that are no routes', async (t) => {
+test('the root path redirects to the UI, and unknown paths return 404', async (t) => {
   const { ask } = await testHttp(t);
   const root = await ask('GET /?x=1');
   assert.equal(root.status, 307);
@@ -117,7 +117,7 @@ test('paths that are no routes', async (t) => {
   assert.equal((await ask('GET /ui/')).text, '<html><p>Nomad UI is disabled</p></html>');
 });
 
-test('a method that the path does not have is refused', async (t) => {
+test('an unsupported method is rejected', async (t) => {
   const { ask } = await testHttp(t);
   const answer = await ask('DELETE /v1/jobs');
   assert.deepEqual([answer.status, answer.text], [405, 'Invalid method']);
@@ -125,7 +125,7 @@ test('a method that the path does not have is refused', async (t) => {
   assert.equal(answer.headers['content-type'], 'text/plain; charset=utf-8');
 });
 
-test('an id may hold slashes, plain or escaped', async (t) => {
+test('an ID may contain slashes, plain or escaped', async (t) => {
   const { ask, rpc } = await testHttp(t);
   await ask('GET /v1/job/batch/dispatch-1/allocations');
   assert.equal(rpc.calls.at(-1)?.args['JobID'], 'batch/dispatch-1');
@@ -133,7 +133,7 @@ test('an id may hold slashes, plain or escaped', async (t) => {
   assert.equal(rpc.last(Job_GetJob)['JobID'], 'batch/dispatch-1');
 });
 
-test('errors of the RPC layer keep status and text', async (t) => {
+test('RPC errors keep their status and message', async (t) => {
   const { ask, rpc } = await testHttp(t);
   const cases: [AppError | Error, number, string][] = [
     [new AppError('not-found', 'job not found'), 404, 'job not found'],
@@ -158,7 +158,7 @@ test('errors of the RPC layer keep status and text', async (t) => {
   }
 });
 
-test('a missing object is 404 with its own text, and with the index from which to wait for it', async (t) => {
+test('a missing object returns 404 with its own message and an index for a blocking query', async (t) => {
   const { ask, rpc } = await testHttp(t);
   rpc.on(Job_GetJob, () => ({ ...meta, Job: null }));
   assert.equal((await ask('GET /v1/job/x')).headers['x-nomad-index'], '7');
@@ -182,7 +182,7 @@ test('a missing object is 404 with its own text, and with the index from which t
   }
 });
 
-test('bad parameters are named', async (t) => {
+test('errors name the invalid parameter', async (t) => {
   const { ask } = await testHttp(t);
   const cases: Record<string, string> = {
     'GET /v1/jobs?index=x': 'Invalid index',
@@ -206,7 +206,7 @@ test('bad parameters are named', async (t) => {
   }
 });
 
-test('bodies that cannot be used are refused with the place', async (t) => {
+test('an invalid body is rejected with the error location', async (t) => {
   const { ask, rpc } = await testHttp(t);
   const deep = `${'['.repeat(200_000)}${']'.repeat(200_000)}`;
   const cases: [string | Buffer, RegExp][] = [
@@ -253,14 +253,14 @@ test('a job is registered in the namespace and region that Nomad would choose', 
   assert.deepEqual(await register('', { Job: { ID: 'x', Region: 'global' } }), ['global', 'default']);
 });
 
-test('an update must name the job of its path', async (t) => {
+test('the job ID in an update must match the path', async (t) => {
   const { ask } = await testHttp(t);
   const answer = await ask('POST /v1/job/y', { body: '{"Job":{"ID":"x"}}' });
   assert.deepEqual([answer.status, answer.text], [400, 'Job ID does not match name']);
   assert.equal((await ask('POST /v1/job/x/plan', { body: '{"Job":{"ID":"x"}}' })).status, 200);
 });
 
-test('a write tells only the index', async (t) => {
+test('a write response has the index header but no other query metadata', async (t) => {
   const { ask, rpc } = await testHttp(t);
   rpc.on(Job_Register, () => ({ ...meta, EvalID: 'e', EvalCreateIndex: 7, JobModifyIndex: 7, Warnings: '' }));
   const answer = await ask('PUT /v1/jobs', { body: '{"Job":{"ID":"x"}}' });
@@ -269,7 +269,7 @@ test('a write tells only the index', async (t) => {
   assert.equal(JSON.parse(answer.text).EvalID, 'e');
 });
 
-test('a node is shown without its secret', async (t) => {
+test('a node is returned without its secret', async (t) => {
   const { ask, rpc } = await testHttp(t);
   rpc.on(Node_GetNode, () => ({ ...meta, Node: make(NodeSchema, { ID: 'n', SecretID: 'hidden' }) }));
   const answer = await ask('GET /v1/node/n');
@@ -277,7 +277,7 @@ test('a node is shown without its secret', async (t) => {
   assert.equal(JSON.parse(answer.text).Drain, false);
 });
 
-test('50 MB are refused without being kept', async (t) => {
+test('a 50 MB body is rejected without being buffered', async (t) => {
   const { port, rpc } = await testHttp(t);
   const refused = await sendRaw(port, (write) => {
     write('PUT /v1/jobs HTTP/1.1\r\nHost: x\r\nContent-Length: 52428800\r\n\r\n');
@@ -294,7 +294,7 @@ test('50 MB are refused without being kept', async (t) => {
   assert.equal(rpc.calls.length, 0);
 });
 
-test('a sender that waits for permission is asked for its body, or refused at once', async (t) => {
+test('a request with Expect: 100-continue gets 100 Continue or is rejected immediately', async (t) => {
   const { port } = await testHttp(t);
   const body = '{"Job":{"ID":"x"}}';
   const head = (length: number): string =>
@@ -304,7 +304,7 @@ test('a sender that waits for permission is asked for its body, or refused at on
   assert.match(await sendRaw(port, (write) => write(head(50_000_000))), /^HTTP\/1\.1 413 /);
 });
 
-test('bytes that are no HTTP and heads that are too large get a short answer', async (t) => {
+test('non-HTTP bytes and oversized headers get a short error response', async (t) => {
   const { port } = await testHttp(t);
   assert.match(await sendRaw(port, (write) => write('\x16\x03\x01\x02\x00\x01\r\n\r\n')), /^HTTP\/1\.1 400 /);
   const large = `GET /v1/jobs HTTP/1.1\r\nHost: x\r\nX: ${'y'.repeat(70_000)}\r\n\r\n`;
@@ -329,7 +329,7 @@ function sendRaw(port: number, send: (write: (text: string) => void) => void): P
   });
 }
 
-test('profiles and the machine are for agents with enable_debug; others are asked for themselves', async (t) => {
+test('profiles and host data require enable_debug, and requests for other agents are forwarded', async (t) => {
   const { ask, agent, rpc } = await testHttp(t);
   agent.node = 'n1';
   for (const line of ['GET /v1/agent/pprof/profile', 'GET /v1/agent/host', 'GET /v1/agent/host?node_id=n1']) {
@@ -367,7 +367,7 @@ test('profiles and the machine are for agents with enable_debug; others are aske
   assert.equal(rpc.last(Agent_Host)['ServerID'], 's1');
 });
 
-test('the workers are those of the server that is asked', async (t) => {
+test('the scheduler worker endpoints apply to the server that receives the request', async (t) => {
   const { ask, agent } = await testHttp(t);
   const asked = JSON.parse((await ask('GET /v1/agent/schedulers/config')).text);
   assert.deepEqual(asked, { server_id: 's1', num_schedulers: 1, enabled_schedulers: ['service'] });
@@ -379,7 +379,7 @@ test('the workers are those of the server that is asked', async (t) => {
     assert.equal((await ask(line)).status, 400, line);
 });
 
-test('each request is in the log at the level DEBUG, without its query', async (t) => {
+test('each request is logged at DEBUG level, without its query string', async (t) => {
   const entries: LogEntry[] = [];
   const hub = new LogHub(systemClock, 'off');
   hub.addSink((entry) => entries.push(entry), 'debug');

@@ -33,7 +33,7 @@ function jobSpec(id: string, more: Input<JobSpec> = {}): Input<JobSpec> {
   };
 }
 
-test('a job is registered, read in all its parts, stopped and purged', async (t) => {
+test('a job is registered, read through each of its endpoints, stopped and purged', async (t) => {
   const client = await cluster(t);
   const params = { id: 'shop/web' };
   const registered = await client.request(routes.jobs.register, { body: { Job: jobSpec(params.id) } });
@@ -58,7 +58,7 @@ test('a job is registered, read in all its parts, stopped and purged', async (t)
   );
 });
 
-test('a job that cannot be is refused with the reasons', async (t) => {
+test('an invalid job is rejected with the reasons', async (t) => {
   const client = await cluster(t);
   const refused = async (spec: Input<JobSpec>): Promise<string> => {
     try {
@@ -107,7 +107,7 @@ test('a list is filtered, paged, narrowed by prefix and reversed', async (t) => 
   );
 });
 
-test('what is followed is told when it changed, not before', async (t) => {
+test('follow yields only after the result changes', async (t) => {
   const client = await cluster(t);
   const jobs = client.follow(routes.jobs.list, { options: { wait: '30s' } });
   assert.deepEqual((await jobs.next()).value?.value, []);
@@ -133,7 +133,7 @@ test('a plan shows what would happen and changes nothing', async (t) => {
   assert.deepEqual(await client.value(routes.jobs.list, {}), []);
 });
 
-test('status, regions, members, scheduler configuration, pools and namespaces', async (t) => {
+test('the status, regions, members, scheduler configuration, pool and namespace endpoints respond', async (t) => {
   const client = await cluster(t);
   assert.match(await client.value(routes.status.leader, {}), /^127\.0\.0\.1:\d+$/);
   assert.equal((await client.value(routes.status.peers, {}))?.length, 1);

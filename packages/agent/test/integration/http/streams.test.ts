@@ -17,7 +17,7 @@ async function* framesOf(...frames: unknown[]): AsyncGenerator<unknown> {
   yield* frames;
 }
 
-test('a log is passed on piece by piece, with nothing that a browser would run', async (t) => {
+test('a log is streamed in chunks, as content that a browser does not execute', async (t) => {
   const { ask, rpc } = await testHttp(t);
   rpc.onStream(FileSystem_Logs, () => framesOf(frame('<script>'), frame('alert(1)</script>')));
   const answer = await ask('GET /v1/client/fs/logs/a1?task=web&type=stdout&plain=true&offset=-5&origin=end', {
@@ -35,7 +35,7 @@ test('a log is passed on piece by piece, with nothing that a browser would run',
   );
 });
 
-test('a failure before the first piece is a status', async (t) => {
+test('a failure before the first chunk sets the HTTP status', async (t) => {
   const { ask, rpc } = await testHttp(t);
   rpc.onStream(FileSystem_Logs, () =>
     framesOf({ Error: { Message: 'unknown task name "zzz"', Code: 400 }, Payload: null }),
@@ -44,7 +44,7 @@ test('a failure before the first piece is a status', async (t) => {
   assert.deepEqual([answer.status, answer.text], [400, 'unknown task name "zzz"']);
 });
 
-test('a failure after the first piece cuts the connection', async (t) => {
+test('a failure after the first chunk aborts the connection', async (t) => {
   const { ask, rpc } = await testHttp(t);
   rpc.onStream(FileSystem_Stream, () =>
     framesOf(frame('half'), { Error: { Message: 'gone', Code: null }, Payload: null }),
@@ -52,7 +52,7 @@ test('a failure after the first piece cuts the connection', async (t) => {
   await assert.rejects(ask('GET /v1/client/fs/cat/a1?path=x'), /aborted|hang up|ECONNRESET/);
 });
 
-test('the stream ends when the reader goes away', async (t) => {
+test('the stream ends when the reader disconnects', async (t) => {
   const { port, rpc } = await testHttp(t);
   const closed = Promise.withResolvers<void>();
   rpc.onStream(FileSystem_Logs, async function* () {
@@ -72,7 +72,7 @@ test('the stream ends when the reader goes away', async (t) => {
   assert.equal(rpc.streams[0]?.closed, true);
 });
 
-test('a slow reader holds the source back', async (t) => {
+test('a slow reader applies backpressure to the source', async (t) => {
   const { port, rpc } = await testHttp(t);
   let produced = 0;
   const piece = Buffer.alloc(64 * 1024);
@@ -95,7 +95,7 @@ test('a slow reader holds the source back', async (t) => {
   assert.equal(length, 2_000 * piece.length);
 });
 
-test('the agent log is framed, or plain', async (t) => {
+test('the agent log is streamed as frames or as plain text', async (t) => {
   const { ask, agent } = await testHttp(t);
   agent.lines = async function* (options) {
     yield `${options.level} one\n`;
@@ -109,7 +109,7 @@ test('the agent log is framed, or plain', async (t) => {
   assert.deepEqual([both.status, both.text], [400, 'Cannot target node and server simultaneously']);
 });
 
-test('a snapshot is saved with its checksum and restored in pieces', async (t) => {
+test('a snapshot is saved with its checksum and restored in chunks', async (t) => {
   const { ask, rpc } = await testHttp(t);
   const first = {
     SnapshotChecksum: 'sha-256=abc',
@@ -142,7 +142,7 @@ test('a snapshot is saved with its checksum and restored in pieces', async (t) =
   assert.equal((await ask('GET /v1/operator/snapshot')).status, 403);
 });
 
-test('a request that is given up aborts the call behind it', async (t) => {
+test('a canceled request aborts its RPC call', async (t) => {
   const { port, rpc } = await testHttp(t);
   const aborted = Promise.withResolvers<void>();
   rpc.onStream(Operator_SnapshotSave, async function* () {

@@ -9,7 +9,7 @@ import { IngressBackend, make } from '@serai/api';
 import { VirtualClock } from '#testing';
 import { Backend } from '../../../src/ingress/proxy/backend.ts';
 
-test('a silent HTTP/2 connection gets no new requests, but finishes those that it has', async (t) => {
+test('an unresponsive HTTP/2 connection gets no new requests but finishes those in flight', async (t) => {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   server.on('session', (session) => t.after(() => session.destroy()));

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { routesOf, serve, TestIngress } from './proxy-fixture.ts';
 
-test('a guard covers every spelling that a backend may take for its path', async (t) => {
+test('a guard covers every spelling that a backend may treat as its path', async (t) => {
   const web = [await serve(t, ({ headers }, response) => response.end(headers.authorization ?? 'none'))];
   const hash = createHash('sha256').update('secret').digest('hex');
   const ingress = await TestIngress.start(t, [

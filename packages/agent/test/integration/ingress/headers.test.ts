@@ -37,7 +37,7 @@ test('each authentication challenge keeps its own line', async (t) => {
   );
 });
 
-test('the head of a streamed response is sent at once, with its non-ASCII bytes unchanged', async (t) => {
+test('the headers of a streamed response are sent immediately, with non-ASCII bytes unchanged', async (t) => {
   const web = await serve(t, ({ socket }) => socket.write('HTTP/1.1 302 Found\r\nLocation: /é\r\n\r\n'));
   const client = (await TestIngress.start(t, routesOf('host=shop.test', [web]))).open('https');
   client.write('GET / HTTP/1.1\r\nHost: shop.test\r\n\r\n');

@@ -105,7 +105,7 @@ test("a client's forwarding headers are replaced unless it is a trusted proxy", 
   assert.match(await ingress.raw('http', lines), /"x-forwarded-for":"192.0.2.2"/);
 });
 
-test('allow-lists, passwords, and body and rate limits turn clients away', async (t) => {
+test('allow-lists, passwords, and body and rate limits reject requests', async (t) => {
   const web = [await serve(t, echo('web'))];
   const hash = createHash('sha256').update('se:cret').digest('hex');
   const options = {
@@ -205,7 +205,7 @@ test('slow clients and silent backends time out', async (t) => {
   );
 });
 
-test("one address can't take all of a namespace's requests, nor one namespace those of another", async (t) => {
+test("one address can't exhaust a namespace's request limit, nor one namespace that of another", async (t) => {
   let waiting = 0;
   const hanging = await serve(
     t,
@@ -290,7 +290,7 @@ test('a removed backend finishes its streamed response, and is reported until th
   );
 });
 
-test('a client that goes away cancels its request, and its partial body is not taken for a whole one', async (t) => {
+test('a client disconnect cancels its request, and a partial body is not treated as complete', async (t) => {
   const seen: string[] = [];
   const backend = await serve(t, (request) => {
     request

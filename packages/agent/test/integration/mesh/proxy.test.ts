@@ -70,7 +70,7 @@ test('the mesh proxy', { timeout: 300_000 }, async (t) => {
   assert.deepEqual(await Promise.all([serve(), call(dead, broken, impostor, good)]), [{}, {}]);
 
   await t.test(
-    "skips a dead node, a dead application and another namespace's service, and carries a half-close",
+    "skips a dead node, a dead application and another namespace's service, and forwards a half-close",
     async () => {
       const sent = randomBytes(4 << 20);
       assert.ok((await buffer(dial().end(sent))).equals(sent));
@@ -158,7 +158,7 @@ test('the mesh proxy', { timeout: 300_000 }, async (t) => {
     await Promise.all([serve(), call(good)]);
   });
 
-  await t.test('silent peers do not keep callers out', async () => {
+  await t.test('idle peers do not block callers', async () => {
     const silent = Array.from({ length: maxPendingHandshakes + 8 }, () => connect(good, '127.0.0.1'));
     await Promise.race(silent.map(closed));
     assert.equal(String(await buffer(dial().end('ping'))), 'ping');
@@ -292,7 +292,7 @@ test('the mesh proxy', { timeout: 300_000 }, async (t) => {
     await assert.rejects(buffer(cut), { code: 'ECONNRESET' });
   });
 
-  await t.test('a port that is in use is a problem of that allocation alone', async () => {
+  await t.test('a port that is in use affects only that allocation', async () => {
     const problems = await callee.apply(
       ca,
       [...callees, { identity: 'a/late', inbound: { listen: at(app), local: at(dead) } }],
@@ -304,7 +304,7 @@ test('the mesh proxy', { timeout: 300_000 }, async (t) => {
   });
 });
 
-test("a full connection table costs only that allocation's connections", () => {
+test('reaching a connection limit affects only that allocation or namespace', () => {
   const table = new ConnectionTable(systemClock);
   const admit = (allocId: string, identity: string, socket = new EventEmitter()) =>
     table.admit({ kind: 'inbound', allocId, identity, socket: '', local: '' }, socket as Socket);

@@ -136,7 +136,7 @@ const published = (HostIP: string, Value: number): Partial<NetworkRequest> => ({
   ports: [make(AllocatedPortMapping, { Label: 'p', Value, To: 80, HostIP })],
 });
 
-test('a published port answers everywhere, and nothing else of an allocation does', async (t) => {
+test("a published port is reachable from everywhere, and an allocation's other ports are not", async (t) => {
   execFileSync('iptables', ['-P', 'FORWARD', 'DROP']);
   t.after(() => execFileSync('iptables', ['-P', 'FORWARD', 'ACCEPT']));
   const networks = await setUp(t).agent();
@@ -238,7 +238,7 @@ test("a namespace that a container driver adopts has Docker's defaults for low p
   );
 });
 
-test('after a kill or a reboot nothing is left of what is gone, and what lives is reached again', async (t) => {
+test('after a kill or a reboot, stale network state is removed and live allocations are reachable again', async (t) => {
   const { agent } = setUp(t);
   const first = await agent();
   await first.setUp(request({ allocId: other, ports: [] }));
@@ -275,7 +275,7 @@ test('no address is assigned twice after another program has moved the leases', 
   assert.equal(pathOf(await (await agent()).setUp(request())), pathOf(before));
 });
 
-test('on a host that only has nft, and with addresses of both families', async (t) => {
+test('networking works on an nft-only host and with both IPv4 and IPv6 addresses', async (t) => {
   const bridge = { name: 'both', subnet: '172.26.96.0/20', subnetIpv6: 'fd00:26::/64', hairpinMode: false };
   const networks = await setUp(t, { options: { bridge }, machine: { run: withoutIptables } }).agent();
   const group = await networks.setUp(request());
@@ -288,7 +288,7 @@ test('on a host that only has nft, and with addresses of both families', async (
   assert.equal(call(neighbour, `${group.status?.Address}:80`), undefined);
 });
 
-test('a network of the operator, whose rules go also when its namespace was lost', async (t) => {
+test('an operator-defined CNI network works, and its rules are removed even if its namespace was lost', async (t) => {
   const { agent, stateDir } = setUp(t);
   const ipam = {
     type: 'host-local',

@@ -56,7 +56,7 @@ async function settled(server: PkiServer): Promise<void> {
   }, 'the server renews');
 }
 
-test('a restart opens the same CA and uses the same certificate', async (t) => {
+test('a restart loads the same CA and uses the same certificate', async (t) => {
   const first = await PkiServer.start(t);
   const before = await first.call(Pki_Status);
   const serial = first.tls.current?.material.identity.serial;
@@ -80,7 +80,7 @@ async function restarted(t: TestContext, of: Pick<PkiServer, 'engine' | 'directo
   return await PkiServer.start(t, { engine, directory: of.directory });
 }
 
-test('without its sealing key the CA can not be opened, and the error says what to do', async (t) => {
+test('the CA cannot be loaded without its sealing key, and the error explains the fix', async (t) => {
   const first = await PkiServer.start(t);
   const file = join(first.directory, 'pki', 'sealing.key');
   const key = await readFile(file, 'utf8');
@@ -94,7 +94,7 @@ test('without its sealing key the CA can not be opened, and the error says what 
   await restarted(t, first);
 });
 
-test('a snapshot holds no private key and no secret of a token', async (t) => {
+test('a snapshot contains no private key or token secret', async (t) => {
   const server = await PkiServer.start(t);
   const token = await server.token();
   await server.call(Pki_Rotate, { Request: true });
@@ -110,7 +110,7 @@ test('a snapshot holds no private key and no secret of a token', async (t) => {
   assert.doesNotMatch(status, /serai-sealed/, 'nobody is shown a sealed key either');
 });
 
-test('during a rotation, and a second one in it, old and new certificates work; then the old ones end', async (t) => {
+test('old and new certificates work during overlapping rotations, and old ones are rejected afterward', async (t) => {
   const server = await PkiServer.start(t);
   const old = await joined(t, server);
   const { ActiveRootID: second } = await server.call(Pki_Rotate);
@@ -133,7 +133,7 @@ test('during a rotation, and a second one in it, old and new certificates work; 
   await assert.rejects(server.call(Pki_Rotate, { Finish: true }), /no rotation is in progress/);
 });
 
-test('a root of your own, an intermediate of your own, and one whose key stays with you', async (t) => {
+test('the CA rotates to a supplied root, a supplied intermediate and an externally signed intermediate', async (t) => {
   const server = await PkiServer.start(t);
   const machine = await joined(t, server);
   const root = await createRoot(caNames, sources);
@@ -189,7 +189,7 @@ function chainLeadsTo(machine: TestMachine, rootPem: string): boolean {
   return all.some((each) => each.trim() !== '' && new X509Certificate(each).verify(root.publicKey));
 }
 
-test('a CA that can not serve this cluster is refused before anything changes', async (t) => {
+test('a CA that is unsuitable for this cluster is rejected before anything changes', async (t) => {
   const server = await PkiServer.start(t);
   const before = (await server.call(Pki_Bundle)).Bundle?.ActiveRootID;
   const root = await createRoot(caNames, sources);
@@ -215,7 +215,7 @@ test('a CA that can not serve this cluster is refused before anything changes', 
   assert.ok(issuerFromPem(root.certificatePem, new Secret(KeyPEM)));
 });
 
-test('a revoked node is down at once, so that its work moves', async (t) => {
+test('a revoked node is marked down immediately, so that its allocations are rescheduled', async (t) => {
   const server = await PkiServer.start(t);
   const machine = await joined(t, server);
   await server.server.context.writes.write('register node', (tx) =>
@@ -225,7 +225,7 @@ test('a revoked node is down at once, so that its work moves', async (t) => {
   assert.equal(server.server.context.store.snapshot().node(machine.id)?.Status, 'down');
 });
 
-test('cli certificates carry their label and no more, for a time that is bounded', async (t) => {
+test('CLI certificates carry only their label and have a bounded TTL', async (t) => {
   const server = await PkiServer.start(t);
   const machine = new TestMachine();
   const RequestPEM = await machine.request('server.global.nomad');
@@ -245,7 +245,7 @@ test('cli certificates carry their label and no more, for a time that is bounded
   await assert.rejects(server.call(Pki_IssueCli, { RequestPEM, Label: 'alice' }), /was revoked/);
 });
 
-test('what followed before a renewal is told when trust changes, not when certificates are issued', async (t) => {
+test('a blocking query on the trust bundle wakes when trust changes, not when certificates are issued', async (t) => {
   const server = await PkiServer.start(t);
   const { Index } = await server.call(Pki_Bundle);
   let woken = 0;
@@ -265,7 +265,7 @@ test("the server's own certificate is renewed while it runs", async (t) => {
   await until(() => server.tls.current?.material.identity.serial !== serial, 'it is renewed');
 });
 
-test('what a clock signed that was two years ahead is made anew when it is right again', async (t) => {
+test('certificates signed while the clock was two years ahead are reissued once it is corrected', async (t) => {
   let aheadMs = 0;
   const nowMs = (): number => systemClock.nowMs() + aheadMs;
   const nowIso = (): string => new Date(nowMs()).toISOString();
@@ -288,7 +288,7 @@ test('what a clock signed that was two years ahead is made anew when it is right
   await assert.rejects(joined(t, server), /this machine's clock says .* compare the clocks/);
 });
 
-test('after the state of a lost cluster was restored machines join at once', async (t) => {
+test("machines can join immediately after a lost cluster's state is restored", async (t) => {
   const lost = await PkiServer.start(t);
   const next = await PkiServer.start(t);
   const sealingKey = (server: PkiServer): string => join(server.directory, 'pki', 'sealing.key');

@@ -20,7 +20,7 @@ import { PkiServer, TestMachine } from '#testing';
 
 const leader = make(Status_Leader.request, { Region: 'global' });
 
-test('a token gives one machine a certificate, with which it can call', async (t) => {
+test('a token gets one machine a certificate with which it can make RPC calls', async (t) => {
   const server = await PkiServer.start(t);
   const token = await server.token();
   const machine = new TestMachine();
@@ -41,7 +41,7 @@ test('a token gives one machine a certificate, with which it can call', async (t
   assert.equal(server.lines.join('\n').includes(parseJoinToken(token).secret.reveal()), false);
 });
 
-test('renewal keeps the names, whatever the request says', async (t) => {
+test('renewal keeps the names, regardless of the request', async (t) => {
   const server = await PkiServer.start(t);
   const machine = new TestMachine();
   await machine.claim(t, server, { token: await server.token() });
@@ -60,7 +60,7 @@ test('renewal keeps the names, whatever the request says', async (t) => {
   assert.equal(bundle.Bundle?.CAPEM, reply.Issued?.Bundle?.CAPEM);
 });
 
-test('whatever is wrong with a token, the answer is the same and the log says what it was', async (t) => {
+test('every invalid token gets the same response, and the log records the cause', async (t) => {
   const server = await PkiServer.start(t);
   const token = await server.token({ Uses: 5 });
   const short = await server.token({ TTL: 1e9 });
@@ -84,7 +84,7 @@ test('whatever is wrong with a token, the answer is the same and the log says wh
   assert.equal(Tokens?.find(({ ID }) => ID === right.id)?.UsesLeft, 5, 'no use was taken');
 });
 
-test('a server of another CA never gets the secret', async (t) => {
+test('a server from another CA never receives the secret', async (t) => {
   const real = await PkiServer.start(t);
   const fake = await PkiServer.start(t);
   const token = await real.token();
@@ -98,7 +98,7 @@ test('a server of another CA never gets the secret', async (t) => {
   assert.equal((await real.call(Pki_ListJoinTokens)).Tokens?.length, 1);
 });
 
-test('a token holds for its names and its pool only', async (t) => {
+test('a token is valid only for its node names and node pool', async (t) => {
   const server = await PkiServer.start(t);
   const token = await server.token({ NodeName: 'web-*', NodePool: 'gpu' });
   const claim = (args: object): Promise<unknown> => new TestMachine().claim(t, server, { token, args });
@@ -108,7 +108,7 @@ test('a token holds for its names and its pool only', async (t) => {
   await claim({ NodeName: 'web-1' });
 });
 
-test('nobody takes over the id of another machine, and nobody asks for a role as a name', async (t) => {
+test("a machine cannot claim another machine's ID or request a role name as a DNS name", async (t) => {
   const server = await PkiServer.start(t);
   const first = new TestMachine();
   await first.claim(t, server, { token: await server.token() });
@@ -125,7 +125,7 @@ test('nobody takes over the id of another machine, and nobody asks for a role as
   await first.claim(t, server, { token: await server.token() });
 });
 
-test('a name that one holder has is not given to another', async (t) => {
+test('a name that belongs to one certificate holder is not issued to another', async (t) => {
   const server = await PkiServer.start(t, {
     pki: { dnsNames: ['api.example.com'], ipAddresses: ['192.0.2.1'] },
   });
@@ -138,7 +138,7 @@ test('a name that one holder has is not given to another', async (t) => {
   assert.doesNotMatch(names, /api\.example\.com|192\.0\.2\.1\b/);
 });
 
-test('a server has the name and address of one that is gone and still in the state', async (t) => {
+test('a new server can reuse the name and address of a departed server that is still in the state', async (t) => {
   const taken = { dnsNames: ['s1.example.com'], ipAddresses: ['192.0.2.1'] };
   const server = await PkiServer.start(t, { pki: taken });
   const args = { DNSNames: taken.dnsNames, IPAddresses: taken.ipAddresses };
@@ -150,7 +150,7 @@ test('a server has the name and address of one that is gone and still in the sta
   assert.match(names, /s1\.example\.com.*192\.0\.2\.1\b/);
 });
 
-test('guessing ends after some attempts, on one connection as on many', async (t) => {
+test('failed token attempts are limited, on one connection or across many', async (t) => {
   const server = await PkiServer.start(t);
   const token = await server.token();
   const right = parseJoinToken(token);
@@ -165,7 +165,7 @@ test('guessing ends after some attempts, on one connection as on many', async (t
   await assert.rejects(new TestMachine().claim(t, server, { token }), /closed the connection|too many/);
 });
 
-test('the join channel serves nothing else, and the port without it nothing of it', async (t) => {
+test('the join channel serves only join methods, and regular connections do not serve them', async (t) => {
   const server = await PkiServer.start(t);
   const { pin } = parseJoinToken(await server.token());
   const channel = await server.channel(t, pin);
@@ -180,7 +180,7 @@ test('the join channel serves nothing else, and the port without it nothing of i
   await assert.rejects(rpc.call(Join_Claim, make(Join_Claim.request, {})), /can't find/);
 });
 
-test('a machine that slept comes back by its key, on its own connection only', async (t) => {
+test('a machine that was offline rejoins with a proof of its key that is bound to its connection', async (t) => {
   const server = await PkiServer.start(t);
   const token = await server.token();
   const { pin } = parseJoinToken(token);
@@ -200,7 +200,7 @@ test('a machine that slept comes back by its key, on its own connection only', a
   await assert.rejects(machine.rejoin(t, server, { pin, Role: 'server' }), /could not prove/, 'as a server');
 });
 
-test('a revoked holder can neither call, renew, come back nor join again', async (t) => {
+test('a revoked certificate holder cannot make calls, renew, rejoin or join again', async (t) => {
   const server = await PkiServer.start(t);
   const token = await server.token({ Uses: 3 });
   const machine = new TestMachine();
@@ -222,7 +222,7 @@ test('a revoked holder can neither call, renew, come back nor join again', async
   assert.match(server.lines.join('\n'), /rpc connection refused.*was revoked/);
 });
 
-test('a revoked server loses its place in the state, whose certificate lives for years', async (t) => {
+test('a revoked server is removed from the storage cluster, whose certificates are valid for years', async (t) => {
   const removed: string[] = [];
   const remove = async (id: string): Promise<boolean> => removed.push(id) > 0;
   const server = await PkiServer.start(t, {
@@ -240,7 +240,7 @@ test('a revoked server loses its place in the state, whose certificate lives for
   assert.deepEqual(removed, [byName.id, bySerial.id]);
 });
 
-test('a revoked certificate takes its key with it, and nothing else of its holder', async (t) => {
+test('revoking a certificate also revokes its key, but the holder can join again with a new one', async (t) => {
   const server = await PkiServer.start(t);
   const machine = new TestMachine();
   const token = await server.token();

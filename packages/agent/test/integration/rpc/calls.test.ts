@@ -31,7 +31,7 @@ const query = make(Status_Ping.request, { Region: 'global' });
 const nodeId = 'b5777a83-6a0b-4c14-8c4e-000000000001';
 const heartbeat = make(Node_UpdateStatus.request, { NodeID: nodeId, Status: 'ready', Region: 'global' });
 
-test('a call brings its arguments to the handler and the reply back', async (t) => {
+test('a call delivers its arguments to the handler and returns the reply', async (t) => {
   const { pool, address, router } = await rpcPair(t);
   router.handle(Status_Leader, () => '127.0.0.1:4647').handle(Status_Peers, () => ['127.0.0.1:4647']);
   router.handle(Node_UpdateStatus, (args, context) => {
@@ -47,7 +47,7 @@ test('a call brings its arguments to the handler and the reply back', async (t) 
   assert.deepEqual({ ttl: reply.HeartbeatTTL, evals: reply.EvalIDs }, { ttl: 10e9, evals: ['e1'] });
 });
 
-test('many calls at once share one connection and all get their own answers', async (t) => {
+test('concurrent calls share one connection and each gets its own response', async (t) => {
   const { pool, address, router } = await rpcPair(t);
   router.handle(Job_List, async (args) => {
     await new Promise((resolve) => setImmediate(resolve));
@@ -64,7 +64,7 @@ test('many calls at once share one connection and all get their own answers', as
   assert.deepEqual(pool.addresses(), [address]);
 });
 
-test('errors keep their status, plain ones get the prefix of the hop', async (t) => {
+test("errors keep their status, and plain errors get the hop's prefix", async (t) => {
   const { pool, address, router } = await rpcPair(t);
   router.handle(Node_UpdateStatus, () => {
     throw new AppError('not-found', 'node not found');
@@ -88,7 +88,7 @@ test('errors keep their status, plain ones get the prefix of the hop', async (t)
   await assert.rejects(server.call(Status_Ping, query), { code: 'denied', status: 403 });
 });
 
-test('an unknown method is an error, and the connection goes on', async (t) => {
+test('an unknown method is an error, and the connection stays usable', async (t) => {
   const { pool, address, router } = await rpcPair(t);
   router.handle(Status_Leader, () => 'x');
   const server = pool.to(address);
@@ -100,7 +100,7 @@ test('an unknown method is an error, and the connection goes on', async (t) => {
   assert.equal(await server.call(Status_Leader, query), 'x');
 });
 
-test('the server calls back over the connection that the client dialled', async (t) => {
+test('the server calls back over the connection that the client dialed', async (t) => {
   const { pool, address, router, reverse, nodes } = await rpcPair(t);
   router.handle(Node_Register, (args, context) => {
     context.bindNode(args.Node?.ID ?? nodeId);
@@ -136,7 +136,7 @@ test('the server calls back over the connection that the client dialled', async 
   while (nodes.nodeIds().length > 0) await new Promise((resolve) => setImmediate(resolve));
 });
 
-test('logs stream from the client through its own connection, and stop when the reader goes', async (t) => {
+test('logs stream from the client over its own connection, and stop when the reader disconnects', async (t) => {
   const { pool, address, router, reverse, nodes } = await rpcPair(t);
   router.handle(Node_Register, (_, context) => {
     context.bindNode(nodeId);
@@ -178,14 +178,14 @@ test('a failing stream handler sends its error as the last frame', async (t) => 
   ]);
 });
 
-test('an unknown streaming method is refused at the handshake', async (t) => {
+test('an unknown streaming method is rejected at the handshake', async (t) => {
   const { pool, address } = await rpcPair(t);
   await assert.rejects(pool.to(address).stream(FileSystem_Logs, {}), {
     message: 'Unknown rpc method: "FileSystem.Logs"',
   });
 });
 
-test('a snapshot is one frame and then raw bytes; a restore is frames and one answer', async (t) => {
+test('a snapshot is one frame followed by raw bytes, and a restore is frames followed by one response', async (t) => {
   const { pool, address, router } = await rpcPair(t);
   const archive = Buffer.alloc(3_000_000, 'snapshot ');
   router.handleStream(Operator_SnapshotSave, async (_, stream) => {
@@ -223,7 +223,7 @@ test('a snapshot is one frame and then raw bytes; a restore is frames and one an
   }
 });
 
-test('giving up aborts the handler; a time-out says so', async (t) => {
+test('canceling aborts the handler, and a timeout is reported as one', async (t) => {
   const { pool, address, router } = await rpcPair(t);
   const aborted = Promise.withResolvers<void>();
   const started = Promise.withResolvers<void>();
@@ -245,7 +245,7 @@ test('giving up aborts the handler; a time-out says so', async (t) => {
   });
 });
 
-test('a stopped server ends waiting calls, and the pool dials again afterwards', async (t) => {
+test('stopping a server fails pending calls, and the pool reconnects afterward', async (t) => {
   const port = await freePort();
   const first = await rpcPair(t, { port });
   const waiting = Promise.withResolvers<void>();

@@ -27,7 +27,7 @@ async function connected(t: TestContext, options: Partial<ServerOptions> = {}) {
 
 const request = (fields: object) => ({ ...make(Event_Stream.request, { Region: 'global' }), ...fields });
 
-test('frames cross the wire as bytes, and closing ends the subscription', async (t) => {
+test('frames are sent as bytes, and closing ends the subscription', async (t) => {
   const { server, rpc } = await connected(t);
   const stream = await rpc.stream(Event_Stream, request({ Topics: { Job: ['web'] } }));
   const frames = stream.frames()[Symbol.asyncIterator]();
@@ -47,7 +47,7 @@ test('frames cross the wire as bytes, and closing ends the subscription', async 
   while (server.context.events?.subscribers !== 0) await new Promise((resolve) => setImmediate(resolve));
 });
 
-test('a refusal crosses the wire as an error frame', async (t) => {
+test('a denial is sent as an error frame', async (t) => {
   const { rpc } = await connected(t, { events: { enabled: false, bufferSize: 0 } });
   const stream = await rpc.stream(Event_Stream, request({}));
   const errors: unknown[] = [];

@@ -12,7 +12,7 @@ import { rpcPair } from './rpc-pair.ts';
 const query = make(Status_Ping.request, { Region: 'global' });
 const shared = { clock: systemClock, log: nullLogger, random: seededRandom(5) };
 
-test('calls move to a server that answers, and a blocking read survives the loss of its server', async (t) => {
+test('calls fail over to a responsive server, and a blocking query survives the loss of its server', async (t) => {
   const first = await rpcPair(t);
   const second = await rpcPair(t);
   const { pool } = first;
@@ -69,7 +69,7 @@ test('a write on a connection that breaks is not sent twice', async (t) => {
   assert.equal(received, 1);
 });
 
-test('with no server left the error says so, after the time for retries', async (t) => {
+test('with no server left, a call fails with a clear error after the retry period', async (t) => {
   const gone = await rpcPair(t);
   await gone.listener.stop();
   const caller = new ServersCaller(

@@ -55,7 +55,7 @@ const dependencies = (t: TestContext): Parameters<typeof joinDial>[1] => {
   return { clock: systemClock, log: nullLogger, signal: stop.signal };
 };
 
-test('a server of the pinned CA is connected to, and both ends have the same binding', async (t) => {
+test('connecting to a server with the pinned CA succeeds, and both ends have the same channel binding', async (t) => {
   const { address, first } = await serve(t, ca);
   const channel = await joinDial({ address, trust: { pin }, region: 'global' }, dependencies(t));
   t.after(() => channel.close());
@@ -64,14 +64,14 @@ test('a server of the pinned CA is connected to, and both ends have the same bin
   assert.deepEqual(first, [0x4a]);
 });
 
-test('who has the CA is trusted by it', async (t) => {
+test('a caller that has the CA certificate verifies the server against it', async (t) => {
   const { address } = await serve(t, ca);
   const trust = { caPem: ca.issuer.certificatePem };
   const channel = await joinDial({ address, trust, region: 'global' }, dependencies(t));
   channel.close();
 });
 
-test('a server of another CA gets not one byte of what is secret', async (t) => {
+test('a server from another CA receives no secret data', async (t) => {
   const { address, received } = await serve(t, otherCa);
   for (const trust of [{ pin }, { caPem: ca.issuer.certificatePem }]) {
     await assert.rejects(joinDial({ address, trust, region: 'global' }, dependencies(t)), { code: 'denied' });
@@ -79,7 +79,7 @@ test('a server of another CA gets not one byte of what is secret', async (t) => 
   assert.deepEqual(received, []);
 });
 
-test('a client, another region and a plain host name are no servers of the region', async (t) => {
+test("certificates for a client, another region or a plain host name are not accepted as the region's server", async (t) => {
   const wrong: TestCertificateOptions[] = [
     { role: 'client' },
     { role: 'server', region: 'other' },
@@ -95,7 +95,7 @@ test('a client, another region and a plain host name are no servers of the regio
   }
 });
 
-test('an expired server certificate is refused with both times', async (t) => {
+test('an expired server certificate is rejected with the expiry time and the current time', async (t) => {
   const { address } = await serve(t, ca, { role: 'server', notAfterMs: 1_500 }).catch(() => ({
     address: '',
   }));
@@ -121,7 +121,7 @@ test('a port without a server is a connection error', async (t) => {
   );
 });
 
-test('a server that never answers is given up', async (t) => {
+test('connecting to an unresponsive server times out', async (t) => {
   const sockets: Socket[] = [];
   const server = createServer((socket) => sockets.push(socket));
   server.listen(0, '127.0.0.1');

@@ -20,13 +20,13 @@ async function dial(t: TestContext, address: string): Promise<Socket> {
   return socket;
 }
 
-test('limit: a silent connection is closed after the handshake time', async (t) => {
+test('limit: a silent connection is closed after the handshake timeout', async (t) => {
   const { address } = await rpcPair(t, { handshakeTimeoutMs: 30 });
   const socket = await dial(t, address);
   await once(socket, 'close');
 });
 
-test('a first byte that is not served closes the connection', async (t) => {
+test('an unsupported first byte closes the connection', async (t) => {
   const { address } = await rpcPair(t);
   for (const byte of [0x00, 0x02, 0x04, 0x07, 0x16, 0x47]) {
     const socket = await dial(t, address);
@@ -35,7 +35,7 @@ test('a first byte that is not served closes the connection', async (t) => {
   }
 });
 
-test('limit: connections of one address; places come back', async (t) => {
+test('limit: connections per address are capped, and closed ones free their slots', async (t) => {
   const { address, router, pool } = await rpcPair(t, { maxConnectionsPerClient: 2 });
   router.handle(Status_Leader, () => 'x');
   const first = await dial(t, address);
@@ -52,13 +52,13 @@ test('limit: connections of one address; places come back', async (t) => {
   }
 });
 
-test('limit: connections in all', async (t) => {
+test('limit: total connections are capped', async (t) => {
   const { address } = await rpcPair(t, { maxConnections: 1, maxConnectionsPerClient: 0 });
   await dial(t, address);
   await once(await dial(t, address), 'close');
 });
 
-test('limit: raw streaming connections leave room for others', async (t) => {
+test('limit: raw streaming connections leave capacity for others', async (t) => {
   const { address, router, pool } = await rpcPair(t, { maxConnectionsPerClient: 22 });
   router.handle(Status_Leader, () => 'x');
   for (let i = 0; i < 2; i++) (await dial(t, address)).write(Buffer.from([5]));
@@ -68,7 +68,7 @@ test('limit: raw streaming connections leave room for others', async (t) => {
   assert.equal(await pool.to(address).call(Status_Leader, query), 'x');
 });
 
-test('an unknown first byte of a stream ends the whole connection', async (t) => {
+test('an unknown first byte on a stream closes the whole connection', async (t) => {
   const { address } = await rpcPair(t);
   const socket = await dial(t, address);
   socket.write(

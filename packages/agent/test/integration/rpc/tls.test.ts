@@ -72,7 +72,7 @@ function caller(t: TestContext, setup: TlsSetup | undefined): { pool: Connection
 const ask = (pool: ConnectionPool, stage: Stage): Promise<string> =>
   pool.call(stage.listener.address, { method: Status_Leader, args: request }, { timeoutMs: 60_000 });
 
-test('a client with a certificate of its role calls, and the server knows who it is', async (t) => {
+test('a client with a certificate for its role can make calls, and the server identifies it', async (t) => {
   const stage = await serve(t, await ca.setup());
   const { pool } = caller(t, await ca.setup({ role: 'client', holder: 'node-1' }));
   assert.equal(await ask(pool, stage), '127.0.0.1:4647');
@@ -87,7 +87,7 @@ const strangers: readonly (readonly [string, TestCa, TestCertificateOptions])[] 
 ];
 
 for (const [what, issuer, options] of strangers) {
-  test(`a certificate ${what} reaches no method`, async (t) => {
+  test(`a certificate ${what} cannot call any method`, async (t) => {
     const stage = await serve(t, await ca.setup());
     const setup = await issuer.setup(options);
     const material = { ...setup.material, caPem: ca.issuer.certificatePem };
@@ -98,14 +98,14 @@ for (const [what, issuer, options] of strangers) {
   });
 }
 
-test('servers of other regions may connect: that is what federation is', async (t) => {
+test('servers of other regions may connect, for federation', async (t) => {
   const stage = await serve(t, await ca.setup());
   const { pool } = caller(t, await ca.setup({ role: 'server', region: 'eu' }));
   await ask(pool, stage);
   assert.deepEqual(stage.peers[0]?.roles, [{ role: 'server', region: 'eu' }]);
 });
 
-test('without verify_server_hostname any certificate of the CA connects, and none still does not', async (t) => {
+test('without verify_server_hostname any certificate from the CA is accepted, but one is still required', async (t) => {
   const rules: TlsRules = { ...strictTls, verifyServerHostname: false };
   const stage = await serve(t, await ca.setup({}, rules));
   const { pool } = caller(t, await ca.setup({ names: ['host'] }, rules));
@@ -121,7 +121,7 @@ async function firstBytes(stage: Stage, bytes: Buffer): Promise<void> {
   await once(socket, 'close');
 }
 
-test('what is no TLS is named in the log: plain RPC, HTTP, TLS without its byte, TLS twice', async (t) => {
+test('protocol mismatches are logged: plain RPC, HTTP, TLS without its prefix byte, and nested TLS', async (t) => {
   const stage = await serve(t, await ca.setup());
   const cases: readonly (readonly [Buffer, RegExp])[] = [
     [Buffer.from([6]), /plain RPC, but tls\.rpc is enabled/],
@@ -137,7 +137,7 @@ test('what is no TLS is named in the log: plain RPC, HTTP, TLS without its byte,
   assert.deepEqual(stage.peers, []);
 });
 
-test('TLS to a port without TLS is named as well', async (t) => {
+test('TLS to a port without TLS is logged', async (t) => {
   const stage = await serve(t, plain);
   await assert.rejects(
     ask(caller(t, await ca.setup({ role: 'client' })).pool, stage),
@@ -146,7 +146,7 @@ test('TLS to a port without TLS is named as well', async (t) => {
   await until(() => /tls is not enabled on this agent/.test(stage.lines.join('\n')), 'the log says so');
 });
 
-test('in upgrade mode both ways work, and afterwards plain ones end', async (t) => {
+test('upgrade mode accepts both plaintext and TLS, and plaintext is rejected afterward', async (t) => {
   const both: TlsRules = { ...strictTls, rpc: 'both' };
   const stage = await serve(t, plain);
   const old = caller(t, plain);
@@ -162,7 +162,7 @@ test('in upgrade mode both ways work, and afterwards plain ones end', async (t) 
   await assert.rejects(ask(caller(t, plain).pool, stage));
 });
 
-test('a call that runs during a reload gets its answer, later ones use the new certificate', async (t) => {
+test('a call in flight during a reload completes, and later calls use the new certificate', async (t) => {
   const stage = await serve(t, await ca.setup(), { held: true });
   const { pool, store } = caller(t, await ca.setup({ role: 'client', holder: 'first' }));
   const running = ask(pool, stage);
@@ -179,7 +179,7 @@ test('a call that runs during a reload gets its answer, later ones use the new c
   );
 });
 
-test('revocation ends open connections at once, and the next handshake', async (t) => {
+test('revocation closes open connections immediately and fails the next handshake', async (t) => {
   const stage = await serve(t, await ca.setup(), { held: true });
   const bad = caller(t, await ca.setup({ role: 'client', holder: 'bad' }));
   const good = caller(t, await ca.setup({ role: 'client', holder: 'good' }));
@@ -197,7 +197,7 @@ test('revocation ends open connections at once, and the next handshake', async (
   assert.equal(stage.peers.length, 2);
 });
 
-test('places under the limit per address come back, also after failed handshakes', async (t) => {
+test('per-address connection slots are released, even after failed handshakes', async (t) => {
   const stage = await serve(t, await ca.setup());
   for (let i = 0; i < 150; i++) await firstBytes(stage, Buffer.from([4, 1, 2, 3, 4, 5, 6, 7]));
   const { pool } = caller(t, await ca.setup({ role: 'client' }));
@@ -205,7 +205,7 @@ test('places under the limit per address come back, also after failed handshakes
   assert.equal(stage.store.sessions.count, 1);
 });
 
-test('10,000 half-open handshakes from one address leave others served', async (t) => {
+test('10,000 half-open handshakes from one address do not block other clients', async (t) => {
   const stage = await serve(t, await ca.setup(), { handshakeTimeoutMs: 5_000 });
   const { pool } = caller(t, await ca.setup({ role: 'client' }));
   const stillOpen = await openHalfOpenConnections(t, {

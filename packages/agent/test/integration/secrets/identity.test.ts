@@ -79,7 +79,7 @@ async function scene(t: TestContext, acl = noAcls): Promise<Scene> {
 const part = (token: string, index: number): Record<string, unknown> =>
   JSON.parse(Buffer.from(token.split('.')[index] ?? '', 'base64url').toString()) as Record<string, unknown>;
 
-test('the default identity says whose it is and opens this cluster while its task lives', async (t) => {
+test('the default identity names its task and is valid for this cluster while the task runs', async (t) => {
   const { server, clock, allocId, sign } = await scene(t);
   const { SignedIdentities } = await sign('default');
   const token = SignedIdentities?.[0]?.JWT ?? '';
@@ -120,7 +120,7 @@ test('the default identity says whose it is and opens this cluster while its tas
   await clock.advance(1);
 });
 
-test('an identity for somebody else is checked by the published keys, and opens nothing here', async (t) => {
+test('an identity for another audience verifies against the published keys and grants no access to this cluster', async (t) => {
   const { server, clock, call, sign } = await scene(t);
   const [signed] = (await sign('vault')).SignedIdentities ?? [];
   const token = signed?.JWT ?? '';
@@ -140,7 +140,7 @@ test('an identity for somebody else is checked by the published keys, and opens 
   await clock.advance(1);
 });
 
-test('a node gets the identities of its own tasks, and nothing that the job does not name', async (t) => {
+test('a node gets identities only for its own tasks, and only those that the job declares', async (t) => {
   const { server, sign } = await scene(t);
   for (const secret of ['', 'nope']) await assert.rejects(sign('default', secret), /Permission denied/);
   const other = mockNode();
@@ -151,7 +151,7 @@ test('a node gets the identities of its own tasks, and nothing that the job does
   assert.deepEqual(await reasons('consul'), ['identity not found']);
 });
 
-test('a task lists the variables of all jobs while ACLs are off, then those of its own job alone', async (t) => {
+test("a task lists the variables of all jobs while ACLs are off, and only its own job's once they are on", async (t) => {
   for (const enabled of [false, true]) {
     const { call, sign } = await scene(t, { ...noAcls, enabled });
     const AuthToken = enabled ? ((await call(ACL_Bootstrap)).Tokens?.[0]?.SecretID ?? '') : '';
@@ -167,7 +167,7 @@ test('a task lists the variables of all jobs while ACLs are off, then those of i
   }
 });
 
-test('a task finds the services of its own namespace by its identity alone', async (t) => {
+test('a task discovers the services in its namespace using only its workload identity', async (t) => {
   const { call, sign } = await scene(t, { ...noAcls, enabled: true });
   const AuthToken = (await sign('default')).SignedIdentities?.[0]?.JWT ?? '';
   const ask = (Namespace: string, token = AuthToken) =>

@@ -46,7 +46,7 @@ const states = (server: Server): string[] =>
     .toSorted((a, b) => a.CreateIndex - b.CreateIndex)
     .map(({ State }) => State);
 
-test('what was sealed opens after a restart, with the sealing key only', async (t) => {
+test('encrypted data can be decrypted after a restart only with the sealing key', async (t) => {
   const path = join(await directory(t), 'sealing.key');
   const wrapping = { kind: 'file', path } as const;
   const first = await started(t, { wrapping });
@@ -61,7 +61,7 @@ test('what was sealed opens after a restart, with the sealing key only', async (
   );
 });
 
-test('the sealing key can be changed: the new one on the first line wraps, then the old one may go', async (t) => {
+test('the sealing key can be rotated: the new key on the first line wraps, then the old one can be removed', async (t) => {
   const path = join(await directory(t), 'sealing.key');
   const wrapping = { kind: 'file', path } as const;
   const first = await started(t, { wrapping });
@@ -75,7 +75,7 @@ test('the sealing key can be changed: the new one on the first line wraps, then 
   assert.equal(third.context.keyring.open(sealed, 'note'), 'hush');
 });
 
-test('a rotation makes a new active key; the old one opens what it sealed until nothing needs it', async (t) => {
+test('a rotation creates a new active key, and the old one still decrypts its data until it is unused', async (t) => {
   const server = await started(t, { gcThresholdMs: 0 });
   const { keyring } = server.context;
   const sealed = keyring.seal('hush', 'note');
@@ -106,7 +106,7 @@ const restore = async (server: Server, archive: Buffer): Promise<void> => {
   await keyring.settled();
 };
 
-test('a snapshot is restored into a fresh cluster with the sealing key, and refused whole without it', async (t) => {
+test('a snapshot restores into a fresh cluster with the sealing key, and is rejected entirely without it', async (t) => {
   const old = join(await directory(t), 'sealing.key');
   const first = await started(t, { wrapping: { kind: 'file', path: old } });
   const caller = first.localCaller();
@@ -130,7 +130,7 @@ test('a snapshot is restored into a fresh cluster with the sealing key, and refu
   assert.deepEqual(Data?.Items, { password: 'canary-4711' });
 });
 
-test('a key that is old enough is replaced by itself, after the new one was shown for a while', async (t) => {
+test('an old key is rotated automatically after the new key has been prepublished', async (t) => {
   const clock = new VirtualClock();
   // each as long as a second, since the clock fires all that happens meanwhile
   const hour = 1_000;

@@ -44,7 +44,7 @@ async function scene(t: TestContext): Promise<Scene> {
   return { server, clock, call, apply };
 }
 
-test('a variable is read as it was written, and stands sealed in the state', async (t) => {
+test('a variable is read back as written and is encrypted in the state', async (t) => {
   const { server, call, apply } = await scene(t);
   const Items = { password: 'canary-4711', user: 'ünal' };
   const { Result, Output } = await apply('set', { Items });
@@ -61,7 +61,7 @@ test('a variable is read as it was written, and stands sealed in the state', asy
   assert.equal((await call(Variables_Read, { Path: 'a/b' })).Data, null);
 });
 
-test('what can not be a variable is refused with the reason', async (t) => {
+test('an invalid variable is rejected with the reason', async (t) => {
   const { apply } = await scene(t);
   const Items = { a: 'b' };
   const cases: readonly (readonly [Partial<Variable>, RegExp])[] = [
@@ -81,7 +81,7 @@ test('what can not be a variable is refused with the reason', async (t) => {
   await assert.rejects(apply('nope', { Items }), /unknown operation/);
 });
 
-test('check and set: any mix of writers that look first loses no update', async (t) => {
+test('concurrent check-and-set writers lose no update', async (t) => {
   const { call, apply } = await scene(t);
   await fc.assert(
     fc.asyncProperty(fc.array(fc.nat(3), { minLength: 1, maxLength: 12 }), async (writers) => {
@@ -106,7 +106,7 @@ test('check and set: any mix of writers that look first loses no update', async 
   assert.equal((await apply('delete-cas', { ModifyIndex: 1 })).Result, 'conflict');
 });
 
-test('only who holds the lock writes; it goes by release, or when its holder is silent', async (t) => {
+test('only the lock holder can write, and the lock is freed on release or when its TTL expires', async (t) => {
   const { server, clock, call, apply } = await scene(t);
   const times = { TTL: 10e9, LockDelay: 20e9 };
   const { Output } = await apply('lock-acquire', { Items: { a: '1' }, Lock: { ID: '', ...times } });

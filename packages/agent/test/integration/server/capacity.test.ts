@@ -54,7 +54,7 @@ test('workers that plan at the same time never oversubscribe a node', async (t) 
   assert.equal(cluster.blockedEvals().length, 4);
 });
 
-test('who waits is served as room comes, the more important first', async (t) => {
+test('blocked jobs are placed in priority order as capacity becomes available', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   await cluster.run(sized('full', 4000));
@@ -72,7 +72,7 @@ test('who waits is served as room comes, the more important first', async (t) =>
   assert.deepEqual(running(), ['middle']);
 });
 
-test('a job that never fits costs one try for each gain of capacity, and nothing else', async (t) => {
+test('a job that never fits is retried only once per capacity increase', async (t) => {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode();
   await cluster.run(sized('giant', 99_000, { count: 3 }));
@@ -92,7 +92,7 @@ test('a job that never fits costs one try for each gain of capacity, and nothing
   assert.ok(cluster.state.index - before < 60, `${cluster.state.index - before} commits`);
 });
 
-test('a node of a class that can not help does not wake those who know it', async (t) => {
+test('a new node of an ineligible class does not unblock evaluations that already ruled the class out', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   const Constraints = [{ LTarget: '${meta.rack}', RTarget: 'r9', Operand: '=' }];
@@ -107,7 +107,7 @@ test('a node of a class that can not help does not wake those who know it', asyn
   assert.equal(cluster.live('picky').length, 1);
 });
 
-test('a batch larger than the cluster runs through, wave after wave', async (t) => {
+test('a batch job larger than the cluster runs to completion in waves', async (t) => {
   const cluster = await TestCluster.start(t);
   const nodes = await cluster.addNodes(2);
   const task = mockTask({ Resources: make(Resources, { CPU: 1000, MemoryMB: 32 }) });
@@ -122,7 +122,7 @@ test('a batch larger than the cluster runs through, wave after wave', async (t) 
   assert.deepEqual(cluster.evals('sums').filter(open), []);
 });
 
-test('a rolling update of a system job goes from node to node with its stagger', async (t) => {
+test('a rolling update of a system job proceeds across nodes at its stagger interval', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNodes(4);
   const agent = (text: string): Job =>
@@ -153,7 +153,7 @@ test('a rolling update of a system job goes from node to node with its stagger',
   assert.equal(cluster.state.index, index);
 });
 
-test('ports are given once per node, and free again when their allocation has ended', async (t) => {
+test('ports are assigned once per node and are freed when their allocation stops', async (t) => {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode();
   const Networks = [

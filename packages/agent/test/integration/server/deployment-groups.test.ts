@@ -84,7 +84,7 @@ class World {
   }
 }
 
-test('groups are promoted one by one; the deployment says what it waits for', async (t) => {
+test('groups are promoted one by one, and the deployment reports what it is waiting for', async (t) => {
   const world = await World.start(t);
   const groups = { a: { count: 2, Canary: 1 }, b: { count: 2, Canary: 1 }, c: { count: 2 } };
   await world.cluster.run(web('one', groups));
@@ -99,7 +99,7 @@ test('groups are promoted one by one; the deployment says what it waits for', as
   assert.deepEqual(world.status, ['successful', 'Deployment completed successfully']);
 });
 
-test('a promotion of all tells which groups are not ready, and promotes none', async (t) => {
+test('promoting all groups reports those that are not ready and promotes none', async (t) => {
   const world = await World.start(t);
   const groups = { a: { count: 1, Canary: 1 }, b: { count: 1, Canary: 1 } };
   await world.cluster.run(web('one', groups));
@@ -115,7 +115,7 @@ test('a promotion of all tells which groups are not ready, and promotes none', a
   assert.deepEqual(world.runs, { a: '1', b: '0 1' });
 });
 
-test('one group that promotes itself waits for those that do not', async (t) => {
+test('a group with auto_promote waits for the groups without it', async (t) => {
   const world = await World.start(t);
   const groups = { a: { count: 2, Canary: 2, AutoPromote: true }, b: { count: 2, Canary: 2 } };
   await world.cluster.run(web('one', groups));
@@ -140,7 +140,7 @@ test('canaries that became healthy during a pause are promoted when it ends', as
   assert.deepEqual([world.runs, world.status[0]], [{ a: '1 1 1' }, 'successful']);
 });
 
-test('a canary that fails after its group was promoted is in nobody’s way', async (t) => {
+test('a canary that fails after its group was promoted does not block the deployment', async (t) => {
   const world = await World.start(t);
   const groups = { a: { count: 1, Canary: 1 }, b: { count: 2, Canary: 1, AutoPromote: true } };
   await world.cluster.run(web('one', groups));
@@ -162,7 +162,7 @@ test('a canary that fails after its group was promoted is in nobody’s way', as
   assert.equal(world.status[0], 'successful');
 });
 
-test('the deadline of one group fails the deployment of all', async (t) => {
+test("one group's deadline fails the whole deployment", async (t) => {
   const world = await World.start(t);
   const groups = { a: { count: 1 }, b: { count: 2, ProgressDeadline: 30 * minute * ns } };
   await world.cluster.run(web('one', groups));
@@ -175,7 +175,7 @@ test('the deadline of one group fails the deployment of all', async (t) => {
   assert.deepEqual(world.status, ['failed', 'Failed due to progress deadline']);
 });
 
-test('one group with auto_revert takes the whole job back', async (t) => {
+test('one group with auto_revert reverts the whole job', async (t) => {
   const world = await World.start(t);
   const groups = { a: { count: 1, AutoRevert: true }, b: { count: 2, Canary: 1 } };
   await world.cluster.run(web('one', groups));
@@ -190,7 +190,7 @@ test('one group with auto_revert takes the whole job back', async (t) => {
   assert.equal(world.cluster.job('web').Stable, true);
 });
 
-test('failing it stops the canaries of every group and lets the rest stand', async (t) => {
+test('failing a deployment stops the canaries of every group and keeps the other allocations', async (t) => {
   const world = await World.start(t);
   const groups = { a: { count: 2, Canary: 1 }, b: { count: 2, Canary: 2 }, c: { count: 2 } };
   await world.cluster.run(web('one', groups));
@@ -204,7 +204,7 @@ test('failing it stops the canaries of every group and lets the rest stand', asy
   assert.deepEqual(world.runs, { a: '0 0', b: '0 0', c: '0 1' });
 });
 
-test('paused, no group goes on; a group that fails meanwhile is replaced afterwards', async (t) => {
+test('no group progresses while paused, and one that fails meanwhile is replaced after resuming', async (t) => {
   const world = await World.start(t);
   const groups = { a: { count: 3 }, b: { count: 3, MaxParallel: 2 } };
   await world.cluster.run(web('one', groups));

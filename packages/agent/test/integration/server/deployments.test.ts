@@ -60,7 +60,7 @@ test('the first deployment succeeds and makes its version stable', async (t) => 
   assert.equal(cluster.state.index, index, 'a finished deployment causes nothing more');
 });
 
-test('an update goes on step by step as allocations become healthy', async (t) => {
+test('an update proceeds step by step as allocations become healthy', async (t) => {
   let healthy: boolean | null = true;
   const cluster = await clusterWith(t, () => ({ status: 'running', healthy }));
   await cluster.run(web('a', 4, { MaxParallel: 2 }));
@@ -78,7 +78,7 @@ test('an update goes on step by step as allocations become healthy', async (t) =
   assert.equal(latest(cluster)[0], 'successful');
 });
 
-test('no progress in time: the deployment fails, and half of the job stays old', async (t) => {
+test('a missed progress deadline fails the deployment and leaves half of the job on the old version', async (t) => {
   const cluster = await clusterWith(t, (version) => ({
     status: 'running',
     healthy: version === 'a' ? true : null,
@@ -116,7 +116,7 @@ for (const status of ['failed', 'running'] as const)
     }
   });
 
-test('auto_revert goes back to the stable version and runs it', async (t) => {
+test('auto_revert rolls back to the stable version and runs it', async (t) => {
   const cluster = await clusterWith(t, (version) => ({
     status: 'running',
     healthy: version !== 'bad' ? true : null,
@@ -155,7 +155,7 @@ test('auto_revert goes back to the stable version and runs it', async (t) => {
   );
 });
 
-test('auto_revert does not go round in circles when the stable version fails as well', async (t) => {
+test('auto_revert does not loop when the stable version also fails', async (t) => {
   let world: 'kind' | 'hostile' = 'kind';
   const cluster = await clusterWith(t, () => ({
     status: 'running',
@@ -172,7 +172,7 @@ test('auto_revert does not go round in circles when the stable version fails as 
   ]);
 });
 
-test('auto_revert without a stable version says so', async (t) => {
+test('auto_revert reports when there is no stable version', async (t) => {
   const cluster = await clusterWith(t, () => ({ status: 'running', healthy: null }));
   await cluster.run(web('a', 1, { AutoRevert: true }));
   await cluster.advance(11 * minute, minute);
@@ -183,7 +183,7 @@ test('auto_revert without a stable version says so', async (t) => {
   assert.equal(cluster.job('web').Version, 0);
 });
 
-test('without progress deadline the first unhealthy allocation fails the deployment', async (t) => {
+test('without a progress deadline the first unhealthy allocation fails the deployment', async (t) => {
   const cluster = await clusterWith(t, (version) => ({ status: 'running', healthy: version === 'a' }));
   await cluster.run(web('a', 2, { ProgressDeadline: 0 }));
   await cluster.run(web('b', 2, { ProgressDeadline: 0 }));
@@ -209,7 +209,7 @@ test('an allocation that fails during a deployment is replaced within its deadli
   assert.deepEqual(versions(cluster), [1]);
 });
 
-test('canaries wait for a user, or promote themselves', async (t) => {
+test('canaries wait for manual promotion or are promoted automatically', async (t) => {
   for (const AutoPromote of [false, true]) {
     const cluster = await clusterWith(t);
     await cluster.run(web('a', 3, { Canary: 1, AutoPromote }));
@@ -229,7 +229,7 @@ test('canaries wait for a user, or promote themselves', async (t) => {
   }
 });
 
-test('a paused deployment stands still, and has its whole time again when it goes on', async (t) => {
+test('a paused deployment makes no progress, and its deadline restarts when it resumes', async (t) => {
   let healthy: boolean | null = true;
   const cluster = await clusterWith(t, () => ({ status: 'running', healthy }));
   await cluster.run(web('a', 3));
@@ -252,7 +252,7 @@ test('a paused deployment stands still, and has its whole time again when it goe
   });
 });
 
-test('a user fails a deployment; with auto_revert the job goes back', async (t) => {
+test('a user can fail a deployment, and auto_revert then rolls the job back', async (t) => {
   for (const AutoRevert of [false, true]) {
     const cluster = await clusterWith(t, (version) => ({
       status: 'running',
@@ -270,7 +270,7 @@ test('a user fails a deployment; with auto_revert the job goes back', async (t) 
   }
 });
 
-test('a user says which allocations are healthy', async (t) => {
+test('a user can set allocation health manually', async (t) => {
   const cluster = await clusterWith(t, () => ({ status: 'running', healthy: null }));
   await cluster.run(web('a', 2));
   const DeploymentID = cluster.deployments('web')[0]?.ID ?? '';
@@ -303,7 +303,7 @@ test('a newer version and a stopped job cancel the deployment', async (t) => {
   assert.deepEqual(latest(cluster), ['cancelled', 'Cancelled because job is stopped']);
 });
 
-test('revert by hand: to another version only, and only from the version that was meant', async (t) => {
+test('a manual revert requires a different target version and enforces the expected prior version', async (t) => {
   const cluster = await clusterWith(t);
   await cluster.run(web('a', 1));
   await cluster.run(web('b', 1));
@@ -332,7 +332,7 @@ test('revert by hand: to another version only, and only from the version that wa
   });
 });
 
-test('a deployment goes on after a new leader took over between report and step', async (t) => {
+test('a deployment continues when the leader changes between a health report and the next step', async (t) => {
   const cluster = await clusterWith(t, () => ({ status: 'running', healthy: null }));
   await cluster.run(web('a', 2));
   // it stops as soon as the reports are stored

@@ -61,7 +61,7 @@ const row = (cluster: TestCluster, alloc: Allocation): Allocation | undefined =>
 const ids = (allocs: readonly Allocation[]): string[] => allocs.map((alloc) => alloc.ID);
 const triggers = (cluster: TestCluster): string[] => cluster.evals('web').map((e) => e.TriggeredBy);
 
-test('replace and keep the original: a replacement runs meanwhile and goes again', async (t) => {
+test('keep_original: a replacement runs during the disconnect and stops on reconnect', async (t) => {
   const { cluster, node, original } = await away(
     t,
     disconnect({ lostAfterMs: 10 * minute, reconcile: 'keep_original' }),
@@ -91,7 +91,7 @@ test('replace and keep the original: a replacement runs meanwhile and goes again
   assert.equal(cluster.state.evaluation(timeout?.ID ?? '')?.Status, 'complete');
 });
 
-test('keep the replacement: the original is stopped when its client is back', async (t) => {
+test('keep_replacement: the original is stopped when its client reconnects', async (t) => {
   const { cluster, node, original } = await away(
     t,
     disconnect({ lostAfterMs: 10 * minute, reconcile: 'keep_replacement' }),
@@ -105,7 +105,7 @@ test('keep the replacement: the original is stopped when its client is back', as
   assert.equal(row(cluster, original)?.ClientStatus, 'complete');
 });
 
-test('the longest running: the original wins by its start', async (t) => {
+test('longest_running: the original is kept because it started first', async (t) => {
   const { cluster, node, original } = await away(
     t,
     disconnect({ lostAfterMs: 10 * minute, reconcile: 'longest_running' }),
@@ -115,7 +115,7 @@ test('the longest running: the original wins by its start', async (t) => {
   assert.deepEqual(ids(cluster.live('web')), [original.ID]);
 });
 
-test('no replacement: the place stays empty until the client is back or its time is over', async (t) => {
+test('replace = false: nothing is placed until the client reconnects or lost_after elapses', async (t) => {
   const group = disconnect({ lostAfterMs: 5 * minute, replace: false });
   const first = await away(t, group);
   assert.equal(first.cluster.live('web').length, 0);
@@ -133,7 +133,7 @@ test('no replacement: the place stays empty until the client is back or its time
   assert.equal(nodeStatus(second_.cluster, second_.node), 'down', 'nothing waits for it any more');
 });
 
-test('time is over: what comes back then is told to stop', async (t) => {
+test('an allocation that reconnects after lost_after is stopped', async (t) => {
   const { cluster, node, original } = await away(t, disconnect({ lostAfterMs: 2 * minute }));
   const [replacement] = cluster.live('web');
   await cluster.advance(5 * minute, 10 * second);
@@ -147,14 +147,14 @@ test('time is over: what comes back then is told to stop', async (t) => {
   assert.equal(node.allocs.find((alloc) => alloc.ID === original.ID)?.DesiredStatus, 'stop');
 });
 
-test('the older key says the same as lost_after', async (t) => {
+test('max_client_disconnect behaves like lost_after', async (t) => {
   const { cluster, node, original } = await away(t, { MaxClientDisconnect: 10 * minute * ns });
   assert.equal(nodeStatus(cluster, node), 'disconnected');
   assert.equal(row(cluster, original)?.ClientStatus, 'unknown');
   assert.equal(cluster.live('web').length, 1);
 });
 
-test('stop on the client: the replacement waits until the client must have stopped it', async (t) => {
+test('stop_on_client_after: the replacement waits until the client must have stopped the original', async (t) => {
   const { cluster, node, original } = await away(t, disconnect({ stopAfterMs: 2 * minute }));
   assert.equal(nodeStatus(cluster, node), 'down');
   assert.equal(row(cluster, original)?.ClientStatus, 'lost');
@@ -165,7 +165,7 @@ test('stop on the client: the replacement waits until the client must have stopp
   assert.equal(cluster.live('web').length, 1);
 });
 
-test('prevent_reschedule_on_lost: the node is down, its allocation is unknown and stays wanted', async (t) => {
+test('prevent_reschedule_on_lost: the allocation on a down node becomes unknown and is not replaced', async (t) => {
   const { cluster, node, original } = await away(t, { PreventRescheduleOnLost: true });
   assert.equal(nodeStatus(cluster, node), 'down');
   assert.equal(row(cluster, original)?.ClientStatus, 'unknown');
@@ -178,7 +178,7 @@ test('prevent_reschedule_on_lost: the node is down, its allocation is unknown an
   assert.deepEqual(ids(cluster.live('web')), [original.ID]);
 });
 
-test('a replacement whose client leaves as well gets one of its own; one stays in the end', async (t) => {
+test('a replacement whose client also disconnects is replaced too, and one allocation remains in the end', async (t) => {
   const { cluster, node, original } = await away(
     t,
     disconnect({ lostAfterMs: 30 * minute, reconcile: 'keep_original' }),
@@ -198,7 +198,7 @@ test('a replacement whose client leaves as well gets one of its own; one stays i
   assert.deepEqual(ids(cluster.live('web')), [original.ID]);
 });
 
-test('a job stopped while its client is away is stopped there later', async (t) => {
+test('a job stopped while its client is disconnected is stopped there on reconnect', async (t) => {
   const { cluster, node, original } = await away(t, disconnect({ lostAfterMs: 30 * minute }));
   await cluster.stopJob('web');
   assert.equal(row(cluster, original)?.DesiredStatus, 'stop');
@@ -209,7 +209,7 @@ test('a job stopped while its client is away is stopped there later', async (t) 
   assert.equal(row(cluster, original)?.ClientStatus, 'complete');
 });
 
-test('a system job on a node that is out of reach is left alone, and goes on there', async (t) => {
+test('a system job on a disconnected node is left alone and continues there', async (t) => {
   const cluster = await TestCluster.start(t);
   const [node] = await cluster.addNodes(2);
   assert.ok(node);
@@ -230,7 +230,7 @@ test('a system job on a node that is out of reach is left alone, and goes on the
   assert.deepEqual(ids(cluster.live('agent')), before);
 });
 
-test('a short silence during which nobody looked: the node is ready again once it has reported', async (t) => {
+test('a disconnected node becomes ready again when it reports after a server restart', async (t) => {
   const { cluster, node, original } = await away(t, disconnect({ lostAfterMs: 30 * minute }));
   await cluster.restart();
   await node.wake();

@@ -81,7 +81,7 @@ test('a dispatch runs a child with its payload and metadata', async (t) => {
   });
 });
 
-test('a child can be evaluated and stopped like any job, and goes with the garbage when it is over', async (t) => {
+test('a child can be evaluated and stopped like any job, and is garbage collected when it is dead', async (t) => {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode();
   await cluster.run(parameterized());
@@ -101,7 +101,7 @@ test('a child can be evaluated and stopped like any job, and goes with the garba
   assert.equal(cluster.job('encode').Status, 'running');
 });
 
-test('the same idempotency token starts one child, however often and whatever else is asked', async (t) => {
+test('the same idempotency token starts only one child, regardless of repeats or other parameters', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.run(parameterized());
   await cluster.run(parameterized({}, { ID: 'other' }));
@@ -129,7 +129,7 @@ test('the same idempotency token starts one child, however often and whatever el
   assert.match(elsewhere.DispatchedJobID, /^other\//);
 });
 
-test('a token is free again when its child was collected', async (t) => {
+test('an idempotency token can be reused after its child is garbage collected', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.run(parameterized());
   const first = await send(cluster, { IdempotencyToken: 'once' });
@@ -138,7 +138,7 @@ test('a token is free again when its child was collected', async (t) => {
   assert.notEqual(second.DispatchedJobID, first.DispatchedJobID);
 });
 
-test('what can not be dispatched is said in Nomad’s words', async (t) => {
+test("an invalid dispatch is rejected with Nomad's error messages", async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.run(mockBatchJob({ ID: 'plain', TaskGroups: group }));
   await cluster.run(parameterized({ Payload: 'required', MetaRequired: ['input'] }));
@@ -174,7 +174,7 @@ test('what can not be dispatched is said in Nomad’s words', async (t) => {
   assert.equal(children(cluster).length, 1, 'a refused request leaves nothing behind');
 });
 
-test('an operator who closed the door for jobs closed it for dispatches too', async (t) => {
+test('disabling job registration also disables dispatch', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.run(parameterized());
   const Config = { ...cluster.state.schedulerConfig(), RejectJobRegistration: true };
@@ -186,7 +186,7 @@ test('an operator who closed the door for jobs closed it for dispatches too', as
   assert.deepEqual(children(cluster), []);
 });
 
-test('a job that is periodic as well is launched by the clock once it is dispatched', async (t) => {
+test('a job that is also periodic is launched on schedule once it is dispatched', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   const Periodic = make(PeriodicConfig, {

@@ -103,13 +103,13 @@ async function threeServers(t: TestContext, engines: SharedEngines): Promise<Ser
 const violations = (histories: Map<string, RegisterOperation[]>): unknown[] =>
   [...histories.values()].flatMap((history) => findLinearizabilityViolation(history) ?? []);
 
-test('reads and writes through three servers have one order while leaders come and go', async (t) => {
+test('reads and writes through three servers are linearizable across leader changes', async (t) => {
   const group = await threeServers(t, new SharedEngines({ lagMs }));
   const histories = await play(group, { seed: 1, faults: 6, pauseMs: 250 });
   assert.deepEqual(violations(histories), []);
 });
 
-test('a region that is broken on purpose is found out', async (t) => {
+test('the history checker detects stale reads in a deliberately broken region', async (t) => {
   // Followers believe that what they have is all there is.
   const group = await threeServers(t, new SharedEngines({ lagMs, lies: true }));
   for (let seed = 1; seed <= 10; seed++) {

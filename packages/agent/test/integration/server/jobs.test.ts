@@ -49,7 +49,7 @@ test('a service is placed and runs, spread over its nodes', async (t) => {
   assert.equal(cluster.state.jobSummary('default', 'web')?.Summary?.['web']?.Running, 3);
 });
 
-test('the same job again is no new version, and nothing is placed or stopped', async (t) => {
+test('registering an unchanged job creates no version, and nothing is placed or stopped', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   const first = await cluster.run(service(2));
@@ -59,7 +59,7 @@ test('the same job again is no new version, and nothing is placed or stopped', a
   assert.equal(cluster.evals('web').length, 2);
 });
 
-test('check-index: refused when it does not match; when it does, an unchanged job stays as it is', async (t) => {
+test('check-index: a mismatch is rejected, and a match leaves an unchanged job as it is', async (t) => {
   const cluster = await TestCluster.start(t);
   const { JobModifyIndex: index } = await cluster.run(service(1));
   const enforce = (value: number): Promise<unknown> =>
@@ -78,7 +78,7 @@ test('check-index: refused when it does not match; when it does, an unchanged jo
   );
 });
 
-test('scaling up adds, scaling down stops the highest names', async (t) => {
+test('scaling up adds allocations, and scaling down stops those with the highest indexes', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNodes(2);
   await cluster.run(service(2));
@@ -133,7 +133,7 @@ test('node_max_allocs limits a node, and the rest is placed when an allocation e
   assert.equal(cluster.live('web').length, 2);
 });
 
-test('a change that tasks do not notice is made in place', async (t) => {
+test('a change that does not affect tasks is an in-place update', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   await cluster.run(service(2));
@@ -157,7 +157,7 @@ function must(job: Job): NonNullable<NonNullable<Job['TaskGroups']>[number]['Res
   return policy;
 }
 
-test('an update without limit of parallel ones replaces everything at once', async (t) => {
+test('an update without a max_parallel limit replaces all allocations at once', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNodes(2);
   await cluster.run(service(3));
@@ -167,7 +167,7 @@ test('an update without limit of parallel ones replaces everything at once', asy
   assert.deepEqual(cluster.deployments('web'), []);
 });
 
-test('a failed allocation is rescheduled after its delay, on another node, as often as its policy says', async (t) => {
+test('a failed allocation is rescheduled after its delay, on another node, as often as its policy allows', async (t) => {
   const cluster = await TestCluster.start(t);
   const nodes = await cluster.addNodes(3);
   await cluster.run(service(1));
@@ -190,7 +190,7 @@ test('a failed allocation is rescheduled after its delay, on another node, as of
   assert.equal(cluster.live('web').length, 1);
 });
 
-test('a failed allocation that waits to be rescheduled is not replaced when the job needs it no more', async (t) => {
+test('a failed allocation awaiting rescheduling is not replaced once the job no longer needs it', async (t) => {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode();
   await cluster.run(service(2));
@@ -205,7 +205,7 @@ test('a failed allocation that waits to be rescheduled is not replaced when the 
   assert.equal(cluster.live('web').length, 0);
 });
 
-test('a batch job that ran to its end is dead, and registering it again does not run it again', async (t) => {
+test('a completed batch job is dead, and registering it again does not rerun it', async (t) => {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode();
   node.outcome = () => ({ status: 'complete' });
@@ -219,7 +219,7 @@ test('a batch job that ran to its end is dead, and registering it again does not
   assert.equal(cluster.allocs('sums').filter((alloc) => alloc.Job?.Version === 1).length, 10);
 });
 
-test('a batch allocation that fails is tried again; the job is dead when nothing is left to try', async (t) => {
+test('a failed batch allocation is rescheduled, and the job is dead when no attempts remain', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNodes(2);
   for (const node of cluster.nodes) node.outcome = () => ({ status: 'failed' });
@@ -230,7 +230,7 @@ test('a batch allocation that fails is tried again; the job is dead when nothing
   assert.equal(cluster.job('fails').Status, 'dead');
 });
 
-test('a system job runs on every node, also on one that comes later, and not on one that does not fit', async (t) => {
+test('a system job runs on every feasible node, including one that joins later', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNodes(2);
   await cluster.run(mockSystemJob({ ID: 'agent' }));
@@ -243,7 +243,7 @@ test('a system job runs on every node, also on one that comes later, and not on 
   assert.deepEqual(cluster.blockedEvals(), []);
 });
 
-test('a system job that always fails is not started again and again', async (t) => {
+test('a system job that always fails is not restarted in a loop', async (t) => {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode();
   node.outcome = () => ({ status: 'failed' });
@@ -279,7 +279,7 @@ test('a sysbatch job runs once on each node', async (t) => {
   assert.equal(cluster.job('ping').Status, 'dead');
 });
 
-test('stopping a job stops its allocations and ends what waited for it; running it again starts a new version', async (t) => {
+test('stopping a job stops its allocations and cancels its blocked evaluations; rerunning it creates a new version', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   await cluster.run(service(20));
@@ -296,7 +296,7 @@ test('stopping a job stops its allocations and ends what waited for it; running 
   assert.equal(cluster.live('web').length, 2);
 });
 
-test('a purged job is gone; its allocations are stopped', async (t) => {
+test('a purged job is deleted and its allocations are stopped', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   await cluster.run(service(2));
@@ -309,7 +309,7 @@ test('a purged job is gone; its allocations are stopped', async (t) => {
   assert.equal(cluster.live('web').length, 1);
 });
 
-test('stopping or purging a job that is not there is answered with an evaluation that finds nothing to do', async (t) => {
+test('stopping or purging a nonexistent job returns a no-op evaluation', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.stopJob('nope', { purge: true });
   assert.deepEqual(
@@ -336,7 +336,7 @@ test('200 jobs at once are all placed, and nothing is left pending', async (t) =
   assert.deepEqual(cluster.blockedEvals(), []);
 });
 
-test('collected: what is over and old; a running service and what it needs stays', async (t) => {
+test('garbage collection removes old terminal objects and keeps a running service and what it needs', async (t) => {
   const gc = {
     intervalMs: 5 * minute,
     jobThresholdMs: 20 * minute,

@@ -74,7 +74,7 @@ async function twoRegions(t: TestContext): Promise<{ east: Region; west: Region;
 
 const stateOf = ({ server }: Region) => server.server.context.store.snapshot();
 
-test('who can log in to one region can log in to all', async (t) => {
+test('a user who can log in to one region can log in to all', async (t) => {
   const { east, west, AuthToken } = await twoRegions(t);
   const { group, server } = west;
   const AuthMethods = [jwt('here', 'local'), jwt('everywhere', 'global')];
@@ -105,7 +105,7 @@ test('who can log in to one region can log in to all', async (t) => {
   await assert.rejects(logIn('here'), /auth-method "here" not found/);
 });
 
-test('each region keeps the secret of a client sealed with its own key, and sees when it changes', async (t) => {
+test('each region encrypts the OIDC client secret with its own key and picks up changes to it', async (t) => {
   const { east, west, AuthToken } = await twoRegions(t);
   const sealed = (region: Region): string =>
     stateOf(region).get('aclAuthMethods', 'sso')?.Config?.OIDCClientSecret ?? '';

@@ -70,7 +70,7 @@ test('a heartbeating node stays ready for hours without a write', async (t) => {
   assert.ok(node.heartbeats > 100);
 });
 
-test('a silent node is down; what ran there is lost and replaced; it comes back empty', async (t) => {
+test('a node that misses heartbeats is marked down, its allocations are lost and replaced, and it returns empty', async (t) => {
   const cluster = await TestCluster.start(t);
   const [first, second_] = await cluster.addNodes(2);
   assert.ok(first && second_);
@@ -99,7 +99,7 @@ test('a silent node is down; what ran there is lost and replaced; it comes back 
   );
 });
 
-test('an allocation that was told to stop on a node that dies is lost, not running for ever', async (t) => {
+test('a stopping allocation on a node that dies is marked lost instead of running forever', async (t) => {
   const cluster = await TestCluster.start(t);
   const [node] = await cluster.addNodes(1);
   assert.ok(node);
@@ -111,7 +111,7 @@ test('an allocation that was told to stop on a node that dies is lost, not runni
   assert.equal(cluster.allocs('web')[0]?.ClientStatus, 'lost');
 });
 
-test('what finds no room waits, and is placed when a node comes', async (t) => {
+test('a job blocked on capacity is placed when a node joins', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.run(service(2));
   const [blocked] = cluster.blockedEvals();
@@ -126,7 +126,7 @@ test('what finds no room waits, and is placed when a node comes', async (t) => {
   assert.equal(cluster.state.evaluation(blocked?.ID ?? '')?.Status, 'complete');
 });
 
-test('what finds no room is placed when another job leaves room', async (t) => {
+test('a job blocked on capacity is placed when another job frees resources', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   const big = mockTask({ Resources: make(Resources, { CPU: 3000, MemoryMB: 256 }) });
@@ -146,7 +146,7 @@ test('what finds no room is placed when another job leaves room', async (t) => {
   assert.deepEqual(cluster.blockedEvals(), []);
 });
 
-test('a system job without room on a node waits for that node once, however often it is evaluated', async (t) => {
+test('a system job has one blocked evaluation per full node, however often it is evaluated', async (t) => {
   const cluster = await TestCluster.start(t);
   const nodes = await cluster.addNodes(2);
   const hog = mockTask({ Resources: make(Resources, { CPU: 3800, MemoryMB: 256 }) });
@@ -166,7 +166,7 @@ test('a system job without room on a node waits for that node once, however ofte
   assert.deepEqual(cluster.blockedEvals(), []);
 });
 
-test('an ineligible node gets nothing until it is eligible again', async (t) => {
+test('an ineligible node gets no allocations until it is eligible again', async (t) => {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode();
   const setEligible = (Eligibility: string): Promise<unknown> =>
@@ -185,7 +185,7 @@ test('an ineligible node gets nothing until it is eligible again', async (t) => 
   });
 });
 
-test('a purged node is gone, what ran there is replaced, and the node may register again', async (t) => {
+test('a purged node is deleted, its allocations are replaced, and it can register again', async (t) => {
   const cluster = await TestCluster.start(t);
   const [node] = await cluster.addNodes(2);
   assert.ok(node);
@@ -205,7 +205,7 @@ test('a purged node is gone, what ran there is replaced, and the node may regist
   assert.equal(status(cluster, node), 'ready');
 });
 
-test('a node that offers more is looked at again', async (t) => {
+test('a node whose attributes change is reconsidered for placement', async (t) => {
   const cluster = await TestCluster.start(t);
   const linux = mockNode().Attributes;
   const node = await cluster.addNode({ Attributes: { ...linux, 'kernel.name': 'plan9' } });
@@ -219,7 +219,7 @@ test('a node that offers more is looked at again', async (t) => {
   assert.equal(cluster.live('agent').length, 1);
 });
 
-test('a node out of reach keeps its allocations while its group lets it, and takes them up again', async (t) => {
+test('a disconnected node keeps its allocations as long as their group allows, and resumes them on reconnect', async (t) => {
   const cluster = await TestCluster.start(t);
   const [node] = await cluster.addNodes(1);
   assert.ok(node);
@@ -243,7 +243,7 @@ test('a node out of reach keeps its allocations while its group lets it, and tak
   );
 });
 
-test('a node out of reach for too long is down, and its allocations are lost', async (t) => {
+test('a node that is disconnected for too long is marked down, and its allocations are lost', async (t) => {
   const cluster = await TestCluster.start(t);
   const [node] = await cluster.addNodes(1);
   assert.ok(node);
@@ -255,7 +255,7 @@ test('a node out of reach for too long is down, and its allocations are lost', a
   assert.equal(cluster.state.alloc(alloc?.ID ?? '')?.ClientStatus, 'lost');
 });
 
-test('drain: services move within the limit of their group, health first', async (t) => {
+test("drain: services migrate within their group's limit, waiting for healthy replacements", async (t) => {
   const cluster = await TestCluster.start(t);
   const [node, ...others] = await cluster.addNodes(4);
   assert.ok(node);
@@ -286,7 +286,7 @@ test('drain: services move within the limit of their group, health first', async
   assert.ok(messages(cluster, node).includes('Node drain complete'));
 });
 
-test('drain: a batch runs to its end; the deadline moves it', async (t) => {
+test('drain: a batch job runs to completion unless the deadline migrates it', async (t) => {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode();
   const group = mockTaskGroup({ Count: 2, Networks: null, Migrate: null, ReschedulePolicy: null });
@@ -303,7 +303,7 @@ test('drain: a batch runs to its end; the deadline moves it', async (t) => {
   assert.equal(cluster.state.node(node.id)?.DrainStrategy, null);
 });
 
-test('drain: system jobs leave last, or stay when they are ignored', async (t) => {
+test('drain: system jobs stop last, or keep running when they are ignored', async (t) => {
   for (const ignore of [false, true]) {
     const cluster = await TestCluster.start(t);
     const node = await cluster.addNode();
@@ -322,7 +322,7 @@ test('drain: system jobs leave last, or stay when they are ignored', async (t) =
   }
 });
 
-test('drain: forced, everything goes at once; canceled, nothing more goes', async (t) => {
+test('drain: forcing migrates everything at once, and canceling stops further migrations', async (t) => {
   const cluster = await TestCluster.start(t);
   const [node, other] = await cluster.addNodes(2);
   assert.ok(node && other);
@@ -344,7 +344,7 @@ test('drain: forced, everything goes at once; canceled, nothing more goes', asyn
   assert.equal(cluster.state.node(node.id)?.LastDrain?.Status, 'complete');
 });
 
-test('drain: a node that dies meanwhile ends it', async (t) => {
+test('drain: the drain completes when the node goes down', async (t) => {
   const cluster = await TestCluster.start(t);
   const [node] = await cluster.addNodes(2);
   assert.ok(node);

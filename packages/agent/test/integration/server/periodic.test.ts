@@ -54,7 +54,7 @@ test('a periodic job itself places nothing and counts as running', async (t) => 
   assert.deepEqual([cluster.evals('backup'), cluster.allocs('backup')], [[], []]);
 });
 
-test('its children are placed, run to their end and are counted', async (t) => {
+test('its children are placed, run to completion and are counted', async (t) => {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode();
   await cluster.run(cron('@hourly'));
@@ -76,7 +76,7 @@ test('its children are placed, run to their end and are counted', async (t) => {
   assert.equal(cluster.job('backup').Status, 'running');
 });
 
-test('overlap is prohibited by what really runs', async (t) => {
+test('prohibit_overlap skips launches only while a child is running', async (t) => {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode();
   await cluster.run(cron('@hourly', { ProhibitOverlap: true }));
@@ -88,14 +88,14 @@ test('overlap is prohibited by what really runs', async (t) => {
   assert.equal(children(cluster).length, 2);
 });
 
-test('a child that waits for capacity counts as one that overlaps', async (t) => {
+test('a child that is waiting for capacity counts as overlapping', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.run(cron('@hourly', { ProhibitOverlap: true }));
   await cluster.advance(3 * hour, hour / 4);
   assert.deepEqual(children(cluster), [`periodic-${(start + hour) / 1000} pending`]);
 });
 
-test('stopping the parent ends the launches, not the children', async (t) => {
+test('stopping the parent stops new launches but not existing children', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   await cluster.run(cron('@hourly'));
@@ -108,7 +108,7 @@ test('stopping the parent ends the launches, not the children', async (t) => {
   assert.deepEqual(children(cluster), [`periodic-${(start + hour) / 1000} dead`]);
 });
 
-test('dead children are collected, the parent stays until it is stopped', async (t) => {
+test('dead children are garbage collected, and the parent is kept until it is stopped', async (t) => {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode();
   node.outcome = complete;
@@ -127,7 +127,7 @@ test('dead children are collected, the parent stays until it is stopped', async 
   assert.equal(cluster.state.count('periodicLaunches'), 0);
 });
 
-test('children are collected by age, with the job threshold', async (t) => {
+test('children are garbage collected by age, using the job threshold', async (t) => {
   const gc = { ...memoryServerOptions.gc, intervalMs: 2 * minute, jobThresholdMs: 20 * minute };
   const cluster = await TestCluster.start(t, { options: { gc } });
   const node = await cluster.addNode();
@@ -139,7 +139,7 @@ test('children are collected by age, with the job threshold', async (t) => {
   assert.deepEqual(children(cluster), []);
 });
 
-test('a server that was down catches up what it missed once', async (t) => {
+test('a server that was down makes up for missed launches with a single launch', async (t) => {
   const engine = new MemoryEngine();
   const clock = new VirtualClock(start);
   // The next server needs the rows after this one has closed its engine.
@@ -160,7 +160,7 @@ test('a server that was down catches up what it missed once', async (t) => {
   assert.equal(children(second).length, 3);
 });
 
-test('a forced launch is one more, also while overlap is prohibited', async (t) => {
+test('a forced launch adds a child, even when overlap is prohibited', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   await cluster.run(cron('@hourly', { ProhibitOverlap: true }, { Priority: 60 }));
@@ -194,7 +194,7 @@ test('forcing twice within a second evaluates the same child again', async (t) =
   assert.equal(cluster.allocs(childAt(start)).length, 1);
 });
 
-test('what can not be forced is said in Nomad’s words', async (t) => {
+test("an invalid forced launch is rejected with Nomad's error messages", async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.run(mockBatchJob({ ID: 'plain', TaskGroups: group }));
   await cluster.run(cron('@hourly', { Enabled: false }, { ID: 'off' }));

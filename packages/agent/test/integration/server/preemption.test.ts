@@ -61,7 +61,7 @@ async function fullCluster(t: TestContext): Promise<TestCluster> {
   return cluster;
 }
 
-test('the important job gets its place, the other is stopped, waits, and comes back', async (t) => {
+test('a higher-priority job preempts another, which is stopped, waits and is placed again', async (t) => {
   const cluster = await fullCluster(t);
   await configure(cluster, { ServiceSchedulerEnabled: true });
   await cluster.run(service('high', 70, 1500));
@@ -87,7 +87,7 @@ test('the important job gets its place, the other is stopped, waits, and comes b
   assert.deepEqual(cluster.blockedEvals(), []);
 });
 
-test('a plan says who would have to go, and leaves them alone', async (t) => {
+test('a plan lists the allocations that would be preempted without stopping them', async (t) => {
   const cluster = await fullCluster(t);
   const job = service('high', 70, 1500);
   const before = await cluster.call(Job_Plan, { Job: job, Diff: true, Namespace: 'default' });
@@ -107,7 +107,7 @@ test('a plan says who would have to go, and leaves them alone', async (t) => {
   assert.equal(cluster.live('low').length, 2);
 });
 
-test('it is switched by kind of job', async (t) => {
+test('preemption is enabled per job type', async (t) => {
   const cluster = await fullCluster(t);
   await configure(cluster, { BatchSchedulerEnabled: true });
   await cluster.run(service('high', 70, 1500));
@@ -117,7 +117,7 @@ test('it is switched by kind of job', async (t) => {
   assert.equal(cluster.live('low').length, 1);
 });
 
-test('what waited may evict as soon as it is switched on', async (t) => {
+test('a blocked job can preempt as soon as preemption is enabled', async (t) => {
   const cluster = await fullCluster(t);
   await configure(cluster, {});
   await cluster.run(service('high', 70, 1500));
@@ -126,7 +126,7 @@ test('what waited may evict as soon as it is switched on', async (t) => {
   assert.equal(cluster.live('high').length, 1);
 });
 
-test('system jobs make room on every node, as a region does from the start', async (t) => {
+test('system jobs preempt on every node by default', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNodes(3);
   await cluster.run(service('low', 20, 1800, 6));
@@ -139,7 +139,7 @@ test('system jobs make room on every node, as a region does from the start', asy
   assert.equal(cluster.evals('low').filter((e) => e.TriggeredBy === 'preemption').length, 1);
 });
 
-test('an evicted batch runs again from the start once there is room, a finished one does not', async (t) => {
+test('an evicted batch job reruns once there is capacity, and a completed one does not', async (t) => {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode();
   await cluster.run(mockBatchJob({ ID: 'night', Priority: 20, TaskGroups: [plain(1200, 3)] }));

@@ -35,7 +35,7 @@ async function configure(cluster: TestCluster, fields: Partial<SchedulerConfigur
   await cluster.settle();
 }
 
-test('a new region starts with what the configuration of its first server says', async (t) => {
+test('a new region takes its scheduler configuration from its first server', async (t) => {
   const defaultSchedulerConfig = make(SchedulerConfiguration, {
     SchedulerAlgorithm: 'spread',
     MemoryOversubscriptionEnabled: true,
@@ -48,7 +48,7 @@ test('a new region starts with what the configuration of its first server says',
   assert.equal(cluster.state.schedulerConfig().SchedulerAlgorithm, 'binpack', 'a later word goes before it');
 });
 
-test('without a word of the configuration: bin packing, and system jobs may displace others', async (t) => {
+test('the defaults are bin packing and preemption for system jobs', async (t) => {
   const cluster = await TestCluster.start(t);
   const config = cluster.state.schedulerConfig();
   assert.equal(config.SchedulerAlgorithm, 'binpack');
@@ -68,7 +68,7 @@ test('the algorithm decides between the fuller and the emptier node', async (t) 
   assert.notEqual(cluster.live('spread')[0]?.NodeID, base?.NodeID);
 });
 
-test('a pool has its own algorithm and its own word on memory', async (t) => {
+test('a node pool has its own algorithm and memory oversubscription setting', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.server.context.writes.write('test', (tx) =>
     upsertNodePools(tx, [
@@ -92,7 +92,7 @@ test('a pool has its own algorithm and its own word on memory', async (t) => {
   assert.equal(most('plain'), 0);
 });
 
-test('while registration is closed, nothing is taken, and what runs goes on', async (t) => {
+test('while registration is disabled, new jobs are rejected and running ones continue', async (t) => {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode();
   await cluster.run(job('web'));
@@ -113,7 +113,7 @@ test('while registration is closed, nothing is taken, and what runs goes on', as
   assert.equal(cluster.live('other').length, 1);
 });
 
-test('while the broker is paused, evaluations are kept; then they are processed', async (t) => {
+test('evaluations are queued while the broker is paused and are processed afterward', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   await configure(cluster, { PauseEvalBroker: true });

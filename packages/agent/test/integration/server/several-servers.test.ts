@@ -49,7 +49,7 @@ const jobsAt = async (group: ServerGroup, at: GroupServer, stale = false): Promi
     .sort();
 
 describe('three servers', { concurrency: true }, () => {
-  test('a leader that can not do its work gives its place to one that can, and says why', async (t) => {
+  test('an unhealthy leader transfers leadership to a healthy server and reports why', async (t) => {
     const group = await ServerGroup.start(t, 3);
     const first = await group.leader();
     group.conditions.set(first.name, [{ Stops: true, Text: 'the disk is full' }]);
@@ -61,7 +61,7 @@ describe('three servers', { concurrency: true }, () => {
     assert.deepEqual(ill, [[first.id, ['the disk is full']]]);
   });
 
-  test('take reads and writes wherever they come in', async (t) => {
+  test('serve reads and writes on any server', async (t) => {
     const group = await ServerGroup.start(t, 3);
     const ids: string[] = [];
     for (const [i, server] of group.servers.entries()) {
@@ -80,7 +80,7 @@ describe('three servers', { concurrency: true }, () => {
     }
   });
 
-  test('lose nothing that was answered when the leader is cut off, and the old one can not write', async (t) => {
+  test('lose no acknowledged write when the leader is partitioned, and the old leader cannot write', async (t) => {
     const group = await ServerGroup.start(t, 3);
     const old = await group.leader();
     const answered = ['before'];
@@ -102,7 +102,7 @@ describe('three servers', { concurrency: true }, () => {
     for (const server of group.servers) assert.deepEqual(await jobsAt(group, server), answered.toSorted());
   });
 
-  test('are told by a leader that lost its place what it did not write, and go on with the next one', async (t) => {
+  test('a deposed leader reports an in-flight write as unknown and a queued write as retryable', async (t) => {
     const group = await ServerGroup.start(t, 3);
     const old = await group.leader();
     const { writes } = old.server.context;
@@ -124,7 +124,7 @@ describe('three servers', { concurrency: true }, () => {
     assert.match(waiting, /No cluster leader/);
   });
 
-  test('the new leader has the old one’s work: evaluations, heartbeats', async (t) => {
+  test('the new leader takes over evaluations and heartbeats', async (t) => {
     const group = await ServerGroup.start(t, 3);
     const old = await group.leader();
     const node = mockNode();
@@ -141,7 +141,7 @@ describe('three servers', { concurrency: true }, () => {
     );
   });
 
-  test('reach a node through the server that has its connection', async (t) => {
+  test('reach a node through the server that holds its connection', async (t) => {
     const group = await ServerGroup.start(t, 3);
     const [near, far] = await group.followers();
     assert.ok(near && far);
@@ -167,7 +167,7 @@ describe('three servers', { concurrency: true }, () => {
     await assert.rejects(group.call(far, ClientStats_Stats, { NodeID: node.ID }), /No path to node/);
   });
 
-  test('a call that was passed on is not passed on again', async (t) => {
+  test('a forwarded call is not forwarded again', async (t) => {
     const group = await ServerGroup.start(t, 2);
     const [follower] = await group.followers();
     assert.ok(follower);
@@ -175,7 +175,7 @@ describe('three servers', { concurrency: true }, () => {
     await assert.rejects(group.call(follower, Job_Register, args), /No cluster leader/);
   });
 
-  test('say who is there and how they are, and hand leadership over on request', async (t) => {
+  test('report their members and health, and transfer leadership on request', async (t) => {
     const group = await ServerGroup.start(t, 3);
     const first = await group.leader();
     const [next, other] = await group.followers();
@@ -201,7 +201,7 @@ describe('three servers', { concurrency: true }, () => {
     assert.equal(Servers?.find(({ ID }) => ID === other.id)?.SerfStatus, 'failed');
   });
 
-  test('know who leads after a snapshot was restored that names another leader', async (t) => {
+  test('know the current leader after restoring a snapshot that names another leader', async (t) => {
     const group = await ServerGroup.start(t, 3);
     const before = await group.leader();
     await register(group, before, 'saved');
@@ -221,7 +221,7 @@ describe('three servers', { concurrency: true }, () => {
     for (const server of group.servers) assert.deepEqual(await jobsAt(group, server), ids);
   });
 
-  test('a server whose own state is out of reach lets the leader answer, also a new one; old tables say so', async (t) => {
+  test('a server cut off from its storage forwards to the current leader, and its stale reads return old data', async (t) => {
     const group = await ServerGroup.start(t, 3);
     const [follower] = await group.followers();
     const old = await group.leader();
@@ -241,7 +241,7 @@ describe('three servers', { concurrency: true }, () => {
     }
   });
 
-  test('when no state can be reached only stale reads are answered', async (t) => {
+  test('only stale reads are served when no server can reach the storage', async (t) => {
     const group = await ServerGroup.start(t, 2);
     const [follower] = await group.followers();
     assert.ok(follower);
@@ -253,7 +253,7 @@ describe('three servers', { concurrency: true }, () => {
   });
 });
 
-test('regions pass on what is for another one', async (t) => {
+test('regions forward requests for other regions', async (t) => {
   const east = await ServerGroup.start(t, 2, { region: 'east' });
   const west = await ServerGroup.start(t, 1, { region: 'west' });
   east.foreign.push(...west.servers.map((each) => west.peer(each)));
@@ -277,7 +277,7 @@ test('regions pass on what is for another one', async (t) => {
   );
 });
 
-test('policies and global tokens of the authoritative region count in the others', async (t) => {
+test('policies and global tokens of the authoritative region apply in the other regions', async (t) => {
   const east = await ServerGroup.start(t, 1, { region: 'east', acl: { ...noAcls, enabled: true } });
   const [first] = east.servers;
   assert.ok(first);

@@ -113,7 +113,7 @@ test('canaries are a percentage of the nodes, limited by max_parallel, and new n
   assert.deepEqual([versions(), latest().Status], ['3 3 3 3', 'successful']);
 });
 
-test('a bad version reaches one node, and auto_revert brings the stable one back', async (t) => {
+test('a bad version reaches one node, and auto_revert restores the stable version', async (t) => {
   const { cluster, versions } = await start(t, 3);
   await cluster.run(proxy('a'));
   await cluster.run(proxy('bad', { AutoRevert: true }));

@@ -33,7 +33,7 @@ function versions(cluster: TestCluster): number[] {
   return Array.from(counts, (count) => count ?? 0);
 }
 
-test('two nodes at a time, also when nodes come and go meanwhile', async (t) => {
+test('a system job updates two nodes at a time, even while nodes join and leave', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNodes(6);
   await cluster.run(agent('a'));
@@ -56,7 +56,7 @@ test('two nodes at a time, also when nodes come and go meanwhile', async (t) => 
   assert.equal(cluster.state.index, index, 'then nothing more happens');
 });
 
-test('a newer version begins at once, at its own pace', async (t) => {
+test('a newer version starts rolling out immediately, with its own stagger', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNodes(6);
   await cluster.run(agent('a'));
@@ -71,7 +71,7 @@ test('a newer version begins at once, at its own pace', async (t) => {
   assert.deepEqual(versions(cluster), [0, 0, 6]);
 });
 
-test('a new leader goes on with the update', async (t) => {
+test('a new leader continues the update', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNodes(4);
   await cluster.run(agent('a'));

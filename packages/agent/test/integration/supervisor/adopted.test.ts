@@ -34,7 +34,7 @@ async function executorOf(t: TestContext, child: ChildProcess, socket: string): 
   t.after(() => server.close());
 }
 
-test('a task of Nomad is signaled and waited for as one of ours', async (t) => {
+test('a task adopted from Nomad can be signaled and waited for like a native task', async (t) => {
   const sandbox = new TaskSandbox(t);
   const stateDir = join(sandbox.base, 'adopted');
   const socket = join(sandbox.base, 'executor');

@@ -50,7 +50,7 @@ const counted = Array.from({ length: 300 }, (_, index) => `line ${index}\n`).joi
 for (const noCgroups of [false, true]) {
   const way = noCgroups ? 'without cgroups' : 'with cgroups';
 
-  test(`a task goes on, with its pid and all its output (${way})`, async (t) => {
+  test(`a task keeps running with the same pid and all its output (${way})`, async (t) => {
     const sandbox = new TaskSandbox(t);
     const driver = openDriver(sandbox, noCgroups);
     const env = { GO: join(sandbox.base, 'go') };
@@ -65,7 +65,7 @@ for (const noCgroups of [false, true]) {
     await driver.destroy(task.id);
   });
 
-  test(`an end that no agent saw is known to the next one (${way})`, async (t) => {
+  test(`an exit that no agent observed is reported to the next agent (${way})`, async (t) => {
     const sandbox = new TaskSandbox(t);
     const driver = openDriver(sandbox, noCgroups);
     const script = 'sleep 0.3; echo last words; echo to stderr >&2; kill -15 $$';
@@ -82,7 +82,7 @@ for (const noCgroups of [false, true]) {
   });
 }
 
-test('a task that floods its output is not held up while no agent runs', async (t) => {
+test('a task that floods its output is not blocked while no agent runs', async (t) => {
   const sandbox = new TaskSandbox(t);
   const driver = openDriver(sandbox);
   const script = 'sleep 0.2; head -c 5000000 /dev/zero; echo done >&2';
@@ -95,7 +95,7 @@ test('a task that floods its output is not held up while no agent runs', async (
   assert.equal((await driver.wait(task.id, never)).exitCode, 0);
 });
 
-test('a handle of an earlier start does not get hold of a later task in the same place', async (t) => {
+test('a handle from an earlier start cannot recover a later task in the same directory', async (t) => {
   const sandbox = new TaskSandbox(t);
   const driver = openDriver(sandbox);
   const first = sandbox.task(driver, { config: { command: 'sleep', args: ['1000'] } });
@@ -109,7 +109,7 @@ test('a handle of an earlier start does not get hold of a later task in the same
   assert.equal((await driver.wait(second.id, never)).signal, 15);
 });
 
-test('a start kills what an agent that died in between had started in the same place', async (t) => {
+test('starting a task kills an instance that a crashed agent left in the same directory', async (t) => {
   const sandbox = new TaskSandbox(t);
   const driver = openDriver(sandbox);
   const task = sandbox.task(driver, { config: { command: 'sleep', args: ['1000'] } });
@@ -123,7 +123,7 @@ test('a start kills what an agent that died in between had started in the same p
   assert.notEqual(now[0], former);
 });
 
-test('a task that went down with its machine is not found again: it starts anew, and has not failed', async (t) => {
+test('a task lost in a reboot is not recovered: it starts again and does not count as failed', async (t) => {
   const sandbox = new TaskSandbox(t);
   const driver = openDriver(sandbox);
   const task = sandbox.task(driver, { config: { command: 'sleep', args: ['1000'] } });

@@ -36,7 +36,7 @@ function directory(t: TestContext): string {
   return made;
 }
 
-test('audit lines reach a syslog socket, also one that was started anew', { skip }, async (t) => {
+test('audit records reach a syslog socket, even after it is recreated', { skip }, async (t) => {
   const base = directory(t);
   const path = join(base, 'log');
   const output = join(base, 'received');

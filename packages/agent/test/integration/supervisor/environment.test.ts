@@ -10,7 +10,7 @@ import { lookUpIdentity } from '#supervisor';
 import { eventually } from '../../conformance/drivers/task-sandbox.ts';
 import { isRoot, never, rawExec } from './fixture.ts';
 
-test('the environment is what was given, and nothing of the agent', async (t) => {
+test("a task gets the given environment and nothing from the agent's", async (t) => {
   const { driver, run, sandbox } = rawExec(t);
   process.env['SERAI_TEST_CANARY'] = 'canary';
   t.after(() => delete process.env['SERAI_TEST_CANARY']);
@@ -32,7 +32,7 @@ test('the environment is what was given, and nothing of the agent', async (t) =>
   );
 });
 
-test('arguments arrive as they are, the command as the first one', async (t) => {
+test('arguments are passed unchanged, with the command as the first one', async (t) => {
   const { driver, run, sandbox } = rawExec(t);
   const args = ['', ' ', '*', '$HOME', '"quoted"', "it's", 'a\nb', 'é€😀', '--flag=x'];
   await driver.wait(await run(['cat', '/proc/self/cmdline']), never);
@@ -42,7 +42,7 @@ test('arguments arrive as they are, the command as the first one', async (t) => 
   assert.equal(sandbox.output('stderr').toString(), args.map((arg) => `${arg}\0`).join(''));
 });
 
-test('no file, signal setting, session or directory of the agent is left in the task', async (t) => {
+test('a task inherits no file descriptor, signal disposition, session or directory from the agent', async (t) => {
   const { driver, sh, sandbox } = rawExec(t);
   const old = process.umask(0o077);
   t.after(() => process.umask(old));
@@ -91,7 +91,7 @@ test('a task runs as its user, with its groups, and can open its output by name'
   assert.deepEqual([...new Set(gids.split('\t').slice(1))], ['65534']);
 });
 
-test('a user that may not enter the working directory is told so', {
+test('a working directory that the user cannot access produces a clear error', {
   skip: isRoot ? false : 'needs root to change the user',
 }, async (t) => {
   const { run, sandbox } = rawExec(t);
@@ -103,7 +103,7 @@ test('a user that may not enter the working directory is told so', {
   );
 });
 
-test('what can not be executed is explained', async (t) => {
+test('a command that cannot be executed produces a clear error', async (t) => {
   const { run, sandbox } = rawExec(t);
   const taskDir = join(sandbox.allocDir, 'web');
   mkdirSync(join(taskDir, 'local'), { recursive: true });
@@ -167,7 +167,7 @@ test('a command is found in local, in the task directory, then in PATH', async (
   );
 });
 
-test('variables that can not be said to a process are refused', async (t) => {
+test('environment variables that cannot be passed to a process are rejected', async (t) => {
   const { run } = rawExec(t);
   await assert.rejects(
     run(['true'], { env: { A: 'x\0y' } }),

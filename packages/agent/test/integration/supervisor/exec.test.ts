@@ -81,7 +81,7 @@ async function shown(session: ExecSession, wanted: string): Promise<string> {
 
 const terminal = { rows: 24, columns: 80 };
 
-test('a program gets its arguments, the environment and the directory, and its output and exit code come back', async (t) => {
+test('a command gets its arguments, environment and directory, and returns its output and exit code', async (t) => {
   const { sh, exec, taskDir } = await besideTask(t);
   const done = await outcome(
     await sh('echo "$GREETING from $PWD"; echo wrong >&2; exit 7', { env: { GREETING: 'hello' } }),
@@ -97,7 +97,7 @@ test('a program gets its arguments, the environment and the directory, and its o
   assert.equal((await outcome(await exec(odd))).stdout, "a b||it's|ünï|");
 });
 
-test('nothing of the agent is inherited: no variables, no files', async (t) => {
+test('a command inherits no environment variables or file descriptors from the agent', async (t) => {
   const { sh } = await besideTask(t);
   const done = await outcome(await sh('env; ls /proc/self/fd'));
   assert.doesNotMatch(done.stdout, /HOME|USER=/);
@@ -105,7 +105,7 @@ test('nothing of the agent is inherited: no variables, no files', async (t) => {
   assert.ok(files.length <= 4, `open files: ${files}`);
 });
 
-test('input reaches the program, and its end too', async (t) => {
+test('stdin reaches the command, including EOF', async (t) => {
   const { exec } = await besideTask(t);
   const session = await exec(['cat']);
   session.stdin.write('one\n');
@@ -113,7 +113,7 @@ test('input reaches the program, and its end too', async (t) => {
   assert.equal((await outcome(session)).stdout, 'one\ntwo\n');
 });
 
-test('a megabyte each way, byte by byte, and a reader that is late', async (t) => {
+test('a megabyte passes intact in each direction, even with a late reader', async (t) => {
   const { exec } = await besideTask(t);
   const data = Buffer.alloc(1024 * 1024, 'x0123456789abcde');
   const session = await exec(['cat']);
@@ -122,7 +122,7 @@ test('a megabyte each way, byte by byte, and a reader that is late', async (t) =
   assert.equal((await outcome(session)).stdout, data.toString());
 });
 
-test('a program that nobody reads is held up, not buffered', async (t) => {
+test('a command whose output is not read is blocked, not buffered', async (t) => {
   const { exec, marker } = await besideTask(t);
   const session = await exec(['/bin/sh', '-c', `exec yes ${marker}`]);
   const before = process.memoryUsage.rss();
@@ -134,7 +134,7 @@ test('a program that nobody reads is held up, not buffered', async (t) => {
   await eventually('it is gone', () => processesWith(`yes ${marker}`).length === 0);
 });
 
-test('a program that closes its input does not disturb the writer', async (t) => {
+test('a command that closes its stdin does not fail the writer', async (t) => {
   const { sh } = await besideTask(t);
   const session = await sh('exec 0<&-; echo closed; sleep 0.1; exit 3');
   session.stdin.write(Buffer.alloc(1024 * 1024));
@@ -144,7 +144,7 @@ test('a program that closes its input does not disturb the writer', async (t) =>
   ]);
 });
 
-test('its standard files can be opened by name', async (t) => {
+test("a command's standard streams can be opened by name", async (t) => {
   const { sh } = await besideTask(t);
   const session = await sh('cat /dev/stdin; echo out > /dev/stdout; echo err > /dev/stderr');
   session.stdin.end('in\n');
@@ -152,13 +152,13 @@ test('its standard files can be opened by name', async (t) => {
   assert.deepEqual([done.stdout, done.stderr, done.exitCode], ['in\nout\n', 'err\n', 0]);
 });
 
-test('a death by signal is told as one', async (t) => {
+test('termination by a signal is reported as such', async (t) => {
   const { sh } = await besideTask(t);
   const done = await outcome(await sh('kill -TERM $$'));
   assert.deepEqual([done.exitCode, done.signal], [143, 15]);
 });
 
-test('what can not be run says why, and where it was looked for', async (t) => {
+test('the error for a command that cannot be run gives the cause and the searched paths', async (t) => {
   const { exec, driver, taskId, taskDir } = await besideTask(t);
   const refuses = async (command: readonly string[], pattern: RegExp): Promise<void> => {
     await assert.rejects(exec(command), (error: unknown) => {
@@ -179,14 +179,14 @@ test('what can not be run says why, and where it was looked for', async (t) => {
   await refuses(['true'], /the task is not running/);
 });
 
-test('what a program leaves behind does not outlive the session', async (t) => {
+test("a command's background processes do not outlive the session", async (t) => {
   const { sh, marker } = await besideTask(t);
   const session = await sh(`(trap '' HUP; exec ${endless} 1001 ${marker}) & exit 0`);
   assert.equal((await outcome(session)).exitCode, 0);
   assert.deepEqual(processesWith(`1001 ${marker}`), []);
 });
 
-test('a last writer in the background may finish its sentence', async (t) => {
+test('output that a background process writes just after the command exits is captured', async (t) => {
   const { sh } = await besideTask(t);
   // It waits for the end of the program, which is the end of the pipe between them.
   const script = 'mkfifo gone; (read x < gone; echo late) & exec 3> gone; exit 0';
@@ -194,7 +194,7 @@ test('a last writer in the background may finish its sentence', async (t) => {
 });
 
 for (const noCgroups of [false, true])
-  test(`the program ends with the task, also when it has changed session (${noCgroups ? 'no ' : ''}cgroups)`, async (t) => {
+  test(`the command is killed with the task, even after it changes session (${noCgroups ? 'no ' : ''}cgroups)`, async (t) => {
     const { exec, driver, taskId, marker } = await besideTask(t, { noCgroups });
     const session = await exec(['setsid', '--wait', ...forever, '1002', marker]);
     await eventually('it runs', () => processesWith(`1002 ${marker}`).length > 0);
@@ -204,7 +204,7 @@ for (const noCgroups of [false, true])
     await driver.destroy(taskId);
   });
 
-test('the program is in the cgroup of its task', {
+test('the command runs in the cgroup of its task', {
   skip: isRoot && (await detectCgroups()).root ? false : 'needs root and cgroups',
 }, async (t) => {
   const { sh, marker } = await besideTask(t);
@@ -212,7 +212,7 @@ test('the program is in the cgroup of its task', {
   assert.match(stdout, new RegExp(marker));
 });
 
-test('the program runs as the user of its task', { skip: isRoot ? false : 'needs root' }, async (t) => {
+test('the command runs as the user of its task', { skip: isRoot ? false : 'needs root' }, async (t) => {
   const { sh, taskDir } = await besideTask(t);
   for (let path = taskDir; path.startsWith(`${tmpdir()}/`); path = dirname(path)) chmodSync(path, 0o755);
   for (const size of [undefined, terminal]) {
@@ -228,7 +228,7 @@ test('the program runs as the user of its task', { skip: isRoot ? false : 'needs
   }
 });
 
-test('a terminal is one: its size, its name, one output', async (t) => {
+test('a terminal session has a TTY with its size and TERM, and a single output stream', async (t) => {
   const { sh } = await besideTask(t);
   const done = await outcome(
     await sh('test -t 0 && test -t 1 && test -t 2 && stty size; echo $TERM >&2', {
@@ -238,7 +238,7 @@ test('a terminal is one: its size, its name, one output', async (t) => {
   assert.deepEqual([done.stdout, done.stderr, done.exitCode], ['33 121\r\nxterm\r\n', '', 0]);
 });
 
-test('a new size reaches the program as SIGWINCH', async (t) => {
+test('a resize reaches the command as SIGWINCH', async (t) => {
   const { sh } = await besideTask(t);
   const session = await sh('trap "stty size; exit 0" WINCH; echo ready; while :; do sleep 0.02; done', {
     terminal,
@@ -249,7 +249,7 @@ test('a new size reaches the program as SIGWINCH', async (t) => {
   assert.match((await outcome(session)).stdout, /50 132/);
 });
 
-test('Ctrl-C, Ctrl-Z and Ctrl-D do in the terminal what they do everywhere', async (t) => {
+test('Ctrl-C, Ctrl-Z and Ctrl-D have their usual effect in the terminal', async (t) => {
   const { sh, exec } = await besideTask(t);
   const interrupted = await sh('trap "exit 42" INT; echo ready; while :; do sleep 0.02; done', { terminal });
   await shown(interrupted, 'ready');
@@ -266,7 +266,7 @@ test('Ctrl-C, Ctrl-Z and Ctrl-D do in the terminal what they do everywhere', asy
   assert.equal((await outcome(closed)).exitCode, 0);
 });
 
-test('an interactive shell: prompt, job control, its own foreground', async (t) => {
+test('an interactive shell has a prompt, job control and its own foreground process group', async (t) => {
   const { exec } = await besideTask(t);
   const session = await exec(['/bin/sh', '-i'], { terminal, env: { PS1: '> ', PATH: '/usr/bin:/bin' } });
   await shown(session, '> ');
@@ -280,7 +280,7 @@ test('an interactive shell: prompt, job control, its own foreground', async (t) 
   assert.equal((await outcome(session)).exitCode, 5);
 });
 
-test('kill ends a program that ignores every signal, and what it started', async (t) => {
+test('kill terminates a command that ignores every signal, along with its children', async (t) => {
   const { sh, marker } = await besideTask(t);
   for (const size of [undefined, terminal]) {
     const session = await sh(`trap '' TERM INT HUP; ${endless} 1003 ${marker} & echo ready; wait; wait`, {
@@ -294,7 +294,7 @@ test('kill ends a program that ignores every signal, and what it started', async
   }
 });
 
-test('many sessions at once, each with its own output', async (t) => {
+test('concurrent sessions each get their own output', async (t) => {
   const { sh } = await besideTask(t);
   const names = Array.from({ length: 20 }, (_, index) => `session-${index}`);
   const all = await Promise.all(

@@ -37,7 +37,7 @@ function launchersOf(agent: number): Process[] {
   return processes().filter(({ parent, args }) => parent === agent && args[1] === 'launcher');
 }
 
-test('one launcher starts all helpers, and leaves no name by which others could reach it', async (t) => {
+test('one launcher starts all helpers and leaves no file through which others could reach it', async (t) => {
   const { driver, sh, sandbox } = rawExec(t);
   // Earlier test files in this process may have left theirs.
   const before = new Set(launchersOf(process.pid).map(({ pid }) => pid));
@@ -47,7 +47,7 @@ test('one launcher starts all helpers, and leaves no name by which others could 
   assert.deepEqual(readdirSync(join(sandbox.base, 'cache')), []);
 });
 
-test('a launcher that was killed is replaced, and the tasks that it started go on', async (t) => {
+test('a killed launcher is replaced, and the tasks that it started keep running', async (t) => {
   const { driver, sh } = rawExec(t);
   const before = new Set(launchersOf(process.pid).map(({ pid }) => pid));
   const first = await sh('sleep 1000');
@@ -59,7 +59,7 @@ test('a launcher that was killed is replaced, and the tasks that it started go o
   assert.equal((await driver.wait(first, never)).signal, 15);
 });
 
-test('it holds nothing of what it starts, and nothing of the agent', async (t) => {
+test('the launcher retains no environment, files or secrets from its tasks or the agent', async (t) => {
   const { sh } = rawExec(t);
   await sh('sleep 1000', { env: { TOKEN: 'very-secret-word' } });
   for (const { pid } of launchersOf(process.pid)) {
@@ -87,7 +87,7 @@ function readMemory(pid: number, from: number, to: number): Buffer {
   }
 }
 
-test('it ends with the agent, also after kill -9, and the task stays', async (t) => {
+test('the launcher exits with the agent, even after kill -9, and the task keeps running', async (t) => {
   const { sandbox, driver } = rawExec(t);
   const task = sandbox.task(driver, { config: { command: '/bin/sleep', args: ['1000'] } });
   const argument = JSON.stringify({ cacheDir: join(sandbox.base, 'cache'), noCgroups: true, task });

@@ -63,7 +63,7 @@ async function behaves(t: TestContext, helperPath: string): Promise<void> {
 test('the committed helper works', (t) =>
   behaves(t, join(native, 'prebuilt', `serai-supervisor-${process.arch}`)));
 
-test('input that is no specification starts nothing and crashes nothing', () => {
+test('an invalid specification starts nothing and causes no crash', () => {
   const helper = join(native, 'prebuilt', `serai-supervisor-${process.arch}`);
   const answer = (input: Buffer): string => {
     const { stdout, signal } = spawnSync(helper, { input, timeout: 10_000 });

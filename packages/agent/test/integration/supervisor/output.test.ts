@@ -28,7 +28,7 @@ import { isRoot, never, rawExec } from './fixture.ts';
 
 const megabyte = 1024 * 1024;
 
-test('100 MB of output end in bounded files, the newest last', async (t) => {
+test('100 MB of output is rotated into size-limited files, the newest last', async (t) => {
   const { driver, sh, sandbox } = rawExec(t);
   const id = await sh('head -c 104857600 /dev/zero | tr "\\0" "x"; echo; echo the end', {
     logs: { MaxFiles: 3, MaxFileSizeMB: 2 },
@@ -41,7 +41,7 @@ test('100 MB of output end in bounded files, the newest last', async (t) => {
   assert.ok(sandbox.output().toString('latin1').endsWith('x\nthe end\n'));
 });
 
-test('lines stay whole when files change, and none is lost', async (t) => {
+test('lines are not split or lost when files rotate', async (t) => {
   const { driver, run, sandbox } = rawExec(t);
   const script = 'for (let i = 0; i < 60000; i++) console.log("line " + i + " " + "=".repeat(40))';
   const id = await run([process.execPath, '-e', script], { logs: { MaxFiles: 10, MaxFileSizeMB: 1 } });
@@ -57,7 +57,7 @@ test('lines stay whole when files change, and none is lost', async (t) => {
   assert.equal(expected, 60_000);
 });
 
-test('a line that comes in two pieces at the end of a file stays whole', async (t) => {
+test('a line written in two parts at the end of a file is not split', async (t) => {
   const { driver, run, sandbox } = rawExec(t);
   const line = `${'='.repeat(99)}\n`;
   const script = `const { writeSync } = require("node:fs");
@@ -77,7 +77,7 @@ test('a line that comes in two pieces at the end of a file stays whole', async (
   assert.equal(sandbox.output().toString(), line.repeat(12_000));
 });
 
-test('a line longer than a file and bytes that are no text go through unchanged', async (t) => {
+test('a line longer than a file and binary data pass through unchanged', async (t) => {
   const { driver, run, sandbox } = rawExec(t);
   const script =
     'const b = Buffer.alloc(3e6); for (let i = 0; i < b.length; i++) b[i] = (i * 7 + (i >> 8)) & 255; process.stdout.write(b)';
@@ -88,7 +88,7 @@ test('a line longer than a file and bytes that are no text go through unchanged'
   assert.ok(sandbox.output().equals(expected));
 });
 
-test('stdout and stderr have files of their own; they exist from the start', async (t) => {
+test('stdout and stderr have separate files that exist from the start', async (t) => {
   const { driver, sh, sandbox } = rawExec(t);
   const id = await sh('echo out; echo err >&2; exec sleep 1000');
   assert.deepEqual(readdirSync(sandbox.logDir).sort(), ['web.stderr.0', 'web.stdout.0']);
@@ -99,7 +99,7 @@ test('stdout and stderr have files of their own; they exist from the start', asy
   assert.equal(sandbox.output('stderr').toString(), 'err\n');
 });
 
-test('a restarted task goes on where its files ended', async (t) => {
+test('a restarted task appends to its existing log files', async (t) => {
   const { driver, sh, sandbox } = rawExec(t);
   for (const word of ['one', 'two']) await driver.wait(await sh(`echo ${word}`), never);
   assert.deepEqual(sandbox.logFiles(), ['web.stdout.0']);
@@ -110,7 +110,7 @@ test('a restarted task goes on where its files ended', async (t) => {
   assert.equal(readFileSync(join(sandbox.logDir, 'web.stdout.8'), 'utf8'), 'three\n');
 });
 
-test('with logs disabled nothing is written and the task notices nothing', async (t) => {
+test('with logs disabled nothing is written and the task is unaffected', async (t) => {
   const { driver, sh, sandbox } = rawExec(t);
   const id = await sh('head -c 1000000 /dev/zero && echo x >&2 && exit 4', { logs: { Disabled: true } });
   assert.equal((await driver.wait(id, never)).exitCode, 4);
@@ -138,7 +138,7 @@ test('planted links, FIFOs, hard links and directories are never written to', as
   assert.equal(readFileSync(join(sandbox.logDir, 'c.stdout.1'), 'utf8'), 'from the task\n');
 });
 
-test('planted names with absurd numbers do no harm', async (t) => {
+test('planted file names with huge numbers are harmless', async (t) => {
   const { driver, sh, sandbox } = rawExec(t);
   for (const index of ['999999999999999999999', '-1', '', '00x', '1e9', '18446744073709551615'])
     writeFileSync(join(sandbox.logDir, `web.stdout.${index}`), 'planted');
@@ -146,7 +146,7 @@ test('planted names with absurd numbers do no harm', async (t) => {
   assert.equal(readFileSync(join(sandbox.logDir, 'web.stdout.0'), 'utf8'), 'fine\n');
 });
 
-test('a log directory that was swapped for a link is refused at the start', async (t) => {
+test('a log directory that was replaced with a symlink is rejected at startup', async (t) => {
   const { sh, sandbox } = rawExec(t);
   const outside = join(sandbox.base, 'outside');
   mkdirSync(outside);
@@ -187,7 +187,7 @@ test('removed log files do not stop the task', async (t) => {
   assert.equal((await driver.wait(id, never)).exitCode, 6);
 });
 
-test('a full disk costs output, not the task, and output goes on when there is room again', {
+test('a full disk drops output without stopping the task, and logging resumes when space is freed', {
   skip: isRoot ? false : 'needs root to mount a small file system',
 }, async (t) => {
   const base = mkdtempSync(join(tmpdir(), 'serai-full-'));

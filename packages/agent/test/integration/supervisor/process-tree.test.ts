@@ -37,7 +37,7 @@ for (const noCgroups of [false, true]) {
     assert.equal((await driver.wait(id, never)).signal, 9);
   });
 
-  test(`what outlives the main process is killed, and the result is the main process's (${way})`, async (t) => {
+  test(`processes that outlive the main process are killed, and the result is the main process's (${way})`, async (t) => {
     const { driver, sh } = rawExec(t, { noCgroups });
     const marker = randomUUID();
     const id = await sh(`${treeScript(marker)}\nsleep 0.2; exit 5`);
@@ -45,7 +45,7 @@ for (const noCgroups of [false, true]) {
     assert.deepEqual(processesWith(marker), []);
   });
 
-  test(`a supervisor that is killed takes the task along, and says so (${way})`, async (t) => {
+  test(`killing the supervisor kills the task, and the result reports it (${way})`, async (t) => {
     const { driver, sh, sandbox } = rawExec(t, { noCgroups });
     const marker = randomUUID();
     // without cgroups only the task's session can be found again
@@ -84,7 +84,7 @@ test('a stopped (SIGSTOP) task can be killed', async (t) => {
   assert.equal((await driver.wait(id, never)).signal, 9);
 });
 
-test('a supervisor that was frozen is killed with its task after the grace time', async (t) => {
+test('a frozen supervisor is killed with its task after the grace period', async (t) => {
   const { driver, run, sandbox } = rawExec(t, { killGraceMs: 200 });
   const id = await run(['sleep', '1000']);
   const [supervisor = 0] = sandbox.supervisorsLeft();
@@ -93,7 +93,7 @@ test('a supervisor that was frozen is killed with its task after the grace time'
   assert.match((await driver.wait(id, never)).error ?? '', /supervisor was killed/);
 });
 
-test('signals that end other programs do not end a supervisor', async (t) => {
+test('signals that normally terminate a process do not terminate a supervisor', async (t) => {
   const { driver, run, sandbox } = rawExec(t);
   const id = await run(['sleep', '1000']);
   const [supervisor = 0] = sandbox.supervisorsLeft();
@@ -103,7 +103,7 @@ test('signals that end other programs do not end a supervisor', async (t) => {
   assert.equal((await driver.wait(id, never)).signal, 12);
 });
 
-test('use of memory and CPU is of all processes of the task', async (t) => {
+test('memory and CPU usage cover all processes of the task', async (t) => {
   const { driver, sh } = rawExec(t);
   const id = await sh('/bin/sh -c "while :; do :; done" & wait');
   const usage = await (async () => {
@@ -132,14 +132,14 @@ test('the supervisor is far below its memory budget', async (t) => {
   assert.ok(rssKb > 0 && rssKb < 1024, `${rssKb} kB`);
 });
 
-test('a task whose private directory was removed ends: no agent could ever find it again', async (t) => {
+test('a task is killed when its state directory is removed, because no agent could recover it', async (t) => {
   const { driver, sandbox, run } = rawExec(t);
   const id = await run(['/bin/sleep', '1000']);
   rmSync(join(sandbox.base, 'state'), { recursive: true });
   assert.equal((await driver.wait(id, never)).exitCode, -1, 'nobody can tell how');
 });
 
-test('a copy of a private directory leads to nothing, and leaves the original alone', async (t) => {
+test('a task cannot be recovered from a copy of its state directory, and the original is unaffected', async (t) => {
   const { driver, sandbox, run } = rawExec(t);
   const task = sandbox.task(driver, { config: { command: '/bin/sleep', args: ['1000'] } });
   const { handle } = await driver.start(task);

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromFuzzyMatch, fromPrefixMatch, looksLikeId, looksLikeIpAddress, sortResults } from './results.ts';
 
-test('what is pasted is known by its form', () => {
+test('pasted IDs and IP addresses are recognized by their format', () => {
   for (const id of ['05237307', '0523', '05237307-ca5c-4177-b240-7b5405ab1926'])
     assert.ok(looksLikeId(id), id);
   for (const text of ['web', 'cafe bar', '05237307x', '10.0.0.1']) assert.ok(!looksLikeId(text), text);
@@ -13,7 +13,7 @@ test('what is pasted is known by its form', () => {
   for (const text of ['web', '10', 'a.b']) assert.ok(!looksLikeIpAddress(text), text);
 });
 
-test('a find leads to the page of its object, jobs first', () => {
+test("a search result links to its object's page, with jobs listed first", () => {
   const alloc = fromFuzzyMatch('allocs', { ID: 'web.main[0]', Scope: ['default', '05237307'] });
   const job = fromFuzzyMatch('jobs', { ID: 'Web shop', Scope: ['prod', 'web'] });
   const task = fromFuzzyMatch('tasks', { ID: 'server', Scope: ['prod', 'web', 'main'] });

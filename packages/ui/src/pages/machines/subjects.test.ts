@@ -13,7 +13,7 @@ const issued = (Role: string, Holder: string, CreateIndex: number): PkiCertifica
     NotAfter: new Date(Date.UTC(2026, 0, 1, CreateIndex)).toISOString(),
   });
 
-test('a certificate that was renewed stands for those before', () => {
+test('only the newest certificate of each subject is kept', () => {
   const all = [
     issued('client', 'a', 5),
     issued('client', 'a', 2),
@@ -26,7 +26,7 @@ test('a certificate that was renewed stands for those before', () => {
   );
 });
 
-test('nodes and servers are called by their names', () => {
+test('nodes and servers are shown by name', () => {
   const names = namesOf({ ID: ['n1'], Name: ['web-1'] }, [{ Name: 'one.global', Tags: { id: 's1' } }]);
   assert.deepEqual(
     [...names],

@@ -9,7 +9,7 @@ const kinds = (text: string): string[] =>
     .filter(({ text: piece }) => piece.trim() !== '')
     .map(({ kind, text: piece }) => `${kind}:${piece.trim()}`);
 
-test('blocks, keys and values get their colours', () => {
+test('blocks, keys and values are highlighted', () => {
   assert.deepEqual(kinds('job "a" {\n  count = 3 # few\n  all = true\n}'), [
     'block:job',
     'string:"a"',
@@ -25,14 +25,14 @@ test('blocks, keys and values get their colours', () => {
   ]);
 });
 
-test('a heredoc is one text, whatever stands in it', () => {
+test('a heredoc is one string token, regardless of its content', () => {
   assert.deepEqual(kinds('data = <<EOT\n# "no comment\nEOT\nx = 1').slice(2, 4), [
     'string:<<EOT\n# "no comment\nEOT',
     'key:x',
   ]);
 });
 
-test('no letter is lost, also of broken and long texts', () => {
+test('no character is lost, even in malformed or long input', () => {
   for (const text of [
     '"open\n<<X\nnever',
     '/* open',

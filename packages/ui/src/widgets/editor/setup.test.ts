@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { indentationOf } from './setup.ts';
 
-test('a new line stands where its block wants it', () => {
+test('a new line is indented to match its block', () => {
   assert.equal(indentationOf('job "web" {', ''), 2);
   assert.equal(indentationOf('  group "a" { # all', ''), 4);
   assert.equal(indentationOf('    count = 3', ''), 4);

@@ -16,7 +16,7 @@ async function* log(): AsyncGenerator<string> {
   for (let i = 0; i < chunks; i++) yield chunk;
 }
 
-test('the page gets its turns while a long log comes', async () => {
+test('reading a long log yields to the event loop', async () => {
   const client = { open: () => Promise.resolve({ textChunks: log }) } as unknown as ApiClient;
   const buffer = new LogBuffer();
   const signal = new AbortController().signal;

@@ -9,7 +9,7 @@ import { WrappedRows } from './rows.ts';
 
 const esc = '\u001b';
 
-test('colours are read, everything else that terminals do is dropped', () => {
+test('ANSI colors are parsed, and other escape sequences are dropped', () => {
   assert.deepEqual(parseAnsi(`${esc}[1;31mfailed${esc}[0m at ${esc}[38;5;46mnoon${esc}[m`), [
     { text: 'failed', style: 'ink-red bold' },
     { text: ' at ', style: '' },
@@ -25,7 +25,7 @@ test('colours are read, everything else that terminals do is dropped', () => {
   assert.equal(plainText(`cut ${esc}[3`), 'cut ');
 });
 
-test('no line makes the reader fail, and none keeps a code', () => {
+test('no line crashes the parser or keeps an escape code', () => {
   const signs = fc.constantFrom(esc, '[', ']', 'm', ';', '3', '8', '\r', '\b', '\u0007', 'a', '\\', '<b>');
   fc.assert(
     fc.property(fc.array(signs, { maxLength: 40 }), (parts) => {
@@ -50,7 +50,7 @@ test('a long line is shortened for display, but searched and saved whole', () =>
   assert.equal(buffer.shown.length, 1);
 });
 
-test('what is searched for is marked within its colours', () => {
+test('search matches are highlighted within colored text', () => {
   assert.deepEqual(splitAtMatches(parseAnsi(`a${esc}[31mbc`), /ab/), [
     { text: 'a', style: '', hit: true },
     { text: 'b', style: 'ink-red', hit: true },
@@ -72,7 +72,7 @@ test('wrapped lines take several rows', () => {
   );
 });
 
-test('lines are found by text or pattern, left out, and hidden by source', () => {
+test('lines can be searched by text or pattern, filtered out, and hidden by source', () => {
   const buffer = new LogBuffer();
   push(buffer, 0, 'GET /a 200', 'GET /b 500');
   push(buffer, 1, `${esc}[31mGET${esc}[0m /c 500`);

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { splitCommand } from './split-command.ts';
 import { TrueColorDownsampler } from './true-color.ts';
 
-test('a command is cut where a shell would', () => {
+test('a command is split into words as in a shell', () => {
   assert.deepEqual(splitCommand(" psql -c \"select 1; --'x'\"  --user='a b' "), [
     'psql',
     '-c',
@@ -15,7 +15,7 @@ test('a command is cut where a shell would', () => {
   assert.equal(splitCommand('  ')[0], '/bin/sh');
 });
 
-test('colours of 24 bits become those that the terminal may draw, however the text is cut', () => {
+test('24-bit colors are downsampled to the 256-color palette, however the input is chunked', () => {
   const text = '\u001b[1;38;2;250;100;10mé\u001b[48:2::0:0:255m \u001b[0m8;2;1;2;3';
   const bytes = new TextEncoder().encode(text);
   const wanted = '\u001b[1;38;5;208mé\u001b[48;5;21m \u001b[0m8;2;1;2;3';

@@ -46,7 +46,7 @@ async function setUp(t: TestContext, bootstrap = true): Promise<{ run: Run; root
 const field = (out: string, name: string): string =>
   new RegExp(`^${name} += (.*)$`, 'm').exec(out)?.[1] ?? assert.fail(`no ${name} in\n${out}`);
 
-test('the first token may have the secret that the operator gives', async (t) => {
+test('the bootstrap token can use a secret that the operator provides', async (t) => {
   const { run } = await setUp(t, false);
   const { out } = await run('acl bootstrap -');
   assert.equal(field(out, 'Secret ID'), '2b778dd9-f5f1-6f29-b4b4-9a5fa948757a');
@@ -57,7 +57,7 @@ test('the first token may have the secret that the operator gives', async (t) =>
   assert.match(again.err, /Error bootstrapping: .*ACL bootstrap already done \(reset index: \d+\)/);
 });
 
-test('ways to log in, their configuration given as people do it', async (t) => {
+test('auth methods can be managed, with their configuration given as a file or inline', async (t) => {
   const { run } = await setUp(t);
   const create = 'acl auth-method create -name ci -type jwt -token-locality local -max-token-ttl 15m -config';
   for (const config of ['@ci.json', 'ci.json', files['ci.json']]) {
@@ -79,7 +79,7 @@ test('ways to log in, their configuration given as people do it', async (t) => {
   assert.match((await run(`${create} {"JWKSURL":`)).err, /not valid JSON/);
 });
 
-test('policies and tokens as the guides write them', async (t) => {
+test('policies and tokens can be managed with the commands in the guides', async (t) => {
   const { run } = await setUp(t);
   const readOnly = await run(
     'acl policy create -description "Read-only access" -job "*" read-only-policy.hcl',
@@ -113,7 +113,7 @@ test('policies and tokens as the guides write them', async (t) => {
   assert.equal((await run('acl token self', secret)).code, 1);
 });
 
-test('a policy attached to a task, and a bad one', async (t) => {
+test('a policy can be attached to a task, and an invalid policy is rejected', async (t) => {
   const { run } = await setUp(t);
   await run('acl policy apply -namespace prod -job web -group api -task main web-policy deployer-policy.hcl');
   const { out } = await run('acl policy info web-policy');
@@ -148,7 +148,7 @@ test('roles', async (t) => {
   assert.equal((await run(`acl role delete ${id}`)).out, `ACL role ${id} successfully deleted\n`);
 });
 
-test('the beginning of an id is enough, as tables and the audit log show it', async (t) => {
+test('an ID prefix, as shown in tables and the audit log, is accepted', async (t) => {
   const { run } = await setUp(t);
   await run('acl policy apply dev deployer-policy.hcl');
   const made = await run('acl token create -name ci -policy dev');
@@ -166,7 +166,7 @@ test('the beginning of an id is enough, as tables and the audit log show it', as
   assert.match((await run(`acl token delete ${short}`)).err, /No token\(s\) with prefix/);
 });
 
-test('the status says who one is', async (t) => {
+test("the status shows the caller's identity", async (t) => {
   const { run } = await setUp(t);
   await run('acl policy apply dev deployer-policy.hcl');
   assert.match((await run('acl status')).out, /Tokens += {1,2}1 \(1 management\)/);
@@ -177,7 +177,7 @@ test('the status says who one is', async (t) => {
   assert.match((await run('acl status', '')).out, /you are anonymous and have no permissions/);
 });
 
-test('of an auth method only what it has is shown, under readable names', () => {
+test('an auth method shows only the fields that are set, with readable labels', () => {
   const Config = {
     AllowedRedirectURIs: ['http://a'],
     OIDCDiscoveryURL: 'https://b',

@@ -71,7 +71,7 @@ async function stage(t: TestContext): Promise<Stage> {
   };
 }
 
-test('a refusal leads to its explanation, and that to the policy', async (t) => {
+test('a denial points to its explanation, which points to the policy', async (t) => {
   const { root, reader, run } = await stage(t);
   const refused = await run(`namespace delete -token=${reader.SecretID} x`);
   assert.match(refused.err, /403 \(Permission denied\)/);
@@ -93,7 +93,7 @@ test('a refusal leads to its explanation, and that to the policy', async (t) => 
   assert.match((await run('acl explain fly')).err, /no capability "fly"/);
 });
 
-test('the audit log of a token becomes the policy that it needs', async (t) => {
+test('the policy that a token needs is generated from its audit log', async (t) => {
   const { reader, run, closeLog } = await stage(t);
   await run(`job status -token=${reader.SecretID}`);
   await run(`operator api -token=${reader.SecretID} /v1/job/web`);

@@ -9,7 +9,7 @@ import { systemClock } from '#base';
 import { FakeTerminal } from '#testing';
 import { dispatch } from '../../run.ts';
 
-test('without a file it is the log of the agent that commands go to, wherever its data are', async (t) => {
+test("without a file argument, the audit log in the context's data directory is used", async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-log-'));
   t.after(() => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }));
   const dataDir = join(directory, 'data');

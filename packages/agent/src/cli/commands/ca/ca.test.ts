@@ -60,7 +60,7 @@ test('a token is printed alone, listed without its secret, and deleted', async (
   assert.match((await run(`join-token delete ${id}`)).err, /there is no join token/);
 });
 
-test('bad flags of tokens are refused with their limits', async (t) => {
+test('invalid token flags are rejected with their limits', async (t) => {
   const { run } = await stage(t);
   for (const [line, expected] of [
     ['join-token create -role admin', /client or server/],
@@ -74,7 +74,7 @@ test('bad flags of tokens are refused with their limits', async (t) => {
   }
 });
 
-test('a rotation is seen from its start to its end', async (t) => {
+test('a rotation can be followed from start to finish', async (t) => {
   const { run, server } = await stage(t);
   const machine = new TestMachine();
   await machine.claim(t, server, { token: await server.token() });
@@ -95,7 +95,7 @@ test('a rotation is seen from its start to its end', async (t) => {
   assert.match((await run('ca status')).out, /State += steady/);
 });
 
-test("a CA made by tls ca create is imported, and its files' names are known", async (t) => {
+test('a CA from tls ca create is imported using the default file names', async (t) => {
   const { run } = await stage(t);
   assert.match((await run('ca import')).err, /nomad-agent-ca\.pem/);
   assert.equal((await run('tls ca create')).code, 0);
@@ -105,7 +105,7 @@ test("a CA made by tls ca create is imported, and its files' names are known", a
   assert.match((await run('ca import')).err, /is active already/);
 });
 
-test('flags of a rotation that do not go together are refused', async (t) => {
+test('conflicting rotation flags are rejected', async (t) => {
   const { run, directory } = await stage(t);
   await writeFile(join(directory, 'a.pem'), 'x');
   for (const [line, expected] of [
@@ -120,7 +120,7 @@ test('flags of a rotation that do not go together are refused', async (t) => {
   }
 });
 
-test('a request for a CA certificate is the same until it is answered', async (t) => {
+test('a CA signing request stays pending and can be requested again', async (t) => {
   const { run } = await stage(t);
   const first = await run('ca rotate -csr');
   assert.match(first.out, /^-----BEGIN CERTIFICATE REQUEST-----/);

@@ -6,7 +6,7 @@ import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { blockedTasksAdvice, requireFreeCatalogPorts } from './client.ts';
 
-test('tasks that stay are named with the commands that move them', () => {
+test('tasks that are not migrated are listed with the commands that move them', () => {
   const [a, b] = ['aaaaaaaa-1', 'bbbbbbbb-2'].map((allocId) => ({ allocId }));
   assert.ok(a && b);
   const text = blockedTasksAdvice([a, a, b], 9);

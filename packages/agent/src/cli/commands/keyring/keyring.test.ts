@@ -11,7 +11,7 @@ const ring = (keys: Record<string, number>, primary: Record<string, number>): Go
 const steps = (state: GossipKeyring): string[] =>
   stepsToOneKey(state).map(({ operation, key }) => `${operation} ${key}`);
 
-test('a rotation that stopped anywhere is put in order before the next one', () => {
+test('an interrupted rotation is completed or rolled back before the next one', () => {
   assert.deepEqual(steps(ring({ old: 5 }, { old: 5 })), []);
   assert.deepEqual(steps(ring({ old: 5, new: 3 }, { old: 5 })), ['remove new']);
   assert.deepEqual(steps(ring({ old: 5, new: 5 }, { old: 2, new: 3 })), ['use new', 'remove old']);
@@ -23,7 +23,7 @@ test('a rotation that stopped anywhere is put in order before the next one', () 
   ]);
 });
 
-test('a key in use can be removed when the newest other one is everywhere', () => {
+test('a key in use can be removed once the newest other key is installed everywhere', () => {
   assert.equal(nextPrimaryKey('old', ring({ old: 5, new: 5 }, { old: 5 })), 'new');
   assert.equal(nextPrimaryKey('old', ring({ old: 5, new: 4 }, { old: 5 })), undefined);
   assert.equal(nextPrimaryKey('old', ring({ old: 5, before: 5, new: 5 }, { old: 5 })), 'new');

@@ -44,7 +44,7 @@ async function stage(t: TestContext): Promise<Stage> {
   };
 }
 
-test('a CA and certificates of every role come out as files with the right modes', async (t) => {
+test('a CA and certificates for every role are written to files with the correct modes', async (t) => {
   const { run, certificate, mode } = await stage(t);
   assert.deepEqual(await run('ca create'), {
     code: 0,
@@ -65,7 +65,7 @@ test('a CA and certificates of every role come out as files with the right modes
   }
 });
 
-test('what is there is never written over', async (t) => {
+test('existing files are never overwritten', async (t) => {
   const { run, directory } = await stage(t);
   await writeFile(join(directory, 'nomad-agent-ca-key.pem'), 'mine');
   const { code, err } = await run('ca create');
@@ -93,7 +93,7 @@ test('names follow region and domain as in Nomad', () => {
   ]);
 });
 
-test('another region says that global accepts it as well, unless it is left out', async (t) => {
+test('a certificate for another region also names the global region, unless -exact-region is set', async (t) => {
   const { run, certificate } = await stage(t);
   await run('ca create');
   assert.match((await run('cert create -client -region eu')).err, /also names client\.global\.nomad/);
@@ -104,7 +104,7 @@ test('another region says that global accepts it as well, unless it is left out'
   ]);
 });
 
-test('additional names and addresses are added, and checked', async (t) => {
+test('additional names and addresses are validated and added', async (t) => {
   const { run, certificate } = await stage(t);
   await run('ca create');
   await run(
@@ -121,7 +121,7 @@ test('additional names and addresses are added, and checked', async (t) => {
   assert.match((await run('cert create -server -region a/b')).err, /is not a valid domain name/);
 });
 
-test('a subject of one’s own has to be complete', async (t) => {
+test('a custom subject must be complete', async (t) => {
   const { run, certificate } = await stage(t);
   assert.match(
     (await run('ca create -country DE')).err,
@@ -134,7 +134,7 @@ test('a subject of one’s own has to be complete', async (t) => {
     assert.match(subject, new RegExp(`^${part}$`, 'm'));
 });
 
-test('name constraints hold: a certificate outside of them is not written', async (t) => {
+test('a certificate that violates the name constraints is not written', async (t) => {
   const { run } = await stage(t);
   assert.match((await run('ca create -additional-domain x.example')).err, /needs -name-constraint/);
   await run('ca create -name-constraint -additional-domain x.example');
@@ -144,7 +144,7 @@ test('name constraints hold: a certificate outside of them is not written', asyn
   );
 });
 
-test('an intermediate signs, and its certificates carry the chain', async (t) => {
+test('an intermediate CA signs certificates that include the chain', async (t) => {
   const { run, directory, certificate } = await stage(t);
   await run('ca create');
   assert.equal((await run('ca create -intermediate')).code, 0);
@@ -172,7 +172,7 @@ test('a certificate never outlives its CA', async (t) => {
     assert.match((await run(`cert create -client -days ${days}`)).err, /-days must be/);
 });
 
-test('files that are missing or of another kind are named', async (t) => {
+test('missing files and files of the wrong type are reported', async (t) => {
   const { run, directory } = await stage(t);
   assert.match((await run('cert create -server')).err, /nomad-agent-ca\.pem: does not exist/);
   await run('ca create');
@@ -196,7 +196,7 @@ test('files that are missing or of another kind are named', async (t) => {
   assert.match((await run('cert create -server -client')).err, /Please provide either/);
 });
 
-test('the key of another CA is found beside its certificate, whatever tool made the two', async (t) => {
+test("a custom CA's key is found next to its certificate, under Nomad's or OpenSSL's naming convention", async (t) => {
   const { run, directory } = await stage(t);
   await run('ca create');
   for (const [stem, key] of [

@@ -11,7 +11,7 @@ function missing(flags: Parameters<typeof loadConsulConfig>[0]['flags']): string
   return missingClusterSettings(compileConfig(raw, { network: systemNetwork() }).config);
 }
 
-test('several servers hear of the key and the certificates that Consul does without', () => {
+test('a multi-server cluster reports a missing gossip key and certificates, which Consul does not require', () => {
   const encrypt = 'cg8StVXbQJ0gPvMd9o7yrg==';
   const files = { ca_file: '/ca.pem', cert_file: '/c.pem', key_file: '/k.pem' };
   const three = { server: true, bootstrap_expect: 3, retry_join: ['10.0.0.2'] };

@@ -19,7 +19,7 @@ async function attributes(host?: FakeHost, overrides?: Partial<ClientOptions>) {
   return (await detect(host, overrides)).attributes ?? {};
 }
 
-test('an ordinary machine has the attributes that job files ask for', async () => {
+test('a typical machine has the attributes that job files use', async () => {
   const found = await detect(new FakeHost(), { httpAddr: '192.0.2.2:4646' });
   const expected = {
     'kernel.name': 'linux',
@@ -56,7 +56,7 @@ test('disk capacity is the size of the file system, however much of it is in use
   assert.equal((await detect(new FakeHost(), { diskTotalMb: 80_000 })).diskMb, 80_000);
 });
 
-test('a machine that tells nothing is still a node', async () => {
+test('a machine on which nothing can be detected is still a node', async () => {
   const host = new FakeHost();
   host.files.clear();
   host.nics = [];
@@ -83,7 +83,7 @@ test('configuration overrides what was detected', async () => {
   assert.equal(found.attributes?.['unique.storage.bytestotal'], String(1000 * 1024 * 1024));
 });
 
-test('the clock comes from the kernel before cpuinfo, without turbo where it says so', async () => {
+test('the CPU frequency comes from sysfs before cpuinfo, preferring the base frequency to turbo', async () => {
   const host = new FakeHost();
   host.files.set('/sys/devices/system/cpu/cpu0/cpufreq/cpuinfo_max_freq', '4000000\n');
   assert.equal((await attributes(host))['cpu.frequency'], '4000');
@@ -91,7 +91,7 @@ test('the clock comes from the kernel before cpuinfo, without turbo where it say
   assert.equal((await attributes(host))['cpu.frequency'], '3000');
 });
 
-test('cores: online ones without those kept for the host', () => {
+test('usable cores are the online cores minus those reserved for the host', () => {
   assert.deepEqual(reservableCores([0, 1, 2, 3], null, [0]), [1, 2, 3]);
   assert.deepEqual(reservableCores([0, 1, 2, 3], [1, 2, 9], [2]), [1]);
   assert.deepEqual(parseCoreList('0-2,8\n'), [0, 1, 2, 8]);
@@ -107,7 +107,7 @@ test('the main interface is that of the default route with the lowest metric', (
   assert.equal(defaultRouteInterface('header\n'), undefined);
 });
 
-test('networks: configured interface, dev mode on loopback, link-local only in need', async () => {
+test('the node address comes from the configured interface, loopback in dev mode, or link-local as a fallback', async () => {
   const ip = async (overrides: Partial<ClientOptions>, host = new FakeHost()) =>
     (await attributes(host, overrides))['unique.network.ip-address'];
   assert.equal(await ip({ devMode: true }), '127.0.0.1');
@@ -122,7 +122,7 @@ test('networks: configured interface, dev mode on loopback, link-local only in n
   );
 });
 
-test('host networks give addresses their names; the speed is that of the interface', async () => {
+test('host networks name their addresses, and the speed comes from the interface', async () => {
   const host = new FakeHost();
   host.nics.push({
     interface: 'eth1',
@@ -154,7 +154,7 @@ test('host networks give addresses their names; the speed is that of the interfa
   );
 });
 
-test('addresses and networks of both families', () => {
+test('CIDR matching supports IPv4 and IPv6', () => {
   assert.ok(inCidr('10.1.2.3', '10.0.0.0/8'));
   assert.ok(!inCidr('11.1.2.3', '10.0.0.0/8'));
   assert.ok(inCidr('fd00::5', 'fd00::/8'));
@@ -163,7 +163,7 @@ test('addresses and networks of both families', () => {
     assert.ok(!inCidr('10.0.0.1', bad), bad);
 });
 
-test('cgroups: version 2 only with the controllers that limit tasks', async () => {
+test('cgroups v2 is detected only with the controllers needed to limit tasks', async () => {
   const host = new FakeHost();
   const v1 = '32 31 0:29 / /sys/fs/cgroup/cpu rw - cgroup cgroup rw,cpu\n';
   const v2 = '41 31 0:38 / /sys/fs/cgroup/unified rw - cgroup2 cgroup2 rw\n';
@@ -179,7 +179,7 @@ test('cgroups: version 2 only with the controllers that limit tasks', async () =
   assert.equal(unified.cgroupParent, 'mine.slice');
 });
 
-test('os-release: quotes, comments and escapes', () => {
+test('os-release is parsed with quotes, comments and escapes', () => {
   const release = parseOsRelease('# no\nID="my os"\nVERSION_ID=\'3\'\nNAME="a \\"b\\""\nbroken\n');
   assert.deepEqual(
     [...release],

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { clientDefaults } from '../../options.ts';
 import { networkFingerprinter } from './network.ts';
 
-test('without a default route the bridges of containers do not become the address of the node', async () => {
+test("without a default route, a container bridge is not used as the node's address", async () => {
   const chosen = async (...names: string[]) => {
     const addresses = () =>
       names.map((name, i) => ({

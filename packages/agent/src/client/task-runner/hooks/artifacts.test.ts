@@ -88,7 +88,7 @@ async function scene(t: TestContext, get: Get = pretend, inspect = true, contain
   return { allocDir, clock, start, read, sources, events };
 }
 
-test('artifacts are where the task wants them, and are downloaded once', async (t) => {
+test("artifacts are downloaded once, to the task's destination", async (t) => {
   const { start, read, sources, events, allocDir } = await scene(t);
   const artifacts = [
     { GetterSource: 'https://x.test/$' + '{VERSION}' },
@@ -112,7 +112,7 @@ test('artifacts are where the task wants them, and are downloaded once', async (
   assert.equal(read('web/local/file'), 'changed', 'a restart finds what the task has made of it');
 });
 
-test("files are the agent's, and the task user's with chown", async (t) => {
+test("files are owned by the agent, or by the task's user with chown", async (t) => {
   const owners: unknown[] = [];
   const { start } = await scene(t, async (order, place) => {
     owners.push([order.source.at(-1), place.owner?.uid]);
@@ -146,7 +146,7 @@ test("chown uses a container's user, and an event reports when that is unknown",
   }
 });
 
-test('a failure is told with the source, without its secrets; what came is kept for the next try', async (t) => {
+test('a failure is reported with the redacted source, and completed downloads are kept for the retry', async (t) => {
   const { start, sources, events } = await scene(t);
   const artifacts = [
     { GetterSource: 'https://x.test/a' },
@@ -164,7 +164,7 @@ test('a failure is told with the source, without its secrets; what came is kept 
   assert.equal(sources.length, 3);
 });
 
-test('no destination and no link leads out', async (t) => {
+test('neither a destination nor a symlink can escape the allocation', async (t) => {
   const { start, allocDir } = await scene(t);
   const at = (RelativeDest: string, GetterSource = 'https://x.test/a') =>
     start({ RelativeDest, GetterSource });
@@ -222,7 +222,7 @@ test('a download cannot replace the directories that drivers mount', async (t) =
   );
 });
 
-test('inspection refuses what a fetcher must never leave, whatever its name', async (t) => {
+test('inspection rejects escaping symlinks, special files and setuid files, whatever their names', async (t) => {
   const notUtf8 = (directory: string): Buffer =>
     Buffer.concat([Buffer.from(`${directory}/`), Buffer.of(0xff)]);
   const cases: readonly [RegExp, (content: string) => void][] = [
@@ -253,7 +253,7 @@ test('inspection refuses what a fetcher must never leave, whatever its name', as
   }
 });
 
-test("the fetcher's directory is closed to tasks, and its path holds nothing of the job", async (t) => {
+test("the fetcher's directory is inaccessible to tasks, and its path contains nothing from the job", async (t) => {
   const { start, allocDir } = await scene(t, async (order, place) => {
     assert.match(place.directory.slice(allocDir.path.length), /^\/\.artifact-[0-9a-f]+-0\/work$/);
     assert.equal(lstatSync(dirname(place.directory)).mode & 0o777, 0o700);
@@ -297,7 +297,7 @@ test('an artifact in the secrets directory is downloaded again once that has bee
   assert.equal(read('web/secrets/file'), 'https://x.test/a');
 });
 
-test('of a long download the task tells now and then', async (t) => {
+test('a long download emits periodic task events', async (t) => {
   const moving = await scene(t, async (order, place) => {
     for (let second = 0; second < 300; second++) {
       place.onProgress({ bytes: second * 1024 * 1024, totalBytes: 300 * 1024 * 1024 });
@@ -311,7 +311,7 @@ test('of a long download the task tells now and then', async (t) => {
   assert.equal(told[1], 'https://x.test/large: 9 of 300 MiB after 10 s');
 });
 
-test('many downloads at once each end in the folder of their own task', async (t) => {
+test("concurrent downloads each end up in their own task's directory", async (t) => {
   const { start, read } = await scene(t, async (order, place) => {
     await new Promise((resolve) => setImmediate(resolve));
     await pretend(order, place);

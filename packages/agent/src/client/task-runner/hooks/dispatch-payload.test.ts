@@ -48,7 +48,7 @@ async function scene(t: TestContext): Promise<Scene> {
 
 const base64 = (bytes: Uint8Array | string): string => Buffer.from(bytes).toString('base64');
 
-test('the payload is written byte by byte where the task wants it', async (t) => {
+test("the payload is written byte for byte to the task's destination", async (t) => {
   const { local, start } = await scene(t);
   const bytes = Buffer.from([0, 255, 10, 13, 128, 0]);
   await start('input.bin', base64(bytes));
@@ -58,7 +58,7 @@ test('the payload is written byte by byte where the task wants it', async (t) =>
   assert.equal(await readFile(join(local, 'deep/er/input.txt'), 'utf8'), 'hello');
 });
 
-test('at a restart the task finds its payload as it was', async (t) => {
+test('a task restart restores the original payload', async (t) => {
   const { local, start } = await scene(t);
   await start('input', base64('a longer text'));
   await writeFile(join(local, 'input'), 'changed');
@@ -66,7 +66,7 @@ test('at a restart the task finds its payload as it was', async (t) => {
   assert.equal(await readFile(join(local, 'input'), 'utf8'), 'a longer text');
 });
 
-test('nothing is written for a job that was not dispatched, or a task that wants no payload', async (t) => {
+test('nothing is written for a job that was not dispatched, or a task that requests no payload', async (t) => {
   const { local, start } = await scene(t);
   await start('input', null, false);
   await start('', base64('hello'));
@@ -79,14 +79,14 @@ test('a dispatch without a payload gives an empty file', async (t) => {
   assert.equal(await readFile(join(local, 'input'), 'utf8'), '');
 });
 
-test('the payload may go where the tasks of the group share files', async (t) => {
+test("the payload can be written to the group's shared directory", async (t) => {
   const { local, start } = await scene(t);
   await start('../../alloc/data/talk.txt', base64('hello'));
   assert.equal(await readFile(join(local, '../../alloc/data/talk.txt'), 'utf8'), 'hello');
   await assert.rejects(start('../../../x', base64('hello')), /is outside the task directory/);
 });
 
-test('nothing is written outside of the task, neither by a path nor through a link', async (t) => {
+test('nothing is written outside the task directory, by path or through a symlink', async (t) => {
   const { local, outside, start } = await scene(t);
   const payload = base64('evil');
   await assert.rejects(start('../../../../outside/file', payload));

@@ -7,7 +7,7 @@ import { unsupportedBlocks } from './unsupported-blocks.ts';
 
 const parts = (group: unknown): string[] => unsupportedBlocks(decode(TaskGroup, group));
 
-test('each block that would be left out silently is named', () => {
+test('each unsupported block is reported instead of being silently ignored', () => {
   assert.deepEqual(parts({ Services: [{ Connect: { Native: true } }] }), []);
   assert.deepEqual(parts({ Services: [{ Connect: { Gateway: {} } }] }), ['gateway']);
 });

@@ -65,7 +65,7 @@ async function mounted(scene: Scene): Promise<readonly Mount[] | undefined> {
   return (await hook.prestart?.(partial, emptyTaskSetup))?.mounts;
 }
 
-test('a volume of the node appears where the task wants it', async () => {
+test("a host volume is mounted at the task's destination", async () => {
   assert.deepEqual(await mounted({}), [
     { source: '/srv/data', target: '/data', readOnly: false, propagation: 'private' },
   ]);
@@ -76,7 +76,7 @@ test('a volume of the node appears where the task wants it', async () => {
   assert.equal((await mounted({ volume: { PerAlloc: true } }))?.[0]?.source, '/srv/data2');
 });
 
-test('a volume of a plugin is where the plugin has mounted it', async () => {
+test("a plugin's volume is mounted from the path where the plugin published it", async () => {
   const mount = { source: '/csi/v', target: '/data', propagation: 'private' };
   assert.deepEqual(await mounted({ volume: { Type: 'csi' } }), [{ ...mount, readOnly: false }]);
   assert.deepEqual(await mounted({ volume: { Type: 'csi' }, mount: { ReadOnly: true } }), [
@@ -84,17 +84,17 @@ test('a volume of a plugin is where the plugin has mounted it', async () => {
   ]);
 });
 
-test('how mounts spread reaches the driver', async () => {
+test('the mount propagation mode is passed to the driver', async () => {
   for (const mode of ['private', 'host-to-task', 'bidirectional'] as const)
     assert.equal((await mounted({ mount: { PropagationMode: mode } }))?.[0]?.propagation, mode);
 });
 
-test('each side alone can make it read-only: the node, the group, the mount', async () => {
+test('the node, the group or the mount can each make a volume read-only', async () => {
   for (const side of [{ readOnlyNode: true }, { volume: { ReadOnly: true } }, { mount: { ReadOnly: true } }])
     assert.equal((await mounted(side))?.[0]?.readOnly, true, JSON.stringify(side));
 });
 
-test('what can not be mounted fails the start and says what is wrong', async () => {
+test('a volume that cannot be mounted fails the start with the reason', async () => {
   await assert.rejects(mounted({ mounts: false }), /"fake" does not support volume_mount.*Use a driver/);
   await assert.rejects(mounted({ missing: '/srv/data' }), /\/srv\/data does not exist/);
   await assert.rejects(mounted({ volume: { Source: 'constructor' } }), /no host volume named "constructor"/);

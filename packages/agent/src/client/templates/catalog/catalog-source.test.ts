@@ -52,7 +52,7 @@ const instance = (ID: string, status: string, Tags: string[] = []) =>
     Checks: [make(CatalogCheck, { CheckID: 'c', Status: status })],
   });
 
-test('a service is the instances whose checks pass, unless the template says otherwise', async () => {
+test('a service query returns the instances whose checks pass, unless the template specifies otherwise', async () => {
   const { rpc, first } = scene();
   const Instances = [
     instance('b', 'passing', ['v2', 'v1']),
@@ -77,7 +77,7 @@ test('a service is the instances whose checks pass, unless the template says oth
   );
 });
 
-test('keys are texts, lists of them are relative to their prefix; what is not there is null', async () => {
+test('keys are strings, key lists are relative to their prefix, and a missing key is null', async () => {
   const { rpc, first } = scene();
   const pair = (Key: string, text: string) =>
     make(KvPair, { Key, Value: Buffer.from(text).toString('base64') });
@@ -103,7 +103,7 @@ test('keys are texts, lists of them are relative to their prefix; what is not th
   assert.deepEqual(bytesOfText(String((await first('consul.key', 'keystore')).value)), binary);
 });
 
-test('services by name, and those of this node', async () => {
+test('services are listed by name, and for the local node', async () => {
   const { rpc, first } = scene();
   const Services = { web: ['b', 'a'], db: null };
   rpc.on(Catalog_ListServices, () => make(Catalog_ListServices.reply, { Services, Index: 1 }));
@@ -118,7 +118,7 @@ test('services by name, and those of this node', async () => {
   assert.equal(Node.Node, 'here');
 });
 
-test('a refusal and a question that nobody understands say what to do', async () => {
+test('a denial and an unsupported query produce errors with the fix', async () => {
   const { rpc, first } = scene();
   rpc.on(KVS_Read, () => {
     throw new AppError(

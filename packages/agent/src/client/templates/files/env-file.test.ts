@@ -9,7 +9,7 @@ import { parseEnvText } from './env-file.ts';
 
 const read = (text: string): Readonly<Record<string, string>> => parseEnvText(text, 't');
 
-test('lines are read as the original reads them', () => {
+test('lines are parsed as Nomad parses them', () => {
   for (const [text, expected] of [
     ['A=b', { A: 'b' }],
     ['\ufeffA=1\r\n\r\n# comment\r\n  export B = 2 # why\r\n', { A: '1', B: '2' }],
@@ -25,7 +25,7 @@ test('lines are read as the original reads them', () => {
     assert.deepEqual(read(text), expected, text);
 });
 
-test('what is no variable is refused with its line, and without its text', () => {
+test('an invalid line is rejected with its line number, but without its content', () => {
   for (const text of [
     'A=1\ncanary',
     'A=1\n1canary=x',
@@ -41,7 +41,7 @@ test('what is no variable is refused with its line, and without its text', () =>
     );
 });
 
-test('any text that went through toJSON comes back as it was', () => {
+test('any string round-trips through toJSON', () => {
   fc.assert(
     fc.property(fc.string({ unit: anyUnicodeCharacter(fc) }), (value) => {
       // as the function of templates writes it

@@ -35,7 +35,7 @@ function setUp(maxStaleMs = 60_000) {
   return { clock, agent, queries, codeFor };
 }
 
-test('a task gets its earlier response while the agent or the servers are away, and no other task does', async () => {
+test('a task gets its own cached response while the agent or the servers are down, and no other task does', async () => {
   const { clock, agent, codeFor } = setUp();
   assert.equal(await codeFor(red), responseCode.noError);
   agent.code = responseCode.serverFailure;

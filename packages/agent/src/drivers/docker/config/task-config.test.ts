@@ -27,7 +27,7 @@ function refusal(config: Config, plugin: Config = {}, devices: readonly string[]
   }
 }
 
-test('what leads out of a container is refused with the setting that allows it, and allowed with it', () => {
+test('options that escape the container are rejected with the setting that allows them, and accepted with it', () => {
   const privileged = { allow_privileged: true };
   for (const [config, setting, plugin] of [
     [{ privileged: true }, 'allow_privileged = true', privileged],
@@ -63,7 +63,7 @@ test("a large Docker log needs the operator's permission, since eviction does no
   }
 });
 
-test('what stays in the container, or in its allocation, needs nobody', () => {
+test('options confined to the container or its allocation need no operator permission', () => {
   for (const config of [
     {},
     { network_mode: 'none' },
@@ -92,7 +92,7 @@ test('a task that was assigned an NVIDIA card may name the NVIDIA runtime', () =
   assert.equal(refusal({ runtime: 'nvidia' }, {}, ['/dev/nvidia0']), undefined);
 });
 
-test('capabilities: few, changed only within what the operator allows, in any spelling', () => {
+test("capabilities: few by default, changeable only within the operator's allow list, in any spelling", () => {
   const of = (add: readonly string[], drop: readonly string[] = [], allowed = defaultCapabilities) =>
     containerCapabilities({ add, drop, allowed });
   assert.deepEqual(of([]), [...defaultCapabilities].sort());
@@ -113,7 +113,7 @@ test('capabilities: few, changed only within what the operator allows, in any sp
   assert.deepEqual(of([], [], ['CHOWN']), ['CHOWN']);
 });
 
-test('mistakes in a job are named with what was meant', () => {
+test('errors in a job are reported with a suggestion', () => {
   for (const [config, message] of [
     [{}, /missing key "image" in config of driver docker: it must name an image, like "redis:7"/],
     [{ image: 'a', port: ['http'] }, /unknown key "port" in config of driver docker; did you mean "ports"\?/],
@@ -126,7 +126,7 @@ test('mistakes in a job are named with what was meant', () => {
     assert.throws(() => parseDockerTaskConfig(config), message);
 });
 
-test('the settings of a client: defaults also for what a block leaves out, mistakes with their place', () => {
+test('client settings: omitted keys in a block get defaults, and errors include their position', () => {
   const { gc, pids_limit, volumes, allow_privileged } = parsePluginConfig({ gc: [{ container: false }] });
   assert.deepEqual(
     { ...gc, pids_limit, volumes, allow_privileged },

@@ -71,7 +71,7 @@ function requestOf(
 
 const pick = (from: Record<string, unknown>, ...keys: string[]): unknown[] => keys.map((key) => from[key]);
 
-test('limits: cpu is a share unless it is to be hard, memory may have a soft and a hard one', () => {
+test('limits: CPU is a share unless a hard limit is set, and memory can have soft and hard limits', () => {
   const keys = ['CpuShares', 'CpuQuota', 'Memory', 'MemoryReservation', 'PidsLimit'];
   const megabyte = 1024 * 1024;
   assert.deepEqual(pick(requestOf({}).host, ...keys), [500, undefined, 100 * megabyte, 0, 4096]);
@@ -91,7 +91,7 @@ test('extra hosts are sent as name:address, whichever separator the job uses', (
   assert.deepEqual(host['ExtraHosts'], ['a:10.0.0.1', 'b:fd00::1', 'c:fd00::2', 'd:host-gateway']);
 });
 
-test('ports and resolver come from the network block; the older port_map tells the task as well', () => {
+test('ports and DNS servers come from the network block, and the legacy port_map also sets the environment', () => {
   const bound = [{ HostIp: '10.0.0.1', HostPort: '25000' }];
   const { host } = requestOf({ ports: ['http'] });
   assert.deepEqual(host['PortBindings'], { '80/tcp': bound, '80/udp': bound });
@@ -104,7 +104,7 @@ test('ports and resolver come from the network block; the older port_map tells t
   assert.throws(() => requestOf({ port_map: [{ http: 'x' }] }), /needs a port number for "http"/);
 });
 
-test('in a group with a network of its own, that says all; options without effect are named', () => {
+test("a container joins its group's network, and conflicting network options are rejected", () => {
   const network = { path: '/n', holder: 'abc', hostname: 'x' };
   assert.equal(requestOf({}, {}, { network }).host['NetworkMode'], 'container:abc');
   assert.equal(requestOf({ network_mode: 'bridge' }, {}, { network }).host['NetworkMode'], 'container:abc');
@@ -112,7 +112,7 @@ test('in a group with a network of its own, that says all; options without effec
     assert.throws(() => requestOf(config, {}, { network }), /cannot be set in a group with its own network/);
 });
 
-test('logging: the word of the task, then that of the operator, then files that do not grow', () => {
+test("logging uses the task's setting, then the operator's, then size-limited files", () => {
   const log = (config: Config, plugin: Config) => requestOf(config, plugin).host['LogConfig'];
   const fluentd = { logging: [{ type: 'fluentd', config: [{ tag: 'x' }] }] };
   const syslog = { logging: [{ driver: 'syslog' }] };
@@ -122,7 +122,7 @@ test('logging: the word of the task, then that of the operator, then files that 
   assert.deepEqual(log({}, {}), { Type: 'json-file', Config: { 'max-size': '20m', 'max-file': '2' } });
 });
 
-test('files of the host are closed, those of the task are not', () => {
+test("host paths cannot be mounted by default, but the task's own paths can", () => {
   const open = { volumes: [{ enabled: true, selinuxlabel: 'z' }] };
   const { host } = requestOf({ volumes: ['local/x:/x:ro', '../alloc/data:/data:rslave'] });
   assert.deepEqual(host['Binds'], []);
@@ -189,7 +189,7 @@ test("no task's container gets the name of the network holder", () => {
   assert.equal(containerName('serai-network', 'a'), 'task-serai-network-a');
 });
 
-test('privileges: none new, unless a capability was given or the job says so', () => {
+test('no-new-privileges is set, unless a capability is added or the job overrides it', () => {
   const options = (config: Config) => requestOf(config, { allow_caps: ['ipc_lock'] }).host['SecurityOpt'];
   assert.deepEqual(options({}), ['no-new-privileges']);
   assert.deepEqual(options({ cap_add: ['ipc_lock'] }), []);
@@ -214,7 +214,7 @@ test('Podman adds only the capabilities in cap_add, because it grants them to no
   assert.deepEqual(listsOf({ cap_add: ['all'] }, { allow_caps: ['all'] }).add, ['ALL']);
 });
 
-test('containers that are swept: of unknown allocations, and old ones that no task leads to', () => {
+test('containers of unknown allocations and old containers without a task are dangling', () => {
   const context = {
     isKnown: (id: string) => id === 'known',
     isOurs: (id: string) => id === 'ours',

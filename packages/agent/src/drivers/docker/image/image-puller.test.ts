@@ -34,7 +34,7 @@ function begin(timeoutMs: number) {
   return { clock, done, says, lines };
 }
 
-test('a pull takes as long as image_pull_timeout says, and no shorter limit ends it', async () => {
+test('a pull can take up to image_pull_timeout, and no shorter timeout ends it', async () => {
   const { clock, done, says, lines } = begin(20 * minuteMs);
   for (let minute = 0; minute < 15; minute++) {
     says('Downloading');

@@ -14,7 +14,7 @@ import { PullProgress } from './pull-progress.ts';
 
 const digest = `sha256:${'0a'.repeat(32)}`;
 
-test('names of images as people write them', () => {
+test('image references are parsed in their common forms', () => {
   for (const [text, registry, repository, tag] of [
     ['redis', 'docker.io', 'redis', 'latest'],
     [' redis:7 ', 'docker.io', 'redis', '7'],
@@ -44,7 +44,7 @@ test('the login header is padded URL-safe Base64, whatever the length of the pas
   }
 });
 
-test('credentials of a registry are found under each key that docker has ever written', () => {
+test('registry credentials are found under every key format that Docker has used', () => {
   const auth = Buffer.from('ann:pa:ss').toString('base64');
   for (const [key, server] of [
     ['registry.test', 'registry.test'],
@@ -63,7 +63,7 @@ test('credentials of a registry are found under each key that docker has ever wr
   assert.equal(loginOf({ auth: '' }, 'x'), undefined);
 });
 
-test('whose word counts: the task, then the file, then the helper; one that fails is no anonymous pull', async (t) => {
+test('credentials come from the task, the file, then the helper, and a failure does not lead to an anonymous pull', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-login-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const config = join(directory, 'config.json');
@@ -104,7 +104,7 @@ test('whose word counts: the task, then the file, then the helper; one that fail
   assert.equal(await find('known.test/a', {}, { helper: 'docker-credential-serai-test' }), 'file');
 });
 
-test('silence while layers are unpacked is none of the network', () => {
+test('a pull counts as fetched while its layers are being extracted', () => {
   const progress = new PullProgress();
   assert.equal(progress.isFetched, false);
   const megabyte = 1024 * 1024;

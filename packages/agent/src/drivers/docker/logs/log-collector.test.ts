@@ -22,7 +22,7 @@ const first = frame('2026-01-02T03:04:05.000000001Z first\n');
 const last = frame('2026-01-02T03:04:05.000000002Z last');
 
 for (const [name, sent] of Object.entries({ nothing: [], 'a part': [first], all: [first, last] }))
-  test(`a container ends while its output is followed, of which ${name} has come: all is there once`, async (t) => {
+  test(`output is logged exactly once when a followed container exits after ${name} of it was streamed`, async (t) => {
     const directory = mkdtempSync(join(tmpdir(), 'serai-output-'));
     t.after(() => rmSync(directory, { recursive: true }));
     const followed = new PassThrough();

@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { parseLogTime } from './log-time.ts';
 import { ReadPositionTracker, startPosition } from './read-position.ts';
 
-test('interrupted anywhere, any number of times: nothing twice, nothing lost', () => {
+test('any number of interruptions at any point neither duplicates nor loses output', () => {
   const gap = fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 900 }), fc.integer({ min: 900, max: 5000 }));
   fc.assert(
     fc.property(fc.array(gap, { maxLength: 60 }), fc.array(fc.nat(60), { maxLength: 6 }), (gaps, cuts) => {
@@ -33,7 +33,7 @@ test('interrupted anywhere, any number of times: nothing twice, nothing lost', (
   );
 });
 
-test('what the daemon has dropped meanwhile is not counted against what is new', () => {
+test('lines that the daemon has since dropped do not cause new lines to be skipped', () => {
   const before = new ReadPositionTracker(startPosition);
   for (const second of ['01', '01', '01']) before.take(`17664567${second}.000000000`);
   const after = new ReadPositionTracker(before.position);
@@ -41,7 +41,7 @@ test('what the daemon has dropped meanwhile is not counted against what is new',
   assert.equal(after.take('1766456702.000000000'), true);
 });
 
-test('times of both engines', () => {
+test('the log timestamps of both Docker and Podman are parsed', () => {
   assert.equal(
     parseLogTime('2026-12-23T02:25:01.123456789Z'),
     '1798000000.123456789'.replace('1798000000', String(Date.parse('2026-12-23T02:25:01Z') / 1000)),

@@ -33,14 +33,14 @@ async function sleeps(t: TestContext, arch: string, emulator: readonly string[])
   assert.equal(await ended, 'SIGKILL');
 }
 
-test('the program sleeps on this processor', (t) =>
+test('the pause binary sleeps on the host architecture', (t) =>
   sleeps(t, process.arch === 'x64' ? 'amd64' : 'arm64', []));
 
 const emulator = 'qemu-aarch64-static';
 const skip = spawnSync(emulator, ['--version']).status === 0 ? false : `needs ${emulator}`;
-test('… and on the other one', { skip }, (t) => sleeps(t, 'arm64', [emulator]));
+test('the pause binary sleeps on emulated arm64', { skip }, (t) => sleeps(t, 'arm64', [emulator]));
 
-test('the image is the same each time; for another architecture there is none', async () => {
+test('the pause image is reproducible, and an unsupported architecture is an error', async () => {
   assert.deepEqual(await pauseImage('amd64'), await pauseImage('amd64'));
   await assert.rejects(readPauseBinary('riscv64'), /set "infra_image" of plugin "docker"/);
 });

@@ -41,7 +41,7 @@ function call(
   return ask(compileSeccompFilter(caps, arch) ?? '', { number, machine: machines[machine], argument });
 }
 
-test('programs do what programs do, on each kind of machine; what reaches out of a container is refused', () => {
+test('ordinary system calls are allowed on each architecture, and those that escape a container are denied', () => {
   for (const machine of ['x86_64', 'x86', 'arm64', 'arm'] as const) {
     for (const name of ['read', 'futex', 'execve', 'openat', 'mmap2', 'getrandom'])
       if (syscallNumber(name, machine) !== undefined) assert.equal(call(name, { machine }), 'allow', name);
@@ -62,7 +62,7 @@ test('programs do what programs do, on each kind of machine; what reaches out of
   assert.equal(call('clone3', { caps: ['sys_admin'] }), 'allow');
 });
 
-test('the first argument decides where it has to', () => {
+test('some system calls are filtered by their first argument', () => {
   const threads = 0x3d0f00;
   assert.equal(call('clone', { argument: threads }), 'allow');
   for (const namespace of [0x10000000, 0x40000000, 0x00020000])
@@ -78,7 +78,7 @@ test('the first argument decides where it has to', () => {
   );
 });
 
-test('newer calls than are known are not there; another kind of machine, or of numbers, is refused', () => {
+test('unknown newer system calls return ENOSYS, and foreign architectures and ABIs are denied', () => {
   const filter = compileSeccompFilter([], 'x64') ?? '';
   assert.equal(ask(filter, { number: 999, machine: machines.x86_64 }), 'ENOSYS');
   // the numbers of x32 programs
@@ -89,7 +89,7 @@ test('newer calls than are known are not there; another kind of machine, or of n
   assert.ok(filter.length / 16 < 1000);
 });
 
-test('the runtime forbids what a task has no capability for', () => {
+test('the runtime profile denies system calls for which the task has no capability', () => {
   const text = (caps: readonly string[]): string => JSON.stringify(runtimeProfile(caps));
   for (const name of ['"mount"', '"setns"', '"keyctl"', '"bpf"']) assert.ok(text([]).includes(name), name);
   assert.equal(text(['sys_admin']).includes('"mount"'), false);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { GrpcError, grpcStatus } from '#grpc';
 import { isOutOfSpace, isTooLong, isTransientEtcdError } from './etcd-errors.ts';
 
-test('a member that still catches up is asked again, whichever version it has', () => {
+test('a request to a member that is still catching up is retried, whichever version it runs', () => {
   // As etcd 3.4 and 3.5 answer, and as 3.6 and 3.7 do.
   for (const code of [grpcStatus.unavailable, grpcStatus.failedPrecondition]) {
     assert.ok(isTransientEtcdError(new GrpcError(code, 'etcdserver: rpc not supported for learner')));
@@ -14,7 +14,7 @@ test('a member that still catches up is asked again, whichever version it has', 
   );
 });
 
-test('a full etcd is told from one that is busy, and from an answer that is too long', () => {
+test('an out-of-space error is distinguished from a busy etcd and from an oversized response', () => {
   const exhausted = (message: string): GrpcError => new GrpcError(grpcStatus.resourceExhausted, message);
   const full = exhausted('etcdserver: mvcc: database space exceeded');
   assert.ok(isOutOfSpace(full) && !isTooLong(full) && !isTransientEtcdError(full));

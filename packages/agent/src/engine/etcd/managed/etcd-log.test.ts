@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { LogHub, nullLogger, systemClock } from '#base';
 import { EtcdLog, parseEtcdLine } from './etcd-log.ts';
 
-test('lines keep their fields; what etcd says at every start is not a warning', () => {
+test("log lines keep their fields, and etcd's routine startup messages are not warnings", () => {
   const line = '{"level":"warn","ts":"x","caller":"a.go:1","msg":"slow fdatasync","took":"1s"}';
   assert.deepEqual(parseEtcdLine(line), {
     level: 'warn',
@@ -21,7 +21,7 @@ test('lines keep their fields; what etcd says at every start is not a warning', 
   assert.deepEqual(parseEtcdLine('panic: …'), { level: 'info', message: 'panic: …', fields: {} });
 });
 
-test('only new lines are told, whole ones, and the last complaint is remembered', async (t) => {
+test('only new, complete lines are forwarded, and the last error is remembered', async (t) => {
   const directory = await mkdtemp(`${tmpdir()}/serai-etcd-log-`);
   t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   const path = `${directory}/log`;
@@ -45,7 +45,7 @@ test('only new lines are told, whole ones, and the last complaint is remembered'
   assert.equal(log.reason, 'two: in use');
 });
 
-test('an etcd that can not read its log is told from one that ended for another reason', async (t) => {
+test('an etcd that cannot read its log is distinguished from one that exited for another reason', async (t) => {
   const directory = await mkdtemp(`${tmpdir()}/serai-etcd-log-`);
   t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   const path = `${directory}/log`;

@@ -52,7 +52,7 @@ function stage(t: TestContext, leads: bigint) {
   return { moved, state, pass, lead };
 }
 
-test("etcd's leader follows the region's, once that one has led for some seconds", async (t) => {
+test("etcd leadership moves to the region's leader once that has led for a few seconds", async (t) => {
   const { moved, state, pass, lead } = stage(t, 1n);
   await pass(4);
   assert.deepEqual(moved, [], 'nobody leads');
@@ -67,7 +67,7 @@ test("etcd's leader follows the region's, once that one has led for some seconds
   assert.deepEqual(moved, [2n, 2n]);
 });
 
-test('it stays beside the leader, where it can not be given up, and away from who has no vote', async (t) => {
+test('etcd leadership is not moved if already colocated, by a non-leader, or to a non-voter', async (t) => {
   const own = stage(t, 1n);
   own.lead('a');
   await own.pass(8);

@@ -66,21 +66,21 @@ function harness(database: Database) {
   return { done, look, stop: end };
 }
 
-test('a new member votes as soon as it can', async () => {
+test('a new member is promoted to voter as soon as possible', async () => {
   const { done, look, stop } = harness({ bytes: 100 * mebibyte, used: 10 * mebibyte, full: false });
   await look();
   await stop();
   assert.deepEqual(done, ['promoted']);
 });
 
-test('a database that is mostly free is made smaller', async () => {
+test('a database that is mostly free space is defragmented', async () => {
   const { done, look, stop } = harness({ bytes: 900 * mebibyte, used: 300 * mebibyte, full: false });
   await look();
   await stop();
   assert.deepEqual(done, ['promoted', 'defragmented']);
 });
 
-test('a full one takes writes again only when there is room', async () => {
+test('a full database accepts writes again only when there is free space', async () => {
   const [full, bytes] = [true, 1000 * mebibyte];
   const room = harness({ bytes, used: 990 * mebibyte, old: 500 * mebibyte, full });
   await room.look();
@@ -101,7 +101,7 @@ test('a full one takes writes again only when there is room', async () => {
   );
 });
 
-test('the alarm of a member that never comes back does not stay for ever', async () => {
+test('the alarm of a member that never returns is eventually cleared', async () => {
   const database = { bytes: 100 * mebibyte, used: 100 * mebibyte, full: true, by: 2n };
   const { done, look, stop } = harness(database);
   await look();

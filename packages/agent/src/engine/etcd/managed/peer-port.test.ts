@@ -5,7 +5,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { test } from 'node:test';
 import { checkPeerPort } from './peer-port.ts';
 
-test('a port that is taken is named, with the key that sets another one', async () => {
+test('a port in use is reported with the configuration key that changes it', async () => {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;

@@ -37,7 +37,7 @@ test('a member keeps waiting for its turn while etcd elects a leader, each time'
   assert.equal(etcd.restarts, 1);
 });
 
-test('without a majority it starts again all the same', async () => {
+test('without a quorum a member restarts anyway', async () => {
   const { clock, etcd, done } = member();
   await clock.advance(16_000);
   await done;

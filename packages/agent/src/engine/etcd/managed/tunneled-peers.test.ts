@@ -9,14 +9,14 @@ import { VirtualClock } from '#testing';
 import { lonePeerUrl } from './etcd-arguments.ts';
 import { PeerRoutes, type TunneledPeers, tunneledAddress, tunneledUrl } from './tunneled-peers.ts';
 
-test('an address that is carried is no socket of etcd itself', () => {
+test("only tunneled URLs yield a peer address, not etcd's own sockets", () => {
   assert.equal(tunneledAddress(tunneledUrl('https://10.0.0.1:8302')), '10.0.0.1:8302');
   assert.equal(tunneledAddress(tunneledUrl('https://[fd00::1]:8302')), '[fd00::1]:8302');
   for (const url of [lonePeerUrl, 'https://10.0.0.1:8302', 'unix://client:0', 'unix://../x:1'])
     assert.equal(tunneledAddress(url), undefined, url);
 });
 
-test('members that were known last are reached before etcd says a word', async (t) => {
+test('the last known members get tunnels before etcd responds', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'routes-'));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const asked: Omit<TunneledPeers, 'directory'>[] = [];

@@ -6,7 +6,7 @@ import { ProtoWriter, protoFields } from '#grpc';
 import { decodeTtl, encodeId, encodeLease } from './cluster.ts';
 import { decodeRange, encodeTransaction, prefixEnd } from './kv.ts';
 
-test('fields come back as they were written, also from messages in messages', () => {
+test('fields round-trip, including in nested messages', () => {
   fc.assert(
     fc.property(
       fc.bigInt(1n, 2n ** 64n - 1n),
@@ -34,7 +34,7 @@ test('fields come back as they were written, also from messages in messages', ()
   );
 });
 
-test('messages look as protoc writes them', () => {
+test('messages are encoded as protoc encodes them', () => {
   assert.equal(encodeId(150).toString('hex'), '089601');
   assert.equal(encodeLease({ ttlSeconds: 5, id: 1n }).toString('hex'), '08051001');
   const transaction = encodeTransaction({
@@ -47,14 +47,14 @@ test('messages look as protoc writes them', () => {
   );
 });
 
-test('numbers below zero are read as etcd means them', () => {
+test('negative numbers are decoded as etcd encodes them', () => {
   // a lease that is gone has the time to live -1
   const writer = new ProtoWriter();
   writer.number(3, -1);
   assert.equal(decodeTtl(writer.finish()), -1);
 });
 
-test('bytes that are no protobuf are an error, never read past', () => {
+test('invalid protobuf is an error and is never read out of bounds', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       try {
@@ -66,6 +66,6 @@ test('bytes that are no protobuf are an error, never read past', () => {
   );
 });
 
-test('a prefix ends before the next sibling', () => {
+test('a prefix range ends before the next sibling key', () => {
   assert.equal(prefixEnd('a/'), 'a0');
 });

@@ -42,7 +42,7 @@ function obstacle(
   return migrationBlocker({ alloc }, { name: 't', driver }, { hasExecutor, hasNetwork });
 }
 
-test('processes and containers go on, whoever looks after them', () => {
+test('process and container tasks do not block a migration', () => {
   for (const Driver of ['raw_exec', 'exec', 'java']) assert.equal(obstacle({ Driver }), undefined, Driver);
   const container = { ReattachConfig: null, Pid: 0, ContainerID: 'c1' };
   assert.equal(obstacle({ Driver: 'docker' }, {}, { driver: container }), undefined);
@@ -52,7 +52,7 @@ test('processes and containers go on, whoever looks after them', () => {
   );
 });
 
-test('what only Nomad can end or enter is named', () => {
+test('tasks that only Nomad can stop or exec into are reported as blockers', () => {
   const Driver = 'exec';
   assert.match(
     obstacle({ Driver }, { Networks: [make(NetworkResource, { Mode: 'bridge' })] }) ?? '',

@@ -45,16 +45,16 @@ function found(
   return findings.flatMap((each) => (each.level === level ? [each.text] : [])).join('\n');
 }
 
-test('a cluster that can be taken over has nothing to mend', () => {
+test('a cluster that is ready to migrate has nothing to fix', () => {
   assert.equal(found('stop', {}), '');
   assert.equal(found('note', {}), '');
 });
 
-test('the issuer of workload identities is named', () => {
+test('the workload identity issuer is reported', () => {
   assert.match(found('note', { oidcIssuer: 'https://a.test' }), /oidc_issuer = "https:\/\/a.test"/);
 });
 
-test('clients that drain when their agent stops are named', () => {
+test('clients that drain on shutdown are reported', () => {
   const reach = [true, false].map((drainsOnShutdown, index) => ({
     node: { name: `c${index}` } as NomadNode,
     problem: undefined,
@@ -68,7 +68,7 @@ test('clients that drain when their agent stops are named', () => {
   assert.match(JSON.stringify(findings), /clients with drain_on_shutdown \(c0\)/);
 });
 
-test('what would go wrong stops it, and says what to do', () => {
+test('incompatibilities block the migration and report a fix', () => {
   const server = (version: string): Partial<NomadInventory> => ({
     servers: [{ name: 's1', version, status: 'alive' }],
   });
@@ -87,7 +87,7 @@ test('what would go wrong stops it, and says what to do', () => {
   assert.match(found('stop', {}, { rpcTls: 'required' }), /rpc_upgrade_mode/);
 });
 
-test('jobs that use node attributes which change or disappear are named', () => {
+test('jobs that use node attributes that change or disappear are reported', () => {
   const uses = (name: string): object => ({ Constraints: [{ LTarget: `\${attr.${name}}` }] });
   const withTask = (task: object): object => ({ TaskGroups: [{ Tasks: [task] }] });
   const jobs = [
@@ -106,7 +106,7 @@ test('jobs that use node attributes which change or disappear are named', () => 
   assert.match(notes(false), /Serai clients lack \(default\/dns\)/);
 });
 
-test('jobs that use what is not here are named', () => {
+test('jobs that use unsupported features are reported', () => {
   const job = (ID: string, task: object, more: object = {}): Record<string, unknown> => ({
     ID,
     TaskGroups: [{ Tasks: [{ Driver: 'exec', ...task }], ...more }],
@@ -135,7 +135,7 @@ test('jobs that use what is not here are named', () => {
   assert.match(text, /2 CSI volumes: .*volume register/);
 });
 
-test('the drivers that come with Serai are known as such', () => {
+test("Serai's built-in drivers are recognized", () => {
   const parts = { clock: systemClock, log: nullLogger };
   const supervisor = new Supervisor({ cacheDir: '/nonexistent' }, parts);
   const registry = new DriverRegistry({ plugins: {} }, { ...parts, supervisor, coreMhz: 0 });

@@ -171,7 +171,7 @@ const kills = Array.from({ length: changesOfAll }, (_, i) => i + 1).flatMap((cha
   [false, true].map((isDone) => ({ change, isDone })),
 );
 
-test('nothing is changed by checks, nor when one of them fails', async (t) => {
+test('running the checks changes nothing, and neither does a failed check', async (t) => {
   const { clusters, run } = scene(t);
   assert.equal(await run({ checkOnly: true }), true);
   assert.equal(await run({ findings: [{ level: 'stop', text: 'no' }] }), false);
@@ -180,7 +180,7 @@ test('nothing is changed by checks, nor when one of them fails', async (t) => {
   assert.equal(clusters.changes, changesOfAll);
 });
 
-test('a move that was interrupted anywhere goes on to the same end', async (t) => {
+test('a migration that is interrupted at any step resumes and reaches the same result', async (t) => {
   for (const killedAt of kills) {
     const { clusters, run } = scene(t);
     clusters.killedAt = killedAt;
@@ -192,7 +192,7 @@ test('a move that was interrupted anywhere goes on to the same end', async (t) =
   }
 });
 
-test('it is taken back from wherever it was interrupted, also when that is interrupted', async (t) => {
+test('a migration can be rolled back from any step, even if the rollback is interrupted', async (t) => {
   for (const killedAt of [...kills, { change: 99, isDone: false }]) {
     const { clusters, run, back } = scene(t);
     clusters.killedAt = killedAt;

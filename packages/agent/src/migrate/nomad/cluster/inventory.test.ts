@@ -7,7 +7,7 @@ import { NomadApi } from './nomad-api.ts';
 const answering = (status: number, text: string) =>
   new NomadApi({ raw: async () => ({ status, headers: {}, text: async () => text }) } as never);
 
-test('a wrong address is not taken for a cluster that has lost its quorum', async () => {
+test('a wrong address is not mistaken for a cluster that has lost quorum', async () => {
   await assert.rejects(readInventory(answering(404, 'Not Found')), /is not a Nomad agent: set -address/);
   await assert.rejects(readInventory(answering(200, '""')), /has no leader/);
 });

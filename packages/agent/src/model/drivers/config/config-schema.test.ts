@@ -39,7 +39,7 @@ function refuses(config: Record<string, unknown>, message: string): void {
   );
 }
 
-test('what is missing gets its default', () => {
+test('missing keys get their defaults', () => {
   assert.deepEqual(parseDriverConfig(what, fields, { command: 'x', args: null, labels: undefined }), {
     command: 'x',
     args: [],
@@ -50,7 +50,7 @@ test('what is missing gets its default', () => {
   });
 });
 
-test('values are converted as HCL does', () => {
+test('values are converted as in HCL', () => {
   const config = {
     command: 8080,
     args: ['a', 1, true],
@@ -71,7 +71,7 @@ test('values are converted as HCL does', () => {
   assert.equal(parseDriverConfig(what, fields, { command: 'x', verbose: 'false' }).verbose, false);
 });
 
-test('an unknown key is named, with the one that was probably meant or those that exist', () => {
+test('an unknown key is reported with a suggestion or the list of valid keys', () => {
   refuses({ comand: 'x' }, 'unknown key "comand" in config of driver test; did you mean "command"?');
   refuses({ ARGS: [] }, 'unknown key "ARGS" in config of driver test; did you mean "args"?');
   refuses(
@@ -88,7 +88,7 @@ test('an unknown key is named, with the one that was probably meant or those tha
   );
 });
 
-test('keys of every object are not keys of the block', () => {
+test('Object.prototype property names are rejected as unknown keys', () => {
   for (const key of ['constructor', 'toString', 'hasOwnProperty'])
     refuses(
       { [key]: 'x' },
@@ -98,7 +98,7 @@ test('keys of every object are not keys of the block', () => {
   assert.throws(() => parseDriverConfig(what, fields, config), /unknown key "__proto__"/);
 });
 
-test('a value of the wrong type is shown with what is expected', () => {
+test('a value of the wrong type is reported with the expected type', () => {
   const of = (config: Record<string, unknown>): Record<string, unknown> => ({ command: 'x', ...config });
   refuses({}, 'missing key "command" in config of driver test: it must be a string');
   refuses(
@@ -140,7 +140,7 @@ test('a value of the wrong type is shown with what is expected', () => {
   );
 });
 
-test('any JSON gives a result or an error of ours', () => {
+test('any JSON input produces a result or an application error', () => {
   fc.assert(
     fc.property(
       fc.dictionary(fc.oneof(fc.constantFrom(...Object.keys(fields)), fc.string()), fc.jsonValue()),
@@ -156,7 +156,7 @@ test('any JSON gives a result or an error of ours', () => {
   );
 });
 
-test('a suggestion is near, or there is none', () => {
+test('a suggestion is offered only for a close match', () => {
   assert.equal(closestMatch('comand', ['args', 'command']), 'command');
   assert.equal(closestMatch('arg', ['args', 'command']), 'args');
   assert.equal(closestMatch('xyz', ['args', 'command']), undefined);
@@ -164,7 +164,7 @@ test('a suggestion is near, or there is none', () => {
   assert.equal(closestMatch('x'.repeat(10_000), ['x']), undefined);
 });
 
-test('blocks in a block: once or many times, as HCL and JSON have them, with mistakes named by their place', () => {
+test('single and repeated nested blocks are parsed from HCL and JSON, and errors report their path', () => {
   const auth = { user: stringField('nobody'), tries: intField({ min: 0, max: 9, fallback: 1 }) };
   const nested = {
     auth: blockField(`"auth" in ${what}`, auth),

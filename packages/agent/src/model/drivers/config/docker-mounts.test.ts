@@ -7,7 +7,7 @@ import { taskConfigProblems } from './task-config-problems.ts';
 const problemsOf = (config: object) =>
   taskConfigProblems({ Driver: 'docker', Config: { image: 'app:1', ...config } }, {});
 
-test('mounts and limits that Docker would refuse are reported with their position', () => {
+test('mounts and limits that Docker would reject are reported with their position', () => {
   for (const [config, path, message] of [
     [{ volumes: ['local/a:/a', 'local/b:/a/'] }, 'volumes.1', /more than one mount has the target "\/a"/],
     [

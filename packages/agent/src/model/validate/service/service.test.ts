@@ -34,7 +34,7 @@ test('names follow RFC 1123', () => {
   assert.equal(ofService({ Name: 'x'.repeat(63) }), '');
 });
 
-test('providers are known and one per group', () => {
+test('a provider must be known, and a group can use only one', () => {
   assert.match(ofService({ Provider: 'etcd' }), /Service provider "etcd" is unknown/);
   assert.match(
     errorsOf({ Services: [{ Name: 'a' }, { Name: 'b', Provider: 'nomad' }] }),
@@ -44,7 +44,7 @@ test('providers are known and one per group', () => {
   assert.match(ofService({ Provider: 'nomad', Connect: { Native: true } }), /cannot include Connect blocks/);
 });
 
-test('addresses and ports', () => {
+test('address modes and ports are validated', () => {
   assert.match(ofService({ AddressMode: 'moon' }), /Service address_mode must be/);
   assert.match(
     ofService({ Address: '1.2.3.4', AddressMode: 'host' }),
@@ -59,7 +59,7 @@ test('addresses and ports', () => {
   assert.equal(ofService({ PortLabel: '' }), '');
 });
 
-test('services of a task see its own ports and those of the group', () => {
+test("a task's services can use its own ports and the group's", () => {
   const services = [{ PortLabel: 'http' }, { Name: 'b', PortLabel: 'old' }];
   const own = {
     ...task,
@@ -73,12 +73,12 @@ test('services of a task see its own ports and those of the group', () => {
   );
 });
 
-test('the task of a service exists', () => {
+test('a service must refer to an existing task', () => {
   assert.equal(ofService({ TaskName: 'main' }), '');
   assert.match(ofService({ TaskName: 'none' }), /Service task "none" is not a task of the group/);
 });
 
-test('the same service twice is refused, on another port it is not', () => {
+test('a duplicate service is rejected unless it uses another port', () => {
   const group: Input<TaskGroup> = { Networks: [{ DynamicPorts: [{ Label: 'http' }, { Label: 'b' }] }] };
   const one = { Name: 'a', PortLabel: 'http' };
   assert.match(errorsOf({ ...group, Services: [one, one] }), /Service "a" is duplicate/);
@@ -105,7 +105,7 @@ test('check types depend on the provider', () => {
   assert.match(ofCheck({ Body: 'x'.repeat(70_000) }), /body of the check is longer than 65536 bytes/);
 });
 
-test('check times', () => {
+test("a check's interval, timeout and initial status are validated", () => {
   assert.match(ofCheck({ Interval: 0 }), /missing required value interval/);
   assert.match(ofCheck({ Timeout: 0 }), /missing required value timeout/);
   assert.match(ofCheck({ Interval: 1000 }), /interval \(1µs\) cannot be lower than 1s/);
@@ -122,7 +122,7 @@ test('checks need a port and a known address mode', () => {
   assert.match(ofCheck({ AddressMode: 'auto' }), /invalid address_mode "auto"/);
 });
 
-test('thresholds and check_restart', () => {
+test('check thresholds and check_restart are validated', () => {
   assert.match(ofCheck({ SuccessBeforePassing: -1 }), /success_before_passing must be non-negative/);
   const script = { Type: 'script', Command: 'x', Path: '', TaskName: 'main' };
   assert.match(ofCheck({ ...script, FailuresBeforeCritical: 1 }), /not supported for check of type "script"/);
@@ -137,7 +137,7 @@ test('thresholds and check_restart', () => {
   assert.match(ofCheck({ OnUpdate: 'x' }), /on_update must be/);
 });
 
-test('a script of a group service names its task', () => {
+test('a script check in a group service must name its task', () => {
   const script = { Type: 'script', Command: 'x', Path: '' };
   assert.match(ofCheck(script), /script check of a group service must name its task/);
   assert.match(
@@ -154,7 +154,7 @@ test('check names are unique', () => {
   assert.equal(ofService({ Checks: [alive, { ...alive, Path: '/b' }] }), '');
 });
 
-test('connect is one of three kinds, and a sidecar needs a bridge', () => {
+test('connect must be exactly one of three kinds, and a sidecar requires a bridge network', () => {
   const bridge: Input<TaskGroup> = { Networks: [{ Mode: 'bridge', DynamicPorts: [{ Label: 'http' }] }] };
   assert.equal(ofService({ Connect: { SidecarService: {} } }, bridge), '');
   assert.match(

@@ -24,7 +24,7 @@ function check(over: Input<Task>, message: string, group: Input<TaskGroup> = {})
   );
 }
 
-test('a task has a name that is a directory name, and a driver', () => {
+test('a task requires a driver and a name that is a valid directory name', () => {
   assert.deepEqual(errorsOf({}), []);
   check({ Name: '' }, 'Missing task name');
   check({ Name: 'a/b' }, 'Task name cannot include slashes');
@@ -77,7 +77,7 @@ test('resources', () => {
   assert.deepEqual(errorsOf({ Resources: { Cores: 2 } }), []);
 });
 
-test('logs fit on the disk', () => {
+test('log files must fit on the ephemeral disk', () => {
   check({ LogConfig: { MaxFiles: 0 } }, 'minimum number of files is 1; got 0');
   check({ LogConfig: { MaxFileSizeMB: 0 } }, 'minimum file size is 1MB; got 0');
   check(
@@ -140,7 +140,7 @@ test('a path escapes when it leaves the allocation directory', () => {
     assert.equal(escapesAllocDir(path), true, path);
 });
 
-test('volume mounts name a volume of the group', () => {
+test("volume mounts must refer to one of the group's volumes", () => {
   const group = { Volumes: { data: { Type: 'host', Source: 'x' } } };
   assert.deepEqual(errorsOf({ VolumeMounts: [{ Volume: 'data', Destination: '/d' }] }, group), []);
   check(
@@ -161,7 +161,7 @@ test('volume mounts name a volume of the group', () => {
   );
 });
 
-test('plugins, payload, lifecycle, vault', () => {
+test('CSI plugin, dispatch payload, lifecycle and vault blocks are validated', () => {
   check({ CSIPluginConfig: { Type: 'node' } }, 'CSIPluginConfig must have a non-empty PluginID');
   check(
     { CSIPluginConfig: { ID: 'p', Type: 'x' } },
@@ -206,7 +206,7 @@ test('identities', () => {
   check({ Identity: { TTL: -1 } }, 'Identity "default": ttl must not be negative');
 });
 
-test('actions and secrets', () => {
+test('actions and secrets are validated', () => {
   check({ Actions: [{ Name: 'a b', Command: 'x' }] }, 'Invalid action name: "a b"');
   check({ Actions: [{ Name: 'a' }] }, 'Action "a" needs a command');
   check(
@@ -235,7 +235,7 @@ test('actions and secrets', () => {
   check({ Secrets: [{ ...secret, Config: { engine: 'kv' } }] }, 'unknown config key "engine"');
 });
 
-test('constraints of tasks', () => {
+test('task constraints are validated', () => {
   check(
     { Constraints: [{ Operand: 'distinct_hosts', RTarget: 'true' }] },
     'Constraint 1 has disallowed Operand at task level: distinct_hosts',

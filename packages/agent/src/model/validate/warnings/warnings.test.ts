@@ -6,7 +6,7 @@ import { runToCompletion } from '#base';
 import { mockJob, mockTask, mockTaskGroup } from '#testing';
 import { jobWarnings } from './warnings.ts';
 
-test('a service that is registered nowhere is named', () => {
+test('a service that will not be registered causes a warning', () => {
   const warnings = (Provider: string): string[] => {
     const Services = [make(Service, { Name: 'web', Provider })];
     return runToCompletion(jobWarnings(mockJob({ TaskGroups: [mockTaskGroup({ Services })] }), {}));

@@ -10,7 +10,7 @@ const rules = 'namespace "default" {\n  policy = "read"\n}\n';
 const explain = (action: string, accessor = ''): string =>
   `GET /v1/acl/explain?${new URLSearchParams({ action, accessor })}`;
 
-test('who has a token learns what it is good for, and which rule says so', async (t) => {
+test('a token can query whether an action is allowed, and which rule decides it', async (t) => {
   const { value, root, token, ask } = await aclCluster(t);
   await value(root, 'PUT /v1/acl/policy/reader', { Name: 'reader', Rules: rules });
   const { SecretID: secret, AccessorID: accessor } = await token('reader');
@@ -33,7 +33,7 @@ test('who has a token learns what it is good for, and which rule says so', async
   assert.equal((await ask(root, explain('read-job', 'nobody'))).status, 404);
 });
 
-test('others learn nothing', async (t) => {
+test('explanations are denied to other tokens and to anonymous callers', async (t) => {
   const { root, value, token, ask } = await aclCluster(t);
   await value(root, 'PUT /v1/acl/policy/reader', { Name: 'reader', Rules: rules });
   const [a, b] = [await token('reader'), await token('reader')];
@@ -49,7 +49,7 @@ test('others learn nothing', async (t) => {
   }
 });
 
-test('an operator finds a refusal by the id that the answer carried', async (t) => {
+test('an operator can look up a denial by the request ID in the response', async (t) => {
   const { root, value, token, ask } = await aclCluster(t);
   await value(root, 'PUT /v1/acl/policy/reader', { Name: 'reader', Rules: rules });
   const { SecretID: secret, AccessorID } = await token('reader');

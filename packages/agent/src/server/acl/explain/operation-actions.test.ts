@@ -17,7 +17,7 @@ const needs = (text: string): string | undefined => {
   return found && textOf(found.need);
 };
 
-test('what the audit log calls an operation is known', () => {
+test('operation names from the audit log resolve to their required permissions', () => {
   assert.equal(
     needs('job.register'),
     'submit-job on namespace "default" or register-job on namespace "default"',
@@ -44,7 +44,7 @@ test('what the audit log calls an operation is known', () => {
   assert.equal(needs('submit-job on namespace a.b'), undefined);
 });
 
-test('each operation of the HTTP API is explained, or says what to ask for', () => {
+test('each HTTP API operation is explained, or returns an error that says what to query instead', () => {
   for (const route of allRoutes) {
     const operation = operationName(route.name);
     if (needsOf(route) === 'by_kind') assert.throws(() => needs(operation), /ask for that/);
@@ -52,7 +52,7 @@ test('each operation of the HTTP API is explained, or says what to ask for', () 
   }
 });
 
-test('what is not known is said', () => {
+test('an unknown or malformed operation returns a descriptive error', () => {
   assert.throws(() => needs('job.fly'), /no operation "job\.fly"/);
   assert.throws(() => needs('job.register in prod'), /"in prod" after job\.register/);
   assert.throws(() => needs('node-pool.put'), /write "node-pool\.put on node pool <name>"/);

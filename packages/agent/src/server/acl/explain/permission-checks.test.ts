@@ -7,7 +7,7 @@ import { aclCluster } from '#testing';
 
 const actions = ['job.register on namespace default', 'read-job', 'write on node', 'fly'];
 
-test('one question for all buttons of a page, and one for all who may press one', async (t) => {
+test('one request checks several actions, and another lists who is allowed an action', async (t) => {
   const { value, root, token, ask } = await aclCluster(t);
   const policy = (name: string, Rules: string): Promise<unknown> =>
     value(root, `PUT /v1/acl/policy/${name}`, { Name: name, Rules });

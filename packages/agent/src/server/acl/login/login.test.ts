@@ -55,7 +55,7 @@ async function setUp(t: TestContext, more: object = {}) {
   return { ...cluster, rule, token, login };
 }
 
-test('a login gives what the matching rules bind, for a while', async (t) => {
+test('a login returns an expiring token with the grants of the matching binding rules', async (t) => {
   const { rule, token, login } = await setUp(t);
   await rule({ BindName: 'read' });
   await rule({ BindName: 'deploy', Selector: '"admins" in list.groups and value.login == anna' });
@@ -73,7 +73,7 @@ test('a login gives what the matching rules bind, for a while', async (t) => {
   assert.deepEqual([boss.Type, boss.Policies], ['management', []]);
 });
 
-test('whatever does not fit is refused', async (t) => {
+test('an invalid login is rejected', async (t) => {
   const { rule, token, login, cluster } = await setUp(t);
   await rule({ BindName: 'read' });
   const now = Math.floor(cluster.clock.nowMs() / 1000);
@@ -103,7 +103,7 @@ test('whatever does not fit is refused', async (t) => {
   assert.equal(cluster.state.count('aclTokens'), 2);
 });
 
-test('claims are data', async (t) => {
+test('claim values are used literally, never as patterns or expressions', async (t) => {
   const { rule, token, login, value, root } = await setUp(t);
   await value(root, 'PUT /v1/acl/policy/team-a', { Name: 'team-a', Rules: '' });
   assert.equal((await rule({ BindName: 'team-${value.project}' })).status, 200);
@@ -123,7 +123,7 @@ test('claims are data', async (t) => {
   assert.match((await rule({ BindName: 'x', BindType: 'god' })).text, /unsupported bind type: "god"/);
 });
 
-test('keys come from a key set, and new ones are found', async (t) => {
+test('signing keys are fetched from a JWKS URL, and new keys are picked up', async (t) => {
   let set: object[] = [];
   let asked = 0;
   const server = createServer((_, response) => {
@@ -151,7 +151,7 @@ test('keys come from a key set, and new ones are found', async (t) => {
   assert.equal((await login(await signed('k1', others.privateKey))).status, 401);
 });
 
-test('an auth method that would let anybody in is refused', async (t) => {
+test('an auth method that would let anyone log in is rejected', async (t) => {
   const { ask, value, root } = await aclCluster(t);
   const put = async (fields: object, more: object = {}) =>
     (await ask(root, 'PUT /v1/acl/auth-method', { ...method, ...more, Config: { ...config, ...fields } }))
@@ -186,7 +186,7 @@ test('the examples are valid', async (t) => {
   }
 });
 
-test('the client secret of an auth method is sealed, and shown to nobody', async (t) => {
+test("an auth method's client secret is encrypted and never returned", async (t) => {
   const { cluster, value, root }: AclCluster = await aclCluster(t);
   const oidc = {
     ...method,

@@ -67,7 +67,7 @@ async function stage(t: TestContext) {
   return { cluster, call, task, identity: signStableIdentity(context, alloc, task).token };
 }
 
-test('clients of Nomad learn who somebody is, and what policies a task has', async (t) => {
+test("Nomad clients can look up a caller's identity and a task's policies", async (t) => {
   const { call, task, identity } = await stage(t);
   const token = (await call('secret', ACL_WhoAmI)).Identity?.ACLToken;
   assert.deepEqual([token?.AccessorID, token?.SecretID, token?.Policies], ['a1', 'secret', ['ci']]);
@@ -82,7 +82,7 @@ test('clients of Nomad learn who somebody is, and what policies a task has', asy
   await assert.rejects(call('secret', ACL_GetTokens, { AccessorIDS: ['a1'] }), /Permission denied/);
 });
 
-test('a node drains itself by its secret, and no other', async (t) => {
+test("a node's secret can drain that node, but no other", async (t) => {
   const { call, cluster } = await stage(t);
   const DrainStrategy = { Deadline: 1e9, IgnoreSystemJobs: false, ForceDeadline: '', StartedAt: '' };
   await call(nodeSecret, Node_UpdateDrain, { NodeID: 'n1', DrainStrategy });
@@ -91,7 +91,7 @@ test('a node drains itself by its secret, and no other', async (t) => {
   await assert.rejects(call('secret', Node_UpdateDrain, { NodeID: 'n1', DrainStrategy }), /denied/);
 });
 
-test('a client of Nomad gets the token for a disk that moves to it', async (t) => {
+test('a Nomad client gets the migrate token for a disk that migrates to it', async (t) => {
   const { call } = await stage(t);
   const list = (NodeID: string, SecretID: string) =>
     call(SecretID, Node_GetClientAllocs, { NodeID, SecretID });
@@ -101,7 +101,7 @@ test('a client of Nomad gets the token for a disk that moves to it', async (t) =
   assert.match(migrateToken('old', otherSecret), /^[\w-]{86}==$/);
 });
 
-test('a server answers what is asked of itself, whatever region the question names', async (t) => {
+test('a server handles requests about itself locally, whatever region they name', async (t) => {
   const { call } = await stage(t);
   for (const Region of ['', 'eu']) {
     await call('', Status_Ping, { Region });
@@ -109,7 +109,7 @@ test('a server answers what is asked of itself, whatever region the question nam
   }
 });
 
-test('a written variable has no error, not an empty one: Nomad reads nothing but null', async (t) => {
+test('a successful variable write returns a null error, as Nomad requires', async (t) => {
   const cluster = await TestCluster.start(t);
   const Var = { Namespace: 'default', Path: 'a', Items: { b: 'c' } } as never;
   assert.equal((await cluster.call(Variables_Apply, { Op: 'set', Var })).Error, null);

@@ -21,7 +21,7 @@ async function check(t: Parameters<typeof TestCluster.start>[0], nodes: readonly
   return await checkJob(server.context, job);
 }
 
-test('a job is refused that asks for more than any client allows, and told which setting would do', async (t) => {
+test('a job that requests more than any client allows is rejected, naming the setting that would allow it', async (t) => {
   const privileged = jobWith({ Driver: 'docker', Config: { image: 'x', privileged: true } });
   const closed = { Name: 'n1', Drivers: { docker } };
   const open = { ...closed, Name: 'n2', Attributes: { 'driver.docker.privileged.enabled': 'true' } };
@@ -35,7 +35,7 @@ test('a job is refused that asks for more than any client allows, and told which
   });
 });
 
-test('a job whose driver nobody has may wait for it, and says so', async (t) => {
+test('a job whose driver no client has is accepted with a warning', async (t) => {
   const job = jobWith({ Driver: 'docker', Config: { image: 'x', privileged: true } });
   assert.deepEqual(await check(t, [], job), { errors: [], warnings: [] }, 'no client yet');
   const { errors, warnings } = await check(

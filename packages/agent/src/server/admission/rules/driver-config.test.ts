@@ -26,7 +26,7 @@ const bridge = { Networks: [make(NetworkResource, { Mode: 'bridge' })] };
 const misspelled = { Driver: 'exec', Config: { command: 'x', arg: ['y'] } };
 const misspelling = 'task "t" in group "g": unknown key "arg" in config of driver exec; did you mean "args"?';
 
-test("mistakes in a driver's config reject the job, and values with variables are left to the client", async (t) => {
+test('an invalid driver config rejects the job, and values with variables are left to the client', async (t) => {
   const { server } = await TestCluster.start(t);
   const image = 'app:1';
   const rows: [string, Task['Config'], RegExp | undefined, Partial<TaskGroup>?][] = [
@@ -92,7 +92,7 @@ test("mistakes in a driver's config reject the job, and values with variables ar
   assert.equal((await checkJob(server.context, jobWith({ Driver: 'exec', Config: many }))).errors.length, 10);
 });
 
-test('a stored job with a mistake can be updated, scaled and reverted, but gets no new mistake', async (t) => {
+test('a stored job with a config error can be updated, scaled and reverted, but new errors are rejected', async (t) => {
   const cluster = await TestCluster.start(t);
   const { context } = cluster.server;
   const job = await withJobDefaults(context, jobWith(misspelled));
@@ -107,7 +107,7 @@ test('a stored job with a mistake can be updated, scaled and reverted, but gets 
   assert.deepEqual((await checkJob(context, { ...job, ID: 'other' })).errors, [misspelling]);
 });
 
-test("a mistake is a warning if one of Nomad's clients has the driver", async (t) => {
+test('a config error is only a warning if a Nomad client has the driver', async (t) => {
   const { context } = (await TestCluster.start(t)).server;
   const Drivers = { exec: make(DriverInfo, { Detected: true, Healthy: true }) };
   const check = async (Attributes: Record<string, string>) => {

@@ -86,7 +86,7 @@ async function region(t: TestContext, gossipKeyRotationMs: number) {
   return { pool, cluster, tick };
 }
 
-test('the gossip key is replaced when it is old, and not where nobody asked for that', async (t) => {
+test('the gossip key is rotated when it is old, but only if rotation is enabled', async (t) => {
   const { pool, cluster, tick } = await region(t, ageMs);
   await tick();
   await cluster.clock.advance(ageMs - 1_000);
@@ -107,7 +107,7 @@ test('the gossip key is replaced when it is old, and not where nobody asked for 
   assert.equal(gossipRotation(off.cluster.state), undefined);
 });
 
-test('a leader that dies in the middle of any step leaves what the next one finishes', async (t) => {
+test('the next leader completes a rotation that was interrupted at any step', async (t) => {
   for (const steps of [0, 1, 2]) {
     const { pool, cluster, tick } = await region(t, ageMs);
     await tick();
@@ -123,7 +123,7 @@ test('a leader that dies in the middle of any step leaves what the next one fini
   }
 });
 
-test('no key goes while a member is away that may know no other', async (t) => {
+test('the old key is not removed while a member that may have no other key is unreachable', async (t) => {
   const { pool, cluster, tick } = await region(t, ageMs);
   await tick();
   pool.away.add(4);
@@ -141,7 +141,7 @@ test('no key goes while a member is away that may know no other', async (t) => {
   assert.deepEqual(pool.counts, [5]);
 });
 
-test('what people do with keys is left alone, and may end a rotation', async (t) => {
+test('manual key changes are preserved, and can cancel a rotation', async (t) => {
   const { pool, cluster, tick } = await region(t, ageMs);
   await tick();
   const own = new GossipKey(Buffer.alloc(32, 2));

@@ -86,7 +86,7 @@ const since = ({ clock }: Stage): (() => number) => {
   return () => clock.monotonicMs() - startMs;
 };
 
-test('a leader whose machine is silent is replaced a second later', async (t) => {
+test('an unresponsive leader is replaced after one second', async (t) => {
   const stage = new Stage(t);
   await stage.start();
   stage.leaderSays = () => undefined;
@@ -95,7 +95,7 @@ test('a leader whose machine is silent is replaced a second later', async (t) =>
   assert.ok(afterMs >= 1_000 && afterMs <= 1_500, `${afterMs} ms`);
 });
 
-test('a server that has too little of its machine replaces a silent leader, too', async (t) => {
+test('an overloaded server still replaces an unresponsive leader', async (t) => {
   const stage = new Stage(t);
   await stage.start();
   stage.clock.lateMs = 400;
@@ -105,7 +105,7 @@ test('a server that has too little of its machine replaces a silent leader, too'
   assert.ok(await stage.replacedWithin(5_000));
 });
 
-test('a leader that another server hears stays, and calls wait rather than go to it', async (t) => {
+test('a leader that another server can reach is not replaced, and calls wait instead of being forwarded', async (t) => {
   const stage = new Stage(t);
   await stage.start();
   assert.equal(stage.contact.responsive?.leader.id, 'leader');
@@ -120,7 +120,7 @@ test('a leader that another server hears stays, and calls wait rather than go to
   );
 });
 
-test('a leader whose own etcd is gone is replaced; one that waits for etcd like everybody is not', async (t) => {
+test('a leader that has lost its own etcd is replaced, but not if etcd is unavailable to all servers', async (t) => {
   const stage = new Stage(t);
   await stage.start();
   stage.stateAnswers = false;
@@ -135,7 +135,7 @@ test('a leader whose own etcd is gone is replaced; one that waits for etcd like 
   assert.ok(afterMs >= 1_000 && afterMs <= 1_500, `${afterMs} ms`);
 });
 
-test('calls that a replaced leader still holds are given up', async (t) => {
+test('pending calls to a replaced leader are aborted', async (t) => {
   const stage = new Stage(t);
   await stage.start();
   const before = stage.contact.responsive;

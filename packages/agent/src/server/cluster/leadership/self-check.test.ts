@@ -10,7 +10,7 @@ import { etcdUnresponsiveMs, healthierLeader, SelfCheck } from './self-check.ts'
 const full: HealthCondition = { Stops: true, Text: 'the disk is full' };
 const low: HealthCondition = { Stops: false, Text: 'the disk is almost full' };
 
-test('whoever is better off leads; where nobody is, the leader stays', () => {
+test('a healthier server is chosen as leader, and the leader stays if there is none', () => {
   const others = (...conditions: readonly (readonly HealthCondition[])[]) =>
     conditions.map((each, i) => ({ id: `s${i + 2}`, conditions: each }));
   assert.equal(healthierLeader([full], others([low], [])), 's3');
@@ -26,7 +26,7 @@ test('whoever is better off leads; where nobody is, the leader stays', () => {
   assert.equal(healthierLeader([], others([])), undefined);
 });
 
-test('a state that does not answer for some seconds is a trouble, until it answers again', async (t) => {
+test('etcd being unresponsive for several seconds is a health condition until it responds again', async (t) => {
   const clock = new VirtualClock();
   let answers = true;
   const never = new Promise<never>(() => {});

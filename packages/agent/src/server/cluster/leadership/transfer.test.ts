@@ -71,27 +71,27 @@ class Stage {
   }
 }
 
-test('a leader that is well leads on, whatever the others have', async () => {
+test('a healthy leader keeps leadership, whatever the health of the others', async () => {
   const stage = new Stage();
   stage.others = { b: [full], c: [full] };
   assert.deepEqual(await stage.check(), []);
 });
 
-test('one that is not gives its place to a server that answers and is', async () => {
+test('an unhealthy leader transfers leadership to a responsive, healthy server', async () => {
   const stage = new Stage();
   stage.own = [full];
   stage.others = { b: undefined, c: [] };
   assert.deepEqual(await stage.check(), ['c']);
 });
 
-test('where all are in the same state nobody changes', async () => {
+test('leadership is not transferred if all servers are equally unhealthy', async () => {
   const stage = new Stage();
   stage.own = [full];
   stage.others = { b: [full], c: [full] };
   for (let i = 0; i < 5; i++) assert.deepEqual(await stage.check(), []);
 });
 
-test('troubles that come and go everywhere make leaders patient', async () => {
+test('a transfer is delayed after frequent leader changes', async () => {
   const stage = new Stage();
   stage.own = [full];
   stage.recentChanges = 4;

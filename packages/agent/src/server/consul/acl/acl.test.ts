@@ -99,7 +99,7 @@ class Bench {
   }
 }
 
-test('the first token is made once, and nobody without one gets anything', async (t) => {
+test('bootstrap succeeds only once, and requests without a valid token are denied', async (t) => {
   const bench = await Bench.create(t);
   await bench.refused(
     bench.call(CatalogACL_Bootstrap, {}, ''),
@@ -115,7 +115,7 @@ test('the first token is made once, and nobody without one gets anything', async
   await bench.refused(bench.call(KVS_Read, { Key: 'a' }, 'nobody'), /ACL not found/, 403);
 });
 
-test('no write is done for whoever has no token', async (t) => {
+test('every write is denied without a token', async (t) => {
   const bench = await Bench.create(t);
   const Node = make(CatalogNode, { Node: 'n', Address: '10.0.0.1' });
   await bench.call(Catalog_Register, { Node });
@@ -151,7 +151,7 @@ test('no write is done for whoever has no token', async (t) => {
   assert.match(Errors?.[0]?.What ?? '', /Permission denied/);
 });
 
-test('a token has what its policies and roles say, from the next call on, and nothing after its end', async (t) => {
+test('a policy change or token deletion takes effect on the next call', async (t) => {
   const bench = await Bench.create(t);
   const token = await bench.tokenWith('reader', 'key_prefix "a/" { policy = "read" }');
   const read = (Key: string): Promise<unknown> => bench.call(KVS_Read, { Key }, token.SecretID);
@@ -166,7 +166,7 @@ test('a token has what its policies and roles say, from the next call on, and no
   await bench.refused(read('b/x'), /ACL not found/);
 });
 
-test('a right to a service is enough to register it on a node that is there, and for nothing of the node', async (t) => {
+test('write permission on a service allows registering it on an existing node, but not changing the node', async (t) => {
   const bench = await Bench.create(t);
   const Node = make(CatalogNode, { Node: 'n1', Address: '10.0.0.1' });
   const register = (Service: string, token: string, more: object = {}): Promise<unknown> => {
@@ -186,7 +186,7 @@ test('a right to a service is enough to register it on a node that is there, and
   await bench.refused(register('web', SecretID), refused);
 });
 
-test('who asks again gets the list of before, as long as rights and services are the same', async (t) => {
+test('a repeated query returns the cached list until permissions or services change', async (t) => {
   const bench = await Bench.create(t);
   const offer = async (Node: string) =>
     await bench.call(Catalog_Register, {
@@ -216,7 +216,7 @@ test('who asks again gets the list of before, as long as rights and services are
   assert.deepEqual(await seen(), []);
 });
 
-test('a policy counts in its datacenters alone, and so does an identity', async (t) => {
+test('a policy applies only in its datacenters', async (t) => {
   const bench = await Bench.create(t);
   const Policy = make(CatalogPolicy, {
     Name: 'there',
@@ -228,7 +228,7 @@ test('a policy counts in its datacenters alone, and so does an identity', async 
   await bench.refused(bench.call(KVS_Read, { Key: 'a' }, made.Token?.SecretID), /^Permission denied/);
 });
 
-test('secrets are told once and stored as hashes', async (t) => {
+test('secrets are returned once and stored as hashes', async (t) => {
   const bench = await Bench.create(t);
   const { AccessorID, SecretID } = await bench.tokenWith('p', 'operator = "read"');
   assert.match(SecretID, /^[0-9a-f-]{36}$/);
@@ -240,7 +240,7 @@ test('secrets are told once and stored as hashes', async (t) => {
   assert.equal(own.Token?.SecretID, SecretID);
 });
 
-test('refusals have the words of Consul', async (t) => {
+test("errors use Consul's messages", async (t) => {
   const bench = await Bench.create(t);
   const token = (fields: object, op?: string): Promise<unknown> =>
     bench.set({ Token: make(CatalogToken, fields) }, op);
@@ -277,7 +277,7 @@ test('refusals have the words of Consul', async (t) => {
   await bench.refused(ttl, /^ExpirationTime cannot be less than 1m0s in the future \(was 5s\)$/);
 });
 
-test('a refusal names the token and what it lacks', async (t) => {
+test('a denial names the token and the missing permission', async (t) => {
   const bench = await Bench.create(t);
   const { SecretID, AccessorID } = await bench.tokenWith('p', 'key "a" { policy = "read" }');
   const write = (token: string): Promise<unknown> =>
@@ -299,7 +299,7 @@ test('a refusal names the token and what it lacks', async (t) => {
   assert.match(Errors?.[0]?.What ?? '', new RegExp(`${lacks}$`));
 });
 
-test('the built-in policy for reading reads everything, changes nothing, and can not be changed', async (t) => {
+test('the built-in read-only policy allows reads, denies writes and cannot be modified', async (t) => {
   const bench = await Bench.create(t);
   const Policies = [{ ID: '', Name: 'builtin/global-read-only' }];
   const { Token } = await bench.set({ Token: make(CatalogToken, { Policies }) });
@@ -318,7 +318,7 @@ test('the built-in policy for reading reads everything, changes nothing, and can
   await bench.refused(bench.set({ Policy: change }, 'delete'), /^Delete operation not permitted/);
 });
 
-test('before there is a first token, whoever brings one is told to make it', async (t) => {
+test('before bootstrap, a request with a token is told to bootstrap the ACL system', async (t) => {
   const catalogAcl = {
     ...{ enabled: true, allowByDefault: false, datacenter: 'dc1' },
     ...{ initialManagement: null, resetFile: '' },
@@ -328,7 +328,7 @@ test('before there is a first token, whoever brings one is told to make it', asy
   await bench.refused(read, /^ACL system must be bootstrapped before.*: ACL not found$/, 403);
 });
 
-test('an explanation names the rule, or the one that is missing', async (t) => {
+test('an explanation names the matching rule or the missing one', async (t) => {
   const bench = await Bench.create(t);
   const { SecretID } = await bench.tokenWith('web', 'service_prefix "web" { policy = "read" }');
   const explain = (Access: string): Promise<ReplyOf<typeof CatalogACL_Explain>> =>
@@ -342,7 +342,7 @@ test('an explanation names the rule, or the one that is missing', async (t) => {
   assert.deepEqual([denied.Allowed, denied.Remedy], [false, 'service "web-1" { policy = "write" }']);
 });
 
-test('who proves who he is gets a token for that, and can end it', async (t) => {
+test('a valid login returns a token that can be logged out', async (t) => {
   const bench = await Bench.create(t);
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
   const Config = {

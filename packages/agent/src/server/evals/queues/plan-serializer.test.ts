@@ -20,7 +20,7 @@ function setUp() {
   return { clock, order, begun, plan };
 }
 
-test('workers plan side by side until a plan is refused, and again after a while', async () => {
+test('workers plan concurrently until a plan conflicts, and again after a cooldown', async () => {
   const { clock, order, begun, plan } = setUp();
   plan('a');
   plan('b');
@@ -30,7 +30,7 @@ test('workers plan side by side until a plan is refused, and again after a while
   assert.deepEqual(begun, ['a', 'b', 'c']);
 });
 
-test('after a refusal they plan one after another, also behind one that fails', async () => {
+test('after a conflict, workers plan serially, even if one of them fails', async () => {
   const { clock, order, begun, plan } = setUp();
   order.recordConflict();
   const [a, b] = [plan('a'), plan('b'), plan('c')];
@@ -44,7 +44,7 @@ test('after a refusal they plan one after another, also behind one that fails', 
   assert.deepEqual([begun, clock.pendingTimers], [['a', 'b', 'c'], 0]);
 });
 
-test('nobody waits for long behind one that takes long', async () => {
+test('the wait behind a slow worker is bounded', async () => {
   const { clock, order, begun, plan } = setUp();
   order.recordConflict();
   plan('slow');

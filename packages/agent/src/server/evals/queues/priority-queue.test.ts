@@ -13,7 +13,7 @@ function drained(queue: PriorityQueue<number>): number[] {
   return out;
 }
 
-test('whatever goes in comes out in order, and nothing is lost', () => {
+test('all pushed items are popped in order', () => {
   fc.assert(
     fc.property(fc.array(fc.integer()), (items) => {
       const queue = new PriorityQueue(less);
@@ -32,7 +32,7 @@ test('whatever goes in comes out in order, and nothing is lost', () => {
   );
 });
 
-test('pushes and pops mix', () => {
+test('interleaved pushes and pops preserve the order', () => {
   fc.assert(
     fc.property(fc.array(fc.option(fc.integer(), { nil: undefined })), (steps) => {
       const queue = new PriorityQueue(less);
@@ -51,7 +51,7 @@ test('pushes and pops mix', () => {
   );
 });
 
-test('removing leaves the rest in order', () => {
+test('removing items keeps the rest in order', () => {
   const queue = new PriorityQueue(less);
   for (const item of [5, 2, 8, 1, 9, 4]) queue.push(item);
   assert.deepEqual(queue.remove((item) => item % 2 === 0).sort(), [2, 4, 8]);

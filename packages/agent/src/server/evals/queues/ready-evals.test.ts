@@ -24,7 +24,7 @@ function lanesWith(...evaluations: readonly Evaluation[]): ReadyEvals {
 const idOf = (lanes: ReadyEvals, only?: 'quick'): string | undefined =>
   lanes.take(['service', 'batch'], only)?.evaluation.ID;
 
-test('what is soon done overtakes what has the same priority', () => {
+test('a quick evaluation overtakes long ones of the same priority', () => {
   const [first, second, small] = [long(), long(), quick()];
   const lanes = lanesWith(first, second, small);
   assert.deepEqual(
@@ -33,26 +33,26 @@ test('what is soon done overtakes what has the same priority', () => {
   );
 });
 
-test('a higher priority goes first, whatever its size', () => {
+test('a higher priority is dequeued first, regardless of job size', () => {
   const [small, important] = [quick(), long({ Priority: 60 })];
   assert.equal(idOf(lanesWith(small, important)), important.ID);
 });
 
-test('however many quick ones come, a long one has its turn', () => {
+test('quick evaluations do not starve a long one', () => {
   const waiting = long();
   const lanes = lanesWith(waiting, ...Array.from({ length: 50 }, () => quick()));
   const taken = Array.from({ length: maxQuickInRow + 1 }, () => idOf(lanes));
   assert.equal(taken.at(-1), waiting.ID);
 });
 
-test('a worker for quick ones leaves the others alone', () => {
+test('a worker reserved for quick evaluations does not dequeue long ones', () => {
   const lanes = lanesWith(long({ Priority: 90 }), quick());
   assert.ok(idOf(lanes, 'quick'));
   assert.equal(idOf(lanes, 'quick'), undefined);
   assert.deepEqual([...lanes.sizes()], [['service', 1]]);
 });
 
-test('the size of a job is what it wants and what it has', () => {
+test("a job's size takes both its desired and its running allocations into account", () => {
   const state = (count: number, running: number) => ({
     job: () => mockJob({ TaskGroups: [mockTaskGroup({ Count: count })] }),
     jobSummary: () =>

@@ -50,13 +50,13 @@ const check = (job: Job, fields: Partial<DispatchRequest>): string =>
   refusal(() => checkDispatch(job, request(fields)));
 const ofBytes = (length: number): string => Buffer.alloc(length, 7).toString('base64');
 
-describe('which jobs can be dispatched', () => {
-  test('parameterized ones', () => {
+describe('dispatch eligibility', () => {
+  test('a parameterized job can be dispatched', () => {
     const job = parameterized();
     assert.equal(requireDispatchable(job, 'encode'), job);
   });
 
-  test('not those that are missing, of another kind, dispatched themselves, or stopped', () => {
+  test('a missing, non-parameterized, already dispatched or stopped job cannot be dispatched', () => {
     const tell = (job: Job | undefined): string => refusal(() => requireDispatchable(job, 'encode'));
     assert.equal(tell(undefined), 'parameterized job not found');
     assert.equal(tell(mockBatchJob()), 'Specified job "encode" is not a parameterized job');
@@ -69,7 +69,7 @@ describe('which jobs can be dispatched', () => {
 });
 
 describe('the payload of a dispatch', () => {
-  test('may be there or not, as the job says', () => {
+  test('is required, optional or forbidden as the job specifies', () => {
     checkDispatch(parameterized({ Payload: 'optional' }), request());
     checkDispatch(parameterized({ Payload: 'optional' }), request({ payload: 'aGk=' }));
     checkDispatch(parameterized({ Payload: 'required' }), request({ payload: 'aGk=' }));
@@ -86,7 +86,7 @@ describe('the payload of a dispatch', () => {
     );
   });
 
-  test('has at most 16 KiB, counted after base64', () => {
+  test('is limited to 16 KiB after base64 decoding', () => {
     checkDispatch(parameterized(), request({ payload: ofBytes(maxPayloadBytes) }));
     assert.equal(
       check(parameterized(), { payload: ofBytes(maxPayloadBytes + 1) }),
@@ -98,17 +98,17 @@ describe('the payload of a dispatch', () => {
 describe('the metadata of a dispatch', () => {
   const job = parameterized({ MetaRequired: ['input', 'owner'], MetaOptional: ['quality'] });
 
-  test('has all required keys and no others than those and the optional ones', () => {
+  test('is accepted with all required keys and any optional ones', () => {
     checkDispatch(job, request({ meta: { input: 'a', owner: 'b' } }));
     checkDispatch(job, request({ meta: { input: 'a', owner: 'b', quality: 'c' } }));
     checkDispatch(parameterized({ MetaRequired: null, MetaOptional: null }), request({ meta: {} }));
   });
 
-  test('an empty value is a value', () => {
+  test('may have an empty value for a required key', () => {
     checkDispatch(job, request({ meta: { input: '', owner: '' } }));
   });
 
-  test('wrong keys are named in order', () => {
+  test('is rejected with a sorted list of the unpermitted or missing keys', () => {
     assert.equal(
       check(job, { meta: { input: 'a', owner: 'b', zebra: '1', ape: '2' } }),
       'Dispatch request included unpermitted metadata keys: [ape zebra]',
@@ -120,7 +120,7 @@ describe('the metadata of a dispatch', () => {
     );
   });
 
-  test('names of built-in properties are keys like any other', () => {
+  test('treats Object.prototype property names as ordinary keys', () => {
     assert.match(check(parameterized(), { meta: { constructor: 'x' } }), /unpermitted .*\[constructor\]/);
     assert.match(
       check(parameterized({ MetaRequired: ['toString'] }), { meta: {} }),
@@ -129,8 +129,8 @@ describe('the metadata of a dispatch', () => {
   });
 });
 
-describe('the rest of a dispatch', () => {
-  test('prefix and token have bounds', () => {
+describe('other dispatch parameters', () => {
+  test('an invalid ID prefix or an overlong idempotency token is rejected', () => {
     const job = parameterized();
     checkDispatch(
       job,
@@ -150,7 +150,7 @@ describe('the rest of a dispatch', () => {
 });
 
 describe('a dispatched job', () => {
-  test('is the parent with a name, payload and metadata of its own', () => {
+  test('is a copy of the parent with its own name, payload and metadata', () => {
     const parent = parameterized(
       { MetaOptional: ['quality'] },
       { Meta: { team: 'video', quality: 'low' }, Version: 3, Stable: true, Status: 'running' },
@@ -170,19 +170,19 @@ describe('a dispatched job', () => {
     assert.deepEqual(parent.Meta, { team: 'video', quality: 'low' }, 'the parent is left as it is');
   });
 
-  test('has the prefix that was asked for', () => {
+  test('has the requested ID prefix', () => {
     const child = dispatchedChild(parameterized(), request({ idPrefix: 'nightly' }), stamp);
     assert.equal(child.ID, 'encode/dispatch-nightly-1767225600-f00dcafe');
   });
 
-  test('has neither payload nor metadata when there are none', () => {
+  test('has no payload or metadata if none was given', () => {
     const child = dispatchedChild(parameterized(), request({ payload: '', meta: {} }), stamp);
     assert.deepEqual([child.Payload, child.Meta], [null, null]);
   });
 });
 
-describe('a job that was launched by the clock', () => {
-  test('is the parent, named for the moment, and not periodic itself', () => {
+describe('a periodic child job', () => {
+  test('is a non-periodic copy of the parent, named after its launch time', () => {
     const Periodic = make(PeriodicConfig, { Enabled: true, Specs: ['@daily'], SpecType: 'cron' });
     const parent = mockBatchJob({ ID: 'backup', Periodic, Version: 4, Stable: true });
     const child = periodicChild(parent, nowMs, stamp);

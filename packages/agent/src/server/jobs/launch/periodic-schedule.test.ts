@@ -39,14 +39,14 @@ describe('the next launch of a periodic job', () => {
     assert.equal(next(job, '2026-01-03T06:00:00Z'), '2026-01-04T00:00:00Z');
   });
 
-  test('takes five, six and seven fields and names', () => {
+  test('accepts expressions with five, six or seven fields, and named schedules', () => {
     assert.equal(next(cron('*/15 * * * *'), '2026-01-01T00:01:00Z'), '2026-01-01T00:15:00Z');
     assert.equal(next(cron('0 0 1 1 * 2030'), '2026-01-01T00:01:00Z'), '2030-01-01T00:00:00Z');
     assert.equal(next(cron('*/10 * * * * * *'), '2026-01-01T00:00:01Z'), '2026-01-01T00:00:10Z');
     assert.equal(next(cron('@daily'), '2026-01-01T00:01:00Z'), '2026-01-02T00:00:00Z');
   });
 
-  test('reads the old single expression', () => {
+  test('accepts the legacy single expression', () => {
     assert.equal(next(cron([], { Spec: '@hourly' }), '2026-01-01T00:01:00Z'), '2026-01-01T01:00:00Z');
   });
 
@@ -58,19 +58,19 @@ describe('the next launch of a periodic job', () => {
     assert.equal(next(cron('0 9 * * *', { TimeZone: '' }), '2026-01-01T00:00:00Z'), '2026-01-01T09:00:00Z');
   });
 
-  test('follows the clocks when they go forward: an hour that is left out launches nothing', () => {
+  test('skips a time that does not exist when daylight saving time starts', () => {
     const job = cron('30 2 * * *', { TimeZone: 'America/New_York' });
     assert.equal(next(job, '2026-03-07T08:00:00Z'), '2026-03-09T06:30:00Z');
     assert.equal(next(job, '2026-03-09T06:30:00Z'), '2026-03-10T06:30:00Z');
   });
 
-  test('follows the clocks when they go back: a time that comes twice launches twice', () => {
+  test('occurs twice for a time that repeats when daylight saving time ends', () => {
     const job = cron('30 1 * * *', { TimeZone: 'America/New_York' });
     assert.equal(next(job, '2026-11-01T00:00:00Z'), '2026-11-01T05:30:00Z');
     assert.equal(next(job, '2026-11-01T05:30:00Z'), '2026-11-01T06:30:00Z');
   });
 
-  test('of an hourly job comes every hour, whatever the clocks do', () => {
+  test('of an hourly job occurs every hour across daylight saving changes', () => {
     const job = cron('0 * * * *', { TimeZone: 'America/New_York' });
     for (const day of ['2026-03-08T00:00:00Z', '2026-11-01T00:00:00Z']) {
       for (let ms = at(day); ms < at(day) + 12 * hour; ms += hour) {
@@ -79,7 +79,7 @@ describe('the next launch of a periodic job', () => {
     }
   });
 
-  test('is never for a job that is stopped, disabled, not periodic, or only dispatched', () => {
+  test('does not exist for a stopped, disabled, non-periodic or parameterized parent job', () => {
     assert.equal(next(cron('@daily', {}, { Stop: true }), '2026-01-01T00:00:00Z'), 'never');
     assert.equal(next(cron('@daily', { Enabled: false }), '2026-01-01T00:00:00Z'), 'never');
     assert.equal(next(mockBatchJob(), '2026-01-01T00:00:00Z'), 'never');
@@ -89,24 +89,24 @@ describe('the next launch of a periodic job', () => {
     assert.equal(next(dispatched, '2026-01-01T00:00:00Z'), '2026-01-02T00:00:00Z');
   });
 
-  test('is never for a date that does not come (again)', () => {
+  test('does not exist for an impossible or past date', () => {
     assert.equal(next(cron('0 0 30 2 *'), '2026-01-01T00:00:00Z'), 'never');
     assert.equal(next(cron('0 0 1 1 * 2020'), '2026-01-01T00:00:00Z'), 'never');
   });
 });
 
-describe('what is decided about a periodic job', () => {
+describe('the launch decision for a periodic job', () => {
   const hourly = cron('0 * * * *');
   const exclusive = cron('0 * * * *', { ProhibitOverlap: true });
 
-  test('before its time it waits', () => {
+  test('waits until the job is due', () => {
     assert.deepEqual(decide(hourly, '2026-01-01T10:00:00Z', '2026-01-01T10:59:59Z'), {
       kind: 'wait',
       untilMs: at('2026-01-01T11:00:00Z'),
     });
   });
 
-  test('on time, and a little late, it launches in the name of the time it was due', () => {
+  test('launches with the scheduled time when on time or slightly late', () => {
     for (const now of ['2026-01-01T11:00:00Z', '2026-01-01T11:00:07Z', '2026-01-01T11:59:59Z']) {
       assert.deepEqual(decide(hourly, '2026-01-01T10:00:00Z', now), {
         kind: 'launch',
@@ -115,7 +115,7 @@ describe('what is decided about a periodic job', () => {
     }
   });
 
-  test('of many that were missed one is caught up, and the schedule goes on', () => {
+  test('catches up only one of many missed launches, then resumes the schedule', () => {
     const caughtUp = decide(hourly, '2026-01-01T10:00:00Z', '2026-01-04T09:20:30.250Z');
     assert.deepEqual(caughtUp, { kind: 'launch', atMs: at('2026-01-04T09:20:30Z') });
     assert.deepEqual(decide(hourly, '2026-01-04T09:20:30Z', '2026-01-04T09:20:31Z'), {
@@ -124,7 +124,7 @@ describe('what is decided about a periodic job', () => {
     });
   });
 
-  test('while a child lives it launches beside it, unless overlap is prohibited', () => {
+  test('launches while a child is running, unless overlap is prohibited', () => {
     const now = '2026-01-01T11:00:00Z';
     assert.equal(decide(hourly, '2026-01-01T10:00:00Z', now, true).kind, 'launch');
     assert.equal(decide(exclusive, '2026-01-01T10:00:00Z', now, false).kind, 'launch');
@@ -134,23 +134,23 @@ describe('what is decided about a periodic job', () => {
     });
   });
 
-  test('children are only looked at when something is due and overlap matters', () => {
+  test('checks children only if a launch is due and overlap is prohibited', () => {
     const hasLiveChild = (): boolean => assert.fail('was looked at');
     const handledUntilMs = at('2026-01-01T10:00:00Z');
     decideLaunch(hourly, { handledUntilMs, nowMs: at('2026-01-01T12:00:00Z'), hasLiveChild });
     decideLaunch(exclusive, { handledUntilMs, nowMs: at('2026-01-01T10:30:00Z'), hasLiveChild });
   });
 
-  test('a clock that was set back launches nothing twice', () => {
+  test('does not repeat a launch after the clock is set back', () => {
     assert.equal(decide(hourly, '2026-01-01T12:00:00Z', '2026-01-01T09:00:00Z').kind, 'wait');
   });
 
-  test('a job that is launched no more is left alone', () => {
+  test('never launches a stopped job', () => {
     const stopped = cron('0 * * * *', {}, { Stop: true });
     assert.deepEqual(decide(stopped, '2026-01-01T10:00:00Z', '2026-01-02T00:00:00Z'), { kind: 'never' });
   });
 
-  test('whatever the pauses between two looks: no moment launches twice, and a due launch is never lost', () => {
+  test('never repeats or loses a due launch, for any intervals between checks', () => {
     const specs = fc.constantFrom('* * * * *', '*/7 * * * *', '0 * * * *', '*/20 * * * * * *', '30 2 * * *');
     const zones = fc.constantFrom('UTC', 'America/New_York', 'Europe/Berlin');
     const pauses = fc.array(fc.integer({ min: 1, max: 3 * 3600 }), { minLength: 1, maxLength: 12 });
@@ -173,7 +173,7 @@ describe('what is decided about a periodic job', () => {
     fc.assert(property, { numRuns: 60 });
   });
 
-  test('names are whole seconds', () => {
+  test('launch times are truncated to whole seconds', () => {
     assert.equal(wholeSecond(1_767_225_600_999), 1_767_225_600_000);
     assert.equal(wholeSecond(1_767_225_600_000), 1_767_225_600_000);
   });

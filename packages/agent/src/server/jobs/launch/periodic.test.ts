@@ -170,7 +170,7 @@ describe('periodic dispatcher', () => {
     assert.equal(h.next(), '00:40:00');
   });
 
-  test('a child is a job of its own with an evaluation, and counts for its parent', async (t) => {
+  test("a child is a separate job with an evaluation, and is counted in its parent's summary", async (t) => {
     const h = await harness(t);
     await h.register({ Periodic: cron('@hourly'), Priority: 70 });
     await h.clock.advance(hour);
@@ -197,7 +197,7 @@ describe('periodic dispatcher', () => {
     assert.deepEqual(h.snapshot.evalsByJob('default', 'backup'), [], 'the parent has none');
   });
 
-  test('several jobs, several expressions and seconds keep their own times', async (t) => {
+  test('multiple jobs, multiple expressions and expressions with seconds each launch on schedule', async (t) => {
     const h = await harness(t);
     await h.register({ ID: 'a', Periodic: cron('', { Specs: ['0,30 * * * *', '45 * * * *'] }) });
     await h.register({ ID: 'b', Periodic: cron('15 20 * * * * *') });
@@ -210,7 +210,7 @@ describe('periodic dispatcher', () => {
     assert.deepEqual(h.launches('c'), ['00:00:00']);
   });
 
-  test('skips what is due while a child lives, when overlap is prohibited', async (t) => {
+  test('skips a launch while a child is running if overlap is prohibited', async (t) => {
     const h = await harness(t);
     await h.register({ Periodic: cron('@hourly', { ProhibitOverlap: true }) });
     await h.clock.advance(3 * hour + minute);
@@ -227,7 +227,7 @@ describe('periodic dispatcher', () => {
     assert.deepEqual(h.launches(), ['01:00:00', '04:00:00']);
   });
 
-  test('a skipped launch is not made up for by a restart either', async (t) => {
+  test('a skipped launch is not caught up after a restart', async (t) => {
     const h = await harness(t);
     await h.register({ Periodic: cron('@hourly', { ProhibitOverlap: true }) });
     await h.clock.advance(2 * hour + minute);
@@ -236,14 +236,14 @@ describe('periodic dispatcher', () => {
     assert.equal(h.next(), '03:00:00');
   });
 
-  test('overlapping launches run side by side otherwise', async (t) => {
+  test('launches run concurrently if overlap is allowed', async (t) => {
     const h = await harness(t);
     await h.register({ Periodic: cron('@hourly') });
     await h.clock.advance(3 * hour);
     assert.equal(h.launches().length, 3);
   });
 
-  test('a launch that fell into a restart is caught up once, under the time it was due at', async (t) => {
+  test('a launch missed during a restart is caught up once, with its scheduled time', async (t) => {
     const h = await harness(t);
     await h.register({ Periodic: cron('@hourly') });
     await h.clock.advance(hour + 30 * minute);
@@ -252,7 +252,7 @@ describe('periodic dispatcher', () => {
     assert.equal(h.next(), '03:00:00');
   });
 
-  test('of many launches that fell into a restart one is caught up, and a second restart adds none', async (t) => {
+  test('only one of many launches missed during a restart is caught up, and a second restart adds none', async (t) => {
     const h = await harness(t);
     await h.register({ Periodic: cron('@hourly') });
     await h.clock.advance(hour);
@@ -264,13 +264,13 @@ describe('periodic dispatcher', () => {
     assert.deepEqual(h.launches(), ['01:00:00', '06:20:00', '07:00:00']);
   });
 
-  test('a job registered while nobody led catches up from its registration on', async (t) => {
+  test('a job registered while there was no leader catches up from its registration time', async (t) => {
     const h = await harness(t);
     await h.awayFor(2 * hour + 20 * minute, () => h.register({ Periodic: cron('*/30 * * * *') }));
     assert.deepEqual(h.launches(), ['02:20:00']);
   });
 
-  test('stopping, disabling, purging and a change to no cron end the launches', async (t) => {
+  test('stopping, disabling or purging a job, or removing its schedule, ends its launches', async (t) => {
     for (const way of ['stop', 'disable', 'purge'] as const) {
       const h = await harness(t);
       await h.register({ Periodic: cron('@hourly') });
@@ -285,7 +285,7 @@ describe('periodic dispatcher', () => {
     }
   });
 
-  test('a job that was stopped and is run again has nothing to catch up', async (t) => {
+  test('a job that is stopped and run again does not catch up missed launches', async (t) => {
     const h = await harness(t);
     await h.register({ Periodic: cron('@hourly') });
     await h.clock.advance(hour);
@@ -310,7 +310,7 @@ describe('periodic dispatcher', () => {
     assert.deepEqual(h.launches(), ['02:20:00']);
   });
 
-  test('a job that is due for the last time is let go', async (t) => {
+  test('a job is no longer tracked after its last launch', async (t) => {
     const h = await harness(t);
     await h.register({ Periodic: cron('30 0 1 1 * 2026') });
     assert.equal(h.dispatcher.active, 1);
@@ -318,7 +318,7 @@ describe('periodic dispatcher', () => {
     assert.deepEqual([h.launches(), h.dispatcher.active], [['00:30:00'], 0]);
   });
 
-  test('a launch that could not be written is tried again', async (t) => {
+  test('a launch whose write fails is retried', async (t) => {
     const h = await harness(t);
     await h.register({ Periodic: cron('@hourly') });
     await h.clock.advance(hour - second);
@@ -334,7 +334,7 @@ describe('periodic dispatcher', () => {
     assert.deepEqual(h.launches(), ['01:00:00', '02:00:00']);
   });
 
-  test('a slow write launches once', async (t) => {
+  test('a slow write does not cause a duplicate launch', async (t) => {
     const h = await harness(t);
     await h.register({ Periodic: cron('@hourly') });
     await h.clock.advance(hour - second);
@@ -346,7 +346,7 @@ describe('periodic dispatcher', () => {
     assert.equal(h.snapshot.evalsByJob('default', `backup/periodic-${(start + hour) / 1000}`).length, 1);
   });
 
-  test('a schedule this machine can not read is reported and harms no other', async (t) => {
+  test('a schedule that cannot be evaluated is logged and does not affect other jobs', async (t) => {
     const h = await harness(t);
     await h.register({ ID: 'odd', Periodic: cron('@hourly', { TimeZone: 'Mars/Olympus' }) });
     await h.register({ ID: 'sane', Periodic: cron('@hourly') });
@@ -355,7 +355,7 @@ describe('periodic dispatcher', () => {
     assert.deepEqual([h.launches('odd'), h.launches('sane')], [[], ['01:00:00']]);
   });
 
-  test('many that are due at once leave room for other writes, and all are launched', async (t) => {
+  test('many simultaneous launches leave capacity for other writes, and all succeed', async (t) => {
     const h = await harness(t);
     const ids = Array.from({ length: 600 }, (_, i) => `job-${i}`);
     await Promise.all(ids.map((ID) => h.register({ ID, Periodic: cron('@hourly') })));
@@ -369,7 +369,7 @@ describe('periodic dispatcher', () => {
     for (const id of ids) assert.deepEqual(h.launches(id), ['01:00:00'], id);
   });
 
-  test('thousands of updates of a job leave no trail', async (t) => {
+  test('thousands of updates to a job leave only one tracked schedule', async (t) => {
     const h = await harness(t);
     for (let i = 0; i < 2_500; i++) {
       await h.register({ Periodic: cron(i % 2 === 0 ? '@daily' : '@weekly') });
@@ -379,7 +379,7 @@ describe('periodic dispatcher', () => {
     assert.equal(h.launches().length, 1);
   });
 
-  test('nothing is armed without periodic jobs', async (t) => {
+  test('no timer is set without periodic jobs', async (t) => {
     const h = await harness(t);
     const before = h.clock.pendingTimers;
     await h.register({ ID: 'plain', Periodic: null });

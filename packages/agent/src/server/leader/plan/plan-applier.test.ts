@@ -107,7 +107,7 @@ const on = (NodeID: string, ID: string, fields: Partial<Allocation> = {}): Alloc
 const followUp = (ID: string): Evaluation => mockEvalOf(job, { ID, TriggeredBy: 'alloc-failure' });
 
 describe('a plan that fits', () => {
-  test('is committed as it is', () => {
+  test('is committed unchanged', () => {
     const world = new World();
     world.place(on('n2', 'old'));
     const plan = world.plan({
@@ -126,7 +126,7 @@ describe('a plan that fits', () => {
     assert.equal(world.state.snapshot.evaluation('e1')?.ModifyIndex, world.state.index);
   });
 
-  test('replaces on the same node what it stops there', () => {
+  test('can reuse the capacity of allocations that it stops on the same node', () => {
     const world = new World();
     world.place(on('n1', 'old', { ClientStatus: 'running' }));
     const plan = world.plan({
@@ -137,7 +137,7 @@ describe('a plan that fits', () => {
     assert.equal(world.desired('old'), 'stop');
   });
 
-  test('makes room by evicting what it says', () => {
+  test('frees capacity through its preemptions', () => {
     const world = new World();
     world.occupy('n1', 'weak');
     const evicted = world.state.snapshot.alloc('weak');
@@ -149,7 +149,7 @@ describe('a plan that fits', () => {
     assert.equal(world.desired('weak'), 'evict');
   });
 
-  test('makes one evaluation for each job that lost allocations', () => {
+  test('creates one evaluation for each job with preempted allocations', () => {
     const world = new World();
     const weak = mockJob({ ID: 'weak', Priority: 20, TaskGroups: [mockTaskGroup({ Count: 2 })] });
     world.state.write((tx) => upsertJob(tx, { job: weak }));
@@ -177,7 +177,7 @@ describe('a plan that fits', () => {
     assert.equal(world.desired('done'), 'run', 'ended by itself before: it stays complete');
   });
 
-  test('evicts nobody on a node where the placement is refused', () => {
+  test('preempts nothing on a node where the placement is rejected', () => {
     const world = new World();
     world.occupy('n1', 'weak');
     world.occupy('n1', 'other');
@@ -190,7 +190,7 @@ describe('a plan that fits', () => {
     assert.equal([...world.state.snapshot.evalsByJob('default', 'other')].length, 0);
   });
 
-  test('that changes nothing writes nothing', () => {
+  test('writes nothing if it is empty', () => {
     const world = new World();
     assert.equal(
       world.state.dryRun((tx) => applyPlan(tx, world.plan({}), { stamp, at: 0, count: 1 })).size,
@@ -199,8 +199,8 @@ describe('a plan that fits', () => {
   });
 });
 
-describe('a plan that fits no more', () => {
-  test('is refused for the nodes that filled up; the rest is committed', () => {
+describe('a plan that no longer fits', () => {
+  test('is rejected for the nodes that are now full, and committed for the rest', () => {
     const world = new World();
     const plan = world.plan({ place: { n1: [on('n1', 'a')], n2: [on('n2', 'b')] } });
     world.occupy('n1', 'theirs');
@@ -210,7 +210,7 @@ describe('a plan that fits no more', () => {
     assert.deepEqual([world.desired('a'), world.desired('b')], [undefined, 'run']);
   });
 
-  test('keeps what it would have replaced, there and elsewhere', () => {
+  test('does not stop allocations whose replacements are rejected, on any node', () => {
     const world = new World();
     world.place(on('n1', 'old', { ClientStatus: 'running' }), on('n2', 'far', { ClientStatus: 'running' }));
     const plan = world.plan({
@@ -227,7 +227,7 @@ describe('a plan that fits no more', () => {
     assert.deepEqual([world.desired('old'), world.desired('far')], ['run', 'run']);
   });
 
-  test('stops what was replaced elsewhere, although its node takes nothing new', () => {
+  test('stops an allocation that was replaced elsewhere, even if its node rejects placements', () => {
     const world = new World();
     world.place(on('n1', 'old', { ClientStatus: 'running' }));
     const plan = world.plan({
@@ -242,7 +242,7 @@ describe('a plan that fits no more', () => {
     );
   });
 
-  test('with all_at_once is refused as a whole', () => {
+  test('is rejected entirely with all_at_once', () => {
     const world = new World();
     const plan = world.plan({ allAtOnce: true, place: { n1: [on('n1', 'a')], n2: [on('n2', 'b')] } });
     world.occupy('n1', 'theirs');
@@ -251,7 +251,7 @@ describe('a plan that fits no more', () => {
     assert.equal(world.desired('b'), undefined);
   });
 
-  test('on a node that is gone or takes nothing is refused', () => {
+  test('is rejected for a node that is missing or not ready', () => {
     for (const status of ['down', 'disconnected', 'initializing']) {
       const world = new World();
       const plan = world.plan({ place: { n1: [on('n1', 'a')], gone: [on('gone', 'b')] } });
@@ -260,7 +260,7 @@ describe('a plan that fits no more', () => {
     }
   });
 
-  test('keeps only the follow-ups of what was accepted', () => {
+  test('keeps only the follow-up evaluations of accepted allocations', () => {
     const world = new World();
     world.place(on('n2', 'failed', { ClientStatus: 'failed' }));
     const plan = world.plan({
@@ -277,8 +277,8 @@ describe('a plan that fits no more', () => {
   });
 });
 
-describe('a plan made on an old view of its own job', () => {
-  test('is refused as a whole: its count is wrong', () => {
+describe('a plan based on a stale snapshot of its job', () => {
+  test('is rejected entirely if the job has new allocations', () => {
     const world = new World();
     const plan = world.plan({ place: { n2: [on('n2', 'b')] } });
     world.place(on('n1', 'a'));
@@ -287,7 +287,7 @@ describe('a plan made on an old view of its own job', () => {
     assert.equal(world.desired('b'), undefined);
   });
 
-  test('is fine when only clients reported since', () => {
+  test('is accepted if only client updates happened since', () => {
     const world = new World();
     world.place(on('n1', 'a'));
     const plan = world.plan({ place: { n2: [on('n2', 'b')] } });
@@ -297,7 +297,7 @@ describe('a plan made on an old view of its own job', () => {
     assert.equal(world.apply(plan).refresh, false);
   });
 
-  test('is refused when its evaluation ended or is gone', () => {
+  test('is rejected if its evaluation is terminal or missing', () => {
     for (const Status of ['canceled', 'complete']) {
       const world = new World();
       const plan = world.plan({ place: { n1: [on('n1', 'a')] } });
@@ -315,7 +315,7 @@ describe('deployments of a plan', () => {
   const deployment = (fields: Partial<Deployment>): Deployment =>
     make(Deployment, { ID: 'd', JobID: 'web', Namespace: 'default', Status: 'running', ...fields });
 
-  test('what was counted since the snapshot stays; new groups are added', () => {
+  test('counts updated since the snapshot are kept, and new groups are added', () => {
     const world = new World();
     world.state.write((tx) =>
       upsertDeployment(tx, deployment({ TaskGroups: { web: state({ HealthyAllocs: 3, DesiredTotal: 4 }) } })),
@@ -328,7 +328,7 @@ describe('deployments of a plan', () => {
     assert.deepEqual([groups?.['web']?.HealthyAllocs, groups?.['db']?.DesiredTotal], [3, 2]);
   });
 
-  test('one that ended meanwhile stays as it ended, and the rest of the plan counts', () => {
+  test('a deployment that has since ended is left unchanged, and the rest of the plan is applied', () => {
     const world = new World();
     world.state.write((tx) => upsertDeployment(tx, deployment({})));
     world.state.write((tx) =>
@@ -350,7 +350,7 @@ describe('deployments of a plan', () => {
     assert.equal(world.desired('a'), 'run');
   });
 
-  test('an update of an open one is written', () => {
+  test('a status update of an active deployment is written', () => {
     const world = new World();
     world.state.write((tx) => upsertDeployment(tx, deployment({})));
     const done = { DeploymentID: 'd', Status: 'successful', StatusDescription: 'all well' };
@@ -368,7 +368,7 @@ describe('a large plan', () => {
   const idsIn = (plan: Pick<Plan, 'nodeAllocation'>): string[] =>
     [...plan.nodeAllocation.values()].flatMap((allocs) => allocs.map(({ ID }) => ID)).sort();
 
-  test('is cut between nodes, and nothing is lost or doubled', () => {
+  test('is split at node boundaries, without losing or duplicating allocations', () => {
     const plan = new World().plan({ place: lists(20), stop: { m7: [on('m7', 'old')] } });
     const slices = splitPlan(plan);
     assert.equal(slices.length, 5);
@@ -381,7 +381,7 @@ describe('a large plan', () => {
     assert.equal(slices.filter((slice) => slice.nodeUpdate.size > 0).length, 1);
   });
 
-  test('stays whole when it is all or nothing, or small', () => {
+  test('is not split if it is all-at-once or small enough', () => {
     const world = new World();
     const all = world.plan({ place: lists(20), allAtOnce: true });
     assert.deepEqual(splitPlan(all), [all]);
@@ -389,7 +389,7 @@ describe('a large plan', () => {
     assert.deepEqual(splitPlan(small), [small]);
   });
 
-  test('has its deployment in the first slice and each follow-up beside the allocation that names it', () => {
+  test('has its deployment in the first slice, and each follow-up in the slice of its allocation', () => {
     const place = lists(20);
     place['m39'] = [on('m39', 'late', { FollowupEvalID: 'f1' })];
     const deployment = make(Deployment, { ID: 'd1', JobID: 'web', Namespace: 'default' });
@@ -405,7 +405,7 @@ describe('a large plan', () => {
     );
   });
 
-  test('goes on after its first slice although its own allocations are newer than the snapshot', () => {
+  test('continues after its first slice, although its own allocations are newer than the snapshot', () => {
     const world = new World();
     const plan = world.plan({ place: { n1: [on('n1', 'a')] } });
     const rest = { ...plan, nodeAllocation: new Map([['n2', [on('n2', 'b')]]]) };
@@ -414,7 +414,7 @@ describe('a large plan', () => {
     assert.deepEqual([world.desired('a'), world.desired('b')], ['run', 'run']);
   });
 
-  test('does not take back a stop that came between its slices', () => {
+  test('does not undo a stop that happened between its slices', () => {
     const world = new World();
     world.place(on('n2', 'b'));
     const plan = world.plan({ place: { n1: [on('n1', 'a')] } });
@@ -425,14 +425,14 @@ describe('a large plan', () => {
     assert.deepEqual([rest.rejectedNodes, rest.refresh, world.desired('b')], [['n2'], true, 'stop']);
   });
 
-  test('does not go on when its first slice is not there', () => {
+  test('does not continue if its first slice was not applied', () => {
     const world = new World();
     const plan = world.plan({ place: { n2: [on('n2', 'b')] } });
     assert.equal(world.apply(plan, { at: 1, count: 2 }).refresh, true);
     assert.equal(world.desired('b'), undefined);
   });
 
-  test('goes on when its first slice found no room', () => {
+  test('continues if its first slice was rejected for lack of capacity', () => {
     const world = new World();
     world.occupy('n1', 'other');
     const plan = world.plan({ place: { n1: [on('n1', 'a')] } });

@@ -22,7 +22,7 @@ function setUp(isBehind: boolean) {
   return { clock, writes, pacing, told, add };
 }
 
-test('clients are told in their order, as many at a time as there is room for', async () => {
+test('clients are notified in order, up to an allocation limit per interval', async () => {
   const { clock, told, add } = setUp(false);
   for (const name of ['a', 'b', 'c', 'd']) add(name, allocsPerRelease / 2);
   assert.deepEqual(told, ['a']);
@@ -32,7 +32,7 @@ test('clients are told in their order, as many at a time as there is room for', 
   assert.deepEqual([told.length, clock.pendingTimers], [4, 0]);
 });
 
-test('nobody is told while writes are behind, but not for ever', async () => {
+test('notifications are delayed while writes are backlogged, up to a maximum delay', async () => {
   const { clock, writes, pacing, told, add } = setUp(true);
   add('a', 1);
   pacing.remove(add('gone', 1));

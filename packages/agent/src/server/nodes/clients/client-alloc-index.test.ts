@@ -20,7 +20,7 @@ function place(state: TestState): number {
   return state.index;
 }
 
-test('what a server changes counts, what the client reports does not', () => {
+test("a node's index advances on server changes, but not on client updates", () => {
   const { state, assigned, first } = setUp();
   assert.equal(first, state.index);
   const placedAt = place(state);
@@ -33,14 +33,14 @@ test('what a server changes counts, what the client reports does not', () => {
   assert.equal(assigned.indexOf(node.ID), placedAt);
 });
 
-test('a removal counts, also of an allocation that nobody asked about', () => {
+test('a deletion advances the index, even for a node that was never queried', () => {
   const { state, assigned } = setUp();
   state.write((tx) => tx.put('allocs', { ...alloc, NodeID: 'node-9', AllocModifyIndex: tx.index }));
   state.write((tx) => deleteAllocs(tx, [alloc.ID]));
   assert.equal(assigned.indexOf('node-9'), state.index);
 });
 
-test('the list of a node follows what a server changes', () => {
+test("a node's allocation list reflects server changes", () => {
   const { state, assigned } = setUp();
   const listed = (): unknown => Object.fromEntries(assigned.listOf(node.ID));
   const placedAt = place(state);
@@ -56,14 +56,14 @@ test('the list of a node follows what a server changes', () => {
   assert.deepEqual(listed(), { 'alloc-2': 7 });
 });
 
-test('a server that knows nothing yet finds what was placed before', () => {
+test('a newly created index finds allocations that were placed earlier', () => {
   const { state } = setUp();
   place(state);
   const late = new ClientAllocIndex({ store: state.store });
   assert.equal(late.indexOf(node.ID), state.index);
 });
 
-test('a query that waits is woken by a server, not by the report of the client itself', async () => {
+test("a blocking query wakes on a server change, but not on the client's own update", async () => {
   const { state, assigned } = setUp();
   place(state);
   let runs = 0;

@@ -59,7 +59,7 @@ async function setUp(t: TestContext) {
   return { cluster, agent, events };
 }
 
-test('the second one is refused while the first answers, and the node tells it once', async (t) => {
+test('a second agent is rejected while the first responds, and one node event records it', async (t) => {
   const { agent, events } = await setUp(t);
   const [first, second] = [agent('a'), agent('b')];
   await first.register();
@@ -71,7 +71,7 @@ test('the second one is refused while the first answers, and the node tells it o
   assert.equal(told.length, 1);
 });
 
-test('an agent is not a duplicate of its earlier run, which a restored snapshot brings back', async (t) => {
+test('an agent is not a duplicate of its earlier run that a snapshot restore brings back', async (t) => {
   const { cluster, agent } = await setUp(t);
   const [earlier, current] = [agent('a'), agent('b')];
   await earlier.register();
@@ -84,7 +84,7 @@ test('an agent is not a duplicate of its earlier run, which a restored snapshot 
   await current.heartbeat();
 });
 
-test('a disk that moved brings its node along: the first is gone', async (t) => {
+test('a second agent takes over the node once the first has stopped', async (t) => {
   const { agent } = await setUp(t);
   const [first, second] = [agent('a'), agent('b')];
   await first.register();
@@ -98,7 +98,7 @@ test('a disk that moved brings its node along: the first is gone', async (t) => 
   );
 });
 
-test('one that does not answer any more has lost its node', async (t) => {
+test('a second agent takes over the node if the first no longer responds', async (t) => {
   const { agent, cluster } = await setUp(t);
   await agent('a', false).register();
   let isIn = false;
@@ -110,7 +110,7 @@ test('one that does not answer any more has lost its node', async (t) => {
   await second;
 });
 
-test('agents that name no instance are let in as before', async (t) => {
+test('agents without an instance ID are accepted', async (t) => {
   const { agent } = await setUp(t);
   await agent('').register();
   await agent('b').register();

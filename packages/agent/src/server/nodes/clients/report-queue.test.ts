@@ -57,7 +57,7 @@ function setUp(nodes: number): { writes: HeldWrites; queue: ReportQueue; allocs:
 
 const running = (alloc: Allocation): Allocation => ({ ...alloc, ClientStatus: 'running' });
 
-test('reports that come while a write waits go into it', async () => {
+test('reports that arrive while a write is pending are batched into it', async () => {
   const { writes, queue, allocs } = setUp(20);
   const taken = allocs.map((alloc) => queue.take({ nodeId: alloc.NodeID, allocs: [running(alloc)] }));
   assert.deepEqual(writes.names, ['update allocations']);
@@ -71,7 +71,7 @@ test('reports that come while a write waits go into it', async () => {
   writes.run();
 });
 
-test("an allocation that is too large to store fails neither its own node's others nor other nodes", async () => {
+test('an allocation that is too large to store does not block updates of other allocations on any node', async () => {
   const { writes, queue, allocs } = setUp(2);
   const [first, second] = allocs;
   assert.ok(first && second);
@@ -107,7 +107,7 @@ test('a second report of a node waits for the first one', async () => {
   assert.equal(writes.state.snapshot.alloc(alloc.ID)?.ClientStatus, 'complete');
 });
 
-test('a write takes so many rows and no more', () => {
+test('the number of rows per write is limited', () => {
   const { writes, queue, allocs } = setUp(3);
   const [a, b, c] = allocs;
   assert.ok(a && b && c);
@@ -120,7 +120,7 @@ test('a write takes so many rows and no more', () => {
   writes.run();
 });
 
-test('a refused report does not keep the others from being written', async () => {
+test('a rejected report does not prevent the others from being written', async () => {
   const { writes, queue, allocs } = setUp(3);
   const [a, b, c] = allocs;
   assert.ok(a && b && c);
@@ -150,7 +150,7 @@ test('a report about the allocation of another node changes nothing', async () =
   assert.equal(writes.state.snapshot.alloc(b.ID)?.ClientStatus, 'pending');
 });
 
-test('a write that is refused ends for all in it, and the next report gets a new one', async () => {
+test('a rejected write fails all of its reports, and the next report starts a new write', async () => {
   const { queue, writes, allocs } = setUp(2);
   const [a, b] = allocs;
   assert.ok(a && b);

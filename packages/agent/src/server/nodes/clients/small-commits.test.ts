@@ -5,7 +5,7 @@ import { Job_Register, make, Node_UpdateAlloc, Resources } from '@serai/api';
 import { MemoryEngine } from '#engine';
 import { memoryServer, mockJob, mockNode, mockTask, mockTaskGroup } from '#testing';
 
-test('a job of 300 tasks is placed and reported on an engine that takes 127 rows, as etcd does by default', async (t) => {
+test("a job with 300 allocations is placed and reported within etcd's default limit of 127 rows per commit", async (t) => {
   const engine = new MemoryEngine();
   engine.limits.maxChanges = 127;
   const server = memoryServer({ dependencies: { engine } });

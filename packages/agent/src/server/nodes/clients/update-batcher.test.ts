@@ -34,7 +34,7 @@ function setUp(backlog = minBatchBacklog) {
   return { state, clock, writes, put, ask };
 }
 
-test('behind a queue of large jobs their allocations are gathered, and never for long', async () => {
+test('updates are batched behind a backlog of large jobs, up to a maximum delay', async () => {
   const { clock, put, ask } = setUp(1_000);
   const client = ask();
   put('second', 1_000);
@@ -45,7 +45,7 @@ test('behind a queue of large jobs their allocations are gathered, and never for
   assert.equal(client.isTold, true);
 });
 
-test('behind a short queue the wait is short', async () => {
+test('a short backlog causes only a short delay', async () => {
   const { clock, ask } = setUp();
   const client = ask();
   assert.equal(client.isTold, false);
@@ -53,7 +53,7 @@ test('behind a short queue the wait is short', async () => {
   assert.equal(client.isTold, true);
 });
 
-test('while writes are behind, what was gathered waits for them, but a small job does not', async () => {
+test('batched updates wait while writes are backlogged, but a small job does not', async () => {
   const { clock, writes, put, ask } = setUp();
   writes.isBehind = true;
   const client = ask();
@@ -69,7 +69,7 @@ for (const [news, id, count, more] of [
   ['a stop', 'first', 1_000, { DesiredStatus: 'stop' }],
   ['a replacement', 'next', 1_000, { PreviousAllocation: 'lost' }],
 ] as const)
-  test(`${news} is told at once, to who waits and to who asks later`, async () => {
+  test(`${news} is delivered immediately, to both waiting and later queries`, async () => {
     const { state, clock, put, ask } = setUp();
     const known = state.index;
     const client = ask();
@@ -80,7 +80,7 @@ for (const [news, id, count, more] of [
     assert.equal(ask(known).isTold, true);
   });
 
-test('nothing is gathered without a queue, for a first question, or when nothing is being placed', async () => {
+test('updates are not batched without a backlog, for a first query, or when nothing is being placed', async () => {
   assert.equal(setUp(minBatchBacklog - 1).ask().isTold, true);
   const { clock, ask } = setUp();
   assert.equal(ask(0).isTold, true);

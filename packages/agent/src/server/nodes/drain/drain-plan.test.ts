@@ -101,7 +101,7 @@ const completed = (state: TestState, atMs = nowMs): string[] =>
   plan(state, atMs).complete.map((node) => node.nodeId);
 
 describe('services', () => {
-  test('move as far as enough healthy ones are left, on all nodes', () => {
+  test('migrate only while enough healthy allocations remain across all nodes', () => {
     const job = web(4);
     const allocs = [on('a', job, 0), on('a', job, 1), on('b', job, 2), on('b', job, 3)];
     assert.equal(moved(stateWith({ jobs: [job], allocs })).length, 1);
@@ -111,7 +111,7 @@ describe('services', () => {
     assert.equal(moved(stateWith({ jobs: [all], allocs })).length, 2, 'only those on the node');
   });
 
-  test('wait while others are moving or not healthy yet', () => {
+  test('wait while other allocations are migrating or not yet healthy', () => {
     const job = web(3);
     const base = [on('a', job, 0), on('b', job, 1)];
     const pending = on('b', job, 2, health(null));
@@ -122,13 +122,13 @@ describe('services', () => {
     assert.deepEqual(moved(stateWith({ jobs: [job], allocs: [...base, healthy] })), ['a0-web']);
   });
 
-  test('that are broken move at once: they serve nobody', () => {
+  test('that are unhealthy migrate immediately', () => {
     const job = web(2);
     const allocs = [on('a', job, 0, health(false)), on('a', job, 1, health(null))];
     assert.deepEqual(moved(stateWith({ jobs: [job], allocs })), ['a0-web']);
   });
 
-  test('whose health nobody tells count as healthy when they run', () => {
+  test('without health reporting count as healthy when running', () => {
     const job = mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Count: 1, Migrate: null })] });
     const running = on('a', job, 0, { DeploymentStatus: null });
     assert.deepEqual(moved(stateWith({ jobs: [job], allocs: [running] })), ['a0-web']);
@@ -136,7 +136,7 @@ describe('services', () => {
     assert.deepEqual(moved(stateWith({ jobs: [job], allocs: [pending] })), []);
   });
 
-  test('of a job or group that is gone are left to those who stop them', () => {
+  test('of a stopped or purged job are not migrated', () => {
     const job = web(1);
     const state = stateWith({ jobs: [job], allocs: [on('a', job, 0)] });
     state.write((tx) => stopJob(tx, { namespace: 'default', jobId: 'web', nowNs: 1 }));
@@ -145,7 +145,7 @@ describe('services', () => {
     assert.deepEqual(moved(purged), []);
   });
 
-  test('on two draining nodes share the limit', () => {
+  test('on two draining nodes share the migration limit', () => {
     const job = web(2);
     const allocs = [on('a', job, 0), on('b', job, 1)];
     const state = stateWith({ jobs: [job], allocs, b: { DrainStrategy: drain() } });
@@ -153,14 +153,14 @@ describe('services', () => {
   });
 });
 
-describe('the order of leaving', () => {
+describe('drain order', () => {
   const service = web(1);
   const batch = mockBatchJob({ ID: 'sums' });
   const system = mockSystemJob({ ID: 'agent' });
   const sysbatch = mockSysbatchJob({ ID: 'ping' });
   const jobs = [service, batch, system, sysbatch];
 
-  test('batch stays until the deadline, system until everything else is gone', () => {
+  test('batch allocations stay until the deadline, and system allocations until all others are gone', () => {
     const allocs = [on('a', service, 0), on('a', batch, 1), on('a', system, 2), on('a', sysbatch, 3)];
     const state = stateWith({ jobs, allocs });
     assert.deepEqual(moved(state), ['a0-web']);
@@ -169,7 +169,7 @@ describe('the order of leaving', () => {
     assert.deepEqual(moved(state, nowMs + 600_000), ['a0-web', 'a1-sums', 'a2-agent', 'a3-ping']);
   });
 
-  test('system jobs leave when the rest has ended, also what was told to stop', () => {
+  test('system jobs are drained only after all other allocations have finished stopping', () => {
     const stopping = on('a', service, 0, { DesiredStatus: 'stop' });
     assert.deepEqual(moved(stateWith({ jobs, allocs: [stopping, on('a', system, 1)] })), []);
     const ended = on('a', service, 0, { DesiredStatus: 'stop', ClientStatus: 'complete' });
@@ -180,18 +180,18 @@ describe('the order of leaving', () => {
     assert.deepEqual(completed(stateWith({ jobs, allocs: [ended, gone] })), [ids.a]);
   });
 
-  test('ignored system jobs neither leave nor hold up the end', () => {
+  test('ignored system jobs are not drained and do not delay completion', () => {
     const a = { DrainStrategy: drain({ IgnoreSystemJobs: true }) };
     const state = stateWith({ jobs, allocs: [on('a', system, 1)], a });
     assert.deepEqual(moved(state, nowMs + 600_000), []);
     assert.deepEqual(completed(state), [ids.a]);
   });
 
-  test('an empty node is done at once', () => {
+  test('the drain of an empty node completes immediately', () => {
     assert.deepEqual(plan(stateWith()).complete, [{ nodeId: ids.a, deadlineReached: false }]);
   });
 
-  test('a node that does not drain, or is gone, is none of its business', () => {
+  test('a node that is missing or not draining is ignored', () => {
     const state = stateWith({ a: { DrainStrategy: null }, jobs, allocs: [on('a', service, 0)] });
     assert.deepEqual(planDrains(state.snapshot, [ids.a, 'gone'], nowMs), {
       surge: new Set(),
@@ -202,14 +202,14 @@ describe('the order of leaving', () => {
   });
 });
 
-test('deadlines: a date, at once, never', () => {
+test('a drain deadline is a point in time, immediate or never', () => {
   assert.equal(drainDeadlineMs(drain()), nowMs + 600_000);
   assert.equal(drainDeadlineMs(drain({ Deadline: -1 })), Number.NEGATIVE_INFINITY);
   assert.equal(drainDeadlineMs(drain({ Deadline: 0 })), Number.POSITIVE_INFINITY);
   assert.equal(drainDeadlineMs(drain({ ForceDeadline: zeroTime })), Number.POSITIVE_INFINITY);
 });
 
-test('what is written: transitions, one evaluation per job, the end of the drain', () => {
+test("a drain step writes the transitions, one evaluation per job and the drain's completion", () => {
   const job = web(3, 2);
   const batch = mockBatchJob({ ID: 'sums' });
   const allocs = [on('a', job, 0), on('a', job, 1), on('b', job, 2), on('a', batch, 0)];

@@ -52,15 +52,15 @@ async function start(t: TestContext): Promise<TestCluster> {
   return cluster;
 }
 
-describe('what needs somebody', () => {
-  test('nothing, as long as all is well', async (t) => {
+describe('issues that need attention', () => {
+  test('a healthy cluster has no issues', async (t) => {
     const cluster = await start(t);
     await cluster.run(mockJob({ ID: 'web' }));
     const found = await attention(cluster);
     assert.deepEqual([found.Items, found.Totals, found.Hidden], [[], { high: 0, medium: 0, low: 0 }, []]);
   });
 
-  test('a job without room is told with what it needs, what there is, and the smallest change', async (t) => {
+  test('an unplaced job is reported with its requirement, the free capacity and the smallest fix', async (t) => {
     const cluster = await start(t);
     await cluster.run(large('big', 9000, 3));
     const item = one(await attention(cluster), 'job-unplaced');
@@ -73,7 +73,7 @@ describe('what needs somebody', () => {
     assert.deepEqual(kinds(await attention(cluster)), []);
   });
 
-  test('a task that crashes is told with its last words, and forgotten when it holds', async (t) => {
+  test('a job with a crashing task is reported', async (t) => {
     const cluster = await start(t);
     for (const node of cluster.nodes) node.outcome = () => ({ status: 'failed' });
     await cluster.run(mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Count: 1 })] }));
@@ -85,7 +85,7 @@ describe('what needs somebody', () => {
     );
   });
 
-  test('one trouble is one line', async (t) => {
+  test('one underlying problem is reported as one issue', async (t) => {
     const cluster = await start(t);
     for (const node of cluster.nodes) node.outcome = () => ({ status: 'failed', healthy: false });
     const group = mockTaskGroup({ Count: 1, Update: mockUpdate(), ReschedulePolicy: never });
@@ -94,7 +94,7 @@ describe('what needs somebody', () => {
     assert.deepEqual(kinds(await attention(cluster)), ['job-incomplete']);
   });
 
-  test('a failed batch job is told for a day', async (t) => {
+  test('a failed batch job is reported', async (t) => {
     const cluster = await start(t);
     for (const node of cluster.nodes) node.outcome = () => ({ status: 'failed' });
     const group = mockTaskGroup({
@@ -106,7 +106,7 @@ describe('what needs somebody', () => {
     assert.equal(one(await attention(cluster), 'job-failed').What, 'sums failed');
   });
 
-  test('nodes that are down are told one by one, many of them together', async (t) => {
+  test('down nodes are reported individually, and grouped if there are many', async (t) => {
     const cluster = await start(t);
     const [first] = cluster.nodes;
     first?.goSilent();
@@ -120,7 +120,7 @@ describe('what needs somebody', () => {
     assert.deepEqual(many.map(({ Count }) => Count).sort(), [1, 5]);
   });
 
-  test('canaries that are well wait for their promotion', async (t) => {
+  test('healthy canaries are reported as awaiting promotion', async (t) => {
     const cluster = await start(t);
     const web = (CPU: number) =>
       mockJob({
@@ -142,7 +142,7 @@ describe('what needs somebody', () => {
     assert.match(item.Command, /^serai deployment promote [0-9a-f]{8}$/);
   });
 
-  test("only what the caller's namespace has, and names that people chose stay words of a command", async (t) => {
+  test("issues are limited to the caller's namespace, and names in suggested commands are shell-quoted", async (t) => {
     const cluster = await start(t);
     await cluster.run(large("it's$(id)", 9000));
     const item = one(await attention(cluster, 'default'), 'job-unplaced');
@@ -151,7 +151,7 @@ describe('what needs somebody', () => {
   });
 });
 
-test('a part that the caller may not see is named, and does not blank the others', async (t) => {
+test('a section that the caller may not read is listed as hidden, and the others are still returned', async (t) => {
   const { cluster, value, ask, root, token } = await aclCluster(t);
   const policy = (name: string, Rules: string): Promise<unknown> =>
     value(root, `PUT /v1/acl/policy/${name}`, { Name: name, Rules });

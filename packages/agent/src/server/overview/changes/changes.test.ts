@@ -7,7 +7,7 @@ import { type AuditedCall, noAuditor, RecentCalls } from '#audit';
 import { aclCluster, mockJob, mockTask, mockTaskGroup, TestCluster } from '#testing';
 import { changeTimeline } from './changes.ts';
 
-test('one line of time: what differs from the version before, and who it was', async (t) => {
+test("the timeline shows each version's differences from the previous one, and who made each change", async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   const web = (image: string, MemoryMB: number) =>
@@ -57,7 +57,7 @@ test('one line of time: what differs from the version before, and who it was', a
   assert.deepEqual(new Set(ofJob.map(({ Kind }) => Kind)), new Set(['job']));
 });
 
-test('changes, refusals and secrets that were read are remembered, and other reads are not', async (t) => {
+test('changes, denials and secret reads are recorded, but other reads are not', async (t) => {
   const cluster = await TestCluster.start(t);
   const recent = new RecentCalls({ auditor: noAuditor, clock: cluster.clock });
   const call = (operation: string, weight: AuditedCall['weight'], status = 200): void => {

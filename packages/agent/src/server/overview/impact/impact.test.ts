@@ -18,7 +18,7 @@ const job = (ID: string, MemoryMB: number, Count: number) =>
     ],
   });
 
-test('a drain says what moves where, and what no other node takes', async (t) => {
+test('a drain preview shows where allocations would move, and which ones cannot be placed', async (t) => {
   const cluster = await TestCluster.start(t);
   const [full] = await cluster.addNodes(1);
   await cluster.run(job('big', 3_000, 2));
@@ -46,7 +46,7 @@ test('a drain says what moves where, and what no other node takes', async (t) =>
   assert.equal(cluster.live('big').length, 2, 'nothing was changed');
 });
 
-test('all nodes come as columns, and then only those that changed', async (t) => {
+test('the node map returns all nodes in columns, and later only the changed ones', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNodes(2);
   const map = async (Since: number) => await cluster.call(Overview_NodeMap, { Since });

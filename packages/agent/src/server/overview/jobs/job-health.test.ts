@@ -38,7 +38,7 @@ const service = (ID: string, Count: number, MemoryMB = 100) =>
   });
 
 describe('the health of a job', () => {
-  test('follows its allocations', async (t) => {
+  test('reflects its allocations', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.addNodes(2);
     await cluster.run(service('web', 3));
@@ -52,7 +52,7 @@ describe('the health of a job', () => {
     assert.equal((await overview(cluster, 'web')).State, 'stopped');
   });
 
-  test('tells what fails', async (t) => {
+  test('reports what is failing', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.addNodes(1);
     for (const node of cluster.nodes) node.outcome = () => ({ status: 'failed' });

@@ -30,7 +30,7 @@ const many = Array.from({ length: 57 }, (_, i) =>
 const ids = (found: ReturnType<typeof pageOfJobs>): string[] =>
   (found.Page.Jobs ?? []).map(({ Namespace, ID }) => `${Namespace}/${ID}`);
 
-test('pages in any order hold each job once', () => {
+test('each job appears exactly once across pages, in any sort order', () => {
   for (const Sort of ['name', 'namespace', 'type', 'state', 'changed', 'priority', 'allocations']) {
     for (const Reverse of [false, true]) {
       const whole = ids(pageOfJobs(many, { ...all, Sort, Reverse }));
@@ -48,14 +48,14 @@ test('pages in any order hold each job once', () => {
   }
 });
 
-test('the next page begins where it should when the job that it names is gone', () => {
+test('the next page starts at the right position if the job in the page token was deleted', () => {
   const first = pageOfJobs(many, { ...all, Sort: 'name', PerPage: 10 });
   const rest = many.filter(({ ID }) => !first.NextToken.includes(`"${ID}"`));
   const second = pageOfJobs(rest, { ...all, Sort: 'name', PerPage: 100, NextToken: first.NextToken });
   assert.equal(ids(second).length, 46);
 });
 
-test('worst first, and each filter narrows', () => {
+test('sorting by state lists the least healthy jobs first, and each filter narrows the list', () => {
   const jobs = [job('a'), job('b', { State: 'failing' }), job('Web', { State: 'waiting', Type: 'batch' })];
   const found = (of: Partial<JobPageRequest>): string[] =>
     (pageOfJobs(jobs, { ...all, ...of }).Page.Jobs ?? []).map(({ ID }) => ID);
@@ -70,7 +70,7 @@ test('worst first, and each filter narrows', () => {
   });
 });
 
-test('what makes no sense is refused with what would', () => {
+test('invalid parameters are rejected with an error that lists the valid values', () => {
   const ask = (of: Partial<JobPageRequest>) => () => pageOfJobs([job('a')], { ...all, ...of });
   assert.throws(ask({ Sort: 'size' }), /unknown sort "size": use one of name, namespace/);
   assert.throws(ask({ Sort: 'constructor' }), /unknown sort/);

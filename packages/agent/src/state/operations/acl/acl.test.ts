@@ -47,7 +47,7 @@ const policy = (Name: string, attached: Partial<JobACL> | null = null): ACLPolic
 const role = (ID: string, Name: string, policies: readonly string[]): ACLRole =>
   make(ACLRole, { ID, Name, Policies: policies.map((each) => ({ Name: each })) });
 
-test('a token is found by the hash of its secret, and by nothing else', async () => {
+test('a token is found only by the hash of its secret', async () => {
   const { store, write } = await state();
   await write((tx) => upsertAclTokens(tx, [token('a')]));
   const found = (secret: string): string | undefined =>
@@ -62,7 +62,7 @@ test('a token is found by the hash of its secret, and by nothing else', async ()
   );
 });
 
-test('policies come with exactly the workload that they name', async () => {
+test('policies are attached to exactly the workloads that they name', async () => {
   const { store, write } = await state();
   await write((tx) =>
     upsertAclPolicies(tx, [
@@ -85,7 +85,7 @@ test('policies come with exactly the workload that they name', async () => {
   assert.deepEqual(names('', '', '', ''), []);
 });
 
-test('roles have names of their own, and policies that exist', async () => {
+test('roles must have unique names and existing policies', async () => {
   const { store, write } = await state();
   await write((tx) => upsertAclPolicies(tx, [policy('read')]));
   await write((tx) => upsertAclRoles(tx, [role('r1', 'dev', ['read'])]));
@@ -127,7 +127,7 @@ test('bootstrapping works once, and once more for each reset index', async () =>
   await assert.rejects(bootstrap('d', index), /Invalid bootstrap reset index/);
 });
 
-test('a one-time token is exchanged once, in time, while its token counts', async () => {
+test('a one-time token can be exchanged once, before it expires and while its ACL token is valid', async () => {
   const { write } = await state();
   await write((tx) => upsertAclTokens(tx, [token('a'), token('old', { ExpirationTime: at(50) })]));
   const put = (hash: string, accessor: string): Promise<unknown> =>
@@ -147,7 +147,7 @@ test('a one-time token is exchanged once, in time, while its token counts', asyn
   assert.equal(await take('h4', 1), undefined, 'its token is gone');
 });
 
-test('expired tokens count no longer at once, and go later', async () => {
+test('expired tokens are invalid immediately and deleted later', async () => {
   const { store, write } = await state();
   await write((tx) => upsertAclTokens(tx, [token('a'), token('b', { ExpirationTime: at(100) })]));
   assert.ok(!isTokenExpired({ ExpirationTime: at(100) }, 99));
@@ -168,7 +168,7 @@ test('expired tokens count no longer at once, and go later', async () => {
   assert.equal(store.snapshot().count('aclTokens'), 1, 'none or all');
 });
 
-test('one auth method is the default; binding rules stay with theirs', async () => {
+test('only one auth method can be the default, and binding rules are tied to their auth method', async () => {
   const { store, write } = await state();
   const method = (Name: string, Default: boolean): ACLAuthMethod => make(ACLAuthMethod, { Name, Default });
   const rule = (ID: string, AuthMethod: string): ACLBindingRule => make(ACLBindingRule, { ID, AuthMethod });

@@ -35,17 +35,17 @@ function statusAfter(...reports: readonly string[]): string | undefined {
   return state.snapshot.alloc(alloc.ID)?.ClientStatus;
 }
 
-test('a report that was overtaken on its way does not bring back what has ended', () => {
+test('an out-of-order report does not revive a terminal allocation', () => {
   assert.equal(statusAfter('running', 'complete', 'running'), 'complete');
   assert.equal(statusAfter('running', 'failed', 'pending'), 'failed');
   assert.equal(statusAfter('running', 'complete', 'failed'), 'failed', 'how it ended may still be corrected');
 });
 
-test('an allocation that was given up as lost runs again when its client says so', () => {
+test('a lost allocation becomes running again when its client reports it as running', () => {
   assert.equal(statusAfter('running', 'lost', 'running'), 'running');
 });
 
-test('a report that says nothing new changes nothing', () => {
+test('a report without changes has no effect', () => {
   const alloc = mockAlloc();
   const state = withAlloc(alloc);
   const report = (nowNs: number, Restarts: number): Allocation | undefined => {
@@ -59,7 +59,7 @@ test('a report that says nothing new changes nothing', () => {
   assert.equal(report(4, 1)?.ModifyTime, 4);
 });
 
-test('a job ends with its last allocation, and runs again when that was only lost', () => {
+test('a job is dead when its last allocation ends, and runs again if that allocation was only lost', () => {
   const state = new TestState();
   const job = state.write((tx) => upsertJob(tx, { job: mockJob() }));
   const alloc = mockAlloc({ Job: job });

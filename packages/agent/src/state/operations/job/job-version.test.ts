@@ -23,7 +23,7 @@ const listed = (state: TestState): [number, string | undefined][] =>
   state.snapshot.jobVersions('default', 'web').map((job: Job) => [job.Version, job.VersionTag?.Name]);
 
 describe('a tag', () => {
-  test('is on its version only, and changes neither number nor index of the job', () => {
+  test("applies only to its version, and does not change the job's version number or index", () => {
     const state = new TestState();
     versions(state, 2);
     const before = state.snapshot.job('default', 'web');
@@ -39,7 +39,7 @@ describe('a tag', () => {
     assert.ok((job?.ModifyIndex ?? 0) > (before?.ModifyIndex ?? 0), 'who waits for the job is told');
   });
 
-  test('does not pass on to the next version, nor to the stopped one', () => {
+  test('is not inherited by the next version or by the stopped version', () => {
     const state = new TestState();
     versions(state, 1);
     put(state, 0, tag('old'));
@@ -50,7 +50,7 @@ describe('a tag', () => {
     assert.equal(state.snapshot.job('default', 'web')?.VersionTag, null);
   });
 
-  test('keeps its version, which does not count among those that are kept anyway', () => {
+  test('retains its version, which does not count toward the tracked versions', () => {
     const state = new TestState();
     versions(state, 2);
     put(state, 0, tag('old'));
@@ -67,7 +67,7 @@ describe('a tag', () => {
     );
   });
 
-  test('can be given again to the version that has it, not to another one', () => {
+  test('can be reapplied to the same version, but not to another one', () => {
     const state = new TestState();
     versions(state, 2);
     put(state, 0, tag('x'));
@@ -86,7 +86,7 @@ describe('a tag', () => {
     );
   });
 
-  test('stays when the version becomes stable, and stability when it is tagged', () => {
+  test('is kept when the version becomes stable, and tagging keeps the version stable', () => {
     const state = new TestState();
     versions(state, 2);
     put(state, 0, tag('x'));
@@ -97,7 +97,7 @@ describe('a tag', () => {
     assert.equal(state.snapshot.jobVersion('default', 'web', 0)?.Stable, true);
   });
 
-  test('goes with its job', () => {
+  test('is deleted with its job', () => {
     const state = new TestState();
     versions(state, 1);
     put(state, 0, tag('x'));
@@ -106,7 +106,7 @@ describe('a tag', () => {
     assert.deepEqual(listed(state), [[0, undefined]]);
   });
 
-  test('comes back from the disk; rows of before tags do too', () => {
+  test('round-trips through storage, and rows that predate tags still load', () => {
     const state = new TestState();
     versions(state, 1);
     put(state, 0, tag('x'));
@@ -121,7 +121,7 @@ describe('a tag', () => {
     assert.deepEqual([Tag, Stable], [null, true]);
   });
 
-  test('is one of a bounded number', () => {
+  test('is rejected once the job has the maximum number of tagged versions', () => {
     const state = new TestState();
     for (let i = 0; i < maxTaggedVersions; i++) {
       versions(state, 1);

@@ -57,7 +57,7 @@ describe('registering a job', () => {
     });
   });
 
-  test('registering again makes a new version that is not stable', () => {
+  test('registering again creates a new version that is not stable', () => {
     const state = new TestState();
     put(state);
     state.write((tx) => setStable(tx, { namespace: 'default', jobId: 'web', version: 0 }, true));
@@ -78,7 +78,7 @@ describe('registering a job', () => {
     assert.deepEqual(versions(state), [0]);
   });
 
-  test('check-and-set on JobModifyIndex', () => {
+  test('supports check-and-set on JobModifyIndex', () => {
     const state = new TestState();
     assert.throws(
       () => put(state, {}, { enforceIndex: 5 }),
@@ -112,13 +112,13 @@ describe('registering a job', () => {
 });
 
 describe('versions', () => {
-  test('six are kept', () => {
+  test('six versions are kept by default', () => {
     const state = new TestState();
     for (let i = 0; i < 9; i++) put(state, { Priority: i + 1 });
     assert.deepEqual(versions(state), [8, 7, 6, 5, 4, 3]);
   });
 
-  test('the newest stable one is kept in place of the oldest', () => {
+  test('the newest stable version is kept instead of the oldest one', () => {
     const state = new TestState();
     put(state);
     put(state);
@@ -128,13 +128,13 @@ describe('versions', () => {
     assert.deepEqual(versions(state), [9, 8, 7, 6, 5, 1]);
   });
 
-  test('another number can be asked for', () => {
+  test('the number of tracked versions is configurable', () => {
     const state = new TestState();
     for (let i = 0; i < 5; i++) put(state, {}, { trackedVersions: 2 });
     assert.deepEqual(versions(state), [4, 3]);
   });
 
-  test('those that allocations refer to stay until the allocations go', () => {
+  test('versions that allocations reference are kept until those allocations are deleted', () => {
     const state = new TestState();
     put(state, { Priority: 11 });
     const id = place(state);
@@ -152,7 +152,7 @@ describe('versions', () => {
     assert.equal(state.snapshot.alloc(a)?.Job, state.snapshot.alloc(b)?.Job);
   });
 
-  test('submissions follow their versions', () => {
+  test('submissions are stored and pruned with their versions', () => {
     const state = new TestState();
     const submission = make(JobSubmission, {
       Source: 'job "web" {}',
@@ -170,7 +170,7 @@ describe('versions', () => {
     assert.equal(state.snapshot.jobSubmission('default', 'web', 1), undefined);
   });
 
-  test('setStable tells whether there is such a version', () => {
+  test('setStable returns whether the version exists', () => {
     const state = new TestState();
     put(state);
     const at = (version: number): boolean =>
@@ -181,7 +181,7 @@ describe('versions', () => {
 });
 
 describe('stopping and purging', () => {
-  test('a stopped job is a new version with Stop, dead once nothing runs', () => {
+  test('stopping creates a new version with Stop set, and the job is dead once nothing runs', () => {
     const state = new TestState();
     put(state);
     const job = state.write((tx) => stopJob(tx, { namespace: 'default', jobId: 'web', nowNs: 5 }));
@@ -192,7 +192,7 @@ describe('stopping and purging', () => {
     );
   });
 
-  test('purging takes the job and its history; allocations and their version stay', () => {
+  test('purging deletes the job and its history, but keeps allocations and their job version', () => {
     const state = new TestState();
     put(state);
     put(state, {}, { submission: make(JobSubmission, { Source: 'x' }) });
@@ -210,7 +210,7 @@ describe('stopping and purging', () => {
     assert.equal(state.snapshot.count('jobVersions'), 0);
   });
 
-  test('a job registered after a purge starts anew, and old allocations do not count in it', () => {
+  test('a job registered after a purge starts fresh, and does not count old allocations', () => {
     const state = new TestState();
     put(state);
     const old = place(state);
@@ -227,7 +227,7 @@ describe('stopping and purging', () => {
 describe('status', () => {
   const status = (state: TestState): string | undefined => state.snapshot.job('default', 'web')?.Status;
 
-  test('pending with an open evaluation, running with an allocation, dead when all is over', () => {
+  test('a job is pending with an open evaluation, running with an allocation, and dead when all are terminal', () => {
     const state = new TestState();
     put(state, {}, { evals: [mockEvalOf(web, { ID: 'e' })] });
     assert.equal(status(state), 'pending');
@@ -268,7 +268,7 @@ describe('status', () => {
     assert.equal(status(state), 'dead');
   });
 
-  test('a status that changes moves ModifyIndex, not JobModifyIndex', () => {
+  test('a status change advances ModifyIndex, but not JobModifyIndex', () => {
     const state = new TestState();
     put(state);
     place(state);
@@ -312,7 +312,7 @@ describe('children of a parameterized job', () => {
 });
 
 describe('summary', () => {
-  test('reconciling counts anew from what is there', () => {
+  test('reconciling recomputes the counts from existing allocations', () => {
     const state = new TestState();
     put(state, { TaskGroups: [mockTaskGroup({ Name: 'web' }), mockTaskGroup({ Name: 'db' })] });
     place(state);
@@ -338,7 +338,7 @@ describe('scaling', () => {
     ],
   });
 
-  test('policies follow the job: same id in every version, gone when it stops', () => {
+  test('a policy keeps its ID across job versions, and is deleted when the job stops', () => {
     const state = new TestState();
     put(state, scaled(5));
     const [first] = state.snapshot.scalingPoliciesByJob('default', 'web');
@@ -356,7 +356,7 @@ describe('scaling', () => {
     assert.deepEqual(state.snapshot.scalingPoliciesByJob('default', 'web'), []);
   });
 
-  test('the newest twenty events of a group are kept, and go with the job', () => {
+  test('the newest twenty events of a group are kept, and are deleted with the job', () => {
     const state = new TestState();
     put(state);
     for (let i = 1; i <= 25; i++) {

@@ -29,7 +29,7 @@ const launchAt = (state: TestState, timeMs: number): void =>
   );
 
 describe('launches of a periodic job', () => {
-  test('count from its registration', () => {
+  test('are scheduled from its registration time', () => {
     const state = new TestState();
     put(state);
     assert.deepEqual(state.snapshot.periodicLaunch('default', 'backup'), {
@@ -41,7 +41,7 @@ describe('launches of a periodic job', () => {
     });
   });
 
-  test('are remembered, and a later launch keeps the create index', () => {
+  test('are recorded, and a later launch keeps the create index', () => {
     const state = new TestState();
     put(state);
     launchAt(state, noon + hour);
@@ -49,7 +49,7 @@ describe('launches of a periodic job', () => {
     assert.deepEqual([row?.Launch, row?.CreateIndex, row?.ModifyIndex], ['2026-01-01T13:00:00.000Z', 1, 2]);
   });
 
-  test('stay as they are when a new version has the same schedule', () => {
+  test('are unchanged by a new version with the same schedule', () => {
     const state = new TestState();
     put(state);
     launchAt(state, noon + hour);
@@ -57,7 +57,7 @@ describe('launches of a periodic job', () => {
     assert.equal(launchOf(state), '2026-01-01T13:00:00.000Z');
   });
 
-  test('count anew from a version with another schedule or time zone', () => {
+  test('are reset by a version with a different schedule or time zone', () => {
     const state = new TestState();
     put(state);
     put(state, { Periodic: periodic({ Specs: ['* * * * *'] }), SubmitTime: (noon + hour) * 1e6 });
@@ -69,14 +69,14 @@ describe('launches of a periodic job', () => {
     assert.equal(launchOf(state), '2026-01-01T14:00:00.000Z');
   });
 
-  test('the old single expression and a list of one are the same schedule', () => {
+  test('treat the legacy single expression and a one-element list as the same schedule', () => {
     const state = new TestState();
     put(state, { Periodic: periodic({ Spec: '0 * * * *', Specs: null }) });
     put(state, { SubmitTime: (noon + hour) * 1e6 });
     assert.equal(launchOf(state), '2026-01-01T12:00:00.000Z');
   });
 
-  test('are forgotten when it is stopped, and count anew when it is run again', () => {
+  test('are deleted when it is stopped, and start over when it is run again', () => {
     const state = new TestState();
     put(state);
     state.write((tx) => stopJob(tx, { namespace: 'default', jobId: 'backup', nowNs: (noon + hour) * 1e6 }));
@@ -85,7 +85,7 @@ describe('launches of a periodic job', () => {
     assert.equal(launchOf(state), '2026-01-01T17:00:00.000Z');
   });
 
-  test('are forgotten when it is disabled or purged', () => {
+  test('are deleted when it is disabled or purged', () => {
     const state = new TestState();
     put(state);
     put(state, { Periodic: periodic({ Enabled: false }) });
@@ -96,7 +96,7 @@ describe('launches of a periodic job', () => {
     assert.equal(state.snapshot.count('periodicLaunches'), 0);
   });
 
-  test('are none for a job that is only dispatched, and some for what was dispatched from it', () => {
+  test('are not tracked for a parameterized job, but are for its dispatched children', () => {
     const state = new TestState();
     const ParameterizedJob = make(ParameterizedJobConfig, { Payload: 'optional' });
     put(state, { ParameterizedJob });
@@ -105,7 +105,7 @@ describe('launches of a periodic job', () => {
     assert.ok(state.snapshot.periodicLaunch('default', 'backup/dispatch-1'));
   });
 
-  test('are none for other jobs', () => {
+  test('are not tracked for non-periodic jobs', () => {
     const state = new TestState();
     put(state, { Periodic: null });
     assert.equal(state.snapshot.count('periodicLaunches'), 0);
@@ -113,7 +113,7 @@ describe('launches of a periodic job', () => {
 });
 
 describe('dispatched jobs', () => {
-  test('are found by the token of their request, per parent and namespace', () => {
+  test('are found by idempotency token, per parent and namespace', () => {
     const state = new TestState();
     put(state, { ID: 'a/dispatch-1', ParentID: 'a', Dispatched: true, DispatchIdempotencyToken: 'once' });
     put(state, { ID: 'a/dispatch-2', ParentID: 'a', Dispatched: true });

@@ -50,7 +50,7 @@ function issue(serial: string, more: { notAfterMs?: number; keyId?: string } = {
     });
 }
 
-test('a token has as many uses as it was made with, until it expires', async () => {
+test('a join token can be used the specified number of times until it expires', async () => {
   const { store, write } = await state();
   const token = {
     ID: 't',
@@ -72,7 +72,7 @@ test('a token has as many uses as it was made with, until it expires', async () 
   assert.equal(store.snapshot().count('joinTokens'), 0);
 });
 
-test('uses that come at the same time are counted one after the other', async () => {
+test('concurrent uses of a join token are counted atomically', async () => {
   const { write } = await state();
   const token = { ID: 't', Role: 'client', Region: 'global', NodePool: '', NodeName: '' };
   const times = { Expires: at(1_000), Created: at(0), CreatedBy: '', Hash: 'h', UsesLeft: 1 };
@@ -81,7 +81,7 @@ test('uses that come at the same time are counted one after the other', async ()
   assert.equal(used.filter(Boolean).length, 1);
 });
 
-test('a revoked holder gets nothing more; who holds what is not revoked goes on', async () => {
+test('a revoked certificate holder is issued no more certificates, and its existing ones are revoked', async () => {
   const { store, write } = await state();
   await write(issue('A'));
   await write(issue('B', { keyId: 'k2' }));
@@ -96,7 +96,7 @@ test('a revoked holder gets nothing more; who holds what is not revoked goes on'
   );
 });
 
-test('a revoked serial takes the trust in its key, but not in a newer one', async () => {
+test("revoking a serial distrusts its key, but not the holder's newer key", async () => {
   const { store, write } = await state();
   await write(issue('A'));
   await write(issue('B', { keyId: 'k2' }));
@@ -111,7 +111,7 @@ test('a revoked serial takes the trust in its key, but not in a newer one', asyn
   );
 });
 
-test('certificates go when they expire, their holders long after', async () => {
+test('certificates are deleted when they expire, and their holders after the rejoin window', async () => {
   const { store, write } = await state();
   await write(issue('A'));
   assert.equal(await write((tx) => expirePki(tx, 999)), 0);

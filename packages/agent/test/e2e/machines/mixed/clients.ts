@@ -54,10 +54,10 @@ export async function bothClients(t: TestContext, { nomad, directory, kind }: Sc
     return ready.length === 2 ? new Map(ready.map(({ ID, Name }) => [Name, ID])) : undefined;
   });
   const cluster: Cluster = { agents, api, nodes, guest: kind === 'nomad' ? 'serai' : 'nomad' };
-  await t.test('a task has its identity, and reads with it what is its own', () => identity(cluster));
-  await t.test('an agent knows what a token allows', () => rights(cluster));
-  await t.test('a dispatched job gets its payload as it was sent', () => payload(cluster));
-  await t.test('a disk moves from each client to the other', () => disk(cluster));
+  await t.test('a task gets its workload identity and uses it to read its own data', () => identity(cluster));
+  await t.test('an agent resolves the permissions of a token', () => rights(cluster));
+  await t.test('a dispatched job gets its payload unchanged', () => payload(cluster));
+  await t.test('an ephemeral disk migrates between the clients in both directions', () => disk(cluster));
 }
 
 /** With a management token, as soon as there is a leader who takes it. */

@@ -54,26 +54,29 @@ export async function sharedAcls(t: TestContext, { nomad, directory, kind }: Sce
   const [second, reader] = [managementSecret, secret].map((token) => new AgentApi(port, token));
   assert.ok(second && reader);
 
-  await t.test('its tokens, policies and namespaces count in the other', async () => {
-    const policies = await eventually('the token has come', waitTimeoutMs, async () => {
-      const { Policies } = await reader.get<{ readonly Policies: readonly string[] }>('/v1/acl/token/self');
-      return (await reader.statusOf('/v1/jobs')) === 200 ? Policies : undefined;
-    });
-    assert.deepEqual(policies, ['readers']);
-    assert.equal(await reader.statusOf('/v1/nodes'), 403);
-    const { Description } = await eventually('the namespace has come', waitTimeoutMs, () =>
-      second.get<{ readonly Description: string }>('/v1/namespace/shared'),
-    );
-    assert.equal(Description, 'of all regions');
-  });
+  await t.test(
+    "the authoritative region's tokens, policies and namespaces apply in the other region",
+    async () => {
+      const policies = await eventually('the token has come', waitTimeoutMs, async () => {
+        const { Policies } = await reader.get<{ readonly Policies: readonly string[] }>('/v1/acl/token/self');
+        return (await reader.statusOf('/v1/jobs')) === 200 ? Policies : undefined;
+      });
+      assert.deepEqual(policies, ['readers']);
+      assert.equal(await reader.statusOf('/v1/nodes'), 403);
+      const { Description } = await eventually('the namespace has come', waitTimeoutMs, () =>
+        second.get<{ readonly Description: string }>('/v1/namespace/shared'),
+      );
+      assert.equal(Description, 'of all regions');
+    },
+  );
 
-  await t.test('what is changed in the other is changed there', async () => {
+  await t.test('ACL writes to the other region are forwarded to the authoritative region', async () => {
     await second.put('/v1/acl/policy/late', { Name: 'late', Rules: 'node {\n policy = "read"\n}' });
     assert.equal(await first.statusOf('/v1/acl/policy/late'), 200);
     await eventually('it has come back', waitTimeoutMs, () => second.get('/v1/acl/policy/late'));
   });
 
-  await t.test('a token that is deleted ends everywhere', async () => {
+  await t.test('a deleted token stops working in every region', async () => {
     await first.delete(`/v1/acl/token/${id}`);
     await eventually(
       'it is refused',

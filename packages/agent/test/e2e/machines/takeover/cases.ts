@@ -125,7 +125,7 @@ async function takeOverAll(cluster: NomadCluster): Promise<void> {
     cluster.run('serai', ports.own, 'node', 'status').code === 0 ? true : undefined,
   );
 
-  await test('new servers take over, and no task notices', async () => {
+  await test('new servers take over without disturbing any task', async () => {
     const addresses = [`-address=http://127.0.0.1:${ports.old}`, `-to=http://127.0.0.1:${ports.own}`];
     const { code, output } = cluster.run(
       'serai',
@@ -153,7 +153,7 @@ async function takeOverAll(cluster: NomadCluster): Promise<void> {
     await cluster.untilRunning(ports.own, 11);
   };
 
-  await test('an agent of ours takes the tasks of a client over, and gives them back', async () => {
+  await test('a Serai agent adopts the tasks of a Nomad client, and -undo returns them to Nomad', async () => {
     await cluster.stop('c2');
     await start('serai', 'import', 'client');
     assert.deepEqual(taskPids(), before);
@@ -170,7 +170,7 @@ async function takeOverAll(cluster: NomadCluster): Promise<void> {
     assert.deepEqual(taskPids(), before);
   });
 
-  await test('a task in a container of Nomad is one of ours once it was restarted, and leaves nothing', async () => {
+  await test('a task in a Nomad container becomes a native task after a restart, and leaves nothing behind', async () => {
     const alloc = (await cluster.running(ports.own)).find(({ JobID }) => JobID === 'contained');
     const id = alloc?.ID ?? '';
     const directory = join(cluster.directory, 'c2/alloc', id);
@@ -199,7 +199,7 @@ async function takeOverAll(cluster: NomadCluster): Promise<void> {
     );
   });
 
-  await test('a rolling update runs over both kinds of clients', async () => {
+  await test('a rolling update spans Nomad and Serai clients', async () => {
     writeFileSync(join(cluster.directory, 'web.hcl'), web(33));
     const { code, output } = cluster.run('serai', ports.own, 'job', 'run', 'web.hcl');
     assert.equal(code, 0, output);

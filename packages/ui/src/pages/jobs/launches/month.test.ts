@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { JobLaunchTimes, make } from '@serai/api';
 import { formatMonth, parseMonth, weeksOf, withLaunches } from './month.ts';
 
-test('a month is whole weeks from Monday', () => {
+test('a month consists of whole weeks starting on Monday', () => {
   const weeks = weeksOf({ year: 2026, month: 1 }, 'utc');
   assert.deepEqual(
     weeks.map((days) => days.map(({ date }) => date).join(' ')),
@@ -20,7 +20,7 @@ test('a month is whole weeks from Monday', () => {
   assert.equal(weeks.flat().filter(({ isInside }) => isInside).length, 28);
 });
 
-test('the address names a month, or it is the one of now', () => {
+test('the month comes from the URL and defaults to the current month', () => {
   const now = Date.parse('2026-12-31T23:30:00Z');
   assert.deepEqual(parseMonth('2026-03', now, 'utc'), { year: 2026, month: 2 });
   for (const text of [null, '', '2026-13', 'x'])
@@ -28,7 +28,7 @@ test('the address names a month, or it is the one of now', () => {
   assert.equal(formatMonth({ year: 2026, month: 11 }, 1), '2027-01');
 });
 
-test('a launch stands on its day, one too often on none', () => {
+test('a launch is shown on its day, and a job that launches too often is omitted', () => {
   const seconds = Date.parse('2026-02-03T02:15:00Z') / 1000;
   const jobs = [
     make(JobLaunchTimes, { ID: 'backup', Times: [seconds] }),

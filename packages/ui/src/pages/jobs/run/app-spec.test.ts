@@ -6,7 +6,7 @@ import { type AppForm, appJobFile, emptyAppForm, invalidAppFields } from './app-
 
 const app: AppForm = { ...emptyAppForm, name: 'shop', image: 'registry.example:5000/shop@sha256:ab' };
 
-test('a name and an image are enough, and half a secret is not', () => {
+test('a name and an image are enough, and a secret needs both a name and a value', () => {
   assert.deepEqual(invalidAppFields(emptyAppForm), ['name', 'image']);
   assert.deepEqual(invalidAppFields(app), []);
   assert.deepEqual(invalidAppFields({ ...app, secretName: 'KEY' }), ['secretValue']);

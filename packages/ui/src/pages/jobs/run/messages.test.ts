@@ -27,7 +27,7 @@ job "web" {}`;
   assert.deepEqual(unset('{"plain": "b", "token": "x"}', { key: 'x' }), []);
 });
 
-test('errors of a job file have their place', () => {
+test('job file errors have a source location', () => {
   const summary =
     'Failed to parse job: job:4,5-10: Invalid expression; Expected the value.\n\n  4 |     count = \n    |     ^^^^^';
   assert.deepEqual(parseJobErrors(summary).source, [
@@ -41,7 +41,7 @@ test('errors of a job file have their place', () => {
   assert.equal(parseJobErrors('no cluster leader\n').other, 'no cluster leader');
 });
 
-test('errors of JSON have theirs, as each browser tells it', () => {
+test("JSON syntax errors are located from each browser's message format", () => {
   const at = (message: string): unknown => {
     const [mark] = jsonSyntaxErrors('{\n  "a": x\n}', message).source;
     return [mark?.line, mark?.column];
@@ -51,7 +51,7 @@ test('errors of JSON have theirs, as each browser tells it', () => {
   assert.deepEqual(at('Unexpected end'), [3, 2]);
 });
 
-test('a plan is told in words', () => {
+test('a plan is summarized in plain language', () => {
   const updates = make(DesiredUpdates, { Place: 3, DestructiveUpdate: 2 });
   const plan = make(JobPlanResult, {
     Annotations: {
@@ -75,7 +75,7 @@ test('a plan is told in words', () => {
   assert.equal(describePlacementFailure(make(AllocMetric, {})), 'no eligible nodes');
 });
 
-test('secrets in the text are noticed, references are not', () => {
+test('literal secrets in the source are detected, and references are not', () => {
   assert.equal(containsSecret('password = "hunter2hunter2"'), true);
   assert.equal(containsSecret('password = "${var.password}"'), false);
   assert.equal(containsSecret('token = "{{ with secret }}"'), false);

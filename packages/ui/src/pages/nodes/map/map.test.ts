@@ -31,7 +31,7 @@ function mapOf(names: readonly string[], more: Partial<NodeMap> = {}): NodeMap {
   } as NodeMap;
 }
 
-test('changes of the cluster come into the picture, and nothing moves without one', () => {
+test('cluster changes are applied to the map, and an empty update leaves it unchanged', () => {
   const all = applyNodeChanges(empty, mapOf(['n1', 'n2', 'n10']));
   assert.equal(all.get('id-n1')?.memory, 0.25);
   assert.equal(applyNodeChanges(all, mapOf([], { All: false })), all);
@@ -40,7 +40,7 @@ test('changes of the cluster come into the picture, and nothing moves without on
   assert.equal(later.get('id-n2')?.memory, 0.9);
 });
 
-test('nodes stand by name in their group, and are found where they stand', () => {
+test('nodes are sorted by name within their group and can be looked up by position', () => {
   for (const count of [3, 300, 1000, 5000]) {
     const names = Array.from({ length: count }, (_, at) => `n${at}`);
     const groups = groupNodes(applyNodeChanges(empty, mapOf(names)).values(), 'datacenter');

@@ -29,12 +29,12 @@ async function run(
   return { code, out: ui.out, err: ui.err };
 }
 
-test('the tests of the examples hold', async () => {
+test('the example policy tests pass', async () => {
   const { code, out } = await run('acl policy test policies.test.hcl');
   assert.deepEqual([code, out], [0, '21 expectations passed.\n']);
 });
 
-test('what does not hold is shown with the rule that makes it so', async () => {
+test('a failing test is shown with the rule that decided it', async () => {
   const file = `test "a reader" {
   policies = ["read-only-policy.hcl"]
   allow    = ["read-job", "submit-job", "write on node", "management"]
@@ -85,7 +85,7 @@ const mistakes: Readonly<Record<string, RegExp>> = {
     /cannot read the policy "none\.hcl": no such/,
 };
 
-test('mistakes in the file of tests are errors with their place', async () => {
+test('errors in the test file include their source position', async () => {
   for (const [text, expected] of Object.entries(mistakes)) {
     const { code, out, err } = await run('acl policy test x.hcl', { 'x.hcl': text });
     assert.deepEqual([code, out], [1, ''], text);

@@ -13,7 +13,7 @@ const node = (...drivers: string[]) =>
     ),
   });
 
-test('an example uses what isolates its tasks on most clients', () => {
+test('an example uses the isolating driver that most clients have', () => {
   assert.equal(pickExampleDriver([node('raw_exec', 'exec'), node('raw_exec')]).driver, 'exec');
   assert.equal(pickExampleDriver([node('docker', 'exec'), node('docker')]).driver, 'docker');
   assert.equal(pickExampleDriver([node('docker', 'exec')]).driver, 'exec');
@@ -23,7 +23,7 @@ test('an example uses what isolates its tasks on most clients', () => {
   );
 });
 
-test('without any driver it says what a client needs; without clients there is nothing to say', () => {
+test('a hint explains what a client needs if there is no driver, but not if there are no clients', () => {
   assert.match(pickExampleDriver([node('qemu')]).advice ?? '', /install runc or crun/);
   assert.deepEqual(pickExampleDriver([]), { driver: 'exec' });
 });

@@ -132,7 +132,7 @@ test('missing and extra block labels are reported', () => {
   );
   assert.match(
     report('{"task": {"a": 5}}', (body) => body.content(root)).join(),
-    /^$|JSON object is required/,
+    /JSON object is required/,
   );
   assert.match(
     report('{"task": 5}', (body) => body.content(root)).join(),

@@ -84,7 +84,6 @@ test('the fleet tracks added, updated and removed nodes', () => {
 });
 
 test('the fleet syncs to both newer and older snapshots', () => {
-  const harness = cluster('n1');
   const alloc = mockAlloc({ NodeID: 'n1', ClientStatus: 'running' });
   const before: StateView = viewOf(10, [mockNode({ ID: 'n1' })], []);
   const after: StateView = viewOf(11, [...before.nodes()], [alloc]);
@@ -97,7 +96,6 @@ test('the fleet syncs to both newer and older snapshots', () => {
     fleet.sync(view);
     assert.equal(usage(fleet, 'n1')[0], cpu);
   }
-  assert.equal(harness.index > 0, true);
 });
 
 test('only the changed nodes are read when a change list is available', () => {

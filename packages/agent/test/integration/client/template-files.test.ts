@@ -111,6 +111,7 @@ test('reading a symlink that escapes the sandbox is reported in an error or even
   });
   await until(() => events.length > 0 || text !== '');
   assert.match(text + events.join(), /link/);
+  await assert.rejects(stat(path('local/x')), { code: 'ENOENT' });
 });
 
 test('environment variables from a template reach the task unchanged', async (t) => {

@@ -19,6 +19,7 @@ export type { ConvertedStack } from './compose/stack.ts';
 export { runAdopter, startAdopter, stopAdopter } from './nomad/client/adopter-process.ts';
 export { type MigratingTask, NomadClientMigration } from './nomad/client/client-migration.ts';
 export { NomadClientRollback, type RollbackTask } from './nomad/client/client-rollback.ts';
+export { requireMigratedTasks } from './nomad/client/unmigrated-tasks.ts';
 export { preflightFindings } from './nomad/cluster/checks.ts';
 export { clientConfigs } from './nomad/cluster/client-config.ts';
 export { writeClientConfigs } from './nomad/cluster/client-config-files.ts';

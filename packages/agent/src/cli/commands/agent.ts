@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import type { LoadedConfig } from '#agent';
 import { UsageError } from '#base';
 import type { ConfigOrigin } from '#bootstrap';
@@ -85,6 +86,11 @@ disabled.`,
     };
     const { config, warnings } = read();
     for (const warning of warnings) context.ui.warn(`==> WARNING: ${warning}`);
+    const stateDir = config.client.stateDir || join(config.dataDir, 'client');
+    if (config.client.enabled && existsSync(join(stateDir, 'state.db'))) {
+      const { requireMigratedTasks } = await import('#migrate');
+      await requireMigratedTasks(stateDir);
+    }
     const onStarted = async (): Promise<void> => {
       // "serai up" has already saved a context for its agent.
       const byUp = config.files.includes(dataDirLayout(config.dataDir).configFile);

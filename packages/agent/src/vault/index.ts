@@ -21,7 +21,7 @@ export { identityRemoval } from './setup/removal-steps.ts';
 export type { SetupStep, VaultSetup } from './setup/setup-step.ts';
 export { identitySetup, tokenSetup, unsafeVaultRoles } from './setup/vault-setup.ts';
 export { ClientVaultConfig, type ClientVaultOptions } from './tasks/client-config.ts';
-export { fileLeaseStore } from './tasks/lease-store.ts';
+export { adoptedCertificateKey, fileLeaseStore } from './tasks/lease-store.ts';
 export { isLeaseFresh, leaseEndMs, nextLeaseStep, vaultBackoffMs } from './tasks/token-lifetime.ts';
 export { fileTokenStore, type TaskVaultToken, type VaultTokenStore } from './tasks/token-store.ts';
 export { type VaultSession, VaultSource } from './tasks/vault-source.ts';

@@ -50,6 +50,9 @@ export interface VaultLeaseStore {
   forget(key: string): Promise<void>;
 }
 
+/** The key of a certificate that a task had under Nomad, until a `pkiCert` call with its common name claims it. */
+export const adoptedCertificateKey = (commonName: string): string => `adopted:${commonName}`;
+
 /**
  * Returns a store that keeps a task's leased Vault secrets as files in `directory`, so that they survive agent
  * restarts. A missing or damaged file loads as undefined.

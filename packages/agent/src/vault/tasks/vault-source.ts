@@ -7,7 +7,7 @@ import type { Dependency, SourceReading, TemplateSource, VaultCertificate, Vault
 import type { VaultCaller } from '../vault-client.ts';
 import { stringOrEmpty, stringsOrEmpty, type VaultRequest, type VaultResponse } from '../vault-client.ts';
 import { isCertificateRevoked, type LeaseAccess, leaseStatus } from './lease-status.ts';
-import type { VaultLeaseRecord, VaultLeaseStore } from './lease-store.ts';
+import { adoptedCertificateKey, type VaultLeaseRecord, type VaultLeaseStore } from './lease-store.ts';
 import {
   credentialLifetimeOf,
   isStaticRole,
@@ -173,7 +173,7 @@ export class VaultSource implements TemplateSource {
   async #recall(of: SecretDependency, access: Access): Promise<Held | undefined> {
     const { clock, leases, leadMs } = this.#deps;
     const key = JSON.stringify(of);
-    const record = await leases.load(key);
+    const record = (await leases.load(key)) ?? (await this.#claimAdopted(of, key));
     if (!record) return undefined;
     const held = this.#held.get(access.signal) ?? hold(record, access);
     const isOrphaned = held?.replaced && !['', digestOf(access.token)].includes(record.owner);
@@ -185,6 +185,18 @@ export class VaultSource implements TemplateSource {
     if (step && !(step.kind === 'replace' && step.afterMs === 0)) return held;
     await leases.forget(key);
     return undefined;
+  }
+
+  /** Moves the certificate that the task had under Nomad to the key of the `pkiCert` call that asks for it. */
+  async #claimAdopted(of: SecretDependency, key: string): Promise<VaultLeaseRecord | undefined> {
+    if (of.kind !== 'vault.pki') return undefined;
+    const { leases } = this.#deps;
+    const adoptedKey = adoptedCertificateKey(of.data['common_name'] ?? '');
+    const record = await leases.load(adoptedKey);
+    if (!record) return undefined;
+    await leases.store(key, record);
+    await leases.forget(adoptedKey);
+    return record;
   }
 
   /** Renews a secret and checks it for revocation. Returns when it must be replaced. */

@@ -27,6 +27,7 @@ import {
   readNomadState,
   readNomadVolumes,
 } from './nomad-state.ts';
+import { adoptVaultCertificates } from './vault-certificates.ts';
 import { adoptVaultToken } from './vault-token.ts';
 
 /** The directories of the Nomad client that is being migrated to Serai. */
@@ -224,8 +225,12 @@ export class NomadClientMigration {
       killNomadProcess(findNomadHelper(task.loggerPid));
       killNomadProcess(findNomadHelper(task.driver?.ReattachConfig?.Pid ?? 0));
     }
-    if (taskDefinition(of, task.name).task?.Vault)
-      await adoptVaultToken({ ...this.#directories, allocId, task: task.name }, nowMs);
+    const definition = taskDefinition(of, task.name).task;
+    if (definition?.Vault) {
+      const place = { ...this.#directories, allocId, task: task.name };
+      await adoptVaultToken(place, nowMs);
+      await adoptVaultCertificates(place, definition.Templates ?? []);
+    }
     const id = `${allocId}/${task.name}/${systemRandom.uuid().slice(0, 8)}`;
     const joined = this.#networks.get(allocId);
     const network = joined

@@ -55,7 +55,7 @@ Options are those of "serai agent".`,
     }
     if (config.server.enabled && existsSync(join(dataDir, 'server', 'raft')))
       throw new UsageError(
-        'this agent was also a Nomad server, whose state "serai import nomad" migrates: set server { enabled = false } in its configuration',
+        'this agent was also a Nomad server, whose state "serai import nomad" migrates: remove the server block from its configuration',
       );
     const directories = { dataDir, stateDir, allocRoot: client.allocDir || join(dataDir, 'alloc') };
     const { agentOptions, offlineDrivers } = await import('#agent');

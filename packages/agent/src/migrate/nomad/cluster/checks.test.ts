@@ -52,6 +52,23 @@ test('a cluster that is ready to migrate has nothing to fix', () => {
 
 test('the workload identity issuer is reported', () => {
   assert.match(found('note', { oidcIssuer: 'https://a.test' }), /oidc_issuer = "https:\/\/a.test"/);
+  assert.equal(found('note', { oidcIssuer: 'https://a.test' }, { oidcIssuer: 'https://a.test' }), '');
+});
+
+test('jobs that use Vault need it on the new servers', () => {
+  const jobs = [
+    { ID: 'web', Namespace: 'default', TaskGroups: [{ Tasks: [{ Driver: 'exec', Vault: {} }] }] },
+  ];
+  assert.match(found('stop', { jobs }, { vault: false }), /give them the vault block/);
+  assert.equal(found('stop', { jobs }, { vault: true }), '');
+  assert.equal(found('stop', {}, { vault: false }), '');
+});
+
+test('clients that are moved by hand need a CA that they trust', () => {
+  const reach = [{ node: { name: 'c1' } as NomadNode, problem: 'its agent is a server, too' }];
+  const options = { byHand: true, hasRootKeys: true, withConsul: false };
+  const findings = preflightFindings({ ...old, tls: true }, { ...own, rpcTls: 'required' }, reach, options);
+  assert.ok(findings.some(({ text }) => text.includes('the CA of the old cluster')));
 });
 
 test('clients that drain on shutdown are reported', () => {

@@ -5,13 +5,17 @@ import { isIP } from 'node:net';
 import { counted } from '#base';
 import { note, ok, type PreflightFinding, stop } from './finding.ts';
 import type { NomadInventory, NomadNode } from './inventory.ts';
-import { jobFindings } from './job-checks.ts';
+import { activeJobs, jobFindings, usesVault } from './job-checks.ts';
 
 /** The settings of the Serai servers that a cluster migrates to. */
 export interface TargetSettings {
   readonly region: string;
   readonly acls: boolean;
   readonly catalog: boolean;
+  /** Whether Vault is enabled. */
+  readonly vault?: boolean;
+  /** The `iss` claim of workload identities, if the servers set one. */
+  readonly oidcIssuer?: string;
   readonly rpcTls: 'off' | 'both' | 'required';
   /** The servers' RPC addresses, as `host:port`. */
   readonly rpc: readonly string[];
@@ -102,10 +106,16 @@ function ownFindings(old: NomadInventory, own: TargetSettings): PreflightFinding
     found.push(
       note('the new servers have ACLs, the old cluster has none: from now on requests need a token'),
     );
-  if (old.oidcIssuer)
+  if (old.oidcIssuer && old.oidcIssuer !== own.oidcIssuer)
     found.push(
       note(
-        `the old servers set oidc_issuer = "${old.oidcIssuer}": make sure that the new ones do, too, or renewed workload identities lose their issuer`,
+        `the old servers set oidc_issuer = "${old.oidcIssuer}", the new ones ${own.oidcIssuer ? `"${own.oidcIssuer}"` : 'none'}: set the same, or systems that check the issuer reject renewed workload identities`,
+      ),
+    );
+  if (own.vault === false && activeJobs(old.jobs).some(usesVault))
+    found.push(
+      stop(
+        'jobs use Vault, which the new servers have not enabled: give them the vault block of the old servers',
       ),
     );
   if (old.tls && own.rpcTls === 'off')
@@ -151,6 +161,12 @@ function clientFindings(
         : stop(`client ${node.name} would be left behind: ${problem}. ${how}`),
     );
   }
+  if (byHand && old.tls && reach.some(({ problem }) => problem !== undefined))
+    found.push(
+      note(
+        'TLS is not tested for clients that are moved by hand: they connect only if the new servers have certificates from the CA of the old cluster. Those of "serai up" have their own CA',
+      ),
+    );
   const draining = reach.flatMap(({ node, drainsOnShutdown }) => (drainsOnShutdown ? [node.name] : []));
   if (draining.length > 0)
     found.push(

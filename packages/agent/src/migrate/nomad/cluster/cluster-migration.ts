@@ -208,6 +208,13 @@ export class ClusterMigration {
     const before = [...old.facts.running.values()].flat();
     const missing = before.filter((id) => outcomes.get(id) !== 'running');
     say(`  ok   ${before.length - missing.length} of ${before.length}`);
+    const byHand = this.#options.reach.flatMap(({ node, problem }) =>
+      problem === undefined ? [] : [node.name],
+    );
+    if (byHand.length > 0)
+      say(
+        `  note for ${byHand.join(', ')}, this is only the copied state: check each with "serai node status -stats" once you have moved it`,
+      );
     for (const id of missing) say(`  note ${id} is not running: see "serai alloc status ${id.slice(0, 8)}"`);
     for (const change of await this.#changesSinceCopy())
       say(`  NOW  ${change} on the old cluster after it was copied: repeat that on the new servers`);

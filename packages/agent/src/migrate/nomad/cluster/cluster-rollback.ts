@@ -59,7 +59,7 @@ export async function rollBackClusterMigration(
   await journal.remove();
   if (moved.length > 0)
     say(
-      `\nMake sure that each of these clients has client { servers = [${quoted(old.facts.rpc)}] } in its configuration, and then restart its agent. The tasks from before the import keep running. Until then the clients ignore updates from the old servers, whose indexes are lower.`,
+      `\nMake sure that each of these clients has client { servers = [${quoted(old.facts.rpc)}] } in its configuration, and then restart its agent. The tasks from before the import keep running. Until then the clients ignore updates from the old servers, whose indexes are lower. If you have pointed a JWKS URL in Vault or Consul at the new servers, point it back.`,
     );
 }
 

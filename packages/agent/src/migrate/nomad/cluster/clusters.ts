@@ -140,7 +140,7 @@ async function inspectAgent(agent: Promise<NomadApi>): Promise<Omit<ClientReacha
     const drainsOnShutdown = leaves && Boolean(memberOf(memberOf(config, 'Client'), 'Drain'));
     // Such a client always uses the server in its own process.
     const isServer = memberOf(memberOf(self, 'stats'), 'nomad') !== undefined;
-    const problem = 'its agent is a server, too: after the import restart it with server { enabled = false }';
+    const problem = 'its agent is a server, too: after the import restart it without its server block';
     return { problem: isServer ? problem : undefined, drainsOnShutdown };
   } catch (error) {
     return { problem: `its agent does not respond: ${AppError.from(error).message}` };
@@ -154,11 +154,14 @@ async function inspectAgent(agent: Promise<NomadApi>): Promise<Omit<ClientReacha
 export async function openMigrationTarget(client: ApiClient): Promise<MigrationTarget> {
   const { config } = await client.value(routes.agent.self, {});
   const { RPC } = await client.value(routes.agent.tls, {});
+  const vaults = [memberOf(config, 'Vault'), ...Object.values(memberOf(config, 'VaultClusters') ?? {})];
   return {
     facts: {
       region: String(memberOf(config, 'Region') ?? ''),
       acls: memberOf(memberOf(config, 'ACL'), 'Enabled') === true,
       catalog: memberOf(memberOf(config, 'Catalog'), 'Enabled') === true,
+      vault: vaults.some((block) => memberOf(block, 'Enabled') === true),
+      oidcIssuer: String(memberOf(memberOf(config, 'Server'), 'OidcIssuer') ?? ''),
       rpcTls: RPC as 'off' | 'both' | 'required',
       rpc: (await client.value(routes.status.peers, {})) ?? [],
     },

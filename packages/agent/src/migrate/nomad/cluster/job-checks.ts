@@ -66,7 +66,8 @@ const usesAttribute =
         tasksOf(job),
       ]),
     );
-const usesVault = (job: Json): boolean => tasksOf(job).some(({ Vault }) => Vault);
+/** Whether a job has a task with a `vault` block. */
+export const usesVault = (job: Json): boolean => tasksOf(job).some(({ Vault }) => Vault);
 const hasNamedIdentity = (job: Json): boolean =>
   tasksOf(job).some((task) => listOf(task, 'Identities').length > 0) ||
   servicesOf(job).some(({ Identity }) => Identity);

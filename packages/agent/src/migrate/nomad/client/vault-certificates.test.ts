@@ -50,7 +50,7 @@ async function pkiCertAfter(
 test('a task keeps the certificate that Nomad rendered with pkiCert', async (t) => {
   const value = await pkiCertAfter(t, [
     ['{{ .Cert }}{{ .CA }}', certificatePem + texts.ca.text],
-    ['{{ .Key }}', keyPem],
+    ['{{ .Key }}{{ .Key | writeToFile "key.pem" "" "" "0600" }}', keyPem],
   ]);
   const CA = texts.ca.text.trim();
   assert.deepEqual(value, { Cert: certificatePem.trim(), Key: keyPem.trim(), CA, CAChain: [CA] });
@@ -61,7 +61,7 @@ test('a certificate is issued again if a part of it is missing, or it has anothe
   for (const file of [
     ['{{ .Cert }}{{ .Key | base64Encode }}', certificatePem],
     ['{{ .Cert }}{{ .Key }}{{ .CA | base64Encode }}', both],
-    ['{{ .Cert }}{{ .Key }}{{ . | writeToFile "a" "" "" "0600" }}', both],
+    ['{{ .Cert }}{{ .Key }}{{ .CAChain | writeToFile "a" "" "" "0600" }}', both],
   ] as const)
     await assert.rejects(pkiCertAfter(t, [file]), /issued again/);
   await assert.rejects(pkiCertAfter(t, [['{{ .Cert }}{{ .Key }}', both]], 'other'), /issued again/);

@@ -26,7 +26,8 @@ export async function adoptVaultCertificates(
 ): Promise<void> {
   const templates = all.filter(({ EmbeddedTmpl }) => EmbeddedTmpl.includes('pkiCert'));
   const source = templates.map(({ EmbeddedTmpl }) => EmbeddedTmpl).join('\n');
-  if (source.includes('writeToFile')) return;
+  // A chain that is only written to another file can't be recovered from the rendered ones.
+  if (source.includes('writeToFile') && source.includes('.CAChain')) return;
   // The task can replace these files with links to files of the host.
   const files = new SafeDir(join(of.allocRoot, of.allocId));
   let rendered = '';

@@ -33,6 +33,7 @@ export interface ComposeContainer {
 }
 
 const projectLabel = 'com.docker.compose.project';
+const stackLabel = 'com.docker.stack.namespace';
 
 /** A Compose project as the Docker daemon of this machine has it. */
 export class LocalComposeProject {
@@ -105,6 +106,19 @@ export class LocalComposeProject {
       query: { filters: JSON.stringify({ label: [projectLabel] }) },
     });
     return listed.filter(({ Id }) => !this.containers.some(({ id }) => id === Id)).map(containerOf);
+  }
+
+  /** Returns the running containers of Swarm stacks. Their `project` is the name of the stack. */
+  async swarmStacks(): Promise<ComposeContainer[]> {
+    const listed = await this.#engine.call<readonly ListedContainer[]>('GET', '/containers/json', {
+      what: 'listing the containers of Swarm stacks',
+      query: { filters: JSON.stringify({ label: [stackLabel] }) },
+    });
+    return listed.map((container) => {
+      const project = container.Labels?.[stackLabel] ?? '';
+      const service = container.Labels?.['com.docker.swarm.service.name']?.slice(project.length + 1) ?? '';
+      return { ...containerOf(container), project, service };
+    });
   }
 
   /** Returns the paths that an image declares with VOLUME, or undefined if the daemon can't inspect it. */

@@ -2,7 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { leftBehindByMigration, sameServiceOnSameData, scaledDownByMigration } from './left-behind.ts';
+import {
+  dataHosts,
+  leftBehindByMigration,
+  sameServiceOnSameData,
+  scaledDownByMigration,
+} from './left-behind.ts';
 
 test('a migration names the volumes, paths and running services that the job lacks', () => {
   const tasks = [{ Name: 'db', Config: { mount: [{ source: 'app_dev' }], volumes: ['/srv/conf:/conf:z'] } }];
@@ -40,4 +45,23 @@ test('the same service on the same data in another project is found, but not oth
   assert.deepEqual(find('db', '/link/data'), { project: 'prod', service: 'db', source: '/link/data' });
   assert.equal(find('db', '/srv/other'), undefined);
   assert.equal(find('backup', '/srv/data'), undefined);
+});
+
+test('the data of a group that is constrained to a host is what its tasks can write to', () => {
+  const Config = {
+    mount: [{ source: 'app_data' }, { source: 'app_seed', readonly: true }],
+    volumes: ['/srv/data:/data:z', '/etc/localtime:/etc/localtime:ro', 'local/conf:/conf'],
+  };
+  const hosts = (Operand: string): unknown =>
+    dataHosts([
+      {
+        Constraints: [{ LTarget: '${attr.unique.hostname}', Operand, RTarget: 'b' }],
+        Tasks: [{ Name: 'db', Config }],
+      },
+    ]);
+  assert.deepEqual(hosts('='), [
+    { service: 'db', source: 'app_data', host: 'b' },
+    { service: 'db', source: '/srv/data', host: 'b' },
+  ]);
+  assert.deepEqual(hosts('!='), []);
 });

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Compares the containers of Docker Compose with the job that `compose up` submits. Pure.
 
-import type { Task } from '@serai/api';
+import type { Constraint, Task } from '@serai/api';
 import type { ComposeContainer } from '#migrate';
 
 /** Returns the Docker volumes and host paths that a task converted from a Compose service mounts. */
@@ -64,4 +64,28 @@ export function sameServiceOnSameData(
     if (shared) return { project, service, source: shared.source };
   }
   return undefined;
+}
+
+/** Lists the Docker volumes and host paths that the tasks of groups write to, if the group is constrained to one host. */
+export function dataHosts(
+  groups: readonly {
+    readonly Constraints?: readonly Pick<Constraint, 'LTarget' | 'Operand' | 'RTarget'>[] | null;
+    readonly Tasks?: readonly Pick<Task, 'Name' | 'Config'>[] | null;
+  }[],
+): { readonly service: string; readonly source: string; readonly host: string }[] {
+  return groups.flatMap(({ Constraints, Tasks }) => {
+    const host = Constraints?.find(
+      ({ LTarget, Operand }) => LTarget === '${attr.unique.hostname}' && Operand === '=',
+    )?.RTarget;
+    if (host === undefined) return [];
+    return (Tasks ?? []).flatMap(({ Name: service, Config }) => {
+      const mounts = (Config?.['mount'] ?? []) as readonly { readonly readonly?: boolean }[];
+      const binds = (Config?.['volumes'] ?? []) as readonly string[];
+      const writable = {
+        mount: mounts.filter((each) => !each.readonly),
+        volumes: binds.filter((bind) => bind.startsWith('/') && !/[:,]ro(,|$)/.test(bind)),
+      };
+      return mountSources({ Config: writable }).map((source) => ({ service, source, host }));
+    });
+  });
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { existsSync, realpathSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { type HostVolumeStub, type Job, routes } from '@serai/api';
 import { AppError, counted, UsageError } from '#base';
 import type { AnonymousVolume, ConvertedStack, LocalComposeProject } from '#migrate';
@@ -14,7 +15,12 @@ import { followUnlessDetached } from '../../monitor/follow.ts';
 import { failedGroups } from '../../sections/placement-failures.ts';
 import { type ComposeJob, composeJobOf, tasksOf } from './converted-job.ts';
 import { imageVolumeNotes } from './image-volumes.ts';
-import { leftBehindByMigration, sameServiceOnSameData, scaledDownByMigration } from './left-behind.ts';
+import {
+  dataHosts,
+  leftBehindByMigration,
+  sameServiceOnSameData,
+  scaledDownByMigration,
+} from './left-behind.ts';
 import {
   checkComposeOwner,
   composeConversionFlags,
@@ -95,7 +101,9 @@ Exits with 2, before any secret or job is written, if no node can run the job, a
     const migrated = flags.bool('migrate') ? (existing.local?.containers ?? []) : [];
     const scaled = scaledDownByMigration(migrated, converted.job.TaskGroups ?? []);
     for (const remark of [...stack.remarks, ...lost, ...scaled]) context.ui.output(`note  ${remark}`);
+    if (stack.usesLocalData) await checkSwarmStacks(converted.job, existing);
     checkExisting(stack, { context, flags, existing });
+    if (!flags.has('hostname')) checkDataHost(converted.job, existing, flags.bool('migrate'));
     if (flags.bool('migrate')) checkMigration(converted.job, existing);
     if (stack.usesLocalData && !flags.has('project-name')) await checkOtherProjects(converted.job, existing);
     const storeSecrets = await prepareComposeSecrets(api, context, stack);
@@ -201,6 +209,41 @@ async function checkOtherProjects(job: Job, { local }: Existing): Promise<void> 
       'conflict',
       `Docker Compose is running ${found.service} on the same data (${found.source}) in the project "${found.project}": take it over with -project-name=${found.project} -migrate, or run both with -project-name=${job.ID}`,
     );
+}
+
+/** Throws if Docker Swarm runs one of the job's services on the same data. */
+async function checkSwarmStacks(job: Job, { local }: Existing): Promise<void> {
+  const found = sameServiceOnSameData((await local?.swarmStacks()) ?? [], tasksOf(job), canonical);
+  if (found)
+    throw new AppError(
+      'conflict',
+      `Docker Swarm is running ${found.service} on the same data (${found.source}): run "docker stack rm ${found.project}", which keeps the volumes, wait until its containers have stopped, and run "serai compose up" without -migrate`,
+    );
+}
+
+/** Throws if the job would run a service on another node than the one with its data, where Docker creates empty volumes. */
+function checkDataHost(job: Job, { job: previous, local }: Existing, isMigration: boolean): void {
+  const before = isMigration ? [] : dataHosts(previous?.TaskGroups ?? []);
+  const here = new Set([
+    ...(local?.ownVolumes ?? []),
+    ...(local?.containers ?? []).flatMap(({ writableMounts, anonymousVolumes }) => [
+      ...writableMounts.map(({ source }) => canonical(source)),
+      ...anonymousVolumes.map(({ name }) => name),
+    ]),
+  ]);
+  for (const { service, source, host } of dataHosts(job.TaskGroups ?? [])) {
+    const earlier = before.filter((each) => each.source === source).map((each) => each.host);
+    const known = earlier.length === 0 && here.has(canonical(source)) ? [hostname()] : earlier;
+    if (known.length === 0 || known.includes(host)) continue;
+    const keep =
+      host === hostname()
+        ? `pass -hostname=${known[0]}, and check any node.hostname in "deploy.placement"`
+        : 'change the node.hostname in "deploy.placement" of its group';
+    throw new AppError(
+      'conflict',
+      `${service} would run on ${host}, but its data (${source}) is on ${known[0]}. To keep the data, ${keep}. To use what ${host} has instead, pass -hostname=${host}${isMigration ? ' without -migrate' : ''}`,
+    );
+  }
 }
 
 /** Throws if the containers were started from other files, variables or profiles than the job was converted from. */

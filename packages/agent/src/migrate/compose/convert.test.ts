@@ -292,3 +292,21 @@ test('a note says that other ports leave localhost once a port needs a host netw
   assert.match(notes('"127.0.0.1:5432:5432", "8080:80"'), /not on localhost/);
   assert.doesNotMatch(notes('"127.0.0.1:5432:5432"') + notes('"8080:80"'), /not on localhost/);
 });
+
+test('a restart policy keeps its meaning with a limit of 0, a long delay, or no restarts of a job', () => {
+  const withDeploy = (deploy: object): Result =>
+    convert(JSON.stringify({ services: { a: { image: 'a', deploy } } }));
+  const restartOf = (policy: object): unknown => {
+    const found = withDeploy({ restart_policy: policy }).tasks[0]?.RestartPolicy;
+    return [found?.Attempts, found?.Mode, found?.Interval];
+  };
+  assert.deepEqual(restartOf({ condition: 'any', max_attempts: 0 }), [3, 'delay', 60e9]);
+  assert.deepEqual(
+    restartOf({ condition: 'on-failure', max_attempts: 0 }),
+    restartOf({ condition: 'on-failure' }),
+  );
+  assert.deepEqual(restartOf({ delay: '600s' }), [3, 'delay', 1800e9]);
+  assert.deepEqual(restartOf({ max_attempts: 20 }), [20, 'fail', 120e9]);
+  const once = withDeploy({ mode: 'replicated-job', restart_policy: { condition: 'none' } });
+  assert.equal(once.parsed.TaskGroups?.[0]?.ReschedulePolicy?.Attempts, 0);
+});

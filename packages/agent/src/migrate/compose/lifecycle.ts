@@ -11,12 +11,14 @@ export function composeRestart(service: YamlMapping): {
 } {
   const policy = mappingOf(mappingOf(service['deploy'])['restart_policy']);
   const [how = '', attempts] = (scalarString(service['restart'] ?? policy['condition']) ?? '').split(':');
+  // To Docker, a limit of 0 means no limit.
+  const limit = (attempts ?? scalarString(policy['max_attempts']))?.replace(/^0+$/, '') || undefined;
   if (how === '') {
     const isJob = scalarString(mappingOf(service['deploy'])['mode'])?.endsWith('-job');
-    return { kind: isJob ? 'on-failure' : undefined, attempts: scalarString(policy['max_attempts']) };
+    return { kind: isJob ? 'on-failure' : undefined, attempts: limit };
   }
-  if (how === 'on-failure' || (how === 'any' && policy['max_attempts'] !== undefined))
-    return { kind: 'on-failure', attempts: attempts ?? scalarString(policy['max_attempts']) };
+  if (how === 'on-failure' || (how === 'any' && limit !== undefined))
+    return { kind: 'on-failure', attempts: limit };
   return { kind: ['no', 'none', 'false'].includes(how) ? 'never' : 'always', attempts };
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts one Compose service to a task.
 
+import { parseDuration } from '@serai/api';
 import { AppError } from '#base';
 import { ServiceEnvironment } from './environment.ts';
 import { mountedFiles } from './files.ts';
@@ -249,14 +250,17 @@ function restartOf(service: YamlMapping, lifecycle: ServiceContext['lifecycle'])
   if (kind === undefined && count === undefined && !isEndless)
     return service['depends_on'] ? [block('restart', [], dependencyRestart)] : [];
   const attempts = kind === 'never' ? 0 : Number(count ?? 3);
+  const delay = scalarString(policy['delay']) ?? '5s';
+  // A job is invalid unless all attempts fit into the interval.
+  const minutes = Math.max(1, Math.ceil((attempts * (parseDuration(delay) ?? 0)) / 60e9));
   return [
     block(
       'restart',
       [],
       [
         ...attribute('attempts', attempts),
-        ...attribute('interval', '1m'),
-        ...attribute('delay', scalarString(policy['delay']) ?? '5s'),
+        ...attribute('interval', `${minutes}m`),
+        ...attribute('delay', delay),
         ...attribute('mode', isEndless ? 'delay' : 'fail'),
       ],
     ),

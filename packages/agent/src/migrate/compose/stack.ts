@@ -7,7 +7,7 @@ import type { ComposeFile } from './document.ts';
 import { serviceVariables } from './environment.ts';
 import { groupServices } from './groups.ts';
 import { attribute, block, comment, type HclNode, writeHcl } from './hcl.ts';
-import { composeLifecycles } from './lifecycle.ts';
+import { composeLifecycles, composeRestart } from './lifecycle.ts';
 import { ComposeMeshLinks } from './mesh-links.ts';
 import {
   applyComposeNetworks,
@@ -294,6 +294,9 @@ function groupBlock(
         : []),
       ...groupPlacement(group, remarks),
       ...(type.endsWith('batch') ? [] : groupUpdate(group, { remarks, isExclusive })),
+      ...(type === 'batch' && group.every(({ raw }) => composeRestart(raw).kind === 'never')
+        ? [block('reschedule', [], attribute('attempts', 0))]
+        : []),
       ...[...volumes].map(volumeBlock),
       network.block,
       ...links.blocks(

@@ -310,3 +310,22 @@ test('a restart policy keeps its meaning with a limit of 0, a long delay, or no 
   const once = withDeploy({ mode: 'replicated-job', restart_policy: { condition: 'none' } });
   assert.equal(once.parsed.TaskGroups?.[0]?.ReschedulePolicy?.Attempts, 0);
 });
+
+test('Swarm templates are reported, and pre-shared keys and Erlang cookies stay out of the job', () => {
+  const environment = {
+    NAME: 'n{{ .Task.Slot }}',
+    VPN_IPSEC_PSK: 'hunter2',
+    RABBITMQ_ERLANG_COOKIE: 'hunter2',
+  };
+  const { notes, hcl } = convert(
+    JSON.stringify({
+      services: {
+        a: { image: 'a', environment, volumes: ['data:/data'] },
+        b: { image: 'b', command: 'x {{.Name}}' },
+      },
+      volumes: { data: { name: 'data_{{.Node.ID}}' } },
+    }),
+  );
+  assert.deepEqual(notes.match(/^\w+(?=: Swarm templates)/gm), ['a', 'data']);
+  assert.doesNotMatch(hcl, /hunter2/);
+});

@@ -74,7 +74,22 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
   const defaults = { hostname: '', secretsFile: `${job}.secrets.json`, allowEgress: false };
   const stack = convertStack(file, { ...defaults, ...source, job, project, files });
   const empty = [...missing].map((name) => `the variable ${name} has no value: it is empty`);
-  return { ...stack, remarks: [...empty, ...stack.remarks, ...gracePeriodRemarks(file)] };
+  return {
+    ...stack,
+    remarks: [...empty, ...stack.remarks, ...gracePeriodRemarks(file), ...swarmTemplateRemarks(file)],
+  };
+}
+
+function swarmTemplateRemarks({ services, volumes }: ComposeFile): string[] {
+  return [...Object.entries(services), ...Object.entries(volumes)].flatMap(([name, section]) => {
+    const field =
+      /\{\{[^{}]{0,40}?(\.(?:Node|Service|Task)\.(?:ID|Hostname|Platform|Name|Labels|Slot))\b/.exec(
+        JSON.stringify(section),
+      )?.[1];
+    return field === undefined
+      ? []
+      : [`${name}: Swarm templates such as {{${field}}} are not expanded: they stay literal text`];
+  });
 }
 
 function gracePeriodRemarks({ services }: ComposeFile): string[] {

@@ -9,11 +9,18 @@ test('a log that the token may not read fails the command, and one that is gone 
   const lines: string[] = [];
   const print = (failure: string): Promise<number> =>
     printJobLogs(
-      { output: (line: string) => lines.push(line) } as never,
+      { ui: { output: (line: string) => lines.push(line) } as never, signal: new AbortController().signal },
       Readable.from([`${JSON.stringify({ Alloc: 'aa', Task: 'web', Error: failure })}\n`]),
       { json: true },
     );
   assert.equal(await print('Unknown allocation "aa"'), 0);
   await assert.rejects(print('rpc error: Permission denied'), { code: 'denied' });
   assert.equal(lines.length, 1);
+});
+
+test('a broken log stream is an error unless the user interrupted it', async () => {
+  const print = (signal: AbortSignal): Promise<number> =>
+    printJobLogs({ ui: {} as never, signal }, Readable.from([]).destroy(new Error('cut')), { json: true });
+  assert.equal(await print(AbortSignal.abort()), 0);
+  await assert.rejects(print(new AbortController().signal), /cut/);
 });

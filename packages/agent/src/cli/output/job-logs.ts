@@ -26,13 +26,13 @@ export const jobLogFlags: FlagSpecs = {
  * @throws AppError `denied` if the token may not read a log
  */
 export async function printJobLogs(
-  ui: Ui,
+  { ui, signal }: { readonly ui: Ui; readonly signal: AbortSignal },
   chunks: AsyncIterable<string>,
   { json, tasks = [] }: { readonly json: boolean; readonly tasks?: readonly string[] },
 ): Promise<number> {
   let rest = '';
   let printed = 0;
-  for await (const text of chunks) {
+  for await (const text of untilInterrupted(chunks, signal)) {
     const lines = (rest + text).split('\n');
     rest = lines.pop() ?? '';
     for (const line of lines) {
@@ -45,6 +45,15 @@ export async function printJobLogs(
     }
   }
   return printed;
+}
+
+/** Ctrl-C is the normal way to stop following logs, so the error of the canceled request is dropped. */
+async function* untilInterrupted(chunks: AsyncIterable<string>, signal: AbortSignal): AsyncIterable<string> {
+  try {
+    yield* chunks;
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  }
 }
 
 /** Formats a line of a job's logs for the terminal, prefixed with its allocation and task. */

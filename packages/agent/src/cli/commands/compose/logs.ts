@@ -36,8 +36,12 @@ its allocation and service.`,
       follow: flags.bool('follow'),
       bytes: flags.int('bytes'),
     };
-    const response = await api.client.open(routes.overview.logs, { params: { id }, query });
-    await printJobLogs(context.ui, response.textChunks(), { json: flags.bool('json'), tasks: args });
+    const response = await api.client.open(routes.overview.logs, {
+      params: { id },
+      query,
+      signal: context.signal,
+    });
+    await printJobLogs(context, response.textChunks(), { json: flags.bool('json'), tasks: args });
     return 0;
   },
 };

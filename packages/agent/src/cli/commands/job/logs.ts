@@ -68,8 +68,12 @@ times. It exits with 2 if a node could not be searched.`,
       ended: !flags.bool('running'),
       bytes: flags.int('bytes'),
     };
-    const response = await api.client.open(routes.overview.logs, { ...jobTarget(api, job), query });
-    const printed = await printJobLogs(context.ui, response.textChunks(), { json: flags.bool('json') });
+    const response = await api.client.open(routes.overview.logs, {
+      ...jobTarget(api, job),
+      query,
+      signal: context.signal,
+    });
+    const printed = await printJobLogs(context, response.textChunks(), { json: flags.bool('json') });
     if (printed === 0 && job.Status === 'dead') context.ui.warn(hint);
     return 0;
   },

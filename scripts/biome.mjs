@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Runs Biome (format and lint) from its package for this machine: `node scripts/biome.mjs check --write .`
-// The umbrella package is not used: it wants packages for platforms that the registry may not have.
+// Runs Biome (format and lint) from its platform-specific package: `node scripts/biome.mjs check --write .` The
+// umbrella package is not used, because it depends on packages for platforms that the registry may not have.
 
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// Bundles the command line (one small entry, a chunk per command) and the web UI into dist/. Runs with `npm ci`, and before
-// npm makes a package.
-// Built in a directory of its own, then moved file by file, entries last: a program that is started meanwhile finds
-// the old build or the new one, and a running one still finds the chunks that it loads later.
+// Bundles the CLI (one small entry point and a chunk per command) and the web UI into dist/. Runs with `npm ci`, and
+// before npm creates a package. The output is built in a separate directory, then moved file by file, entry points
+// last. A process that starts meanwhile finds either the old build or the new one, and a running one still finds the
+// chunks that it loads later.
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
@@ -11,9 +11,9 @@ import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 
-/** Milliseconds after which files of former builds are removed. */
+/** Milliseconds after which files of earlier builds are removed. */
 const keepMs = 3_600_000;
-/** What index.html names, and what it is made of. */
+/** The assets that index.html references, and the source file of each. */
 const uiEntries = {
   'first.js': 'first.ts',
   'main.js': 'main.tsx',
@@ -22,7 +22,7 @@ const uiEntries = {
 };
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
-/** Given: a directory of its own, for packages. */
+/** An optional argument selects a separate output directory, for packaging. */
 const dist = process.argv[2] ?? join(root, 'dist');
 const entry = join(root, 'packages/agent/src/cli/main.ts');
 
@@ -33,7 +33,7 @@ if (!existsSync(entry)) {
 
 const { build } = await bundler();
 
-// Names of inputs are relative to it.
+// Input paths are relative to the working directory.
 process.chdir(root);
 await mkdir(join(root, '.cache'), { recursive: true });
 const fresh = await mkdtemp(join(root, '.cache/dist-'));
@@ -44,7 +44,7 @@ try {
   await rm(fresh, { recursive: true, force: true });
 }
 
-/** esbuild; where it is missing npm has made a clone of a git URL for `npm install -g`. */
+/** Loads esbuild, and installs it first if needed. It is missing when npm has cloned a git URL for `npm install -g`. */
 async function bundler() {
   const found = await import('esbuild').catch(() => undefined);
   const npm = process.env.npm_execpath;
@@ -64,8 +64,9 @@ async function bundler() {
 }
 
 /**
- * npm installs such a clone globally itself, as a link, before it makes the package of it: the link is in the package's place, and
- * what npm puts there meanwhile, Node, is lost or lands in the clone. So a folder takes its place, and Node becomes a part of the package.
+ * Replaces npm's global link to a git clone with a directory. npm installs such a clone globally as a link before it
+ * packs it. The link occupies the package's path, so Node, which npm installs there meanwhile, is lost or ends up in
+ * the clone. Node therefore becomes part of the package.
  */
 async function removeGlobalLink() {
   const place = join(process.env.npm_config_global_prefix ?? '/nonexistent', 'lib/node_modules/serai');
@@ -76,7 +77,10 @@ async function removeGlobalLink() {
   return true;
 }
 
-/** `createRequire(import.meta.url)('yaml')`: loaded when it is needed first, at once. Becomes a file below lib/. */
+/**
+ * Returns a plugin that maps `createRequire(import.meta.url)('yaml')`, which loads a library synchronously on first
+ * use, to a file under lib/.
+ */
 function lazyLibraries(found) {
   const call = /createRequire\(import\.meta\.url\)\('([^']+)'\)/g;
   const setup = (building) =>
@@ -93,8 +97,9 @@ function lazyLibraries(found) {
 }
 
 /**
- * An import of a module of Node's makes Node look at all that it exports, and load what is behind that: `fetch` for node:http, the
- * root certificates for node:tls, streams for node:fs. So each file takes just the names that it uses from the module itself.
+ * Returns a plugin that makes each file take only the names it uses from a built-in module. Importing one makes Node
+ * evaluate all of its exports and load their dependencies: `fetch` for node:http, the root certificates for node:tls,
+ * streams for node:fs.
  */
 function plainBuiltins() {
   const setup = (building) => {
@@ -196,7 +201,7 @@ async function bundle(outdir) {
   ]);
 }
 
-/** Files that a script imports, and those imports of theirs. */
+/** Returns the files that a script imports, directly or transitively. */
 function loadedWith(outputs, file, found = new Set()) {
   for (const { path, kind } of outputs[file]?.imports ?? []) {
     if (kind !== 'import-statement' || found.has(path)) continue;
@@ -207,8 +212,8 @@ function loadedWith(outputs, file, found = new Set()) {
 }
 
 /**
- * The web UI: a chunk per page. Names hold what is in the files, so that browsers may keep them for good; index.html names the
- * first ones.
+ * Bundles the web UI with a chunk per page. File names contain content hashes, so that browsers can cache them forever.
+ * index.html references the entry points.
  */
 async function bundleUi(outdir) {
   const source = join(root, 'packages/ui/src');
@@ -238,14 +243,17 @@ async function bundleUi(outdir) {
     page = page.replace(`./assets/${plain}`, `./assets/${basename(output)}`);
     for (const needed of loadedWith(outputs, output)) early.add(basename(needed));
   }
-  // Asked for at once, not when the first script has been read.
+  // Preloads these files, so that the browser doesn't wait for the first script before it requests them.
   const links = [...early].map((name) => `    <link rel="modulepreload" href="./assets/${name}" />\n`);
   await writeFile(join(outdir, 'index.html'), page.replace('  </head>', `${links.join('')}  </head>`));
   await compressFiles(join(outdir, 'assets'));
   return built;
 }
 
-/** Beside each file its compressed form, as small as it gets: it is made once and sent often. */
+/**
+ * Writes a compressed copy next to each file. It uses maximum compression, because a file is built once and served
+ * often.
+ */
 async function compressFiles(folder) {
   for (const name of await readdir(folder)) {
     const content = readFileSync(join(folder, name));
@@ -254,7 +262,7 @@ async function compressFiles(folder) {
   }
 }
 
-/** The libraries of others that went in, with their licences: parts.json and THIRD-PARTY.txt. */
+/** Writes the bundled third-party libraries and their licenses to parts.json and THIRD-PARTY.txt. */
 async function writeParts(outdir, inputs) {
   const folders = new Set(
     inputs.flatMap((path) => /^(?!.*builtin:).*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []),
@@ -275,10 +283,10 @@ function versionOf(folder) {
   return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).version;
 }
 
-/** '' where the sources came without their history. */
+/** Returns the commit of a source directory, or '' if it has no Git history. */
 function commitOf(folder) {
   const git = (...args) => spawnSync('git', ['-C', folder, ...args], { encoding: 'utf8' });
-  // A folder that lies in the work tree of something else is none of its commits.
+  // If the directory is inside another repository's work tree, that repository's commit doesn't apply.
   if (git('rev-parse', '--show-cdup').stdout !== '\n') return '';
   const changed = git('status', '--porcelain', '--untracked-files=no').stdout === '' ? '' : ' with changes';
   return git('rev-parse', 'HEAD').stdout.trim() + changed;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run dev`: a -dev agent from the sources, started again when one of them changes.
+// `npm run dev`: runs a -dev agent from the sources, and restarts it when a source file changes.
 
 import { spawn } from 'node:child_process';
 import { dirname, join } from 'node:path';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run docs`: writes the generated parts of docs/reference/ anew. A test compares them with the code.
+// `npm run docs`: regenerates the generated parts of docs/reference/. A test compares them with the code.
 
 import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ export const generatedPages: Readonly<Record<string, () => Sections>> = {
   'docs/security/posture.md': postureSections,
 };
 
-/** The page as it has to be. */
+/** Returns the expected content of a page. */
 export function generatedPage(path: string): string {
   const sections = generatedPages[path];
   if (!sections) throw new Error(`${path} has no generated part`);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run nightly`: what takes too long for `npm test`. Every step prints the seed with which it can be repeated.
+// `npm run nightly`: runs the tests that take too long for `npm test`. Every step prints the seed that reproduces it.
 
 import { spawnSync } from 'node:child_process';
 import { dirname } from 'node:path';

@@ -62,7 +62,7 @@ function make(release: Release, kind: Kind): readonly Part[] {
 const cache = join(root, '.cache/package');
 mkdirSync(cache, { recursive: true });
 const work = mkdtempSync(join(cache, 'work-'));
-// Modes of files are part of the packages.
+// File modes are part of the packages.
 process.umask(0o022);
 try {
   const out = resolve(values.out);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm start`: a secured cluster of one machine with an example job running in it. Stays until Ctrl-C, which stops the agent
-// and its tasks. After a kill -9 of the agent the tasks go on; the next `npm start` takes them over.
+// `npm start`: runs a secured single-machine cluster with an example job until Ctrl-C, which stops the agent and its
+// tasks. After a kill -9 of the agent, the tasks keep running, and the next `npm start` reattaches to them.
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
@@ -17,16 +17,16 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const serai = join(root, 'serai');
 const dataDir = join(root, '.cache/start');
 const job = join(root, 'examples/jobs/hello.nomad.hcl');
-/** Milliseconds between two looks at whether the agent still runs. */
+/** Milliseconds between checks that the agent is still running. */
 const lookMs = 500;
 
-// What names another cluster would win over the one that is made here.
+// These variables would select another cluster instead of the one created here.
 const { NOMAD_ADDR: _address, NOMAD_TOKEN: _token, ...env } = process.env;
 
 const usualContext = contextDirectory(env);
 const usualFiles = usualContext ? Object.values(contextFiles).map((name) => join(usualContext, name)) : [];
 const ownsUsualContext = (): boolean => readContextIfValid(process.env)?.dataDir === dataDir;
-// The credentials of another cluster stay where they are.
+// Leaves the saved credentials of another cluster untouched.
 const separateContext =
   usualFiles.some((path) => existsSync(path)) && !ownsUsualContext() ? join(dataDir, 'context') : undefined;
 if (separateContext) env['SERAI_CONTEXT'] = separateContext;
@@ -38,12 +38,12 @@ function show(...args: string[]): boolean {
   return result.status === 0;
 }
 
-// From the beginning: an interrupted start has an agent to stop, too.
+// Handles signals from the beginning, because an interrupted start also has an agent to stop.
 const interrupted = new Promise<'interrupted'>((resolve) => {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => resolve('interrupted'));
 });
 
-/** How it is over: the agent has ended by itself, or somebody asked for it. */
+/** Waits until the agent exits by itself or the user interrupts, and returns which happened. */
 async function untilOver(): Promise<'interrupted' | 'ended'> {
   const pid = Number.parseInt(readFileSync(join(dataDir, 'serai.pid'), 'utf8'), 10);
   for (;;) {
@@ -57,7 +57,7 @@ async function untilOver(): Promise<'interrupted' | 'ended'> {
   }
 }
 
-/** Isolated where this machine can. */
+/** Returns `exec` if this machine supports its isolation, and `raw_exec` otherwise. */
 function bestDriver(): string {
   const { stdout } = spawnSync(serai, ['node', 'status', '-self', '-json'], { encoding: 'utf8', env });
   try {
@@ -67,7 +67,7 @@ function bestDriver(): string {
   }
 }
 
-// Only this machine reaches it; further arguments come last and win.
+// Binds to loopback only. The user's arguments come last and take precedence.
 if (!show('up', `-data-dir=${dataDir}`, '-bind=127.0.0.1', ...process.argv.slice(2))) process.exit(1);
 show('job', 'run', `-var=driver=${bestDriver()}`, job);
 show('job', 'status', 'hello');
@@ -85,7 +85,7 @@ if ((await untilOver()) === 'ended') {
   process.exit(1);
 }
 if (!show('down', '-stop-tasks', `-data-dir=${dataDir}`)) process.exit(1);
-// It has ended in order: the next start begins afresh.
+// The agent shut down cleanly, so the next start begins from scratch.
 if (ownsUsualContext()) for (const path of usualFiles) rmSync(path, { force: true });
 rmSync(dataDir, { recursive: true, force: true });
 process.exit(0);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The programs that tests run beside Serai: installed where that can be done, else those tests are skipped.
-// `npm test` runs this script while the checks that need none of them run.
+// Installs the external programs that tests need, where possible. Otherwise those tests are skipped. `npm test` runs
+// this script in parallel with the checks that need none of them.
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
@@ -55,7 +55,7 @@ const recommended: Readonly<Record<string, readonly string[]>> = {
   'chromium-headless-shell': ['fonts-liberation'],
 };
 
-/** Real peers in their last versions under an open licence, from conda-forge. Tests find them with `peerProgram`. */
+/** Real peers from conda-forge, in their last open-source versions. Tests find them with `peerProgram`. */
 const peers: Readonly<Record<string, string>> = {
   vault: 'vault=v1.1.3',
   consul: 'consul=1.7.3',
@@ -73,7 +73,7 @@ function withoutDaemons(): Disposable {
     writeFileSync(daemonRule, '#!/bin/sh\nexit 101\n', { mode: 0o755, flag: 'wx' });
     return { [Symbol.dispose]: () => rmSync(daemonRule, { force: true }) };
   } catch {
-    // The machine has a rule of its own.
+    // The machine already has its own policy file.
     return { [Symbol.dispose]: () => {} };
   }
 }
@@ -92,7 +92,10 @@ function installPeers(directory: string): void {
   }
 }
 
-/** As root on Debian or Ubuntu what is missing is installed; elsewhere those tests are skipped, and say so. */
+/**
+ * Installs missing packages when run as root on Debian or Ubuntu. Elsewhere, the tests that need them are skipped with
+ * a message.
+ */
 function installPackages(): void {
   const missing = Object.entries(programs).flatMap(([name, of]) =>
     found(name) ? [] : [of, ...(recommended[of] ?? [])],
@@ -108,7 +111,7 @@ function installPackages(): void {
   if (apt('install', '-y', ...missing)) return;
   apt('update');
   if (apt('install', '-y', ...missing)) return;
-  // One that this system does not have keeps the others from being installed.
+  // One unavailable package blocks the others, so they are installed one by one.
   const without = missing.filter((name) => !apt('install', '-y', name));
   if (without.length > 0)
     console.log(`not installed: ${without.join(' ')}; the tests that need it are skipped`);

@@ -16,7 +16,7 @@ const maxSeconds: Readonly<Record<string, number>> = { peer: 480, c2m: 600 };
 const defaultMaxSeconds = 180;
 /** Skips the web UI's pages of simulated nodes, which take minutes and have no table. */
 const sizes = { SERAI_BENCH_NODES: '0' };
-/** A result counts as measured under load if other programs used more than this many cores on average. */
+/** A result counts as measured under load if other processes used more than this many cores on average. */
 const maxForeignCores = 0.2;
 /** Milliseconds per tick of the times in /proc/<pid>/stat. */
 const tickMs = 10;
@@ -37,8 +37,8 @@ const isInstalled = (program: string): boolean =>
   spawnSync('sh', ['-c', 'PATH=$PATH:/usr/sbin command -v "$1"', 'sh', program]).status === 0;
 
 /**
- * The CPU time of all other programs and their finished children, in milliseconds. The machine's total can't be used:
- * nobody is charged for the processes that end with a benchmark's namespace.
+ * Returns the CPU time of all other processes and their exited children, in milliseconds. The machine's total can't be
+ * used, because processes that exit with a benchmark's namespace are not charged to any parent.
  */
 function foreignCpuMs(): number {
   let ticks = 0;
@@ -48,7 +48,7 @@ function foreignCpuMs(): number {
       const fields = readFileSync(path, 'latin1').split(') ').at(-1)?.split(' ') ?? [];
       if (fields[1] !== kernelThreadParent) for (const field of fields.slice(11, 15)) ticks += Number(field);
     } catch {
-      // The process has ended.
+      // The process has exited.
     }
   }
   return ticks * tickMs;

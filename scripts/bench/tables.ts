@@ -6,7 +6,7 @@ import type { Figure } from '../../packages/agent/test/bench/figures.ts';
 /** What one benchmark measured. */
 export interface BenchmarkResult {
   readonly figures: readonly Figure[];
-  /** Whether other programs used enough CPU time meanwhile to distort the figures. */
+  /** Whether other processes used enough CPU time during the benchmark to distort the figures. */
   readonly isUnderLoad: boolean;
 }
 

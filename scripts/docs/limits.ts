@@ -20,7 +20,7 @@ export interface Limit {
 }
 
 const named = /^(default)?[mM]ax[A-Z]|(Limits?|TimeoutMs|BodyBytes|Pool)$/;
-/** Lists of defaults under a plainer name. */
+/** Files whose objects of defaults don't follow the naming convention. */
 const defaultsFiles = ['rpc/server/rpc-listener.ts', 'server/evals/eval-broker.ts'];
 const declaration = /^(?:export )?const (\w+)(?:: [\w<>., ]+)? = (.+)$/;
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// An image for containers, made of folders without a daemon: what the program needs of Debian, then the program. One archive is
-// both an OCI image layout and what `docker load` reads.
+// Builds a container image from directories, without a daemon: the Debian packages that Serai needs, then Serai itself.
+// The archive is both an OCI image layout and valid input for `docker load`.
 
 import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,10 @@ import type { Part } from './parts-list.ts';
 import { type Arch, archive, type Release, run } from './release.ts';
 import { programTree } from './tree.ts';
 
-/** Libraries of Node, a shell for the launcher and for tasks, and what keeps the state of three or more servers; with their licences. */
+/**
+ * Debian packages and their licenses: Node's libraries, a shell for the launcher and for tasks, and etcd for three or
+ * more servers.
+ */
 const debianPackages: Readonly<Record<string, string>> = {
   libc6: 'LGPL-2.1-or-later',
   'libstdc++6': 'GPL-3.0-or-later WITH GCC-exception-3.1',
@@ -22,7 +25,7 @@ const tools = 'sh cat cp env grep head id kill ls mkdir mv ps readlink rm sleep 
 
 const debianName = { x64: 'amd64', arm64: 'arm64' } as const;
 
-/** @returns what it holds of Debian */
+/** Builds the container image. @returns the Debian packages that it contains */
 export function containerImage(release: Release, arch: Arch): readonly Part[] {
   const work = join(release.work, `image-${arch}`);
   const [base, program, blobs] = ['base', 'program', 'image/blobs/sha256'].map((name) => join(work, name));
@@ -41,7 +44,7 @@ export function containerImage(release: Release, arch: Arch): readonly Part[] {
   return parts;
 }
 
-/** Packages of a Debian of that architecture, unpacked; the machine's own package lists stay as they are. */
+/** Unpacks the Debian packages for an architecture, without changing the machine's own package lists. */
 function debianBase({ work }: Release, { arch, to }: { arch: Arch; to: string }): readonly Part[] {
   const apt = join(work, `apt-${arch}`);
   for (const folder of ['state/lists/partial', 'cache/archives/partial', 'debs'])
@@ -78,7 +81,7 @@ interface Blob {
   readonly size: number;
 }
 interface Layer extends Blob {
-  /** of the archive before it was compressed */
+  /** The digest of the uncompressed archive. */
   readonly diffId: string;
 }
 
@@ -142,7 +145,7 @@ function writeImage(
       },
     ],
   });
-  // What `docker load` reads.
+  // The manifest that `docker load` reads.
   const path = ({ digest }: Blob): string => `blobs/sha256/${digest}`;
   put('manifest.json', [
     { Config: path(config), RepoTags: [`serai:${release.version}`], Layers: layers.map(path) },

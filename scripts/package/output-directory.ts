@@ -6,7 +6,7 @@ import { join } from 'node:path';
 
 const releaseFile = /^(SHA256SUMS|serai[-_]\d+\.\d+\.\d+.*\.(tgz|tar\.gz|tar|deb|rpm|json))$/;
 
-/** Removes the files of an earlier release. @throws if the directory contains anything else, and removes nothing then */
+/** Removes the files of an earlier release. @throws without removing anything if the directory contains other files */
 export function prepareOutputDirectory(path: string): void {
   mkdirSync(path, { recursive: true });
   const entries = readdirSync(path, { withFileTypes: true });

@@ -14,7 +14,7 @@ export interface Part {
   readonly from: 'npm' | 'Debian';
 }
 
-/** Of the bundle, as esbuild took them in, and the Node beside it. */
+/** Returns the libraries that esbuild included in the bundle, and the Node that ships with it. */
 export function programParts({ work }: Release): readonly Part[] {
   const bundled: readonly Omit<Part, 'from'>[] = JSON.parse(
     readFileSync(join(work, 'bundle/parts.json'), 'utf8'),

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// For machines without a package manager: one folder to unpack anywhere. And the package of npm, which fetches Node itself.
+// Builds an archive of one directory that can be unpacked anywhere, for machines without a package manager, and the npm
+// package, which fetches Node itself.
 
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

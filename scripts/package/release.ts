@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a release is called, when it was made, and how programs are run for it.
+// The name and timestamp of a release, and helpers to run its build commands.
 
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -12,17 +12,17 @@ export type Arch = 'x64' | 'arm64';
 
 export interface Release {
   readonly version: string;
-  /** seconds since 1970; all files are dated so, hence the same sources give the same bytes */
+  /** Seconds since 1970. All files get this timestamp, so that the same sources give the same bytes. */
   readonly epoch: number;
-  /** directory for what is made on the way */
+  /** The directory for intermediate files. */
   readonly work: string;
-  /** directory of the packages */
+  /** The output directory for the packages. */
   readonly out: string;
   /** compression level of the archive and the Debian package */
   readonly gzipLevel: number;
 }
 
-/** @throws with what the program said */
+/** Runs a command. @throws with the command's output if it fails */
 export function run(
   command: string,
   args: readonly string[],
@@ -43,13 +43,13 @@ export function manifest(): { version: string; optionalDependencies: Record<stri
   return JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 }
 
-/** Time of the commit, or what SOURCE_DATE_EPOCH says. */
+/** Returns SOURCE_DATE_EPOCH if it is set, or else the time of the commit. */
 export function releaseEpoch(): number {
   const given = process.env['SOURCE_DATE_EPOCH'];
   return Number(given ?? run('git', ['log', '-1', '--format=%ct']).trim());
 }
 
-/** A folder as an archive that depends on nothing but its files; `from` is the first part of each name. */
+/** Creates a reproducible archive of `names` in `folder`. The result depends only on the files. */
 export function archive(
   release: Release,
   of: { folder: string; names: readonly string[]; to: string },

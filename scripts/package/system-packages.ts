@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Packages of Debian (dpkg-deb) and of rpm's distributions (rpmbuild), from the same files and scripts.
+// Builds the Debian (dpkg-deb) and RPM (rpmbuild) packages from the same files and scripts.
 
 import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
@@ -76,7 +76,7 @@ export function rpmPackage(release: Release, arch: Arch): string {
   return join(release.out, file);
 }
 
-/** Scripts with %% for %: rpm would read macros in them. */
+/** Returns the RPM spec file. In scripts, % is escaped as %%, because rpm would expand it as a macro. */
 const specFile = ({ version }: Release, tree: string): string => `Name: serai
 Version: ${version}
 Release: 1

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The installed files: one folder with the program and its Node, and for packages what lies around it.
+// The installed files: one directory with Serai and its Node, and the additional files of system packages.
 
 import { createHash } from 'node:crypto';
 import {
@@ -24,7 +24,7 @@ const files = join(root, 'scripts/package/files');
 
 export const packageFile = (name: string): string => readFileSync(join(files, name), 'utf8');
 
-/** The pinned Node of that kind of machine: of this checkout, else from the registry. */
+/** Returns the directory of the pinned Node for an architecture, from this checkout or else from the registry. */
 export function nodeFolder({ work }: Release, arch: Arch): string {
   const name = `node-linux-${arch}`;
   const installed = join(root, 'node_modules', name);
@@ -48,7 +48,7 @@ export function nodeFolder({ work }: Release, arch: Arch): string {
   return kept;
 }
 
-/** `<to>/serai`, `dist/`, `node_modules/` as `base/fs/install-paths.ts` expects them. */
+/** Writes `<to>/serai`, `dist/` and `node_modules/` in the layout that `base/fs/install-paths.ts` expects. */
 export function programTree(release: Release, of: { to: string; arch: Arch; installed: string }): void {
   const { to, arch, installed } = of;
   const node = nodeFolder(release, arch);
@@ -80,7 +80,7 @@ function linkOrCopy(from: string, to: string): void {
   }
 }
 
-/** Everything of a package of a distribution, below `to`. */
+/** Writes all files of a system package under `to`. */
 export function systemTree(release: Release, of: { to: string; arch: Arch; installed: string }): void {
   const { to } = of;
   const put = (path: string, text: string | Uint8Array, mode = 0o644): void => {

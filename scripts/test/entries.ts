@@ -15,7 +15,10 @@ function hasProperties(file: string): boolean {
   return [file, ...imported].some((path) => textOf(path).includes("'fast-check'"));
 }
 
-/** Writes the entry point of a process that runs `files` into `directory`, and returns its path. A file that needs none is its own. */
+/**
+ * Writes the entry point of a process that runs `files` into `directory`, and returns its path. A single file that
+ * needs no wrapper is its own entry point.
+ */
 export function writeEntry(files: readonly string[], directory: string): string {
   const sibling = (name: string): string => JSON.stringify(import.meta.resolve(`./${name}`));
   const [first = ''] = files;

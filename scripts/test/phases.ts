@@ -32,7 +32,7 @@ export const longFiles: readonly string[] = [
   'e2e/up',
 ].map((name) => `${tests}/${name}.test.ts`);
 
-/** In the order in which they start. A file belongs to the first phase that lists it. */
+/** The phases in the order in which they start. A file belongs to the first phase that lists it. */
 const phases: readonly Phase[] = [
   {
     name: 'several machines',

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Loaded before test files with properties: the same seed in each run, so that a failure is never a matter of luck.
-// `SERAI_SEED=random npm test` looks for new ones; a number repeats that run.
+// Loaded before test files with property tests. It uses the same seed in every run, so that failures are deterministic.
+// `SERAI_SEED=random npm test` searches for new failures, and a number repeats that run.
 
 import fc from 'fast-check';
 

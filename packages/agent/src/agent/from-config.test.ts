@@ -29,7 +29,7 @@ test('an unconfigured client uses the defaults of the configuration schema', () 
   const address = (name: string): string => `  ${name} = "10.0.0.1"\n`;
   const advertise = `advertise {\n${['http', 'rpc', 'serf'].map(address).join('')}}`;
   const { client } = optionsOf(`data_dir = "/data"\n${advertise}\nclient {\n  enabled = true\n}`, false);
-  // Of this machine, and what every node is told.
+  // Omits the fields that depend on this machine, and the metadata that every node gets.
   const { nodeName: _, httpAddr: _address, meta: _meta, ...defaults } = clientDefaults;
   assert.partialDeepStrictEqual(client, defaults);
 });

@@ -170,7 +170,7 @@ test('verification detects an emptied log', async (t) => {
     (await files.verify()).findings.map(({ text, fault }) => [text, fault]),
     [['lines 1 to 4 are missing: nothing is left', true]],
   );
-  // One that nothing was ever written to is no fault.
+  // A log that was never written to produces no findings.
   assert.deepEqual(new Verifier({ end: { seq: 0, hash: '' } }).finish().findings, []);
 });
 

@@ -18,7 +18,7 @@ test('compressed data round-trips', () => {
 });
 
 test('copy elements are decoded, including overlapping ones', () => {
-  // 11 bytes: the literal "ab", then 9 bytes from 2 back
+  // Decodes to 11 bytes: the literal "ab", then a copy of 9 bytes from 2 bytes back.
   assert.equal(
     snappyDecode(Buffer.from([11, 1 << 2, 97, 98, (5 << 2) | 1, 2]), limit).toString(),
     'abababababa',

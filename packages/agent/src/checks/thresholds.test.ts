@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { consulConventions, nomadConventions } from './conventions.ts';
 import { applyThresholds, initialStreak, type Thresholds } from './thresholds.ts';
 
-/** Status after each probe. P: passing, W: warning, F: critical, ?: none yet. */
+/** Returns the status after each probe. P: passing, W: warning, F: critical, ?: none yet. */
 function statusesAfter(probes: string, thresholds: Thresholds, conventions = consulConventions): string {
   const letters = { passing: 'P', warning: 'W', critical: 'F' } as const;
   let streak = initialStreak(thresholds, conventions);

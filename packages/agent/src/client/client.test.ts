@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The client as a whole: restarts of the agent, removal of old allocations, numbers.
+// Tests the full client: agent restarts, garbage collection of old allocations, and metrics.
 
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
@@ -185,7 +185,7 @@ test('an allocation that ended after the snapshot that the servers restored is r
   await bench.untilStatus(alloc.ID, 'complete');
   await bench.pass(1_000);
   const before = bench.server.reports.length;
-  // The state of before: stopped, and not heard of since.
+  // Restore an earlier state, in which the allocation was told to stop but the client has not yet reported it.
   bench.server.restore(
     [{ ...alloc, DesiredStatus: 'stop', ClientStatus: 'running', AllocModifyIndex: 2 }],
     2,
@@ -204,7 +204,7 @@ test('a stopped allocation that a restore marks as running is reported as comple
   await bench.untilStatus(alloc.ID, 'complete');
   await bench.pass(1_000);
   const before = bench.server.reports.length;
-  // The state of before it was stopped; the index of the servers goes on.
+  // Restore the state from before the allocation was stopped. The servers' index keeps increasing.
   bench.server.restore([{ ...alloc, ClientStatus: 'running', AllocModifyIndex: 2 }], 50);
   await bench.until(() => bench.server.reports.length > before);
   assert.equal(bench.server.last(alloc.ID)?.ClientStatus, 'complete');

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every piece of agent configuration of the guides loads; what is unusual in it is named.
+// Tests that every agent configuration snippet from the guides loads, and that anything unusual in it is reported.
 
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
@@ -17,7 +17,7 @@ const network: NetworkInfo = {
   addresses: [{ name: 'eth0', address: '10.0.0.5', family: 'IPv4', prefix: 24, loopback: false }],
 };
 
-/** Most pieces have no mode and no data directory; the flags add them. */
+/** Loads a snippet. Most snippets set no mode or data directory, so flags supply them. */
 function load(
   file: string,
   flags: Record<string, string | boolean> = { server: true, 'data-dir': '/data' },
@@ -46,7 +46,7 @@ const warnings: Readonly<Record<string, readonly RegExp[]>> = {
   '002-tls-verify.hcl': [/verify_https_client has no effect/],
 };
 
-/** What is wrong with a piece and can't be guessed: a placeholder instead of a key. */
+/** The expected errors of snippets that cannot load, such as one with a placeholder instead of a key. */
 const mistakes: Readonly<Record<string, RegExp>> = {
   '000-encrypt.hcl': /^Invalid encryption key: it must be base64/,
 };

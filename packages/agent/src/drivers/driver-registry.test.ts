@@ -15,7 +15,7 @@ function registry(
   const clock = new VirtualClock();
   const supervisor = new Supervisor({ cacheDir: '/nonexistent', helperPath }, { clock, log: nullLogger });
   return new DriverRegistry(
-    // never the daemon of the machine that tests run on
+    // Never use the daemon of the machine that runs the tests.
     {
       ...options,
       plugins: {

@@ -81,7 +81,7 @@ test('retained memory matches the counted size, even when values are views of la
   const held = async (): Promise<number> => (await heapInUse()) + process.memoryUsage().arrayBuffers;
   const before = await held();
   for (let i = 1; i <= 4000; i++) {
-    // One of many rows that came together: the others are of no use any more.
+    // The rows are small slices of one large message, the rest of which is no longer needed.
     const message = Buffer.alloc(64 * 1024);
     const changes = Array.from({ length: 10 }, (_, at) => ({
       key: `allocs\0${i}-${at}`,

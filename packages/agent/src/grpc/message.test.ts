@@ -44,7 +44,7 @@ test('messages round-trip, and lists keep their order', () => {
   fc.assert(
     fc.property(value, (given) => {
       const back = decodeMessage(shape, encodeMessage(shape, given));
-      // the generator's objects have no prototype
+      // The generated objects have no prototype.
       assert.equal(JSON.stringify(inOrder(back)), JSON.stringify(inOrder(given)));
     }),
   );

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Each limit from both sides: what reaches it works, one more is refused by name.
+// Tests both sides of each limit: input at the limit works, and one more is rejected with an error that names the
+// limit.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

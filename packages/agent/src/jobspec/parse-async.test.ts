@@ -6,7 +6,7 @@ import { parseInWorker, parseJobAsync } from './parse-async.ts';
 
 const dependencies = { random: seededRandom(1), clock: systemClock };
 
-/** More than an inline parse may read, less than the limit of a file. */
+/** A job that is too large to parse inline, but within the file size limit. */
 const large = `job "large" {\n  meta {\n${Array.from({ length: 6_000 }, (_, i) => `    key_${i} = "value ${i}"`).join('\n')}\n  }\n}\n`;
 
 async function refusal(source: string): Promise<string> {

@@ -10,7 +10,7 @@ function parse(source: string, input: Partial<ParseJobInput> = {}) {
   return parseJob({ source, filename: 'web.nomad', ...input }, { random });
 }
 
-/** The message of a file that must be refused. */
+/** Returns the error message for a file that must be rejected. */
 function refused(source: string, input: Partial<ParseJobInput> = {}): string {
   try {
     parse(source, input);

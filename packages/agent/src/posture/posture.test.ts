@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Each check: a cluster in order, the fault that it is for, and the same cluster mended.
+// Tests each check with a correctly configured cluster, with the fault that it detects, and with that fault fixed.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -50,7 +50,7 @@ function driverNode(driver: string, attributes: Readonly<Record<string, string>>
   };
 }
 
-/** As `serai up` makes it. */
+/** Returns the facts of an agent as `serai up` configures it. */
 const agent = (fields: Partial<AgentFacts> = {}): AgentFacts =>
   make(AgentFacts, {
     Name: 'a',
@@ -136,7 +136,7 @@ const binding = (fields: Partial<ACLBindingRule>): Partial<ClusterFacts> => ({
 const runningTask = (fields: { Denied: boolean; JobID?: string }): Partial<ClusterFacts> =>
   agents({ Tasks: [{ AllocID: 'a1', Namespace: 'b', JobID: 'web', Task: 'web', Reason: 'no', ...fields }] });
 
-/** The fault of each check. */
+/** The fault that each check detects. */
 const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'tls-http': agents({ HTTPS: false }),
   'tls-rpc': agents({ RPCTls: false }),

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { loadAllocator } from './allocator.ts';
 
-/** What a program that has the addon prints, as JSON. */
+/** Runs a script with the addon loaded, and parses its output as JSON. */
 function printedBy(program: string) {
   const head = `
     import { loadAllocator } from ${JSON.stringify(import.meta.resolve('./allocator.ts'))};
@@ -21,7 +21,7 @@ function printedBy(program: string) {
 }
 
 test('free memory between live buffers is returned to the kernel', () => {
-  // Every 100th stays, so that the end of the heap can't move.
+  // Keep every 100th buffer, so that the heap cannot shrink from its end.
   const freed = printedBy(`
     let all = Array.from({ length: 4000 }, () => Buffer.allocUnsafeSlow(32_768).fill(1));
     globalThis.kept = all.filter((_, i) => i % 100 === 99);

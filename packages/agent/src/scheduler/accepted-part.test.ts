@@ -11,7 +11,10 @@ type Lists = Readonly<Record<string, readonly Allocation[]>>;
 
 const alloc = (ID: string, PreviousAllocation = ''): Allocation => mockAlloc({ ID, PreviousAllocation });
 
-/** `full`: nodes that have no room; with `needs`, only while what is named is not stopped. */
+/**
+ * Returns the accepted part of a plan. `full` maps each node without capacity to the allocation that must stop to free
+ * some.
+ */
 function part(
   lists: { stop?: Lists; place?: Lists; evict?: Lists },
   full: Readonly<Record<string, string>>,

@@ -224,7 +224,7 @@ test('several evaluations may interleave over one fleet', () => {
   const plans = [a.next(), b.next()].map((step) =>
     step.done || step.value === yieldPoint ? undefined : step.value,
   );
-  // both found room: neither sees the other's plan before it is committed
+  // Both plans found capacity, because neither sees the other before it is committed.
   for (const plan of plans) assert.equal(plan?.nodeAllocation.size, 1);
 });
 
@@ -311,7 +311,7 @@ test('a long evaluation yields to other work', async () => {
     breaths.push(count);
   }
   assert.deepEqual(breaths, [12, 0]);
-  // without a function of its own it waits for a turn of the event loop
+  // Without a `yieldToEventLoop` function, the scheduler waits for a turn of the event loop.
   const order: string[] = [];
   const stored = harness.job('default', 'web');
   assert.ok(stored);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Policies as people write them, and what they say of a job.
+// Tests realistic policies and their verdicts on a job.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -42,7 +42,7 @@ const judge = (text: string): PolicyOutcome => new Policy('web.sentinel', text).
 const tasks = (condition: string): string =>
   `main = rule { all job.task_groups as g { all g.tasks as t { ${condition} } } }`;
 
-/** passes, fails, or is undefined */
+/** Each verdict is true (passes), false (fails) or undefined. */
 const verdicts: readonly (readonly [string, boolean | undefined])[] = [
   [tasks('t.config.privileged is not true'), undefined],
   [tasks('(t.config.privileged else false) is not true'), true],

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The language, by what small policies come to.
+// Tests the language by evaluating small policies.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -134,7 +134,7 @@ for (const [name, cases] of Object.entries(expressions)) {
   });
 }
 
-/** Whole policies and the value of main. */
+/** Complete policies and the value of their `main` rule. */
 const policies: readonly (readonly [name: string, text: string, value: string])[] = [
   ['rules see what names stand for at their first use', 'm = 1\nr = rule { m }\nm = 5\nmain = r', '5'],
   ['and keep that value', 'm = 1\nr = rule { m }\nprint(r)\nm = 5\nmain = r', '1'],
@@ -187,7 +187,7 @@ const policies: readonly (readonly [name: string, text: string, value: string])[
 
 for (const [name, text, value] of policies) test(name, () => assert.equal(resultOf(text), value));
 
-/** What is refused before it runs, with its place. */
+/** Policies that are rejected before they run, and the error with its position. */
 const refused: readonly (readonly [string, RegExp])[] = [
   ['x = 1', /no "main"/],
   ['main = rule {\n  true\n  and false\n}', /p:3:3: a line can't begin with "and"/],

@@ -14,7 +14,7 @@ import {
 import { memoryServer, TestCluster, VirtualClock } from '#testing';
 import { metricName, serverEndpoints, serverStreams } from './register.ts';
 
-/** Declared, but served by client agents or by whoever the caller dials. */
+/** Methods that are declared, but served by client agents or by whichever peer the caller dials. */
 const servedElsewhere: Readonly<Record<string, string>> = {
   'Allocations.Checks': 'reverse call: a client serves it',
   'Allocations.GarbageCollect': 'reverse call: a client serves it',
@@ -71,7 +71,7 @@ describe('the list of endpoints', () => {
     });
   }
 
-  /** Ways to a token: their body proves who asks. */
+  /** Methods for obtaining a token. The request body authenticates the caller. */
   const waysIn = [
     'ACL.Bootstrap',
     'ACL.ExchangeOneTimeToken',
@@ -80,14 +80,16 @@ describe('the list of endpoints', () => {
     'ACL.OIDCCompleteAuth',
   ];
 
-  /** Consul's calls: tokens of the catalog decide. Its own test tries every write without one. */
+  /**
+   * Consul's methods, which are authorized by catalog tokens. The catalog's own test tries every write without a token.
+   */
   const byCatalogRights =
     /^((Catalog|CatalogACL|KVS|Txn|Session|PreparedQuery|Coordinate|UserEvent)\.|Mesh\.(InitializeCA|SignService|ApplyIntentions)$)/;
 
-  /** Combinations that would leave a hole. */
+  /** Asserts that a method has no combination of access settings that would leave a security hole. */
   function checkConsistent(name: string, access: Access, kind: 'read' | 'write' | undefined): void {
     const byUsers = access.callers.includes('user');
-    // Methods about tokens and policies look at what the caller holds.
+    // Token and policy methods check the caller's own tokens and policies instead.
     if (byUsers && !name.startsWith('ACL.'))
       assert.notEqual(access.capability, 'none', 'a user needs a capability');
     if (byUsers) assert.notEqual(access.audit, 'none', 'what a user does is audited');

@@ -44,7 +44,7 @@ test("a batch's growth is the size of its added rows minus its deleted rows", ()
 
 const evaluation = mockEval();
 
-/** Of both kinds of table. */
+/** Returns the contents of both kinds of table. */
 function content({ allocs, evals }: TableSet): unknown {
   const whole = { from: undefined, reverse: false };
   const lists = indexesOf('allocs').map(({ name }) => [...allocs.alongIndex(name, whole)]);
@@ -80,7 +80,7 @@ const steps = fc.array(
 function write(tx: Tx, { at, status }: Step): void {
   const row = rows[at];
   if (!row) return;
-  // A reader's arrays must not change with what is written after it.
+  // Later writes must not change the arrays that a reader already has.
   const read = tx.allocsByNode(row.NodeID);
   const copy = [...read];
   if (status === undefined) tx.delete('allocs', row.ID);

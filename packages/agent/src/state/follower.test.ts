@@ -14,7 +14,7 @@ const flush = async (): Promise<void> => {
   for (let i = 0; i < 5; i++) await new Promise<void>((resolve) => setImmediate(resolve));
 };
 
-/** A leader that writes and a follower on the same engine. */
+/** Returns a leader that writes and a follower on the same engine. */
 async function pair(t: TestContext, engine = new GatedEngine()) {
   const clock = new VirtualClock();
   const leader = new StateStore({ freezeRows: true }, { clock });

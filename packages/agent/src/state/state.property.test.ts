@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Random operations against what they must always leave behind.
+// Tests that the state's invariants hold after random operations.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -82,7 +82,7 @@ const step = fc.oneof(
 );
 type Step = (typeof step extends fc.Arbitrary<infer T> ? T : never) & object;
 
-/** Runs steps; remembers what summaries must still count after allocations were collected. */
+/** Runs steps, and tracks what job summaries must still count after allocations are garbage collected. */
 class Run {
   readonly state = new TestState();
   readonly collected = new Map<string, number>();
@@ -219,7 +219,7 @@ class Run {
 
   #evaluate({ jobId: id, id: evalId, status, queued }: Extract<Step, { do: 'eval' }>): void {
     const job = this.#job(id);
-    // An evaluation belongs to one job for ever.
+    // An evaluation never moves to another job.
     if (!job || (this.state.snapshot.evaluation(evalId)?.JobID ?? id) !== id) return;
     this.state.write((tx) =>
       upsertEvals(tx, [mockEvalOf(job, { ID: evalId, Status: status, QueuedAllocations: { web: queued } })]),
@@ -268,7 +268,7 @@ function assertIndexes(snapshot: StateSnapshot): void {
   assertUse(snapshot);
 }
 
-/** What is kept of each node is what its allocations take. */
+/** Asserts that each node's stored usage equals the sum of its allocations' resources. */
 function assertUse(snapshot: StateSnapshot): void {
   for (const node of snapshot.nodes()) {
     let expected = noNodeUsage;
@@ -302,7 +302,8 @@ function assertJobs(snapshot: StateSnapshot): void {
     const allocs = snapshot.allocsByJob('default', job.ID);
     const evals = snapshot.evalsByJob('default', job.ID);
     const derived = deriveJobStatus(job, allocs, evals);
-    // Without anything left it may be dead (all was collected) or pending (nothing came yet).
+    // A job without allocations or evaluations may be dead (all were garbage collected) or pending (none were created
+    // yet).
     if (allocs.length + evals.length > 0 || derived === 'running') assert.equal(job.Status, derived, job.ID);
     else assert.notEqual(job.Status, 'running', job.ID);
     const versions = snapshot.jobVersions('default', job.ID).map(({ Version }) => Version);
@@ -319,7 +320,7 @@ function assertJobs(snapshot: StateSnapshot): void {
   }
 }
 
-/** The rows as an engine would hold them, in any order. */
+/** Yields the rows as an engine would store them, in arbitrary order. */
 async function* stored(
   snapshot: StateSnapshot,
   shuffle: boolean,
@@ -390,7 +391,7 @@ test('a follower that applies the stored batches has the same tables', () => {
           value: after === undefined ? null : encodeRow(table, after as never),
         }));
         batch.push({ key: tableIndexesKey, value: encodeJson(snapshot.tableIndexes) });
-        // In an order that puts allocations before the versions they refer to.
+        // Reverse the batch, so that allocations come before the job versions that they refer to.
         follower.store.applyStored({ index, changes: batch.reverse() });
       });
       for (const each of steps) run.do(each);

@@ -19,7 +19,7 @@ const allocChange = (from: string | undefined, to: string | undefined): RowChang
   after: to === undefined ? undefined : mockAlloc({ ID: 'a', NodeID: to }),
 });
 
-/** How often each watch was woken by the changes. */
+/** Returns how often the commits wake the watch. */
 function wakes(watch: WatchSet, ...commits: RowChange[][]): number {
   const hub = new WatchHub();
   let count = 0;

@@ -61,6 +61,6 @@ test('exit codes and signals are distinguished', () => {
   assert.deepEqual(decodeStatus(256), { exitCode: 1, signal: 0 });
   assert.deepEqual(decodeStatus(137 << 8), { exitCode: 137, signal: 0 });
   assert.deepEqual(decodeStatus(9), { exitCode: 137, signal: 9 });
-  // with the core dump bit
+  // This status has the core dump bit set.
   assert.deepEqual(decodeStatus(0x8b), { exitCode: 139, signal: 11 });
 });

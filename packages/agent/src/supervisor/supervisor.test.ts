@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Helpers that misbehave. What real ones do is tested in test/integration/supervisor.
+// Tests helpers that misbehave. Real helpers are tested in test/integration/supervisor.
 
 import assert from 'node:assert/strict';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ interface Fixture {
   readonly stateDir: string;
 }
 
-/** A supervisor whose helper is a script of the shell. */
+/** Returns a supervisor whose helper is a shell script. */
 function withHelper(t: TestContext, script: string): Fixture {
   const base = mkdtempSync(join(tmpdir(), 'serai-supervisor-'));
   t.after(() => rmSync(base, { recursive: true, force: true, maxRetries: 10 }));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every command explains itself, and fits into a terminal of 80 columns.
+// Every command has help text that fits in an 80-column terminal.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -10,7 +10,7 @@ import { dispatch } from '../../src/cli/run.ts';
 import { FakeTerminal } from '../../src/testing/index.ts';
 import { referenceText } from './pages.ts';
 
-/** Fewer would mean that the table was not read. */
+/** A lower count would mean that the command table was not read. */
 const leastCommands = 50;
 
 async function help(name: string, flag: string): Promise<{ code: number; ui: FakeTerminal }> {

@@ -5,7 +5,7 @@ import { resolveRelative, type Source } from './sources.ts';
 
 export type Graph = ReadonlyMap<string, ReadonlySet<string>>;
 
-/** Returns the part that a file belongs to: a folder or a file directly below its module. */
+/** Returns the part that a file belongs to: a directory or a file directly below its module. */
 export const partOf = (path: string): string => path.split('/').slice(0, 2).join('/');
 
 /** Builds the graph of relative imports. `nodeOf` maps a file to its node. */

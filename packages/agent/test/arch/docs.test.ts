@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The pages must be true: links lead somewhere, commands and flags exist, what is shown in HCL loads.
+// Checks the documentation: links resolve, commands and flags exist, and HCL examples load.
 
 import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
@@ -16,7 +16,7 @@ import { canonicalizeJob, validateJob } from '../../src/model/index.ts';
 import { anchorsOf, type CodeBlock, codeBlocks, commandLines, links, pages } from './pages.ts';
 import { root } from './sources.ts';
 
-/** Fewer would mean that the scan looked in the wrong place. */
+/** A lower count would mean that the scan looked in the wrong place. */
 const leastPages = 15;
 const leastCommands = 60;
 
@@ -99,7 +99,7 @@ test('commands and flags on the pages exist', async () => {
   assert.ok(seen >= leastCommands, `found only ${seen} commands`);
 });
 
-/** What the command line would say about these words, as far as it needs no agent. */
+/** Returns the error that the CLI would report for these arguments, as far as it can be determined without an agent. */
 async function problemOf(words: readonly string[]): Promise<string | undefined> {
   if (/^--?(help|version|h|v)$/.test(words[0] ?? '')) return undefined;
   const found = resolveCommand(words);
@@ -128,7 +128,7 @@ test('problemOf accepts valid commands and reports invalid ones', async () => {
   assert.match((await problemOf(['job', 'status', 'x', '-json'])) ?? '', /after an argument/);
 });
 
-/** Fragments are shown where they belong: ```hcl group is inside a group. */
+/** Wraps HCL fragments in their enclosing blocks. For example, a ```hcl group fragment goes inside a group. */
 const frames: Readonly<Record<string, (text: string) => string>> = {
   'hcl job': (text) =>
     `job "x" {\n${text}\ngroup "g" {\ntask "t" {\ndriver = "raw_exec"\nconfig {\ncommand = "x"\n}\n}\n}\n}`,
@@ -138,7 +138,7 @@ const frames: Readonly<Record<string, (text: string) => string>> = {
   hcl: (text) => text,
 };
 
-/** What is no job. */
+/** Parsers for the HCL blocks that are not jobs. */
 const aclReaders: Readonly<Record<string, (text: string, source: { name: string }) => unknown>> = {
   'hcl policy': parsePolicy,
   'hcl policy-test': parseExpectations,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Folders of a module know each other in one direction only: each can be read without those above it.
+// Imports between a module's directories go in one direction only, so each can be read without those that depend on it.
 
 import assert from 'node:assert/strict';
 import { dirname } from 'node:path';
@@ -14,7 +14,7 @@ test('no two directories import each other', () => {
     for (const { specifier } of imports) {
       if (!specifier.startsWith('.')) continue;
       const to = dirname(resolveRelative(path, specifier));
-      // A folder and what lies in it are one.
+      // A directory and its subdirectories count as one.
       if (`${from}/`.startsWith(`${to}/`) || `${to}/`.startsWith(`${from}/`)) continue;
       edges.set(from, (edges.get(from) ?? new Set()).add(to));
     }

@@ -27,7 +27,7 @@ export const knownFileCycles: Cycles = [
   ['scheduler/reconcile/canaries.ts', 'scheduler/reconcile/group.ts', 'scheduler/reconcile/reconciler.ts'],
 ];
 
-/** A part is a folder or a file directly below its module. */
+/** A part is a directory or a file directly below its module. */
 export const knownPartCycles: Cycles = [
   ['cli/command-table.ts', 'cli/commands', 'cli/completion', 'cli/consul'],
   ['cli/command.ts', 'cli/connection', 'cli/exec', 'cli/output'],

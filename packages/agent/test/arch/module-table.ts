@@ -171,7 +171,7 @@ export const moduleTable: Imports = Object.assign({}, ...Object.values(layers), 
 /** Modules that may only be imported dynamically, by importer, so that a short command never loads them. */
 export const dynamicOnly: Imports = { cli: ['agent', 'migrate', 'runtime', 'storage', 'template', 'vault'] };
 
-/** Only these may start processes. */
+/** Only these modules may start processes. */
 export const processModules = [
   'runtime',
   'drivers',

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { dynamicOnly, layers, moduleTable, processModules } from './module-table.ts';
 import { parseImports, resolveRelative, root, type Source, sources } from './sources.ts';
 
-/** Fewer would mean that the scan looked in the wrong place. */
+/** A lower count would mean that the scan looked in the wrong place. */
 const leastSources = 100;
 
 const importsOf = (source: Source): string[] =>

@@ -97,7 +97,8 @@ function fieldsOf(schema: Schema, found = new Set<string>()): Set<string> {
   return found;
 }
 
-// This goes by names, so it misses an unused field whose name another object has, such as `Kind`.
+// This test matches by name, so it misses an unused field that shares its name with another object's field, such as
+// `Kind`.
 test('a job field is read by code that acts on it, or is reported', () => {
   const own = sources().filter(({ isTest }) => !isTest);
   const read = new Set(

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reads the pages of the documentation for the tests that hold them against the code.
+// Reads the documentation pages for the tests that check them against the code.
 
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './sources.ts';
 
 export interface Page {
-  /** relative to the root */
+  /** The path relative to the repository root. */
   readonly path: string;
   readonly text: string;
   readonly lines: readonly string[];
@@ -14,16 +14,16 @@ export interface Page {
 
 export interface CodeBlock {
   readonly page: string;
-  /** number of the first line inside */
+  /** The number of the first line inside the block. */
   readonly line: number;
-  /** what stands after the fence: `hcl task` */
+  /** The info string after the opening fence, such as `hcl task`. */
   readonly info: string;
   readonly text: string;
 }
 
 export interface CommandLine {
   readonly place: string;
-  /** words after `serai` */
+  /** The arguments after `serai`. */
   readonly words: readonly string[];
 }
 
@@ -38,7 +38,7 @@ export function pages(): Page[] {
   });
 }
 
-/** The text of `docs/reference/<name>.md`, followed by the pages in `docs/reference/<name>/`. */
+/** Returns the text of `docs/reference/<name>.md`, followed by the pages in `docs/reference/<name>/`. */
 export function referenceText(name: string): string {
   const parts = globSync(`docs/reference/${name}/*.md`, { cwd: root }).sort();
   return [`docs/reference/${name}.md`, ...parts]
@@ -60,7 +60,7 @@ export function codeBlocks(page: Page): CodeBlock[] {
   return blocks;
 }
 
-/** Calls of `serai` in code blocks that are no HCL, and in `code` within a line. */
+/** Returns the `serai` invocations in non-HCL code blocks and in inline code. */
 export function commandLines(page: Page): CommandLine[] {
   const found: CommandLine[] = [];
   for (const block of codeBlocks(page)) {
@@ -81,7 +81,7 @@ export function commandLines(page: Page): CommandLine[] {
   return found;
 }
 
-/** Up to a pipe, a redirection or a comment; quotes keep words together. */
+/** Splits a command line into words, up to a pipe, a redirection or a comment. Quoted text stays one word. */
 function wordsOf(text: string): string[] {
   const words: string[] = [];
   for (const [word] of text.matchAll(/(?:[^\s'"]|'[^']*'|"[^"]*")+/g)) {
@@ -91,7 +91,7 @@ function wordsOf(text: string): string[] {
   return words;
 }
 
-/** Targets of links that are no web addresses, without the part after `#`. */
+/** Returns the links that are not URLs, each split at `#` into a target and an anchor. */
 export function links(page: Page): { readonly target: string; readonly anchor: string }[] {
   const prose = page.text.replaceAll(/^\s*```[\s\S]*?^\s*```/gm, '').replaceAll(/`[^`\n]*`/g, '');
   return Array.from(prose.matchAll(/\]\(([^)\s]+)\)/g), (match) => {
@@ -100,7 +100,7 @@ export function links(page: Page): { readonly target: string; readonly anchor: s
   }).filter(({ target }) => !/^[a-z]+:/.test(target));
 }
 
-/** The anchors of a page's headings. Comments in code blocks are not headings. */
+/** Returns the anchors of a page's headings. Comments in code blocks are not headings. */
 export function anchorsOf(page: Page): Set<string> {
   const headings = page.text
     .replaceAll(/^\s*```[\s\S]*?^\s*```/gm, '')

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// docs/reference holds what the code says. `npm run docs` writes the generated parts anew.
+// Checks that docs/reference matches the code. `npm run docs` regenerates the generated parts.
 
 import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
@@ -87,7 +87,10 @@ test('keys that are documented as having no effect are unused', () => {
     assert.equal(rows.find((row) => row.key === key)?.use, 'no', `${key}: take it out of withoutEffect`);
 });
 
-/** `incr nomad.rpc.request`; what is filled in at run time is `<>`. */
+/**
+ * Returns the metrics in the code, such as `incr nomad.rpc.request`. Parts that are filled in at run time appear as
+ * `<>`.
+ */
 function metricsInCode(): Set<string> {
   const found = new Set<string>();
   for (const { isTest, code } of sources()) {
@@ -97,10 +100,10 @@ function metricsInCode(): Set<string> {
     )) {
       found.add(`${kind} ${name?.replaceAll(/\$\{[^}]*\}/g, '<>')}`);
     }
-    // Those of a table of gauges.
+    // Names that come from a table of gauges.
     for (const [, name] of code.matchAll(/const names = [^;]*`(nomad\.[^`]+)`/g))
       found.add(`gauge ${name?.replaceAll(/\$\{[^}]*\}/g, '<>')}`);
-    // Names that are put together before the call.
+    // Names that are built before the call.
     for (const [, name] of code.matchAll(/return `(nomad\.[^`]+)`/g)) {
       found.add(`sample ${name?.replaceAll(/\$\{(?:[^{}]|\{[^}]*\})*\}/g, '<>')}`);
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A route says which method answers it, and so what its caller needs: its handler must call that method.
+// Each route declares the RPC method that serves it, which determines the required permissions. Its handler must call
+// that method.
 
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
@@ -17,7 +18,7 @@ test("the RPC method that a route declares is referenced by the route's handler 
   for (const [group, routes] of Object.entries(api.routes)) {
     const own = sources.find((text) => text.includes(`HandlersOf<typeof routes.${group}>`)) ?? '';
     for (const { name, by } of Object.values<api.Route>(routes)) {
-      // Sessions in tasks are opened in one place for all routes that do.
+      // All routes that open an exec session share one implementation.
       const source = by === api.Allocations_Exec ? sources.join('\n') : own;
       if (by && !source.includes(constants.get(by) ?? name)) wrong.push(`${name}: ${by.name}`);
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A task hook, a driver and a detector cost one file each, and one line in the list that names it: added here to a copy of
-// the sources, which then runs.
+// Adding a task hook, a driver or a detector takes one file and one list entry. This test adds each to a copy of the
+// sources and runs the copy.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -19,10 +19,10 @@ import { basename, dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { root, sourceRoot } from './sources.ts';
 
-/** Modules that are changed; the others are those of the checkout. */
+/** The modules that this test changes. The others come from the checkout. */
 const changed = ['client', 'drivers'];
 
-/** A copy of the package in which new parts can be put. */
+/** A copy of the package to which new parts can be added. */
 class Copy {
   readonly directory = mkdtempSync(join(tmpdir(), 'serai-seams-'));
 
@@ -38,7 +38,7 @@ class Copy {
     }
   }
 
-  /** One new file, and one line behind another one in a list. */
+  /** Adds one file, and one line after an existing line in a list. */
   add(part: {
     readonly file: string;
     readonly code: string;
@@ -128,7 +128,7 @@ export const moonFingerprinter: Fingerprinter = {
   });
 });
 
-/** All hooks run for a task of the new driver, on a node that has what the new detector found. */
+/** A script that runs all hooks for a task of the new driver, on a node with the attributes from the new detector. */
 const startOfTask = `
 import { Allocation, Job, make, Node, Task, TaskGroup } from '@serai/api';
 import { nullLogger, systemClock, systemRandom } from '#base';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the server's next parts hang on: each takes one new file and its line in a list.
+// Tests the server's extension points: each extension takes one new file and one list entry.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -6,7 +6,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { root, sources } from './sources.ts';
 
-/** Code lines, without blanks and comments. Data tables may say `// size: <reason>` in their head. */
+/**
+ * Maximum lines of code, excluding blank lines and comments. Data tables may opt out with `// size: <reason>` in their
+ * header.
+ */
 const maxSourceLines = 400;
 const maxTestLines = 800;
 
@@ -89,7 +92,9 @@ test('source files contain no banned calls', () => {
   assert.deepEqual(wrong, []);
 });
 
-/** Whether code can send requests with node:http or node:https. Type imports and the names of the server side cannot. */
+/**
+ * Returns whether code can send requests with node:http or node:https. Type imports and server-side names do not count.
+ */
 function usesHttpClient(code: string): boolean {
   const serverNames = /^(type .+|createServer|Server|ServerResponse|STATUS_CODES|)$/;
   const rest = code.replace(/import (type )?\{([^}]*)\} from 'node:https?'/g, (whole, type, names: string) =>
@@ -109,7 +114,10 @@ test('only the HTTP client of base sends requests with node:http or node:https',
   );
 });
 
-/** The files that may rename, each with its reason. Anything that replaces a file's content uses `writeFileAtomic`. */
+/**
+ * The files that may rename files, each with its reason. Anything that replaces a file's content uses
+ * `writeFileAtomic`.
+ */
 const renamers: Readonly<Record<string, string>> = {
   'base/fs/atomic-write.ts': 'the atomic write itself',
   'base/safe-dir/safe-dir.ts': 'works through directory descriptors, because a task can swap paths',

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reads the tree once for the architecture tests.
+// Reads the source tree once for the architecture tests.
 
 import { globSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize, relative } from 'node:path';
@@ -15,12 +15,12 @@ export interface Import {
 }
 
 export interface Source {
-  /** relative to packages/agent/src */
+  /** The path relative to packages/agent/src. */
   readonly path: string;
   readonly module: string;
   readonly isTest: boolean;
   readonly text: string;
-  /** without comments */
+  /** The source code without comments. */
   readonly code: string;
   readonly imports: readonly Import[];
 }
@@ -38,7 +38,7 @@ export function parseImports(code: string): Import[] {
   return out;
 }
 
-/** Blanks out comments, keeping line numbers. Strings that hold `//` survive. */
+/** Blanks out comments, keeping line numbers. Strings that contain `//` are preserved. */
 export function stripComments(text: string): string {
   return text.replace(
     /("(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|`(?:[^`\\]|\\[\s\S])*`)|\/\*[\s\S]*?\*\/|\/\/[^\n]*/g,
@@ -66,7 +66,7 @@ export function sources(): readonly Source[] {
   return cached;
 }
 
-/** The file a relative import names, relative to packages/agent/src. */
+/** Returns the file that a relative import refers to, relative to packages/agent/src. */
 export function resolveRelative(from: string, specifier: string): string {
   return normalize(join(dirname(from), specifier));
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The test selection of `npm test`.
+// Tests how `npm test` selects tests.
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';

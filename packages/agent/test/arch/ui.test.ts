@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The web UI keeps to the same sizes, and to layers of its own.
+// Checks that the web UI follows the same size limits as the agent, and its own layering.
 
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ interface UiSource {
   readonly path: string;
   readonly text: string;
   readonly code: string;
-  /** own files, relative to packages/ui/src */
+  /** The imported UI files, relative to packages/ui/src. */
   readonly imports: readonly string[];
 }
 

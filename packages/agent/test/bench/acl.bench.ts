@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What access control costs: 1,000 policies of ten rules each, 10,000 tokens with three of them, and one with all.
+// Measures the cost of ACLs with 1,000 policies of ten rules each, 10,000 tokens with three policies each, and one
+// token with all of them.
 
 import { type Acl, type Action, compileAcl, parsePolicy } from '#acl';
 
@@ -17,7 +18,7 @@ function policyText(index: number): string {
   return [...namespaces, ...coarse, `node_pool "pool-${index}" {\n policy = "read"\n}\n`].join('');
 }
 
-/** Seconds of the processor that it took: there is nothing to wait for. */
+/** Returns the CPU time of `work` in seconds. The work never waits for anything. */
 function timed(work: () => void): number {
   const start = process.cpuUsage();
   work();

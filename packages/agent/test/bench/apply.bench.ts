@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// `serai apply -check` over a directory of unchanged jobs, from the start of the command to its end. The jobs have a
-// count of 0, so that no tasks compete for the CPU.
+// Measures the total run time of `serai apply -check` on a directory of unchanged jobs. The jobs have a count of 0, so
+// that no tasks compete for the CPU.
 
 import { execFileSync } from 'node:child_process';
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the audit log adds to a request: two chained lines in a file, the first one written before the call goes on.
-// Wanted: less than 50 microseconds of processor time per request.
+// Measures the audit log's overhead per request: two hash-chained lines in a file, the first written before the call
+// proceeds. Target: less than 50 microseconds of CPU time per request.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

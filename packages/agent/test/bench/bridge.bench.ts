@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// A container in a group with a network of its own (`mode = "bridge"`, one published port): from the submission of its job to
-// the running task, beside `docker run` of the same image on Docker's own bridge, taken in turns. Needs dockerd, CNI plugins, root.
+// Measures the time from job submission to running task for a container in a group with its own network (`mode =
+// "bridge"`, one published port). Runs alternate with `docker run` of the same image on Docker's own bridge. Needs
+// dockerd, CNI plugins and root.
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';

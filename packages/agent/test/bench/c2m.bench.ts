@@ -18,7 +18,7 @@ import { recordFigure } from './figures.ts';
 import { percentile } from './submit/dev-agent.ts';
 
 const scale = scaleOf(Number(process.env['SERAI_BENCH_SCALE'] ?? 1));
-/** Allocations after which it ends: a part of the way, with the whole queue behind it. */
+/** Number of allocations after which the run ends. It can end early, with the full set of jobs still submitted. */
 const total = Number(process.env['SERAI_BENCH_UNTIL'] ?? scale.jobs * scale.perJob);
 
 await using server = await BenchServer.start({ etcd: process.env['SERAI_BENCH_ETCD'] !== undefined });

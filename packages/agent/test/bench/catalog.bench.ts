@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The catalog with 10,000 services in 100,000 instances: GET /v1/health/service/:name beside a plain HTTP server that sends
-// the same bytes, a check that turns critical until 1,000 waiting clients know it, and writes of keys beside the engine's own.
+// Measures the catalog with 10,000 services and 100,000 instances: GET /v1/health/service/:name compared with a plain
+// HTTP server that sends the same bytes, the time until 1,000 blocked clients see that a check is critical, and KV
+// writes compared with the engine's own writes.
 
 import { fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -106,9 +107,9 @@ async function rateOf(of: number, at: string): Promise<number> {
   return requests / seconds;
 }
 
-// The first seconds compile.
+// Warm up the JIT compiler.
 for (let i = 0; i < 3; i++) await rateOf(port, path);
-// In turn, many times: a shared machine changes its pace within seconds.
+// Alternate over many rounds, because the speed of a shared machine changes within seconds.
 const rounds = 10;
 let [own, bare] = [0, 0];
 for (let i = 0; i < rounds; i++) {

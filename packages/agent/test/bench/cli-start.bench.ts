@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Start-up of the command line: `./serai version` and commands against a running agent, beside a program that does
-// nothing. Medians of 40 runs, each in turn.
+// Measures CLI startup time: `./serai version` and commands against a running agent, compared with an empty program.
+// Reports the medians of 40 interleaved runs.
 
 import { type SpawnSyncOptions, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -20,7 +20,7 @@ const agent = new Agent(testAgentOptions(directory), () => {});
 await agent.start();
 const port = agent.httpAddresses[0]?.port ?? 0;
 const env = { ...process.env, NOMAD_ADDR: `http://127.0.0.1:${port}`, NODE_OPTIONS: '' };
-// Ambient certificate bundles cost every start of Node 40 ms; the launcher unsets this, the bare one must as well.
+// Extra CA bundles add 40 ms to every start of Node. The launcher unsets this variable, so the baseline must too.
 delete (env as NodeJS.ProcessEnv)['NODE_EXTRA_CA_CERTS'];
 const nothing = join(directory, 'nothing.cjs');
 writeFileSync(nothing, '');
@@ -30,7 +30,9 @@ writeFileSync(
   `require('node:http').get('${env.NOMAD_ADDR}/v1/jobs', (answer) => answer.pipe(process.stdout));`,
 );
 
-/** Milliseconds from the start to the end of a process. The agent lives in this one, so nothing may block it. */
+/**
+ * Returns a process's run time in milliseconds. The agent runs in this process, so nothing may block the event loop.
+ */
 function time(command: string, args: readonly string[]): Promise<number> {
   const options: SpawnSyncOptions = { cwd: root, env, stdio: 'ignore' };
   const start = systemClock.monotonicMs();

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Answers of the catalog's DNS for each second that it computes, beside dnsmasq (Debian: dnsmasq-base) with the same names in
-// the same run. Both use one core.
+// Measures the catalog's DNS responses per second of CPU time, compared with dnsmasq (Debian: dnsmasq-base) serving the
+// same names in the same run. Both use one core.
 
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ const addresses = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
 const name = 'web.service.consul';
 const question = encodeQuery(7, { name: name.split('.'), type: 1, class: 1 }).toString('hex');
 
-/** @param usedMs what the server has computed so far */
+/** @param usedMs Returns the server's CPU time so far, in milliseconds. */
 async function measure(port: number, usedMs: () => number): Promise<number> {
   const load = fileURLToPath(new URL('./dns/load.ts', import.meta.url));
   const child = spawn(process.execPath, [load, String(port), String(seconds), question]);

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// From the submission of a job over HTTP to its container running, beside `docker run` of the same image in the same run;
-// a hundred at once, and what they cost the agent. Needs dockerd and root.
+// Measures the time from job submission over HTTP to running container, compared with `docker run` of the same image in
+// the same run. Also measures a hundred containers at once, and their cost to the agent. Needs dockerd and root.
 
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { isInDockerBox } from '../integration/docker/docker-box.ts';
 
-/** `docker run` at the same time. */
+/** Number of concurrent `docker run` commands. */
 const lanes = 10;
 
-/** Milliseconds until so many containers run. */
+/** Returns the milliseconds until `count` containers are running. */
 async function atOnceBy(endpoint: string, count: number): Promise<number> {
   const started = performance.now();
   let next = 0;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Durable commits in etcd, one member and three, beside the same transactions sent to the same etcd without the engine,
-// and beside the embedded engine. All in turn, in one run. Then the write loop with 64 writers on each, and whole jobs placed
-// by a server on each.
+// Measures durable commits in etcd with one and three members, compared with the same transactions sent to the same
+// etcd without the engine, and with the embedded engine. All are interleaved in one run. Then measures, on each engine,
+// the write loop with 64 writers and a server placing whole jobs.
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { Job_Register, make } from '@serai/api';
@@ -14,10 +14,10 @@ import { transact } from '../../src/engine/etcd/transact.ts';
 import { freePorts } from '../fixtures/engine/test-etcd.ts';
 import { challengeJob, simulatedNode } from './c2m/world.ts';
 
-/** Time for each table. */
+/** Time spent on each table of results. */
 const sectionMs = 10_000;
 const value = Buffer.alloc(1024, 'x');
-/** Tasks of a job that is placed. */
+/** Number of tasks in each placed job. */
 const perJob = 1_000;
 const base = { clock: systemClock, random: systemRandom, log: nullLogger };
 
@@ -86,7 +86,7 @@ function commits(engine: Engine, rows: number): Work {
   };
 }
 
-/** The same rows in the same etcd, one transaction after another. */
+/** Returns a workload that writes the same rows directly to the same etcd, one transaction at a time. */
 function transactions(engine: EtcdEngine, rows: number): Work {
   let sent = 0;
   return async () => {
@@ -124,7 +124,10 @@ async function writers(engine: Engine, count: number): Promise<Work> {
   };
 }
 
-/** A server on an engine that nobody has opened yet, with room for 200,000 tasks: one job after another. */
+/**
+ * Returns a workload that places one job at a time. It uses a server on an unopened engine, with capacity for 200,000
+ * tasks.
+ */
 async function placements(engine: Engine): Promise<Work> {
   const server = memoryServer({ dependencies: { engine, metrics: nullMetrics } });
   closing.unshift(() => server.stop());
@@ -151,7 +154,7 @@ async function placements(engine: Engine): Promise<Work> {
   };
 }
 
-/** One of each in turn, so that whatever else the machine does hits all of them; medians. */
+/** Interleaves the workloads, so that other load on the machine affects all of them, and reports the medians. */
 async function measure(title: string, works: Readonly<Record<string, Work>>): Promise<void> {
   const times = new Map<string, number[]>(Object.keys(works).map((name) => [name, []]));
   const endMs = systemClock.monotonicMs() + sectionMs;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// 500 gossip members in this process on virtual time: how long until all know of a failure and of a new member, and what
-// it costs while nothing happens. Once with the intervals of servers, once with those of a local network.
+// Simulates 500 gossip members in this process in virtual time. Measures how long it takes all members to learn of a
+// failure and of a new member, and the cost while idle. Runs once with the servers' intervals and once with LAN
+// intervals.
 
 import { localAreaTiming, type SwimTiming, wideAreaTiming } from '#gossip';
 import { GossipPool } from '../sim/gossip-pool.ts';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// GET /v1/jobs with 100 jobs on 8 connections: HTTP and a whole server in this process, the load generator in another.
-// Wanted: 12,000 requests per second.
+// Measures GET /v1/jobs with 100 jobs on 8 connections. HTTP and a full server run in this process, and the load
+// generator in another. Target: 12,000 requests per second.
 
 import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';

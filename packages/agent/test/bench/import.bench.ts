@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// A cluster of Nomad with 1,000 jobs and 10,000 allocations is taken over by one server, the built program with its state on disk:
-// how long the import takes, and when the server takes the next change. Limits: 10 s and 5 s. Then a second server takes the same from
-// the first by `serai import nomad`, which reads it by the API of Nomad.
+// Imports a Nomad cluster with 1,000 jobs and 10,000 allocations into one server, which runs from the built binary with
+// its state on disk. Measures how long the import takes and when the server accepts the next write. Limits: 10 s and 5
+// s. A second server then imports the same data from the first with `serai import nomad`, which reads it through
+// Nomad's API.
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -15,14 +16,14 @@ const jobs = 1_000;
 const perJob = 10;
 const nodes = 200;
 const root = join(import.meta.dirname, '../../../..');
-/** Nobody else listens there. */
+/** Loopback addresses that no other process listens on. */
 const hosts = [8, 9].map((last) => `127.${130 + (process.pid % 40)}.${1 + (process.pid % 200)}.${last}`);
 const [address = '', second = ''] = hosts.map((host) => `http://${host}:4646`);
 
 function* bundle(): Generator<string> {
   const line = (kind: string, value: unknown): string => `${JSON.stringify([kind, value])}\n`;
   yield line('cluster', { Region: 'global', Index: 50_000 });
-  // nobody is asked who is down
+  // The nodes are down, so they are not contacted.
   const machines = Array.from({ length: nodes }, (_, i) =>
     mockNode({ Name: `n-${i}`, Status: 'down', HTTPAddr: `${hosts[0]}:1` }),
   );
@@ -60,7 +61,7 @@ async function untilLeader(address: string): Promise<void> {
 const send = (path: string, body: string): Promise<Response> =>
   fetch(`${address}${path}`, { method: 'PUT', body });
 
-/** What the server has used; on a machine that is busy the clock says little. */
+/** Returns the server's CPU time. Wall-clock time means little on a busy machine. */
 function cpuSeconds(): number {
   const fields = readFileSync(`/proc/${agents[0]?.pid}/stat`, 'utf8').split(' ');
   return (Number(fields[13]) + Number(fields[14])) / 100;

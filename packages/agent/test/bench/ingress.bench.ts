@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The ingress beside Caddy (on the PATH): CPU time per HTTPS request with a 1 KB response, under load from h2load. Then
-// the two parts of a route change with 1,000 hosts. Prints one JSON line per figure.
+// Compares the ingress with Caddy (on the PATH): CPU time per HTTPS request with a 1 KB response, under load from
+// h2load. Then measures the two parts of a route change with 1,000 hosts. Prints one JSON line per figure.
 
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -47,7 +47,7 @@ const body = Buffer.alloc(1_024, 'x');
 const backend = createServer((_, response) => response.end(body)).listen(backendPort, '127.0.0.1');
 const print = (figure: object): void => console.log(JSON.stringify(figure));
 
-/** User and system time in microseconds, at the usual 100 ticks per second. */
+/** Returns a process's user and system time in microseconds, assuming the usual 100 ticks per second. */
 function cpuUs(pid: number): number {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? [];
   return (Number(fields[11]) + Number(fields[12])) * 10_000;

@@ -7,7 +7,7 @@ import { chmodSync, mkdirSync, mkdtempDisposableSync } from 'node:fs';
 import { join } from 'node:path';
 
 const boot = join(import.meta.dirname, '../conformance/nomad/machine/boot.sh');
-/** In the checkout, because /tmp may be in memory, where durable writes cost nothing. */
+/** The default is inside the checkout, because /tmp may be in memory, where durable writes cost nothing. */
 const cache = process.env['SERAI_BENCH_DIR'] ?? join(import.meta.dirname, '../../../../.cache');
 
 /** Runs a benchmark file in isolation, and returns whether it succeeded. At the timeout, all its processes are killed. */
@@ -17,7 +17,7 @@ export function runIsolated(
 ): boolean {
   mkdirSync(cache, { recursive: true });
   using directory = mkdtempDisposableSync(join(cache, 'bench-'));
-  // It becomes /var/lib, which tasks of other users pass through.
+  // The directory becomes /var/lib, which tasks that run as other users must be able to traverse.
   chmodSync(directory.path, 0o755);
   const isolation = { TMPDIR: '/var/lib', SERAI_BENCH_DIR: '/var/lib' };
   const limit = ['timeout', '--verbose', '--foreground', '--signal=KILL', String(options.timeoutSeconds)];

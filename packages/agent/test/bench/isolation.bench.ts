@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a container of driver exec costs: from the submission of a job to its running task, beside a bare `runc run` with
-// the very configuration of such a task, taken in turns; and the memory of what stays beside the task. Root only.
+// Measures the cost of an `exec` driver container: the time from job submission to running task, alternating with a
+// bare `runc run` of the same configuration, and the memory of the helper processes that stay with the task. Needs
+// root.
 
 import { spawnSync } from 'node:child_process';
 import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -11,14 +12,17 @@ import { DevAgent, percentile } from './submit/dev-agent.ts';
 
 const rounds = 40;
 const warmUps = 5;
-/** Callers at the same time: an agent serves no more registrations at once. */
+/** Number of concurrent submitters. An agent does not serve more registrations than this at once. */
 const submitters = 30;
 const atOnce = 100;
 
 const bundle = mkdtempSync(join(tmpdir(), 'serai-bare-'));
 const agent = new DevAgent();
 
-/** A bundle for the runtime alone: what the agent wrote for a task, with the task itself as the first process. */
+/**
+ * Creates a bundle for the bare runtime from the configuration that the agent wrote for a task, with the task itself as
+ * the first process.
+ */
 function copyBundle(): void {
   const [path = ''] = globSync(`${agent.dataDir}/client/tasks/*/t/config.json`);
   const config = JSON.parse(readFileSync(path, 'utf8'));
@@ -26,7 +30,7 @@ function copyBundle(): void {
   config.root.path = join(bundle, 'root');
   config.process.args = ['/bin/sleep', '300'];
   config.linux.cgroupsPath += '-bare';
-  // what the agent sets by itself, as runtimes are told it
+  // Express the seccomp filter that the agent installs itself in the runtime's configuration format.
   const { allowed } = syscallPolicy(['net_bind_service']);
   const rest = ['clone', 'socket', 'personality'];
   config.linux.seccomp = {
@@ -37,7 +41,7 @@ function copyBundle(): void {
   writeFileSync(join(bundle, 'config.json'), JSON.stringify(config));
 }
 
-/** Milliseconds until the runtime has started the container. */
+/** Returns the milliseconds until the runtime has started the container. */
 function bare(): number {
   const runc = (...args: string[]): void => {
     const { status } = spawnSync('runc', ['--root', join(bundle, 'state'), ...args], { stdio: 'ignore' });
@@ -50,7 +54,7 @@ function bare(): number {
   return took;
 }
 
-/** Supervisor and first process of each container, in KiB. */
+/** Returns the resident memory of each container's supervisor and first process, in KiB. */
 function besideTasks(): number[] {
   return globSync(`${agent.dataDir}/client/tasks/*/t/pid`).map((path) => {
     const record = readFileSync(path, 'utf8');

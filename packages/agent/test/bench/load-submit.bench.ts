@@ -14,7 +14,7 @@ import { DevAgent, percentile } from './submit/dev-agent.ts';
 
 const nodes = 1_000;
 const probes = Number(process.env['SERAI_BENCH_PROBES'] ?? 15);
-/** Jobs of the load that are not placed yet. */
+/** Number of background jobs that are waiting for placement at any time. */
 const underWay = 2;
 const datacenter = 'load';
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A server with many jobs, as the built program: its memory with 1,000 jobs and 10,000 allocations, and `/v1/jobs` and `/v1/metrics` with 10,000 jobs.
+// Measures a server with many jobs, run from the built binary: its memory with 1,000 jobs and 10,000 allocations, and
+// `/v1/jobs` and `/v1/metrics` with 10,000 jobs.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { clientsApart } from './c2m/clients.ts';
@@ -8,7 +9,7 @@ import { BenchServer } from './c2m/server.ts';
 import { challengeJob } from './c2m/world.ts';
 
 const nodes = 100;
-/** Until the agent has noticed that it rests, in milliseconds. */
+/** Time until the agent detects that it is idle, in milliseconds. */
 const restMs = 15_000;
 const users = 8;
 

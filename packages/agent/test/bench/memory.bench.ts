@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an idle agent takes, and what each raw_exec task adds beside the task itself. The built program, as a user has it.
+// Measures the memory of an idle agent, and the overhead of each raw_exec task. Uses the built binary, as users do.
 
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 const root = join(import.meta.dirname, '../../../..');
 const directory = mkdtempSync(join(tmpdir(), 'serai-memory-'));
-/** Nobody else listens there. */
+/** A loopback address that no other process listens on. */
 const host = `127.${40 + (process.pid % 40)}.${1 + (process.pid % 200)}.7`;
 const address = `http://${host}:4646`;
 const taskCount = 20;

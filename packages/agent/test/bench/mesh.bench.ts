@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A pair of mesh proxies beside a direct connection and a pair of HAProxy processes (Debian: haproxy) with the same
-// certificates: plain → mTLS → plain on the loopback. CPU time is that of both proxies together.
+// Compares a pair of mesh proxies with a direct connection and with a pair of HAProxy processes (Debian: haproxy) that
+// use the same certificates: plain → mTLS → plain on loopback. CPU time is the total of both proxies.
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,7 +17,7 @@ import { programVersion, recordFigure } from './figures.ts';
 const phaseMs = 5_000;
 const [requests, connections, bulkChunks] = [10_000, 200, 2_048];
 const targets = { addedMs: 0.2, gbitPerCore: 3, idleMb: 70, perServiceMb: 0.2 };
-/** From the sources, the proxy would also hold Node's type stripper. */
+/** Use the built worker. Run from source, the proxy would also load Node's type stripper. */
 const worker = new URL('../../../../dist/mesh-worker.mjs', import.meta.url);
 
 /** Repeats a step for one phase, and returns how often it ran. */

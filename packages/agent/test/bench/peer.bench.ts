@@ -19,7 +19,7 @@ const submissions = 7;
 const idleMs = 6_000;
 /** Requests over all routes before any is measured. The JIT compiler optimizes by number of calls, not by time. */
 const warmUpRequests = 50_000;
-/** Seconds of load on a route at a time: while warming up, and to measure it. */
+/** Seconds of load per route, for warm-up and for measurement. */
 const [warmUpSeconds, loadSeconds] = [0.3, 1.5];
 /** Time limit for each program. */
 const timeoutSeconds = 400;
@@ -66,7 +66,7 @@ async function submit(agent: Contender, ID: string): Promise<void> {
     Resources: { CPU: 1, MemoryMB: 10 },
     LogConfig: { MaxFiles: 1, MaxFileSizeMB: 1 },
   };
-  // Without a deployment, whose health reports would change the state during the measurements.
+  // Disable deployments, because their health reports would change the state during the measurements.
   const group = { Name: 'g', Tasks: [task], EphemeralDisk: { SizeMB: 10 }, Update: { MaxParallel: 0 } };
   await agent.ask('PUT', '/v1/jobs', { Job: { ID, Datacenters: ['dc1'], TaskGroups: [group] } });
 }

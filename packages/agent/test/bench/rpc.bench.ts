@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Round trips per second of a call over loopback with 1 KB each way, one after the other and 64 at once.
+// Measures RPC round trips per second over loopback with 1 KB in each direction, sequentially and with 64 concurrent
+// calls.
 
 import { make, open, type RpcMethod, Status_Ping, str, struct } from '@serai/api';
 import { nullLogger, nullMetrics, systemClock } from '#base';
@@ -25,7 +26,7 @@ const pool = new ConnectionPool(serverPool, { ...shared, dial: tcpDial(systemClo
 const server = pool.to(listener.address);
 const args = make(shape, { Region: 'global', Text: 'x'.repeat(1_000) });
 
-/** Calls finished per second with so many callers. */
+/** Returns the calls completed per second with this many concurrent callers. */
 async function run(callers: number, forMs: number): Promise<number> {
   const startMs = systemClock.monotonicMs();
   let done = 0;

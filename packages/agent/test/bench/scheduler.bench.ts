@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// Placements per second of one evaluation of 1,000 allocations on 5,000 nodes: in memory, one core, from the evaluation
-// to a plan with all allocation rows. The fleet is kept from evaluation to evaluation, as a worker keeps it.
-// Prints one JSON line per case: median, best and worst of the runs, in time of the processor, so that other programs on
-// the machine count little.
+// Measures placements per second for one evaluation of 1,000 allocations on 5,000 nodes, in memory on one core, from
+// the evaluation to a plan with all allocation rows. The fleet is reused between evaluations, as a worker does. Prints
+// one JSON line per case with the median, best and worst run. Uses CPU time, so that other processes on the machine
+// have little effect.
 
 import { type Job, make, type Node, type NodeResources, SchedulerConfiguration } from '@serai/api';
 import { seededRandom, systemClock } from '#base';
@@ -12,14 +12,14 @@ import { recordFigure } from './figures.ts';
 
 const nodeCount = 5_000;
 const placements = 1_000;
-/** Runs per case, the first ones to warm up. */
+/** Number of runs per case, including the warm-up runs. */
 const runs = 41;
 const warmUps = 10;
 
 interface BenchCase {
   readonly name: string;
   readonly job: Job;
-  /** placements per second that the design promises */
+  /** The design target, in placements per second. */
   readonly target: number;
 }
 

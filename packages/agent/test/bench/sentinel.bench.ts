@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What rules for jobs cost: 100 Sentinel policies, asked about a job of 100 tasks as its registration asks them.
+// Measures the cost of evaluating 100 Sentinel policies against a job with 100 tasks, as job registration does.
 
 import { Job, make } from '@serai/api';
 import { Policy, submissionGlobals } from '#sentinel';

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Three servers, each with its etcd, all on this machine: what they take, and how many reads they answer together, beside
-// the leader alone. Asked in turn, so that only the ratios count where all share a few cores.
+// Runs three servers, each with its own etcd, on this machine. Measures their resource usage, and their combined read
+// throughput compared with the leader alone. The measurements alternate, and only the ratios are meaningful when all
+// processes share a few cores.
 
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -13,9 +14,9 @@ import { gossipKey } from '../e2e/stage/two-servers.ts';
 
 const port = 4646;
 const jobs = 100;
-/** Time to come to rest before memory is read. */
+/** Time for the servers to settle before their memory is read. */
 const idleMs = 10_000;
-/** Linux counts processor time in hundredths of a second. */
+/** Linux counts CPU time in hundredths of a second. */
 const tickMs = 10;
 
 async function three(stage: Stage): Promise<TestAgent[]> {
@@ -26,7 +27,7 @@ async function three(stage: Stage): Promise<TestAgent[]> {
     if (code !== 0) throw new Error(stderr);
   }
   const file = (name: string): string => join(stage.directory, name);
-  // Plain HTTP: what TLS costs has a benchmark of its own.
+  // Use plain HTTP. The cost of TLS has its own benchmark.
   const hcl = `server {
   enabled          = true
   bootstrap_expect = ${addresses.length}
@@ -54,7 +55,7 @@ interface Pair {
   readonly etcd: number;
 }
 
-/** Process ids. */
+/** Returns the process IDs of each server and its etcd. */
 function pairsOf(stage: Stage, servers: readonly TestAgent[]): Pair[] {
   return servers.map(({ address, running }, at) => {
     const about = readFileSync(join(stage.directory, `s${at + 1}/server/etcd/process.json`), 'utf8');
@@ -67,11 +68,11 @@ function residentMb(pid: number): string {
   return (kb / 1024).toFixed(0);
 }
 
-/** Processor time of all of them so far. */
+/** Returns the total CPU time of all the processes so far. */
 function usedMs(pairs: readonly Pair[]): number {
   let ticks = 0;
   for (const pid of pairs.flatMap(({ server, etcd }) => [server, etcd])) {
-    // The name before may hold spaces; user and system time are the 12th and 13th field after it.
+    // The process name may contain spaces. User and system time are the 12th and 13th fields after it.
     const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)?.split(' ') ?? [];
     ticks += Number(fields[11]) + Number(fields[12]);
   }
@@ -120,7 +121,7 @@ async function tellReads(pairs: readonly Pair[], leader: string): Promise<void> 
     const sides = kinds.flatMap((kind) =>
       [all, [leader]].map((hosts) => ({ path: `${path}?${kind}`, hosts })),
     );
-    // Until the code is compiled.
+    // Warm up the JIT compiler.
     await load(sides);
     const rates = (await load(sides)).map(({ requests, ms }) => Math.round((1000 * requests) / ms));
     for (const [at, kind] of kinds.entries()) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The tables with many allocations: loading, memory, reads, writes. SERAI_BENCH_ALLOCS sets how many (default 200,000).
-// One million, 2026-11-22, 2 shared cores, Node 24.21: see docs/adr/0005-state-tables.md.
+// Measures the state tables with many allocations: loading, memory, reads and writes. SERAI_BENCH_ALLOCS sets the
+// number (default 200,000). For the results with one million (2026-11-22, 2 shared cores, Node 24.21), see
+// docs/adr/0005-state-tables.md.
 
 import type { Allocation } from '@serai/api';
 import { seededRandom, systemClock } from '#base';
@@ -14,7 +15,7 @@ const allocsPerEval = 50;
 const random = seededRandom(1);
 const nodeId = (i: number): string => `node-${String(i % nodes).padStart(31, '0')}`;
 
-/** As an engine stores them: text that is parsed again. */
+/** Yields the rows as an engine stores them: as text that must be parsed again. */
 async function* rows(): AsyncGenerator<{ key: string; value: Uint8Array }> {
   const pad = (n: number): string => String(n).padStart(16, '0');
   for (let i = 0; i < jobs; i++) {

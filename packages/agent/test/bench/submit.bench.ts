@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// From the submission of a job over HTTP to its raw_exec task running, as a user sees it: the built program, one job at a
-// time, and twenty at once.
+// Measures the time from job submission over HTTP to running raw_exec task, as a user sees it. Uses the built binary,
+// with one job at a time and with twenty at once.
 
 import { DevAgent, percentile } from './submit/dev-agent.ts';
 

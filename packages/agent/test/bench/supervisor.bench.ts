@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// What running a task costs beside the task itself: time to start one, time from start to known exit, memory of its
-// supervisor and in the agent, throughput of its output, and how long the agent's main thread is busy with a start when
-// the agent has much memory. Prints one JSON line per figure.
+// Measures the overhead of running a task: the time to start it, the time from start until its exit is known, the
+// memory in its supervisor and in the agent, its output throughput, and how long a start occupies the agent's main
+// thread when the agent uses a lot of memory. Prints one JSON line per figure.
 
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,15 +9,15 @@ import { join } from 'node:path';
 import { nullLogger, systemClock } from '#base';
 import { type SupervisedTask, Supervisor } from '#supervisor';
 
-/** Tasks started one after another for the latencies, the first ones to warm up. */
+/** Number of tasks started in sequence to measure latency, including the warm-up tasks. */
 const starts = 60;
 const warmUps = 10;
-/** Tasks running side by side for the memory. */
+/** Number of tasks that run concurrently to measure memory. */
 const sleepers = 50;
 const floodBytes = 200_000_000;
-/** Memory that the agent has when its main thread is measured. */
+/** The agent memory sizes at which its main thread is measured. */
 const agentMegabytes = [0, 200, 1000];
-/** Promised by the design, in KiB per task. */
+/** The design budget, in KiB per task. */
 const memoryBudgetKb = 3 * 1024;
 
 const base = mkdtempSync(join(tmpdir(), 'serai-bench-'));
@@ -67,7 +67,7 @@ async function latency(): Promise<void> {
   });
 }
 
-/** Proportional set size and resident set size of a process, in KiB. */
+/** Returns the proportional set size and resident set size of a process, in KiB. */
 function memoryOf(pid: number): { pssKb: number; rssKb: number } {
   const text = readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8');
   const read = (key: string): number => Number(new RegExp(`^${key}:\\s+(\\d+) kB`, 'm').exec(text)?.[1] ?? 0);
@@ -99,7 +99,7 @@ async function memory(): Promise<boolean> {
   }
 }
 
-/** What a start costs the main thread in CPU time: this long the agent does nothing else. */
+/** Measures the main thread's CPU time per task start, during which the agent can do nothing else. */
 async function mainThread(): Promise<void> {
   const held: Buffer[] = [];
   for (const megabytes of agentMegabytes) {

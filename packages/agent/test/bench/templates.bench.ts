@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// A task with 100 templates that read 1,000 variables: from the registration of its job until it runs, and from the write of
-// one variable until the new file is on the disk. A server and a client in processes of their own, which talk by RPC.
+// Measures a task with 100 templates that read 1,000 variables: the time from job registration until it runs, and from
+// writing one variable until the new file is on disk. The server and client run in separate processes and communicate
+// over RPC.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -42,7 +43,7 @@ const jobFile = (id: string, blocks: number): string => `job "${id}" {
 }
 `;
 
-/** CPU time of a process and its living descendants, such as template evaluators, in milliseconds. */
+/** Returns the CPU time of a process and its live descendants, such as template evaluators, in milliseconds. */
 function cpuMs(pid: number): number {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? [];
   const own = (Number(fields[11]) + Number(fields[12])) * 10;

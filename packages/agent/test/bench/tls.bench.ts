@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// What mutual TLS costs: requests on kept connections and new connections per second, each beside the same without TLS,
-// and beside what openssl itself reaches here; certificates issued per second.
+// Measures the cost of mTLS: requests per second on keep-alive connections and new connections per second, each
+// compared with the same load without TLS and with what openssl achieves on this machine. Also measures certificates
+// issued per second.
 
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -65,7 +66,10 @@ for (const [name, fresh] of [
   line(name, `plain ${per(without)}, mTLS ${per(withTls)}, ratio ${(withTls / without).toFixed(2)}`);
 }
 
-/** Handshakes per second between openssl's own server and client, with the same certificates; undefined without openssl. */
+/**
+ * Returns the handshakes per second between openssl's own server and client with the same certificates, or undefined if
+ * openssl is missing.
+ */
 async function opensslLimit(): Promise<number | undefined> {
   const directory = mkdtempSync(join(tmpdir(), 'serai-bench-tls-'));
   const own = await ca.issue();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Requests over HTTP with ACLs and a token beside the same without ACLs: two whole servers, each in a process of its own,
-// asked in turn. What counts are the ratios: of requests per second, and, on a busy machine, of the time that a server's
-// processor takes for one. Wanted: at least 90 %.
+// Compares HTTP requests with ACLs and a token against the same requests without ACLs. Two full servers run in separate
+// processes and are queried alternately. The results are ratios: of requests per second and, for a busy machine, of
+// server CPU time per request. Target: at least 90%.
 
 import { type ChildProcess, fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -19,7 +19,7 @@ import { ServerAuthenticator } from '../../src/agent/auth/authenticator.ts';
 const namespaces = 100;
 const jobsEach = 100;
 const seen = 10;
-/** The same in all processes. */
+/** The secrets are fixed, so that all processes use the same ones. */
 const secrets = {
   management: '6b1d8c52-6e6a-4d3f-8f0b-6a8f4d1c0001',
   client: '6b1d8c52-6e6a-4d3f-8f0b-6a8f4d1c0002',
@@ -80,11 +80,11 @@ async function started(enabled: boolean): Promise<Started> {
 
 interface Told {
   readonly port: number;
-  /** microseconds of its processor so far */
+  /** The server's CPU time so far, in microseconds. */
   readonly us: number;
 }
 
-/** Each message is answered with what there is to know; the end of the channel ends the process. */
+/** Runs a server that replies to each IPC message with its port and CPU time, and exits when the channel closes. */
 async function serve(): Promise<void> {
   const server = await started(process.env['BENCH_SERVER'] === 'on');
   const tell = (): void => {
@@ -127,7 +127,7 @@ async function compare(): Promise<void> {
   await Promise.all(servers.map(told));
   const all = '/v1/jobs?namespace=*';
   const ports = await Promise.all(servers.map(ask));
-  // Until the code is compiled.
+  // Warm up the JIT compiler.
   await load(
     ports.map(({ port }, at) => ({ port, path: '/v1/job/web-7', token: at === 0 ? '' : secrets.client })),
   );

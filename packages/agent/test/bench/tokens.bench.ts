@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a token adds to a request: processor time of who it is, and of a method that asks what it may. A request over HTTP
-// takes some 80 us altogether, so 8 us would be a tenth.
+// Measures the CPU time that a token adds to a request: authenticating the caller, and a method's permission check. An
+// HTTP request takes about 80 us in total, so 8 us would be a tenth.
 
 import { ACLPolicy, ACLToken, Job_GetJob, make } from '@serai/api';
 import { noAcls, type Server } from '#server';
@@ -10,7 +10,7 @@ import { memoryServer, mockJob } from '#testing';
 const policies = ['default', 'team-*', 'shared'];
 const secrets = { management: crypto.randomUUID(), 'three policies': crypto.randomUUID() };
 const calls = 50_000;
-/** In turn: the machine is never the same for long. */
+/** Alternate over several rounds, because the machine's speed varies. */
 const rounds = 5;
 
 async function started(enabled: boolean): Promise<Server> {
@@ -30,7 +30,7 @@ async function started(enabled: boolean): Promise<Server> {
   return server;
 }
 
-/** Microseconds of this process for what one request asks of the server. */
+/** Returns this process's CPU time for the server's part of one request, in microseconds. */
 async function costUs(server: Server, token: string): Promise<number> {
   const rpc = server.localCaller();
   const args = make(Job_GetJob.request, { Region: 'global', JobID: 'web', AuthToken: token });

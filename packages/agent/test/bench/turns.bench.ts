@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// How long one user's request keeps others waiting: the longest turns of a server's event loop while it answers what is
-// large or hard. Processor time of the thread, so that other programs of the machine don't count. Wanted: 50 ms at most.
+// Measures how long one user's request blocks others: the longest turns of a server's event loop while it serves large
+// or expensive requests. Uses the thread's CPU time, so that other processes on the machine don't count. Target: at
+// most 50 ms.
 
 import { Worker } from 'node:worker_threads';
 import { type Job, Job_Register, make, Node_Register } from '@serai/api';
@@ -11,7 +12,7 @@ import { FakeAgentInfo, memoryServer, memoryServerOptions, mockJob, mockNode } f
 import { jobParser } from '../../src/agent/parse-job.ts';
 
 const hourMs = 3_600_000;
-// Its nodes are names alone: without heartbeats they would be lost in the middle.
+// The nodes have no clients and send no heartbeats, so a short TTL would mark them down during the run.
 const heartbeat = { ...memoryServerOptions.heartbeat, minTtlMs: hourMs };
 const server = memoryServer({ options: { heartbeat } });
 await server.start();
@@ -32,7 +33,7 @@ const port = http.addresses()[0]?.port ?? 0;
 for (let i = 0; i < 50; i++)
   await rpc.call(Node_Register, make(Node_Register.request, { Region: 'global', Node: mockNode() }));
 
-/** The user, on a thread of his own. */
+/** The simulated user, which runs on its own thread. */
 const user = new Worker(
   `const { parentPort, workerData } = require('node:worker_threads');
   parentPort.on('message', async ({ method, path, body }) => {
@@ -76,7 +77,10 @@ async function longestTurn(name: string, { method, path, body }: Asked): Promise
   console.log(`${name.padEnd(44)} ${longestMs.toFixed(0).padStart(6)} ms (${all}) ${shown}`);
 }
 
-/** Until all is placed that was registered: without a disk to wait for, that is one turn with what follows. */
+/**
+ * Waits until all registered jobs are placed. With no disk to wait for, placement would otherwise share an event loop
+ * turn with what follows.
+ */
 async function quiet(): Promise<void> {
   const busyMs = 1;
   for (let idle = 0; idle < 100; idle++) {
@@ -87,7 +91,7 @@ async function quiet(): Promise<void> {
   }
 }
 
-/** Groups with as many tasks each. */
+/** Returns a job with `groups` groups of `tasks` tasks each. */
 function large(id: string, groups: number, tasks: number, version = '1'): Job {
   const job = mockJob({ ID: id, Name: id });
   const [group] = job.TaskGroups ?? [];

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// From nothing to a secured cluster that runs a job: `serai up` on an empty data directory, `serai job run`, until the task runs.
-// Then `serai up` again after `serai down`. Medians of 3 runs. Wanted: below 5 s in all.
+// Measures the time from nothing to a secured cluster that runs a job: `serai up` on an empty data directory, then
+// `serai job run`, until the task is running. Then measures `serai up` again after `serai down`. Reports the medians of
+// 3 runs. Target: under 5 s in total.
 
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +14,7 @@ import { recordFigure } from './figures.ts';
 
 const root = fileURLToPath(new URL('../../../../', import.meta.url));
 const runs = 3;
-/** Milliseconds for a task to run. */
+/** Timeout for the task to start running, in milliseconds. */
 const runningMs = 30_000;
 
 function serai(directory: string, ...args: readonly string[]): Promise<void> {

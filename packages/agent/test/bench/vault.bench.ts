@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Calls to Vault of 10,000 tasks whose leases end in the same minute.
+// Measures the calls to Vault from 10,000 tasks whose leases expire in the same minute.
 
 import { vaultLoad } from './vault/vault-load.ts';
 

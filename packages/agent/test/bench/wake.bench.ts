@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// 10,000 blocking queries on /v1/jobs, each on a connection of its own, woken by the registration of one job: from the
-// moment the request is sent until the last of them has its answer. HTTP, server and embedded engine in this process, the
-// waiters in another.
+// Wakes 10,000 blocking queries on /v1/jobs, each on its own connection, by registering one job. Measures the time from
+// sending that request until the last query has its response. HTTP, the server and the embedded engine run in this
+// process, and the waiting clients in another.
 
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -59,7 +59,7 @@ async function wake(jobs: number): Promise<Woken> {
   ]);
   try {
     await once(child, 'message');
-    // Evaluations of the jobs above must have come to rest: their writes would wake the waiters.
+    // Wait for the evaluations of the jobs above to finish, because their writes would wake the blocking queries.
     for (let index = -1; index !== store.index; await sleep(500)) index = store.index;
     child.send({ index: String(store.snapshot().tableIndex('jobs', 'jobSummaries')) });
     while (store.watchers < waiters) await sleep(50);

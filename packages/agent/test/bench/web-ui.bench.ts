@@ -16,18 +16,18 @@ import { recordFigure } from './figures.ts';
 const jobCount = Number(process.env['SERAI_BENCH_JOBS'] ?? 10_000);
 const nodeCount = Number(process.env['SERAI_BENCH_NODES'] ?? 5_000);
 const openSeconds = Number(process.env['SERAI_BENCH_OPEN'] ?? 60);
-/** on each node */
+/** Number of allocations on each node. */
 const allocationsPerNode = 4;
-/** Nodes that change each second. */
+/** Number of nodes that change each second. */
 const changesPerSecond = 100;
 const frameSeconds = 5;
 const atOnce = 32;
 const rounds = 5;
-/** Ten jobs at least: the list is filtered by half of them. */
+/** Ensures at least ten jobs, because the benchmark filters the list by half of them. */
 const allocationsPerJob = Math.min(1_000, Math.ceil((nodeCount * allocationsPerNode) / (2 * rounds)));
-/** Looks at the memory of an open page. */
+/** Number of memory samples taken of an open page. */
 const samples = 6;
-/** Lines of a log that has 100 MB; a page keeps a million. */
+/** Number of lines in a 100 MB log. A page keeps a million lines. */
 const logLines = 1_000_000;
 
 const nameOf = (i: number): string => `job-${String(i).padStart(5, '0')}`;
@@ -64,7 +64,10 @@ interface ListedNode {
 const nodesOf = async (origin: string): Promise<readonly ListedNode[]> =>
   (await (await fetch(`${origin}/v1/nodes`)).json()) as readonly ListedNode[];
 
-/** Nodes in a process of their own, with their share of allocations each. Resolves when all of them run. */
+/**
+ * Starts simulated nodes in a separate process and places allocations on each. Resolves when all allocations are
+ * running.
+ */
 async function populate(agent: TestAgent, origin: string): Promise<Clients> {
   const wanted = nodeCount * allocationsPerNode;
   const all = Promise.withResolvers<void>();
@@ -74,7 +77,7 @@ async function populate(agent: TestAgent, origin: string): Promise<Clients> {
     if (running >= wanted) all.resolve();
   });
   await put(origin, '/v1/operator/scheduler/configuration', { SchedulerAlgorithm: 'spread' });
-  // The agent's own node would run its share, and its tasks are no simulated ones.
+  // Exclude the agent's own node, which would otherwise run its share of the allocations as real tasks.
   const own = (await nodesOf(origin)).filter(({ Name }) => Name === 'agent');
   for (const { ID } of own) await put(origin, `/v1/node/${ID}/eligibility`, { Eligibility: 'ineligible' });
   for (let left = wanted, i = 0; left > 0; left -= allocationsPerJob, i++) {
@@ -85,7 +88,10 @@ async function populate(agent: TestAgent, origin: string): Promise<Clients> {
   return clients;
 }
 
-/** Milliseconds until the text is there, the median of some rounds: from the first step, or as `run` says it. */
+/**
+ * Returns the median time until the text appears, in milliseconds. Each round is timed from its first step, unless
+ * `run` returns its own measurement.
+ */
 async function waited(run: (round: number) => Promise<unknown>): Promise<string> {
   const times: number[] = [];
   for (let round = 0; round < rounds; round++) {
@@ -97,8 +103,8 @@ async function waited(run: (round: number) => Promise<unknown>): Promise<string>
 }
 
 /**
- * Milliseconds from the question for the page until the frame with its count of jobs was drawn, as the page itself counts: who looks
- * from outside does so every 100 ms.
+ * Resolves `window.shown` to the milliseconds from the page request until the frame with the job count has been drawn.
+ * The page measures this itself, because an outside observer polls only every 100 ms.
  */
 const noteShown = `window.shown = new Promise((resolve) => {
   const look = () => {
@@ -109,7 +115,7 @@ const noteShown = `window.shown = new Promise((resolve) => {
   look();
 })`;
 
-/** Milliseconds that Chromium works on its own parts of a new window, as if each of them were a page. */
+/** Milliseconds that Chromium spends on a new window's own UI, each part of which it loads like a page. */
 const windowMs = 1_500;
 
 async function first(context: BrowserContext): Promise<Page> {
@@ -182,7 +188,7 @@ async function measurePages(browser: TestBrowser): Promise<void> {
   await context.close();
 }
 
-/** Each second some nodes take no new allocations, or take them again. Returns what ends it. */
+/** Toggles the scheduling eligibility of some nodes every second. Returns a function that stops the changes. */
 async function changing(origin: string): Promise<() => Promise<void>> {
   const nodes = (await nodesOf(origin)).filter(({ Name }) => Name !== 'agent');
   let round = 0;
@@ -193,7 +199,7 @@ async function changing(origin: string): Promise<() => Promise<void>> {
       Math.floor((round * changesPerSecond) / nodes.length) % 2 === 0 ? 'ineligible' : 'eligible';
     round += 1;
     const some = nodes.slice(from, from + changesPerSecond);
-    // An agent takes a hundred connections from one address.
+    // An agent accepts at most a hundred connections from one address.
     for (let at = 0; at < some.length; at += atOnce)
       await Promise.all(
         some
@@ -229,7 +235,7 @@ const framesOf = (page: Page): Promise<Frames> =>
     requestAnimationFrame(step);
   })`);
 
-/** Megabytes of its scripts, after garbage was collected. */
+/** Returns the page's JavaScript heap size after garbage collection, in megabytes. */
 async function heapOf(page: Page): Promise<number> {
   const session = await page.context().newCDPSession(page);
   await session.send('HeapProfiler.collectGarbage');
@@ -246,7 +252,7 @@ async function measureAllocations(browser: TestBrowser): Promise<void> {
     await page.locator('.row-link').first().waitFor();
   });
   const filtered = await waited(async (round) => {
-    // 1 would be 10 as well.
+    // Skip the low numbers, because a filter for 1 would also match 10.
     const name = `challenge-${rounds + round}`;
     await page.getByLabel('Name of a job').fill(name);
     await page
@@ -267,7 +273,7 @@ const noteLogShown = `window.shown = new Promise((resolve) => {
   look();
 })`;
 
-/** All of it in the page, while the page goes on to answer. */
+/** Measures loading an entire log into the page, and whether the page stays responsive meanwhile. */
 async function measureLog(browser: TestBrowser, origin: string): Promise<void> {
   const script = `yes "$(printf '%099d' 0)" | head -n ${logLines}; sleep 600`;
   const Tasks = [{ Name: 't', Driver: 'raw_exec', Config: { command: '/bin/sh', args: ['-c', script] } }];

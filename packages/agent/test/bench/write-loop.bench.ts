@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Durable writes: the write loop with 1, 10 and 100 writers, and the engine by itself with batches of 1, 10 and 100 rows,
-// each beside a plain append + fdatasync of the same bytes in the same run. Medians over slices taken in turn.
+// Benchmarks durable writes: the write loop with 1, 10 and 100 writers, and the engine alone with batches of 1, 10 and
+// 100 rows. Each is compared with a plain append + fdatasync of the same bytes in the same run. Results are medians
+// over interleaved time slices.
 
 import { closeSync, fdatasyncSync, openSync, writeSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What every state engine must do. Each implementation calls `engineSuite` with its own fixture.
+// The contract tests for all storage engines. Each implementation calls `engineSuite` with its own fixture.
 
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
@@ -8,9 +8,9 @@ import fc from 'fast-check';
 import type { Change, CommittedBatch, Engine } from '#engine';
 
 export interface EngineFixture {
-  /** A new empty engine, opened. Cleans up by `t.after`. */
+  /** Creates and opens an empty engine, and registers its cleanup with `t.after`. */
   create(t: TestContext): Promise<Engine>;
-  /** Closes the engine and opens its state again; undefined for an engine that forgets. */
+  /** Closes the engine and reopens its state. Undefined for an engine without persistence. */
   readonly reopen?: (engine: Engine, t: TestContext) => Promise<Engine>;
 }
 
@@ -28,7 +28,7 @@ async function rowsOf(engine: Engine): Promise<{ index: number; rows: Record<str
   return { index, rows: found };
 }
 
-/** Commits after the newest index. */
+/** Commits the changes at the next index. */
 async function commit(engine: Engine, ...changes: Change[]): Promise<number> {
   const expect = await engine.committedIndex();
   assert.equal(await engine.commit({ expect, index: expect + 1, changes }), 'committed');

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every state engine against the one contract.
+// Runs the shared contract tests against every storage engine.
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -20,7 +20,7 @@ engineSuite('memory', {
 const directories = new WeakMap<Engine, string>();
 
 async function openAt(directory: string, t: TestContext): Promise<Engine> {
-  // Small, so that checkpoints are written all the time.
+  // A small threshold makes checkpoints frequent.
   const engine = new EmbeddedEngine({ directory, checkpointBytes: 200 }, { log: nullLogger });
   t.after(() => engine.close());
   directories.set(engine, directory);

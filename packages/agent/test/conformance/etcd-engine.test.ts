@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The etcd engine against the one contract. All tests share one etcd; each engine has its own prefix in it.
+// Runs the shared contract tests against the etcd engine. All tests share one etcd, and each engine has its own key
+// prefix.
 
 import { after, before, type TestContext, test } from 'node:test';
 import { nullLogger, systemClock, systemRandom } from '#base';

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The steps of the guides about ACLs, namespaces, tokens and the audit log, with their own files and flags: what they allow
-// works, what they do not is refused, says why to who may know, and stands in a log that nobody changes unseen.
+// Follows the guides on ACLs, namespaces, tokens and the audit log, with their own files and flags. Allowed requests
+// succeed. Other requests are denied, with the reason for callers that may see it, and are recorded in a tamper-evident
+// log.
 
 import assert from 'node:assert/strict';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
@@ -33,7 +34,7 @@ interface Team {
   as(token: string, ...words: readonly string[]): Promise<Result>;
 }
 
-/** Bootstrap, policies, tokens and namespaces as the guides make them. */
+/** Bootstraps ACLs, and creates the policies, tokens and namespaces as the guides do. */
 async function setUp(stage: Stage, log: string): Promise<Team> {
   const agent = await stage.agent({ hcl: config(log) });
   const secretOf = (text: string): string => /^Secret ID += (\S+)$/m.exec(text)?.[1] ?? '';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Two servers are off for longer than their certificates live, and find together again by themselves.
+// Two servers stay off until their certificates have expired, and then reconnect automatically.
 
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
@@ -14,7 +14,7 @@ import { eventually, waitTimeoutMs } from './stage/program.ts';
 import { type AgentSetup, Stage, type TestAgent } from './stage/stage.ts';
 import { type Files, filesOf, gossipKey, hcl, secondServer, serai } from './stage/two-servers.ts';
 
-/** As when the power fails: nobody says goodbye, neither the agent nor its etcd. */
+/** Simulates a power failure: neither the agent nor its etcd shuts down gracefully. */
 async function off({ running }: TestAgent, { directory }: Files): Promise<void> {
   const { pid } = JSON.parse(readFileSync(join(directory, 'etcd/process.json'), 'utf8')) as { pid: number };
   await running.stop('SIGKILL');
@@ -22,7 +22,7 @@ async function off({ running }: TestAgent, { directory }: Files): Promise<void> 
   await eventually('its etcd is gone', waitTimeoutMs, () => processesOf(directory).length === 0 || undefined);
 }
 
-/** All that was valid for days is of the past. */
+/** Replaces the certificates that were valid for days with expired ones. */
 async function expire({ directory, certificate }: Files): Promise<void> {
   const ca = await TestCa.create();
   const old = await ca.issue({ notBeforeMs: -7_200_000, notAfterMs: -3_600_000 });
@@ -32,7 +32,7 @@ async function expire({ directory, certificate }: Files): Promise<void> {
   writeFileSync(join(directory, 'etcd/peer-key.pem'), old.keyPem);
 }
 
-/** What HTTPS says to who shows this certificate: an error, or a status. */
+/** Returns the result of an HTTPS request with this client certificate: an error or a status. */
 function answerTo(address: string, files: Files, certificate: string): Promise<number | string> {
   const [ca, cert, key] = [files.ca, certificate, files.key].map((path) => readFileSync(path));
   return new Promise((resolve) => {
@@ -71,7 +71,7 @@ test('servers recover automatically when all their certificates expired while th
 
   await Promise.all([off(first, one), off(second, two)]);
   await Promise.all([one, two].map(expire));
-  // Both wait for each other, and then for the lease of who led before to end.
+  // The servers wait for each other, and then for the previous leader's lease to expire.
   const again = await Promise.all(setups.map((setup) => stage.agent({ ...setup, startMs: 60_000 })));
   for (const [at, files] of [one, two].entries()) {
     const agent = again[at] as TestAgent;
@@ -79,7 +79,7 @@ test('servers recover automatically when all their certificates expired while th
     const { validToDate } = new X509Certificate(readFileSync(files.certificate));
     assert.ok(validToDate.getTime() > Date.now() + 3_600_000, 'a certificate for days, not for minutes');
   }
-  // One after the other the last would wait for the majority.
+  // Stop both at once. Otherwise the last one would wait for a quorum.
   await Promise.all([one, two].map((files, at) => off(again[at] as TestAgent, files)));
 });
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a local user or a task gets from the ports of `serai up` that ask for no certificate, and what the audit log records.
+// Tests what a local user or a task can get from the ports of `serai up` that require no certificate, and what the
+// audit log records.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -58,7 +59,7 @@ class Cluster {
     return stdout;
   }
 
-  /** `line`: method and path. */
+  /** Sends an HTTP request. `line` is the method and the path. */
   async http(port: 'catalog' | 'browser', line: string, token = '', body: unknown = ''): Promise<Response> {
     const [method, path] = line.split(' ');
     const isCatalog = port === 'catalog';
@@ -81,7 +82,7 @@ class Cluster {
     return (text === '' ? undefined : JSON.parse(text)) as T;
   }
 
-  /** The newest line of each matching call, once there are `count` of them. */
+  /** Returns the newest log line of each matching call, once there are `count` of them. */
   audited(count: number, matches: (call: LoggedCall) => boolean): Promise<LoggedCall[]> {
     return eventually(`${count} audit records`, waitTimeoutMs, () => {
       const lines = readFileSync(join(this.data, 'audit', 'audit.log'), 'utf8').split('\n');
@@ -99,7 +100,7 @@ interface Token {
 
 /** The name of every object that the test creates, and of every object that it requests without a token. */
 const name = 'target';
-/** In the contents of those objects. */
+/** A marker in the contents of those objects. */
 const canary = 'canary';
 
 const service = { Name: name, Tags: [canary] };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whatever comes in: a clear error at the right place, and the agent stays up.
+// Any bad input produces a clear error at the right location, and the agent stays up.
 
 import assert from 'node:assert/strict';
 import { readdirSync, statSync, writeFileSync } from 'node:fs';

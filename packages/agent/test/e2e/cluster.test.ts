@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A server and two clients in processes of their own.
+// Tests a server and two clients in separate processes.
 
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -27,12 +27,12 @@ test('a job with two allocations runs on two clients', async (t) => {
   const allocs = await server.allocs('pair');
   assert.equal(new Set(allocs.map((alloc) => alloc.NodeID)).size, 2);
   assert.ok(allocs.every((alloc) => alloc.ClientStatus === 'running'));
-  // Any agent answers for the whole region, also about files on the other client.
+  // Any agent serves requests for the whole region, including those for files on the other client.
   for (const { ID } of allocs) assert.match(await one.ok(`alloc fs ${ID}`), /sleep\//);
   assert.match(await two.ok('job status'), /^pair +service +50 +running/m);
 
   await two.running.stop('SIGKILL');
-  // Its task goes on without it.
+  // The task keeps running without its agent.
   const left = processesOf(join(stage.directory, 'two')).map(({ pid }) => pid);
   assert.ok(left.length > 0);
   stage.outlives(left);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Compose projects on a secured cluster: one imported and run by hand, and one run by two tenants with `serai compose`.
-// Runs inside of the box.
+// Tests Compose projects on a secured cluster: one is imported and run manually, and one is run by two tenants with
+// `serai compose`. Runs inside the test sandbox.
 
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, statSync } from 'node:fs';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A server whose configuration file turns TLS on: one command on its machine lets its operator in.
+// When a server's configuration file enables TLS, one command on its machine gives the operator access.
 
 import assert from 'node:assert/strict';
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Looking into other agents, and the debug bundle: nothing that somebody has to keep secret gets into it.
+// Tests inspecting other agents, and the debug bundle, which must contain no secrets.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -11,7 +11,7 @@ import { Stage } from './stage/stage.ts';
 
 const rawExec = 'plugin "raw_exec" {\n  config {\n    enabled = true\n  }\n}';
 
-/** Each secret is a text of its own, so that a failure says which way it took. */
+/** Each secret is a unique string, so that a failure identifies the source of the leak. */
 const canary = (name: string): string => `canary-${name}-5ecre7`;
 
 const serverConfig = `
@@ -89,7 +89,7 @@ test('logs, profiles and a debug bundle are collected from a server and a client
   await server.ok('job run -detach secretive.nomad.hcl');
   const { NodeID } = await server.alloc('secretive', 'running');
 
-  // Each asks the other one for its log.
+  // Each agent requests the other's log.
   for (const [asked, of] of [
     [server, `-node-id=${NodeID}`],
     [client, '-server-id=leader'],
@@ -97,7 +97,7 @@ test('logs, profiles and a debug bundle are collected from a server and a client
   ] as const) {
     const following = asked.follow(`monitor -log-level=TRACE ${of}`);
     await eventually(`a line of ${of}`, waitTimeoutMs, async () => {
-      // Something has to happen there: each agent notes what it could not answer.
+      // Generate log output: each agent logs failed requests.
       for (const { address } of [server, client]) await fetch(`http://${address}:4646/v1/job/none`);
       return /\[(TRACE|DEBUG|INFO)\]/.test(following.stdout) ? true : undefined;
     });

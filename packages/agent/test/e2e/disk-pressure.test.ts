@@ -15,7 +15,7 @@ import { noContainers } from '../conformance/drivers/shell-tasks.ts';
 import { endProcessesOf } from './stage/processes.ts';
 import { eventually, runProgram, waitTimeoutMs } from './stage/program.ts';
 
-/** Takes all free space at once. */
+/** Returns a command that uses up all free space at once. */
 const fill = (file: string): string =>
   `fallocate -l $(($(stat -f -c %a /local) * 4096 - 65536)) ${file}; cat /dev/zero >>${file}`;
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A job with a container, as people write it, from `job run` to `job stop`, with a kill -9 of the agent in between. Runs
-// inside of the box.
+// Runs a typical container job from `job run` to `job stop`, with a kill -9 of the agent in between. Runs inside the
+// test sandbox.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -96,11 +96,11 @@ async function callsThroughMesh(stage: Stage, agent: TestAgent): Promise<void> {
   await agent.ok('job stop -detach mesh');
 }
 
-/** Addresses that allocations on the bridge have. */
+/** Returns the addresses that are leased to allocations on the bridge. */
 const leases = (): string[] =>
   readdirSync('/var/lib/cni/networks/nomad').filter((name) => /^[\d.]+$/.test(name));
 
-/** What the machine of the test has for sure. */
+/** Uses a device that the test machine is sure to have. */
 const serials = 'plugin "devices" {\n  config {\n    cards = false\n    nodes = ["/dev/fuse"]\n  }\n}\n';
 const withDevice = (text: string): string =>
   text.replace('memory = 32', 'memory = 32\n        device "dev/fuse" {}');

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Mistakes that a user learns of before a task starts, with their line, and the root cause of a task that does not start.
+// Tests the mistakes that are reported with their line number before a task starts, and the root cause that is reported
+// when a task fails to start.
 
 import assert from 'node:assert/strict';
 import { statSync } from 'node:fs';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One server whose state lies in an etcd that its agent looks after.
+// Tests a single server that stores its state in an etcd managed by its agent.
 
 import assert from 'node:assert/strict';
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Commands in a task: through a server and through the client's own agent, in processes of their own.
+// Tests running commands in a task through a server and through the client's own agent, which are separate processes.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -46,7 +46,7 @@ test('exec runs a command in a task on another node, and the command is killed w
   }
   assert.equal(await server.ok('action -i=false -job=web greet'), 'hello from an action\n');
 
-  // a time that no other test sleeps
+  // A sleep duration that no other test uses.
   const sleep = `sleep 1${process.pid}`;
   const script = `echo ready; ${sleep}`;
   const looking = stage.start(['alloc', 'exec', '-i=false', '-job', 'web', 'sh', '-c', script], server.env);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The example jobs, from run to stop.
+// Tests the example jobs, from run to stop.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -88,7 +88,7 @@ test('Ctrl-C stops monitoring a deployment without canceling it', async (t) => {
   const stage = new Stage(t);
   const agent = await stage.agent();
   await agent.ready();
-  // One that does not come to its end meanwhile.
+  // A deployment that is too slow to finish during the test.
   const slow = readFileSync(example('service'), 'utf8').replace('"3s"', '"3m"').replace('"1m"', '"5m"');
   const following = agent.follow(`job run ${stage.file('slow.nomad.hcl', slow)}`);
   await following.until(/Monitoring deployment/);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Servers come and go: one leaves by a signal, one dies and is removed; the other goes on alone, and both come back by
-// themselves. Agents join as guides write it, and give up when they are told to.
+// Server membership changes: one server leaves on a signal, and one crashes and is removed. The remaining server keeps
+// working, and both rejoin automatically. Agents join as the guides describe, and stop retrying when configured to.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -34,10 +34,10 @@ test('a server that leaves or is removed does not count toward quorum, and rejoi
   assert.doesNotMatch(await ask('operator raft list-peers'), /s2\.global/);
   await ask('namespace apply alone');
 
-  // Its etcd lives on, and gossip has noticed nothing: it is removed at once all the same.
+  // The server's etcd keeps running and gossip has not detected the failure, but it is still removed immediately.
   await (await start()).running.stop('SIGKILL');
   const id = /^s2\.global +(\S+)/m.exec(await ask('operator raft list-peers'))?.[1];
-  // It says so by its exit code.
+  // The exit code reports that the cluster is unhealthy.
   await assert.rejects(ask('operator autopilot health'), /Healthy += false/);
   await ask(`operator raft remove-peer -peer-id=${id}`);
   assert.doesNotMatch(await ask('operator raft list-peers'), /s2\.global/);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a released version has stored opens whole: its data directory, its state in etcd, its snapshot. The same cluster is in
-// all three (../released).
+// Data stored by a released version loads completely: its data directory, its etcd state and its snapshot. All three
+// contain the same cluster (../released).
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -16,7 +16,7 @@ import { type Result, root, runProgram } from './stage/program.ts';
 
 const stored = join(root, 'packages/agent/test/released/0.1.0');
 
-/** The machine on which the old version ran, at another place and address. */
+/** The machine on which the old version ran, restored at a different path and address. */
 class OldMachine {
   readonly directory = mkdtempSync(join(tmpdir(), 'serai-old-'));
   readonly data = join(this.directory, 'data');

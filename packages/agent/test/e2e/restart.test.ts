@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A whole job is restarted, stopped and started, by the program on a real agent.
+// Restarts, stops and starts a whole job with the CLI against a real agent.
 
 import assert from 'node:assert/strict';
 import { join } from 'node:path';

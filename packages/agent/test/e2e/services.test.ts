@@ -12,7 +12,7 @@ import { Stage } from './stage/stage.ts';
 
 const example = join(root, 'examples/jobs/checks.nomad.hcl');
 
-/** Does somebody take connections there? */
+/** Returns whether the address accepts connections. */
 function answers(address: string): Promise<boolean> {
   const at = address.lastIndexOf(':');
   return new Promise((resolve) => {
@@ -44,7 +44,7 @@ test('a service is registered, checked, restarted when its check fails, and dere
     'shop',
   ]);
   assert.equal(await answers(address.trim()), true);
-  // The deployment has not waited for the one of the port.
+  // The deployment didn't wait for the `port` check.
   const list = ['alloc', 'checks', '-t', '{{range .}}{{.Check}} {{.Mode}} {{.Status}};{{end}}', alloc.ID];
   const wanted = 'page healthiness success,port readiness success,stock healthiness success';
   await eventually('all checks pass', waitTimeoutMs, async () => {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// npm run soak:tls [-- --minutes 10]: a server and a client whose certificates live 60 s, under load over mutual TLS.
-// Every call must succeed, whatever is renewed meanwhile.
+// npm run soak:tls [-- --minutes 10]: runs a server and a client with 60 s certificates under load over mTLS. Every
+// request must succeed while the certificates are renewed.
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -64,7 +64,10 @@ async function until(what: string, done: () => Promise<boolean>): Promise<void> 
   throw new Error(`${what} did not come about; logs are in ${directory}`);
 }
 
-/** A caller as tools are: keep-alive for some seconds, then anew with the certificate that is in the files then. */
+/**
+ * Sends requests like a typical tool: keeps a connection alive for a few seconds, then reconnects with the current
+ * certificate files.
+ */
 async function load(node: Node, counts: Counts, endMs: number): Promise<void> {
   const paths = ['/v1/nodes', '/v1/jobs', '/v1/status/leader', '/v1/agent/tls/status?'];
   while (Date.now() < endMs) {
@@ -76,7 +79,7 @@ async function load(node: Node, counts: Counts, endMs: number): Promise<void> {
         if (status === 200) counts.good += 1;
         else counts.bad.push(`${node.name}: status ${status}`);
       } catch (error) {
-        // A connection that was kept alive may end between two requests: tools ask once more, and so does this one.
+        // A keep-alive connection may close between two requests. Retry once, as real tools do.
         const again = await call(node, '/v1/status/leader', new HttpsAgent(tlsFiles(node.pki))).catch(
           () => 0,
         );

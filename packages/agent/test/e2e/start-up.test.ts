@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// How long an agent takes until it answers, and until its node is ready. The figures are printed, and say
-// nothing about a machine that is busy: `npm run bench -- up` measures.
+// Measures how long an agent takes to respond and for its node to become ready. The times are printed, but are
+// meaningless on a busy machine. Use `npm run bench -- up` for real measurements.
 
 import { test } from 'node:test';
 import { eventually, waitTimeoutMs } from './stage/program.ts';

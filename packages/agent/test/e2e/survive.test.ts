@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// kill -9 of the agent: its tasks go on, the next agent takes them over, and no line of their output is missing.
+// After kill -9 of the agent, its tasks keep running, the next agent recovers them, and none of their output is lost.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -11,7 +11,7 @@ import { jobs, Stage, type TestAgent } from './stage/stage.ts';
 const tasks = ['first', 'second'];
 
 const keepToken = 'printf %s "$NOMAD_TOKEN" > local/token; exec sleep 1000';
-/** Is this the token that the task was started with? */
+/** Checks that the task still has the token that it was started with. */
 const sameToken = 'test -n "$NOMAD_TOKEN" && test "$NOMAD_TOKEN" = "$(cat local/token)"';
 const withToken = `job "token" {
   group "g" {
@@ -103,7 +103,7 @@ test("exec commands and checks get the task's token, even when a previous agent 
     );
   };
   await holds();
-  // a time that no other test sleeps
+  // A sleep duration that no other test uses.
   const sleep = `sleep 2${process.pid}`;
   const command = ['alloc', 'exec', '-i=false', id, 'sh', '-c', `echo ready; ${sleep}`];
   const looking = stage.start(command, agent.env);

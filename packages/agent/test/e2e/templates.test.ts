@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A task whose files come from variables: it waits for them, hears of changes, also of those that were made while its agent
-// was dead, and of nothing else. None of it shows the values.
+// A task whose templates read variables. It waits for them and is notified only of changes, including those made while
+// its agent was down. The values are never exposed.
 
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { processesOf } from './stage/processes.ts';
 import { eventually, waitTimeoutMs } from './stage/program.ts';
 import { Stage } from './stage/stage.ts';
 
-/** Notes each start with what it was started with, and each signal with what the file has then. */
+/** Logs each start with the values that it received, and each signal with the file's current content. */
 const script = [
   'trap \'echo "hup $(cat local/app.conf)" >> local/seen\' HUP',
   'echo "start $PASSWORD $(cat local/app.conf)" >> local/seen',
@@ -90,7 +90,7 @@ test('templates update when variables change, even after the agent is killed', a
   await put('shared/db', 'password=canary-one');
   await ok(`job run -detach ${stage.file('app.nomad.hcl', job)}`);
 
-  // The task's own identity reads it, which may read the variables of its job alone.
+  // The template reads with the task's workload identity, which may read only its own job's variables.
   const waits =
     /Missing: nomad.var.block\(shared\/db@default.global\) \(Permission denied: .* acl policy apply/;
   await eventually('the status of the job says what its task waits for', waitTimeoutMs, async () =>

@@ -128,7 +128,7 @@ describe('tenants on one node', { skip: noContainers }, () => {
     });
     assert.equal(local.stderr.match(/Permission denied/g)?.length, 3);
 
-    // An allocation directory as earlier releases left it is closed when the agent starts.
+    // At startup, the agent tightens the permissions of allocation directories that earlier releases created.
     await ok(['down', `-data-dir=${data}`]);
     chmodSync(allocDir, 0o711);
     await up();

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Certificates that change while the agent serves: bad ones change nothing and say why, good ones cost no request. With
-// SERAI_RELOAD_SECONDS=600 the last test runs that long.
+// Reloads certificates while the agent serves requests. Invalid ones are rejected with a reason and change nothing, and
+// valid ones cause no request to fail. With SERAI_RELOAD_SECONDS=600, the last test runs that long.
 
 import assert from 'node:assert/strict';
 import { readdirSync, renameSync } from 'node:fs';
@@ -34,7 +34,7 @@ function put(stage: Stage, files: Files): void {
   for (const [name, text] of Object.entries(files)) stage.file(`${name}.pem`, text);
 }
 
-/** Renamed into place, one after the other: what a reload reads is never half a file. */
+/** Renames the files into place one at a time, so that a reload never reads a partial file. */
 function swap(stage: Stage, files: Files): void {
   for (const [name, text] of Object.entries(files)) {
     stage.file(`${name}.new`, text);
@@ -124,7 +124,7 @@ test('invalid TLS files prevent startup and leave a running agent unchanged', as
       assert.equal((await who.get('/v1/agent/tls')).serial, served);
     });
   }
-  // The interval in which it happened may not be the one that is told now.
+  // The failure may have been counted in a different metrics interval than the one that is currently reported.
   await eventually('failures are counted', waitTimeoutMs, async () =>
     (await who.get('/v1/metrics')).text.includes('nomad.agent.reload_failed') ? true : undefined,
   );
@@ -181,7 +181,7 @@ test('a reload every 100 ms under load drops no request and leaves nothing open'
       await sleep(100);
     }
   }
-  /** Never an answer to plain HTTP, at no moment. */
+  /** Checks continuously that plain HTTP requests never succeed. */
   async function probe(): Promise<void> {
     while (going()) {
       const text = await plain(agent.address);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One command on a machine that has nothing: a secured cluster, and every later command just works.
+// One command creates a secured cluster on a clean machine, and later commands need no setup.
 
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
@@ -25,7 +25,7 @@ import { unmountBelow } from './stage/mounts.ts';
 import { endProcessesOf, leftBehind, processesOf, processIdentity } from './stage/processes.ts';
 import { eventually, type Result, runProgram, waitTimeoutMs } from './stage/program.ts';
 
-/** A machine's user who has never heard of Serai. */
+/** A user who has never run Serai on this machine. */
 class Newcomer {
   readonly directory = mkdtempSync(join(tmpdir(), 'serai-new-'));
   readonly data = join(this.directory, 'data');
@@ -78,7 +78,7 @@ const job = `job "proof" {
 }
 `;
 
-/** Process ids of the job's task, which runs below the data directory. */
+/** Returns the PIDs of the job's task, which runs under the data directory. */
 function tasks(data: string): number[] {
   return processesOf(data)
     .filter(({ command }) => command === '/bin/sleep 86399')
@@ -95,7 +95,7 @@ async function runJob(user: Newcomer): Promise<number> {
   return runningTask(user.data);
 }
 
-/** The secret that a one-time token stands for; '' when it is refused. */
+/** Exchanges a one-time token for its secret. Returns '' if the token is rejected. */
 async function exchanged({ path, secret }: { path: string; secret: string }): Promise<string> {
   const call = secureRequest(path, { method: 'PUT', rejectUnauthorized: false, agent: false });
   call.end(JSON.stringify({ OneTimeSecretID: secret }));
@@ -121,7 +121,10 @@ function answered(
   });
 }
 
-/** Files below a directory that another user could read: mode of the file and of each directory above it. */
+/**
+ * Returns the files under a directory that other users can read, based on the modes of each file and its parent
+ * directories.
+ */
 function readableForOthers(directory: string): string[] {
   if ((lstatSync(directory).mode & 0o001) === 0) return [];
   return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
@@ -144,7 +147,7 @@ test('one command creates a secured cluster, and later commands need no environm
   const unknown = await user.serai(['node', 'status', '-token=nobody']);
   assert.match(unknown.stderr, /403 \(ACL token not found\)/);
 
-  // Nobody without a certificate gets an answer, and nobody at all in plain text.
+  // Requests without a client certificate are rejected, and so are all plain-text requests.
   const url = `${user.address}:4646/v1/jobs`;
   assert.equal(await answered(plainRequest, `http://${url}`), 'status 400');
   assert.match(await answered(secureRequest, `https://${url}`), /^error /);
@@ -153,7 +156,7 @@ test('one command creates a secured cluster, and later commands need no environm
   });
   assert.equal(stranger.code, 1);
 
-  // Browsers have no certificate: on their port a token stands in for it, and a one-time token brings it there.
+  // Browsers have no client certificate. Their port requires a token instead, which they obtain with a one-time token.
   const shown = (await user.ok('ui -authenticate -show-url')).stdout;
   const [, browsers = '', oneTime = ''] = /(https:\/\/[^/]+)\/ui\/\?ott=(\S+)/.exec(shown) ?? [];
   assert.equal(await answered(secureRequest, `${browsers}/ui/`), 'status 200');
@@ -168,7 +171,7 @@ test('one command creates a secured cluster, and later commands need no environm
   const unprivileged = (await user.ok('ui -show-url -token=00000000-0000-4000-8000-000000000000')).stdout;
   assert.ok(unprivileged.includes(`${browsers}/ui/`), 'the port is found without agent:read');
 
-  // No secret in a file that others can read.
+  // No world-readable file contains a secret.
   const open = readableForOthers(user.data);
   const config = readFileSync(join(user.data, 'serai.hcl'), 'utf8');
   const gossipKey = /encrypt\s+= "([^"]+)"/.exec(config)?.[1];
@@ -243,7 +246,7 @@ test('a lost machine is restored from a snapshot and its sealing key, even when 
   assert.match(restored.stderr, /Repeat any later revocations.*"serai ca rotate"/s);
   await user.ok(`down -data-dir=${user.data}`);
 
-  // What it says is what helps.
+  // The commands that the message suggests must fix the problem.
   const { stderr } = await user.ok(`up -data-dir=${user.data}`);
   const [, removed = '', index = '', file = ''] = /rm (\S+)\n +echo (\d+) > (\S+)\n/.exec(stderr) ?? [];
   assert.ok(removed.startsWith(user.data) && file.startsWith(user.data), stderr);
@@ -303,7 +306,7 @@ test('a failed start reports the cause and leaves no process or settings behind'
   );
   assert.deepEqual(await leftBehind(other.data), []);
   assert.ok(!readdirSync(other.data).includes('serai.hcl'));
-  // Another port, and both run on one machine.
+  // With different ports, both run on one machine.
   const ports = ['-http-port=5646', '-rpc-port=5647', '-serf-port=5648', '-name=second', '-region=eu'];
   await other.ok(['up', `-data-dir=${other.data}`, `-bind=${user.address}`, ...ports]);
   assert.match((await other.ok('node status')).stdout, /second/);
@@ -381,9 +384,9 @@ test('a second server joins and leaves, and the first continues alone and migrat
   assert.doesNotMatch((await user.ok('operator raft list-peers')).stdout, /^two\./m);
   assert.match((await user.ok('server members')).stdout, /^two\..* left /m);
 
-  // Who is alone has nobody to leave.
+  // The only server has no cluster to leave.
   assert.match((await user.ok('down -leave')).stderr, /did not leave the cluster/);
-  // The settings are those of "serai up".
+  // The command uses the settings of "serai up".
   const move = ['server', 'migrate-state', '-to=embedded', `-data-dir=${user.data}`];
   assert.match((await user.ok(move)).stdout, /Moved \d+ rows/);
   await user.ok(`up -data-dir=${user.data}`);

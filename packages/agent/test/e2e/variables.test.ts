@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Variables, the keys behind them and the identities of tasks, from the command line to the files of a task.
+// Tests variables, their encryption keys and workload identities, from the CLI to a task's files.
 
 import assert from 'node:assert/strict';
 import { closeSync, globSync, openSync, readFileSync, statSync } from 'node:fs';
@@ -30,7 +30,7 @@ test("variables survive a key rotation, and a task's workload identities are hid
   const lock = ['var', 'lock', 'nomad/jobs/teller', 'echo', 'I hold it'];
   assert.match(await agent.ok(lock), /I hold it/);
 
-  // Its secrets are in memory, and go with its end.
+  // Keep the task running, because its secrets are in memory and are removed when it exits.
   const input = readFileSync(example, 'utf8').replace('NOMAD_JOB_NAME"', 'NOMAD_JOB_NAME; exec sleep 600"');
   const submitted = await agent.serai(['job', 'run', '-detach', '-'], { input });
   assert.equal(submitted.code, 0, submitted.stderr);
@@ -56,13 +56,13 @@ test("variables survive a key rotation, and a task's workload identities are hid
     Promise.resolve(globSync(`**/${alloc.ID}/read/secrets/*`, { cwd: stage.directory }).length === 0),
   );
   const keys = JSON.parse(await agent.ok('operator api /.well-known/jwks.json')) as { keys: object[] };
-  // Two for each root key, the one that is to be used later too: who checks identities has to know it by then.
+  // Two keys for each root key, including the prepublished one, which identity verifiers must know before it is used.
   assert.equal(keys.keys.length, 6);
   if (vaultProgram !== undefined)
     await vaultChecks(await VaultProgram.start(t, vaultProgram), { issuer, token });
 });
 
-/** A real Vault gets the keys from the agent. */
+/** Checks that a real Vault can fetch the keys from the agent and verify a workload identity. */
 async function vaultChecks(
   vault: VaultProgram,
   { issuer, token }: { readonly issuer: string; readonly token: string },
@@ -76,7 +76,7 @@ async function vaultChecks(
   await assert.rejects(logIn(`${token.slice(0, -8)}AAAAAAAA`), /signature/);
 }
 
-/** Over the socket of a task, whose path may be longer than that of a socket may be. */
+/** Sends a request over a task's socket, whose path may exceed the length limit for socket paths. */
 function ask(directory: string, path: string, token: string): Promise<{ status: number; text: string }> {
   const fd = openSync(directory, 'r');
   const headers = token === '' ? {} : { Authorization: `Bearer ${token}` };

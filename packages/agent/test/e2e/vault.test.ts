@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A password from a real Vault by template: as the long hardening guide has it, changed in Vault, with the agent killed
-// meanwhile. And nobody else sees it.
+// A template reads a password from a real Vault, as in the long hardening guide. The password is changed in Vault, also
+// while the agent is killed, and is never exposed to anyone else.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -18,7 +18,7 @@ import { VaultProgram } from './stage/vault-program.ts';
 const program = peerProgram('vault');
 const options = { skip: program === undefined && 'Vault is not installed here' };
 
-/** Notes each start with what it was started with. */
+/** Logs each start with the values that it received. */
 const script = 'echo "start $DB_HOST $DB_PASS" >> local/seen; while :; do sleep 0.1; done';
 
 /** The guide's job, with a driver that needs no image. */
@@ -61,7 +61,7 @@ interface Scene {
   readonly server: TestAgent;
   readonly client: TestAgent;
   readonly startClient: () => Promise<TestAgent>;
-  /** Vault's own program, as its root */
+  /** Runs the Vault CLI with the root token. */
   readonly cli: (...args: readonly string[]) => string;
 }
 
@@ -119,7 +119,7 @@ test(
     assert.match(old.stderr, /Vault can't get the keys of this cluster from .* -fixed-keys/, 'it is too old');
     assert.match(await server.ok(setup, { env }), /role nomad-workloads: written/);
     assert.doesNotMatch(await server.ok(`${setup} -check`, { env }), /written|missing|other/);
-    // As the guide writes it: that puts "data/" into the path twice.
+    // The guide's command as written, which puts "data/" into the path twice.
     cli('kv', 'put', 'secret/data/database', 'host=db.example.com', 'username=webapp', 'password=canary-one');
     await server.ok(['job', 'run', '-detach', stage.file('webapp.nomad.hcl', webapp)]);
     const { ID: id } = await server.alloc('webapp', 'running');
@@ -250,7 +250,7 @@ test(
   },
 );
 
-/** Neither answers, events and logs, nor files that others can read, have a value or a token. */
+/** Asserts that no secret value or token appears in responses, events, logs or files that other users can read. */
 async function nobodyElse(
   stage: Stage,
   {
@@ -278,7 +278,7 @@ async function nobodyElse(
   assert.deepEqual(left, []);
 }
 
-/** All until the one that tells that the task runs. */
+/** Returns all events up to the one that reports the task as running. */
 async function eventsOf({ env }: TestAgent, id: string): Promise<string> {
   const end = new AbortController();
   const answer = await fetch(`${env['NOMAD_ADDR']}/v1/event/stream?index=1`, { signal: end.signal });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The web UI in a real browser against a real agent: one of each for all checks.
+// Tests the web UI in a real browser against a real agent. All checks share the browser and the agent.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -19,7 +19,7 @@ import { usageChecks } from './ui/checks/usage.ts';
 import { signedInContext, type UiCheck } from './ui/fixture.ts';
 import { submitSampleJobs } from './ui/sample-jobs.ts';
 
-/** UI_CHECK='search|proxy' runs only those whose names fit. */
+/** UI_CHECK='search|proxy' runs only the checks whose names match. */
 const wanted = new RegExp(process.env['UI_CHECK'] ?? '');
 const checks = [
   ...jobChecks,
@@ -33,7 +33,7 @@ const checks = [
   ...changingStateChecks,
 ].filter(({ name }) => wanted.test(name));
 
-/** Of the checks: one that waits longer will not come true. Milliseconds. */
+/** Default timeout for waits in the checks, in milliseconds. */
 const waitMs = 30_000;
 
 /** The UI reaches the catalog through the main API, so the catalog needs no ports. */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The webapp job of the long hardening guide as it is written: three containers with a password from a real Vault and a host
-// volume. The password changes while the agent is dead. Runs inside of the box.
+// Runs the webapp job from the long hardening guide as written: three containers with a password from a real Vault and
+// a host volume. The password changes while the agent is down. Runs inside the Docker sandbox.
 
 import assert from 'node:assert/strict';
 import { chmodSync, copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ const options = { skip: program === undefined && 'Vault is not installed here' }
 const daemon = await DockerDaemon.start();
 after(() => daemon.stop());
 
-/** What the image runs: it tells what it was started with. */
+/** The image's script, which prints the values that it was started with. */
 const app = `#!/bin/sh
 echo "start $DB_HOST $DB_USER $DB_PASS, $(cat /var/log/app/marker)"
 touch /var/log/app/mine 2>/dev/null && echo "writes into the volume"
@@ -118,7 +118,7 @@ plugin "docker" {
 
 const containers = (): readonly string[] => daemon.docker('ps', '-q').split('\n').filter(Boolean);
 
-/** Until each of the three has told of these passwords, and of nothing else. Their ids. */
+/** Waits until all three allocations have logged exactly these passwords, and returns their IDs. */
 async function eachHas(agent: TestAgent, ...passwords: readonly string[]): Promise<readonly string[]> {
   const expected = passwords
     .map((password) => `start db.example.com webapp ${password}, from the node\n`)

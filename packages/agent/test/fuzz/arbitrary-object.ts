@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Random objects of an API schema: what a user could submit, however odd.
+// Generates random objects for an API schema: anything that a user could submit, however unusual.
 
 import type { Schema } from '@serai/api';
 import fc from 'fast-check';
@@ -29,7 +29,10 @@ const key = fc.oneof(
 );
 const free = fc.jsonValue({ maxDepth: 2 });
 
-/** Any field may be missing; a null is never given, since it means the same as missing. */
+/**
+ * Generates input for a schema. Any field may be missing. Null is never generated, because it means the same as
+ * missing.
+ */
 export function arbitraryInput(schema: Schema, depth = 0): fc.Arbitrary<unknown> {
   switch (schema.kind) {
     case 'string':
@@ -63,7 +66,7 @@ function inner(schema: Schema, depth: number): fc.Arbitrary<unknown> {
   return arbitraryInput(schema.of?.() ?? schema, depth);
 }
 
-/** The deeper, the fewer fields: objects stay small. */
+/** Generates a struct. Deeper levels get fewer fields, which keeps objects small. */
 function arbitraryStruct(schema: Schema, depth: number): fc.Arbitrary<unknown> {
   const fields = Object.entries(schema.fields ?? {}).map(([name, field]) => {
     const given = fc.nat(3 + depth).map((n) => n === 0);

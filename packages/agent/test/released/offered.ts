@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// What users' programs may rely on, by name, as the reference pages say it. Other tests hold those pages against the code.
+// The public names that users' programs may rely on, taken from the reference pages. Other tests check those pages
+// against the code.
 
-/** A page, and where its names stand. */
+/** For each reference page, a function that extracts its names. */
 const readers: Readonly<Record<string, (text: string) => readonly string[]>> = {
   cli: (text) => [...commands(text), ...exitCodes(text)],
   configuration: (text) => underHeadings(text, /^\| `([^`]+)`/, /^## (.+)/),
@@ -11,7 +12,7 @@ const readers: Readonly<Record<string, (text: string) => readonly string[]>> = {
 
 export const referencePages: readonly string[] = Object.keys(readers);
 
-/** Each a line such as `cli job run -detach`, in order. */
+/** Returns the sorted names, each as a line such as `cli job run -detach`. */
 export function offeredNames(pages: Readonly<Record<string, string>>): readonly string[] {
   const names = Object.entries(readers).flatMap(([page, read]) =>
     read(pages[page] ?? '').map((name) => `${page} ${name}`),

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// The program of a released commit, built from the history of this repository.
+// Builds the binary of a released commit from this repository's history.
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../e2e/stage/program.ts';
 
-/** Commits that were released, by the version that they called themselves. */
+/** Released commits, by the version that they reported. */
 export const releasedCommits = {
   '0.1.0': '3f67de8377972d5f9d3673dfc7630ed5a968e294',
   '0.2.0': '22ae7d283e1e4b9a8c802354b137a3c9c9d053e9',
@@ -17,7 +17,10 @@ function run(command: string, args: readonly string[], cwd: string = root): void
   if (status !== 0) throw new Error(`${command} ${args.join(' ')}: ${stderr}`);
 }
 
-/** @returns path of its `serai`. Built once, then kept. @throws what to do when the history lacks the commit */
+/**
+ * Builds a released version once and caches it. @returns the path of its `serai` @throws with instructions if the
+ * history lacks the commit
+ */
 export function oldProgram(version: keyof typeof releasedCommits): string {
   const commit = releasedCommits[version];
   const cache = join(root, '.cache/released');
@@ -34,7 +37,7 @@ export function oldProgram(version: keyof typeof releasedCommits): string {
     run('git', ['archive', '-o', join(fresh, 'sources.tar'), commit]);
     run('tar', ['xf', 'sources.tar'], fresh);
     rmSync(join(fresh, 'sources.tar'));
-    // With the libraries of then; it also builds the program.
+    // Installs that commit's dependencies, which also builds it.
     run('npm', ['ci', '--no-audit', '--no-fund'], fresh);
     renameSync(fresh, kept);
   } catch (error) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What goes wrong, by the seed: each kind of fault comes again and again, lasts a while and ends.
+// Injects faults according to the seed. Each kind of fault recurs, lasts a while and ends.
 
 import { type Random, seededRandom } from '#base';
 import { healthyDisk, healthyNetwork, type SimNetwork, type SimTime } from '#testing';
@@ -9,10 +9,10 @@ import type { ServerProcess } from './server-process.ts';
 import type { Trace } from './trace.ts';
 
 const second = 1_000;
-/** Clocks of a cluster differ by at most this. */
+/** Maximum clock skew within a cluster. */
 const maxClockJumpMs = 20 * second;
 
-/** Mean pause between two faults of a kind. */
+/** Mean interval between two faults of the same kind. */
 const pauseMs: Readonly<Record<FaultKind, number>> = {
   network: 60 * second,
   partition: 70 * second,
@@ -47,7 +47,7 @@ export class Faults {
     for (const kind of this.#options.faults) this.#again(kind);
   }
 
-  /** Everything works from now on. */
+  /** Ends all faults and injects no more. */
   end(): void {
     const { network, server, machines, trace } = this.#deps;
     this.#on = false;
@@ -130,7 +130,7 @@ export class Faults {
   #server(): void {
     const { server } = this.#deps;
     if (this.#random.int(3) === 0) server.crash('any time');
-    // At one of the next writes, the sync or the name of a file.
+    // Crashes at one of the next disk operations: a write, a sync or a change to a file's name.
     else server.disk.crashAt = server.disk.operations + 1 + this.#random.int(60);
   }
 

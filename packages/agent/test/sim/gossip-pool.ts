@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Many gossip members in one process on virtual time. Packets are handed over directly: with delay, loss, partitions.
+// Runs many gossip members in one process on virtual time. Packets are delivered directly, with simulated delay, loss
+// and partitions.
 
 import { nullLogger, type Random, seededRandom } from '#base';
 import type { Address } from '../../src/gossip/codec/address.ts';
@@ -9,9 +10,9 @@ import type { SwimOutput } from '../../src/gossip/swim/swim.ts';
 import { TimerQueue } from '../../src/gossip/swim/timer-queue.ts';
 import { localAreaTiming, type SwimTiming } from '../../src/gossip/swim/timing.ts';
 
-/** What encryption adds to each packet, in bytes. */
+/** Encryption overhead per packet, in bytes. */
 const sealedBytes = 29;
-/** Way of a packet, in milliseconds. */
+/** Packet latency, in milliseconds. */
 const delayMs = { least: 1, most: 5 };
 
 export interface PoolOptions {
@@ -24,7 +25,7 @@ export interface PoolMember {
   readonly address: Address;
   readonly serf: Serf;
   readonly changes: MemberChange[];
-  /** members that it takes for alive, itself too */
+  /** The number of members that it considers alive, including itself. */
   readonly alive: number;
   up: boolean;
   wakeAtMs: number;
@@ -36,11 +37,11 @@ type Reaches = (from: PoolMember, to: PoolMember) => boolean;
 
 export class GossipPool {
   readonly members: PoolMember[] = [];
-  /** share of packets that are lost, 0 to 1 */
+  /** The fraction of packets that are lost, from 0 to 1. */
   loss = 0;
-  /** whether a packet or a connection gets there */
+  /** Whether a packet or a connection reaches its destination. */
   reaches: Reaches = () => true;
-  /** UDP alone is blocked between these */
+  /** Whether UDP gets through between two members. Returning false blocks only UDP. */
   datagrams: Reaches = () => true;
   readonly #time = new TimerQueue();
   readonly #random: Random;
@@ -56,7 +57,7 @@ export class GossipPool {
     return this.#time.nowMs;
   }
 
-  /** @param name of one that was there before: it starts anew */
+  /** Adds a member. @param name the name of an earlier member, to restart it */
   add(
     name = `m${this.members.length}`,
     tags: Readonly<Record<string, string>> = { role: 'nomad' },
@@ -114,10 +115,10 @@ export class GossipPool {
     return member;
   }
 
-  /** All know all, without the work of finding out. */
+  /** Makes all members know each other, without running discovery. */
   acquaint(): void {
     const { datagrams } = this;
-    // What they would tell each other is known; TCP keeps them from taking each other for dead.
+    // UDP would only spread what is already known. TCP keeps the members from declaring each other dead.
     this.datagrams = () => false;
     const nodes = this.members.flatMap(({ name, serf }) =>
       serf.swim.table.states().filter((state) => state.Name === name),
@@ -130,12 +131,12 @@ export class GossipPool {
     this.run(60_000);
   }
 
-  /** The first exchange with somebody who is there. */
+  /** Performs the initial state exchange with an existing member. */
   join(member: PoolMember, to: PoolMember): void {
     this.#exchange(member, to, true);
   }
 
-  /** Do something with one member: its time is right, and what it wants to send is sent. */
+  /** Runs `work` on one member: updates its time first, and sends its pending messages afterwards. */
   act<T>(member: PoolMember, work: (serf: Serf) => T): T {
     member.serf.advance(this.nowMs);
     const result = work(member.serf);
@@ -147,7 +148,7 @@ export class GossipPool {
     this.#time.advance(this.nowMs + forMs);
   }
 
-  /** @returns the time it took, in milliseconds @throws when it never comes true */
+  /** Runs until a condition holds. @returns the elapsed time in milliseconds @throws if the condition never holds */
   runUntil(what: string, holds: () => boolean, withinMs = 600_000): number {
     const startMs = this.nowMs;
     while (!holds()) {

@@ -125,7 +125,7 @@ test('a cluster that is renamed server by server stays together', () => {
   pool.run(60_000);
   for (const member of pool.members) {
     rename(member, 'restored');
-    // As long as it takes to restart one after the other.
+    // The time between restarts in a rolling restart.
     pool.run(45_000);
   }
   const known = (): boolean =>
@@ -139,7 +139,7 @@ test('a cluster that is renamed server by server stays together', () => {
   assert.deepEqual(gone, []);
 });
 
-/** Names of the members that answer; `meanwhile` happens before the question is sent. */
+/** Returns the names of the members that respond to a query. `meanwhile` runs before the query is sent. */
 function whoAnswers(pool: GossipPool, asker: PoolMember, meanwhile = (): void => {}): Set<string> {
   const answers = new Set<string>();
   let done = false;
@@ -164,7 +164,7 @@ test('every member responds to a query, and a live member refutes a leave intent
   const [first, second] = pool.members;
   assert.ok(first && second);
   assert.equal(whoAnswers(pool, first).size, 40);
-  // Somebody says that the second one leaves: it objects.
+  // Another member announces that the second one is leaving, and the second one refutes it.
   pool.act(first, (serf) => serf.forceLeave(second.name, { prune: false, onBroadcast: () => {} }));
   pool.run(30_000);
   assert.ok(allSee(pool, second.name, 'alive'));

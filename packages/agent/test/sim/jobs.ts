@@ -11,11 +11,11 @@ const second = 1_000_000_000;
 const cpuSizes = [100, 250, 500, 1000];
 const memorySizes = [64, 128, 256, 512, 1024];
 
-/** Meta of a job that the simulated clients read. */
+/** The job meta keys that simulated clients read. */
 export const metaKeys = {
   /** how long a batch task runs, in milliseconds */
   runMs: 'run_ms',
-  /** "1": its tasks fail soon after their start */
+  /** If "1", the job's tasks fail soon after they start. */
   bad: 'bad',
   /** counts the registrations of a job */
   revision: 'revision',
@@ -103,7 +103,7 @@ function updateBlock(random: Random, kind: Workload): TaskGroup['Update'] {
   });
 }
 
-/** The revision decides what changed: the same plan gives the same job. */
+/** Builds the job for a plan. The revision determines what changed, so the same plan gives the same job. */
 export function jobOf(plan: JobPlan, random: Random): Job {
   const { id, kind } = plan;
   const meta: Record<string, string> = {

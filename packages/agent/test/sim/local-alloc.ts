@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// An allocation on a simulated machine: waits for its predecessor, starts, runs, becomes healthy, is stopped. Follows
-// the client's alloc runner in what it tells the servers; health is judged by the client's own rules.
+// An allocation on a simulated machine: it waits for its predecessor, starts, runs, becomes healthy and is stopped. It
+// reports to the servers as the client's alloc runner does, and uses the client's own health rules.
 
 import {
   type Allocation,
@@ -70,7 +70,10 @@ export class LocalAlloc {
     };
   }
 
-  /** After a start of the agent: goes on with what runs, starts again what the machine lost. */
+  /**
+   * Restores the allocation after an agent start: reattaches to what is still running, and restarts what the machine
+   * lost.
+   */
   restore(): void {
     if (this.#phase === 'over') return;
     const process = this.#agent.machine.processes.get(this.id);
@@ -84,7 +87,7 @@ export class LocalAlloc {
     else this.#watchHealth();
   }
 
-  /** Begins when nothing has to end before. */
+  /** Starts the allocation unless a previous or preempted allocation has yet to stop. */
   tryStart(): void {
     if (this.#phase !== 'waiting' || this.#start || this.#stop) return;
     if (isServerTerminal(this.#alloc)) {
@@ -106,7 +109,7 @@ export class LocalAlloc {
     });
   }
 
-  /** What the servers say now. */
+  /** Applies an update from the servers. */
   change(alloc: Allocation): void {
     const moved = alloc.DeploymentID !== this.#alloc.DeploymentID;
     this.#alloc = alloc;
@@ -117,7 +120,7 @@ export class LocalAlloc {
     else if (moved && this.#phase === 'running') this.#watchHealth();
   }
 
-  /** Ends it whatever the servers want, then calls. */
+  /** Stops the allocation regardless of its desired status, then calls `onDestroyed`. */
   destroy(onDestroyed: () => void): void {
     if (this.#onDestroyed) return;
     this.#onDestroyed = onDestroyed;

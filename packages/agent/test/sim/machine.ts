@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A machine with a client agent. The agent's parts that speak to the servers are the real ones (registration and
-// heartbeats, alloc watcher, alloc sync); its tasks are modelled. Tasks outlive the agent, not the machine.
+// A machine with a client agent. The components that communicate with the servers are real (registration and
+// heartbeats, alloc watcher, alloc sync), and tasks are simulated. Tasks outlive the agent, but not the machine.
 
 import type { Allocation, Node } from '@serai/api';
 import { type Logger, nullMetrics, type Random, seededRandom, TaskSet } from '#base';
@@ -17,7 +17,7 @@ export interface MachineDependencies {
   readonly network: SimNetwork;
   readonly trace: Trace;
   readonly log: Logger;
-  /** false once faults have stopped: then tasks of good jobs do not fail */
+  /** Returns false once faults have stopped. After that, tasks of good jobs don't fail. */
   readonly tasksMayFail: () => boolean;
 }
 
@@ -30,9 +30,9 @@ export interface Process {
 
 export class Machine {
   readonly name: string;
-  /** by allocation id: what runs, or ended and was not cleaned up */
+  /** Processes that are running, or have exited and not been cleaned up, by allocation ID. */
   readonly processes = new Map<string, Process>();
-  /** what the agent has on its disk */
+  /** The allocations that the agent has saved to disk. */
   readonly saved = new Map<string, SavedAlloc>();
   node: Node;
   agent: Agent | undefined;
@@ -66,27 +66,27 @@ export class Machine {
     this.agent.start();
   }
 
-  /** kill -9 of the agent: tasks go on. */
+  /** Simulates kill -9 of the agent. Tasks keep running. */
   crashAgent(): void {
     this.agent?.die();
     this.agent = undefined;
     this.#deps.network.hangUp(this.name);
   }
 
-  /** The machine loses its power: its tasks are gone; what the agent stored is there. */
+  /** Simulates a power loss. Tasks die, and the agent's stored state survives. */
   powerLoss(): void {
     this.crashAgent();
     this.processes.clear();
   }
 
-  /** A new machine in its place: nothing is left, and it is another node. */
+  /** Replaces the machine with an empty one, which is a different node. */
   replace(): void {
     this.powerLoss();
     this.saved.clear();
     this.node = this.#newNode();
   }
 
-  /** Starts a process; it ends by itself when the job says so. */
+  /** Starts a process, which exits by itself if the job specifies that. */
   run(alloc: Allocation): Process {
     const process: Process = { allocId: alloc.ID, exit: undefined };
     this.processes.set(alloc.ID, process);
@@ -106,7 +106,7 @@ export class Machine {
     this.agent?.onExit(process);
   }
 
-  /** The same for an allocation wherever and whenever it starts. */
+  /** Returns when and how an allocation's process exits. The result is the same wherever and whenever it starts. */
   #endOf(alloc: Allocation): { afterMs: number; exit: 'complete' | 'failed'; always: boolean } | undefined {
     const random = seededRandom(`fate/${alloc.ID}`);
     const meta = alloc.Job?.Meta ?? {};
@@ -137,13 +137,13 @@ export class Machine {
   }
 }
 
-/** One life of a client agent. */
+/** One run of a client agent, from start to exit. */
 export class Agent {
   readonly clock: ProcessClock;
   readonly #machine: Machine;
   readonly #random: Random;
   readonly #allocs = new Map<string, LocalAlloc>();
-  /** ended and removed here: id to AllocModifyIndex, as in the client */
+  /** The AllocModifyIndex of allocations that stopped and were removed here, by ID, as in the client. */
   readonly #collected = new Map<string, number>();
   readonly #registration: Registration;
   readonly #sync: AllocSync;
@@ -215,7 +215,7 @@ export class Agent {
     this.clock.kill();
   }
 
-  /** In order, as at the end of the agent: nothing may be left. */
+  /** Shuts the agent down gracefully. Nothing may be left behind. */
   async stop(): Promise<void> {
     for (const local of this.#allocs.values()) local.detach();
     await this.#watcher.stop();
@@ -233,7 +233,7 @@ export class Agent {
     this.#sync.update(local.update(), urgent);
   }
 
-  /** The place of this one is taken by another: it waits. */
+  /** Returns whether an allocation has finished. Its replacement waits for that. */
   isOver(allocId: string): boolean {
     return this.#allocs.get(allocId)?.isOver ?? true;
   }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Users: they register, change and stop jobs, drain nodes, promote deployments and change the configuration. An answer
-// that did not come leaves it open whether the write happened.
+// Simulated users, who register, change and stop jobs, drain nodes, promote deployments and change the configuration.
+// If no response arrives, it is unknown whether the write happened.
 
 import {
   Alloc_Stop,
@@ -34,14 +34,14 @@ import { short, type Trace } from './trace.ts';
 const callTimeoutMs = 60_000;
 const second = 1_000_000_000;
 
-/** What is known of a job from the answers. */
+/** What is known about a job from the responses. */
 export interface JobRecord {
   readonly plan: JobPlan;
   /** JobModifyIndex of the newest registration that was acknowledged */
   acknowledged: number;
   /** newest revision that was sent */
   sent: number;
-  /** what was acknowledged last was a stop; undefined: the outcome of the last stop is open */
+  /** Whether the last acknowledged request was a stop. Undefined if the outcome of the last stop is unknown. */
   stopped: boolean | undefined;
   purged: boolean | undefined;
 }
@@ -50,9 +50,9 @@ export interface OperatorDependencies {
   readonly rpc: RpcCaller;
   readonly random: Random;
   readonly trace: Trace;
-  /** newest state, to choose what to do; undefined: no server */
+  /** Returns the latest state, for choosing an action, or undefined if no server is running. */
   readonly state: () => StateSnapshot | undefined;
-  /** an answer that no user should get */
+  /** Reports a response that no user should get. */
   readonly violation: (rule: string, detail: string) => void;
 }
 
@@ -88,9 +88,9 @@ const kinds: readonly Workload[] = [
 
 export class Operator {
   readonly jobs = new Map<string, JobRecord>();
-  /** calls without an answer so far */
+  /** The number of calls that are waiting for a response. */
   open = 0;
-  /** an answer said that the server takes no more writes before it is restarted */
+  /** Whether a response reported that the server rejects writes until it is restarted. */
   sawBrokenLog = false;
   readonly #options: SimOptions;
   readonly #deps: OperatorDependencies;
@@ -100,7 +100,7 @@ export class Operator {
     this.#deps = dependencies;
   }
 
-  /** One thing, chosen by chance. */
+  /** Performs one random action. */
   async act(): Promise<void> {
     const possible = deeds.filter(([, workload]) => !workload || this.#options.workloads.has(workload));
     let at = this.#deps.random.int(possible.reduce((sum, [weight]) => sum + weight, 0));
@@ -120,11 +120,11 @@ export class Operator {
     await this.submit(record, false);
   }
 
-  /** A new version; stopped jobs run again. */
+  /** Registers a new version of a job. A stopped job runs again. */
   async change(): Promise<void> {
     const record = this.#pick([...this.jobs.values()]);
     if (!record) return;
-    // Only deployments notice; a batch job that always fails is tried again for ever.
+    // Only deployments detect a bad version. A batch job that always fails is retried forever.
     const canBeBad = isService(record.plan.kind) && this.#options.workloads.has('bad');
     await this.submit(record, canBeBad && this.#deps.random.int(4) === 0);
   }
@@ -134,7 +134,7 @@ export class Operator {
     const revision = record.sent;
     const random = seededRandom(`${this.#options.seed}/${record.plan.id}/${revision}`);
     const Job = jobOf({ ...record.plan, revision, bad }, random);
-    // Purged or stopped meanwhile or not: this runs it again.
+    // Registering runs the job again, even if it was purged or stopped in the meantime.
     record.stopped = undefined;
     const answer = await this.#call(
       Job_Register,
@@ -187,7 +187,7 @@ export class Operator {
     const stored = record && this.#stored(record);
     if (!record || !stored || stored.Version === 0) return;
     const JobVersion = this.#deps.random.int(stored.Version);
-    // It runs again, if it happens: what is known of the job is open.
+    // If the revert succeeds, the job runs again, so its state is now unknown.
     record.stopped = undefined;
     await this.#call(
       Job_Revert,
@@ -287,7 +287,7 @@ export class Operator {
     await this.#call(System_GarbageCollect, {}, 'system gc');
   }
 
-  /** After the faults: nothing is left that waits for a user. True when there was something to do. */
+  /** Resolves everything that is waiting for a user after the faults. Returns true if there was something to do. */
   async tidy(): Promise<boolean> {
     const state = this.#deps.state();
     if (!state) return true;
@@ -340,7 +340,7 @@ export class Operator {
       const { code, message } = AppError.from(error);
       trace.add(`user: ${text}: ${code} ${message.replaceAll(/\s+/g, ' ')}`);
       if (message.includes('writes are disabled')) this.sawBrokenLog = true;
-      // Of what the plan of the simulation may say, nothing is wrong in itself.
+      // Every request that the simulation can generate is valid in itself.
       if (code === 'internal' && /cannot read|undefined|not a function/i.test(message))
         violation('bug', message);
       if (method === (Job_Register as RpcMethod) && !isTemporary(message))
@@ -382,7 +382,10 @@ interface DeploymentGroup {
   readonly AutoPromote: boolean;
 }
 
-/** The newest version was given up: it stays incomplete until somebody registers another one. */
+/**
+ * Returns whether the deployment of the newest version failed. The job then stays incomplete until another version is
+ * registered.
+ */
 function newestFailed(state: StateSnapshot, jobId: string, version: number): boolean {
   const newest = state
     .deploymentsByJob('default', jobId)

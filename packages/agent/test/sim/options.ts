@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a run does, by its seed; everything can be set by hand to make a failing run smaller.
+// The options of a run, derived from its seed. Each can be overridden to minimize a failing run.
 
 import { seededRandom } from '#base';
 
@@ -33,7 +33,7 @@ export type Workload = (typeof workloads)[number];
 export interface SimOptions {
   readonly seed: number;
   readonly nodes: number;
-  /** how long users and faults are at work */
+  /** How long users and faults are active. */
   readonly busyMs: number;
   readonly faults: ReadonlySet<FaultKind>;
   readonly workloads: ReadonlySet<Workload>;
@@ -50,7 +50,9 @@ export interface SimOverrides {
 
 const minute = 60_000;
 
-/** Most runs are small, so that many can be done; each tenth has hundreds of clients. */
+/**
+ * Returns the options for a seed. Most runs are small, so that many can be done; every tenth has hundreds of clients.
+ */
 export function optionsFor(seed: number, overrides: SimOverrides = {}): SimOptions {
   const random = seededRandom(`options/${seed}`);
   const size = seed % 10;
@@ -58,7 +60,7 @@ export function optionsFor(seed: number, overrides: SimOverrides = {}): SimOptio
   const minutes = size === 0 ? 4 : 8 + random.int(10);
   const some = <T>(all: readonly T[], chance: number): Set<T> =>
     new Set(all.filter(() => random.float() < chance));
-  // Each fifth run has no faults: what fails there fails for everybody.
+  // Every fifth run has no faults, so a failure there would affect every user.
   const faults = some(faultKinds, seed % 5 === 4 ? 0 : 0.6);
   const work = some(workloads, 0.7);
   work.add('service');

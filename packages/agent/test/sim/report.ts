@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a failing run prints: what was broken, the lines that matter, and how to see it again.
+// Formats the report of a failing run: the violations, the relevant trace lines and how to reproduce it.
 
 import type { SimOptions } from './options.ts';
 import type { SimResult } from './simulation.ts';

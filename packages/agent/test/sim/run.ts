@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// npm run sim -- --help: runs seeds one after another and prints what a failing one broke; with --smaller, in a smaller form.
+// npm run sim -- --help: runs seeds one after another and prints the violations of a failing one. --smaller minimizes
+// the failing run.
 
 import { parseArgs } from 'node:util';
 import {
@@ -61,7 +62,7 @@ const overrides: SimOverrides = {
 
 const print = (line: string): void => console.log(line);
 
-/** Leaves out what is not needed to fail. */
+/** Minimizes a failing run by removing what is not needed to reproduce the failure. */
 async function smaller(
   options: SimOptions,
   result: SimResult,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Some seeds on every run of the tests; `npm run nightly` runs a thousand.
+// Runs a few seeds with every test run. `npm run nightly` runs a thousand.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -9,7 +9,7 @@ import { repetitions } from '#testing';
 import { optionsFor, type SimOverrides } from './options.ts';
 import type { SeedOutcome } from './seed-worker.ts';
 
-/** Short runs: what they find is found in a second or two. */
+/** Short runs, which find their failures in a second or two. */
 const short: SimOverrides = { minutes: 2 };
 
 const worker = new Worker(new URL('seed-worker.ts', import.meta.url));
@@ -30,7 +30,7 @@ async function holds(seed: number, overrides: SimOverrides): Promise<void> {
 
 const lastSeed = 100 + repetitions({ quick: 4, full: 20 });
 for (let seed = 101; seed <= lastSeed; seed++) {
-  // Each tenth has hundreds of clients: one is enough here.
+  // Every tenth seed has hundreds of clients. One such run is enough here.
   const overrides = seed === 110 ? { ...short, nodes: 30, jobs: 8 } : short;
   test(`seed ${seed} converges with all invariants intact`, () => holds(seed, overrides));
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The machine of the server: its disk, and one life of the server after the other.
+// The server's simulated machine: its disk, and successive runs of the server process.
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Allocation } from '@serai/api';
@@ -32,7 +32,7 @@ const serverOptions: ServerOptions = {
   },
 };
 
-/** Small, so that checkpoints happen many times in a run. Bytes. */
+/** Checkpoint threshold in bytes. It is small, so that a run has many checkpoints. */
 const checkpointBytes = 128 * 1024;
 
 export interface ServerProcessDependencies {
@@ -42,7 +42,7 @@ export interface ServerProcessDependencies {
   readonly log: Logger;
   readonly onCommit: CommitListener;
   readonly violation: (rule: string, detail: string) => void;
-  /** the disk failed or the power did: the process is gone */
+  /** Called when the process dies from a disk failure or a power loss. */
   readonly onDeath: () => void;
 }
 
@@ -59,7 +59,7 @@ export class ServerProcess {
   readonly #ledger = new Ledger();
   #lives = 0;
   #life: Life | undefined;
-  /** tables of the last life, as they were acknowledged */
+  /** The tables of the previous server process, as they were acknowledged. */
   #before: StateSnapshot | undefined;
   #booting = false;
   offsetMs = 0;
@@ -87,7 +87,10 @@ export class ServerProcess {
     return this.#life?.clock;
   }
 
-  /** Resolves when it answers, or did not come up; a crash meanwhile ends it for good. */
+  /**
+   * Starts the server, and resolves when it responds or has failed to start. A crash in the meantime aborts this start
+   * permanently.
+   */
   async boot(): Promise<void> {
     if (this.#life) return;
     this.#lives += 1;
@@ -101,7 +104,7 @@ export class ServerProcess {
       await this.#checkDisk(server.engine, clock);
       await server.server.start();
     } catch (error) {
-      // Of a life that is over: nobody hears it.
+      // Ignores errors from a server process that has already died.
       if (this.#lives !== number || !clock.alive) return;
       this.#refused(AppError.from(error));
       this.#end();
@@ -115,7 +118,7 @@ export class ServerProcess {
     trace.add(`server up, life ${number}, index ${store.index}`);
   }
 
-  /** The power fails. */
+  /** Simulates a power loss. */
   crash(why: string): void {
     const life = this.#life;
     if (!life) return;
@@ -127,7 +130,7 @@ export class ServerProcess {
     this.#deps.onDeath();
   }
 
-  /** In order; the disk keeps everything. */
+  /** Shuts the server down gracefully. The disk keeps everything. */
   async stop(): Promise<Life | undefined> {
     const life = this.#life;
     if (!life) return undefined;
@@ -181,7 +184,7 @@ export class ServerProcess {
     this.#deps.onDeath();
   }
 
-  /** What was acknowledged is on the disk, and gives the same tables. */
+  /** Checks that all acknowledged writes are on disk and produce the same tables. */
   async #checkDisk(engine: EmbeddedEngine, clock: ProcessClock): Promise<void> {
     const opened = await engine.open();
     const rows = await collectRows(opened.rows);
@@ -200,7 +203,7 @@ export class ServerProcess {
   }
 }
 
-/** Rows that are not the same in both. */
+/** Returns the rows that differ between two snapshots. */
 function differences(before: StateSnapshot, after: StateSnapshot): string[] {
   const wrong: string[] = [];
   for (const table of tableNames) {
@@ -219,7 +222,7 @@ function rowsOf(state: StateSnapshot, table: TableName): Map<string, unknown> {
   return new Map<string, unknown>([...state.tables[table].rows.entries()] as [string, unknown][]);
 }
 
-/** Jobs inside of allocations are compared once, as versions. */
+/** Reduces an allocation's embedded job to a reference, because jobs are compared once, as versions. */
 function comparable(row: unknown): unknown {
   if (typeof row !== 'object' || row === null || !('AllocModifyIndex' in row)) return row;
   const alloc = row as Allocation;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// One run: a server, its clients and users, on virtual time, all chance from the seed. First users and faults are at
-// work; then everything is mended, and the cluster must come to rest with everything in its place.
+// One simulation run: a server, its clients and users, on virtual time, with all randomness derived from the seed.
+// First users and faults are active. Then all faults end, and the cluster must settle into a correct state.
 
 import { Eval_List, Job_List, make, Node_List, type QueryMeta } from '@serai/api';
 import { type LogEntry, type Logger, LogHub, seededRandom } from '#base';
@@ -17,13 +17,13 @@ import { Trace, type Violation } from './trace.ts';
 
 const second = 1_000;
 const minute = 60 * second;
-/** After the faults: as long may it take until everything is right. */
+/** Maximum time for the cluster to reach a correct state after the faults. */
 const restWithinMs = 25 * minute;
-/** No part of a minute: at full minutes jobs are launched. */
+/** Does not divide a minute evenly, because jobs are launched on the minute. */
 const restStepMs = 13 * second;
-/** A blocking query may come this late: its own jitter (a sixteenth), and the way. */
+/** How late a blocking query may return, allowing for its jitter (one sixteenth) and network latency. */
 const answerSlackMs = 30 * second;
-/** A call that does not block is answered within this, on the slowest disk. */
+/** Maximum duration of a non-blocking call, even on the slowest disk. */
 const callWithinMs = 4 * minute;
 /** A run stops at the first violations. */
 const maxViolations = 5;
@@ -169,7 +169,7 @@ class Simulation {
     this.trace.add(`VIOLATION ${rule}: ${detail}`);
   };
 
-  /** In steps, so that a violation ends the run soon after. */
+  /** Advances time in steps, so that the run ends soon after a violation. */
   async #advance(ms: number): Promise<void> {
     const endMs = this.#time.nowMs + ms;
     while (this.#time.nowMs < endMs && !this.#failed) {
@@ -197,7 +197,7 @@ class Simulation {
     }
   }
 
-  /** What the error tells an operator to do: the disk is well again, the server must be started anew. */
+  /** Restarts the server after its disk has recovered, as the error tells an operator to do. */
   #restartBroken(): void {
     if (this.#operator.sawBrokenLog) this.#server.crash('restarted by its operator');
     this.#operator.sawBrokenLog = false;
@@ -208,12 +208,12 @@ class Simulation {
     return findingsAtRest({ state, context, machines: this.#machines, jobs: this.#operator.jobs });
   }
 
-  /** True while there is something that only a user can do. */
+  /** Returns true while there is something that only a user can do. */
   async #tidy(): Promise<boolean> {
     const nodes = [...(this.#server.server?.context.store.snapshot().nodes() ?? [])];
     const work = async (): Promise<boolean> => {
       const busy = await this.#operator.tidy();
-      // Drained ones stay as they are: they must be empty.
+      // Drained nodes stay ineligible, because they must be empty.
       for (const node of nodes) {
         const isDrained = node.DrainStrategy !== null || node.LastDrain?.Status === 'complete';
         if (node.SchedulingEligibility !== 'eligible' && !isDrained)
@@ -224,7 +224,7 @@ class Simulation {
     return this.#time.runFor(work(), 10 * minute);
   }
 
-  /** Stops everything in order: nothing may be left, and the disk must hold it all. */
+  /** Shuts everything down gracefully. Nothing may be left behind, and the disk must contain all state. */
   async #end(): Promise<void> {
     this.#clock.kill();
     for (const { agent } of this.#machines) {
@@ -249,7 +249,7 @@ class Simulation {
     if (!this.#busy) return;
     const random = seededRandom(`${this.#options.seed}/pause/${this.#time.ran}`);
     this.#time.after(500 + random.int(7_000), () => this.#actAgain());
-    // Some users at once, not an endless number on a slow disk.
+    // Limits concurrent users, so that calls don't pile up on a slow disk.
     if (this.#operator.open < 4) void this.#operator.act();
   }
 
@@ -259,9 +259,9 @@ class Simulation {
     this.#time.after(500 + random.int(downMs), () => void this.#server.boot());
   }
 
-  /** What dashboards do: lists, again and again, each waiting for the next change. */
+  /** Simulates dashboards, which repeat blocking list queries. */
   #startPollers(): void {
-    // Their requests differ in what they may leave out; the rest is the same for all.
+    // The request types differ only in their optional fields.
     const methods = [Job_List, Node_List, Eval_List] as unknown as (typeof Job_List)[];
     for (const [i, method] of methods.entries()) {
       const name = `poller-${i}`;
@@ -277,7 +277,7 @@ class Simulation {
           } catch {
             await this.#clock.sleep(2_000);
           }
-          // Dashboards draw what they got before they ask again.
+          // Dashboards render a response before they send the next request.
           await this.#clock.sleep(1_000);
         }
       };
@@ -285,7 +285,7 @@ class Simulation {
     }
   }
 
-  /** The index of a list never goes back, not over a crash of the server either. */
+  /** Checks that the index of a list never decreases, even across a server crash. */
   #onReply(method: string, caller: string, reply: unknown): void {
     if (!caller.startsWith('poller')) return;
     const { Index } = reply as { Index: number };
@@ -302,7 +302,7 @@ class Simulation {
     }
   }
 
-  /** Errors that no fault explains are bugs. */
+  /** Returns a logger that treats errors that no fault explains as bugs. */
   #logger(): Logger {
     const hub = new LogHub(this.#clock, 'warn');
     hub.addSink((entry: LogEntry) => {

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// What happened, one line per event. The hash over all lines is the fingerprint of a run: same seed, same hash.
+// The trace of a run, with one line per event. The hash of all lines is the run's fingerprint: the same seed gives the
+// same hash.
 
 import { createHash, type Hash } from 'node:crypto';
 import type { SimTime } from '#testing';
 
-/** Lines kept; the hash covers those that were dropped, too. */
+/** Maximum number of lines kept. The hash also covers dropped lines. */
 const maxLines = 200_000;
 
 export interface Violation {
-  /** which rule was broken */
+  /** The rule that was violated. */
   readonly rule: string;
   readonly detail: string;
   readonly atMs: number;
@@ -18,7 +19,7 @@ export class Trace {
   readonly #time: SimTime;
   readonly #hash: Hash = createHash('sha256');
   readonly #lines: string[] = [];
-  /** prints each line as it comes */
+  /** Prints each line as it is added. */
   live: ((line: string) => void) | undefined;
 
   constructor(time: SimTime) {
@@ -34,7 +35,7 @@ export class Trace {
     this.live?.(line);
   }
 
-  /** Of everything that is not a line of its own. */
+  /** Adds data to the hash without adding a line. */
   digest(bytes: Uint8Array | string): void {
     this.#hash.update(bytes);
   }
@@ -43,12 +44,12 @@ export class Trace {
     return this.#hash.copy().digest('hex').slice(0, 16);
   }
 
-  /** The lines that matter for a violation: those that name what it names, and the faults around it. */
+  /** Returns the lines relevant to a violation: those that mention the same objects, and the faults around it. */
   excerpt(violation: Violation, maxShown = 80): string[] {
     const names = namesIn(violation.detail);
     const sought = new Set(names);
     for (const line of this.#lines) {
-      // One step further: evaluations, nodes and allocations of what the violation names.
+      // Also includes the evaluations, deployments and allocations related to the objects that the violation names.
       if (names.some((name) => line.includes(name)) && /alloc |eval |deployment /.test(line)) {
         const own = /(?:alloc|eval|deployment) ([0-9a-f]{8})/.exec(line)?.[1];
         if (own && sought.size < 40) sought.add(own);
@@ -63,7 +64,7 @@ export class Trace {
   }
 }
 
-/** Ids, nodes and jobs in a text. */
+/** Returns the IDs, node names and job names in a string. */
 function namesIn(text: string): string[] {
   return [...new Set(text.match(/\b[0-9a-f]{8}\b|\bnode-\d+\b|\bjob-[a-z0-9-]+/g) ?? [])];
 }

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// Stands between the write loop and the embedded engine and remembers every acknowledged batch. What the engine has after
-// a crash must be exactly that, or that and the whole batch that was under way.
+// Sits between the write loop and the embedded engine, and records every acknowledged batch. After a crash, the engine
+// must contain exactly those, and either all or none of the batch in flight.
 
 import type { Readable } from 'node:stream';
 import type { Batch, Change, CommitOutcome, CommittedBatch, Engine, Leadership, Row, RowsAt } from '#engine';
 
-/** What must be durable. Outlives the engine. */
+/** The data that must be durable. It outlives the engine. */
 export class Ledger {
   index = 0;
   readonly rows = new Map<string, Uint8Array>();
-  /** not acknowledged, all of the next index: one of them may be there after a crash */
+  /** Unacknowledged batches, all for the next index. One of them may survive a crash. */
   open: Batch[] = [];
 
   acknowledge(batch: Batch): void {
@@ -18,7 +18,7 @@ export class Ledger {
     this.open = [];
   }
 
-  /** What differs between this and the engine; adopts what the engine has. */
+  /** Returns the differences between the ledger and the engine. An in-flight batch that survived is adopted. */
   compare(index: number, found: ReadonlyMap<string, Uint8Array>): string[] {
     const survivor = this.open.find((batch) => index === this.index + 1 && isThere(batch, found));
     this.open = [];

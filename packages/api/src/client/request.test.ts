@@ -121,7 +121,7 @@ test('follow repeats the request with the index of the last response', async () 
     if (paths.length === indexes.length) break;
   assert.deepEqual(
     paths.map((path) => path.replace('/v1/jobs?', '')),
-    // Nothing there yet is 1, an index that goes back resets the query.
+    // An empty state counts as index 1. An index that decreases resets the query.
     ['wait=1s', 'index=1&wait=1s', 'index=1&wait=1s', 'index=7&wait=1s', 'index=7&wait=1s', 'wait=1s'],
   );
   await assert.rejects(client.follow(routes.jobs.plan, { params: { id: 'a' }, body: {} }).next(), {

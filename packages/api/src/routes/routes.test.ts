@@ -36,7 +36,7 @@ test('every route that reads a body has a positive body limit', () => {
     if (request.kind !== 'none') assert.ok(security.bodyLimitBytes > 0, name);
 });
 
-/** Who has no token yet can ask for one; what was shown instead is checked by each of them. */
+/** Routes with which a caller without a token can get one. Each route checks the alternative credential itself. */
 const waysToToken = [
   '/v1/acl/bootstrap',
   '/v1/acl/token/onetime/exchange',
@@ -47,7 +47,7 @@ const waysToToken = [
   '/v1/acl/session',
 ];
 
-/** Answers what the caller himself may do. Its POST has a body with the questions, and so has the next. */
+/** Reports the caller's own permissions. It is a POST with the queries in its body, like the next route. */
 const ownPermissions = '/v1/acl/may';
 /** Reports what the policy in the body would allow, so the response depends only on the request. */
 const policyCheck = '/v1/acl/check';
@@ -66,7 +66,7 @@ test('every write route requires authentication and is audited, apart from liste
 });
 
 test('blocking and paginated routes are reads', () => {
-  // Its POST has a body with the ids that are wanted: a read all the same.
+  // This route is a read, although it is a POST with the requested IDs in its body.
   const readByBody = ['jobs.selected-statuses'];
   for (const { name, methods, blocking, paginated } of allRoutes)
     if ((blocking || paginated) && !readByBody.includes(name)) assert.deepEqual(methods, ['GET'], name);

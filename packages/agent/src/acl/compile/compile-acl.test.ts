@@ -7,7 +7,7 @@ import { parsePolicy } from '../parse/parse-policy.ts';
 import { workloadAcl } from '../workload.ts';
 import { compileAcl, denyAll, managementAcl } from './compile-acl.ts';
 
-/** Policies named a, b, c … */
+/** Compiles the given policies, which are named a, b, c and so on. */
 const acl = (...texts: string[]): Acl =>
   compileAcl(texts.map((text, index) => parsePolicy(text, { name: String.fromCharCode(97 + index) })));
 const on = (namespace: string, capability: NamespaceCapability = 'read-job'): Action => ({
@@ -100,7 +100,7 @@ test('a task can read only the variables of its job, its group and itself', () =
   assert.equal(rights.management, false);
   assert.equal(rights.allows(on('default')), false);
   assert.equal(rights.allows({ on: 'any-of-namespace', namespace: 'default' }), false);
-  // A job whose name would be a pattern.
+  // A job name that looks like a glob pattern is not treated as one.
   assert.equal(
     workloadAcl({ namespace: 'default', jobId: '*' }, []).allows(variable('nomad/jobs/web')),
     false,

@@ -12,7 +12,7 @@ const parse = (text: string): ParsedPolicy => parsePolicy(text, { name: 'p' });
 const shown = (policy: ParsedPolicy): string[] =>
   policy.rules.map((rule) => `${rule.line} ${rule.block}: ${[...rule.grants].join(' ')}`);
 
-/** First lines of all errors. */
+/** Returns the first line of each error. */
 function mistakes(text: string): string[] {
   try {
     parse(text);

@@ -156,7 +156,7 @@ test('a client becomes a server only with confirmation, even in the same file', 
   const confirmed = options('allow_security_downgrade = ["server.enabled"]');
   checkRecordedProtections(confirmed);
   await recordProtections(confirmed);
-  // A server that was turned off still has its state, so it may return.
+  // A disabled server still has its state, so it may be enabled again.
   await recordProtections(client);
   checkRecordedProtections(server);
 });

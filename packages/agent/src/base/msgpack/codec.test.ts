@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The bytes that Go's codec writes, and what its reader accepts.
+// Tests the bytes that Go's codec writes and the input that its reader accepts.
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { decodeMsgpack, encodeMsgpack } from './codec.ts';

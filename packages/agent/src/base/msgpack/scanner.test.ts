@@ -9,7 +9,7 @@ import { MsgpackScanner } from './scanner.ts';
 
 const limits = { maxBytes: 1_000_000, maxDepth: 100 };
 
-/** Ends of the objects in these pieces, counted from the start. */
+/** Returns the end offset of each object in these chunks, counted from the start of the first chunk. */
 function ends(pieces: readonly Buffer[]): number[] {
   const scanner = new MsgpackScanner(limits);
   const out: number[] = [];
@@ -32,7 +32,7 @@ const leaf: fc.Arbitrary<MsgpackNode> = fc.oneof(
   fc
     .bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n })
     .map((value) => ({ type: 'int', value, signed: true }) as const),
-  // Fixint holds the same bytes for both families, so small numbers read back as signed.
+  // A fixint has the same encoding for signed and unsigned integers, so small numbers are read back as signed.
   fc
     .bigInt({ min: 128n, max: 2n ** 64n - 1n })
     .map((value) => ({ type: 'int', value, signed: false }) as const),

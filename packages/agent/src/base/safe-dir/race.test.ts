@@ -33,7 +33,7 @@ while (Atomics.load(flag, 0) === 0) {
 }
 `;
 
-/** Rounds of every call; each makes dozens of system calls against as many swaps. */
+/** Number of rounds through all calls. Each round races dozens of system calls against as many swaps. */
 const rounds = repetitions({ quick: 30, full: 150 });
 
 test('a racing task never makes a call leave the root', async (t) => {

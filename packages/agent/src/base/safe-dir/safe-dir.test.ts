@@ -26,7 +26,7 @@ interface Fixture {
   readonly following: SafeDir;
 }
 
-/** `<base>/root` is ours, `<base>/outside` must never be touched. */
+/** Creates `<base>/root`, which is the directory under test, and `<base>/outside`, which must never be touched. */
 function fixture(t: TestContext): Fixture {
   const base = mkdtempSync(join(tmpdir(), 'serai-safe-'));
   t.after(() => rmSync(base, { recursive: true, force: true, maxRetries: 10 }));
@@ -132,7 +132,7 @@ test('paths that escape the root or are malformed are rejected before anything i
   await failsWith('invalid', dir.readFile('x'.repeat(256)));
   await failsWith('invalid', dir.readFile('x/'.repeat(2500)));
   await failsWith('invalid', dir.readFile('x/'.repeat(200)), /deeper/);
-  // an absolute path is one below the root, as in the file API: it does not reach the host's
+  // As in the file API, an absolute path is resolved below the root, not on the host.
   await failsWith('not-found', dir.readFile(join(outside, 'secret')));
   await failsWith('not-found', dir.readFile('/etc/passwd'));
 });

@@ -25,7 +25,7 @@ interface Read extends TarEntry {
   readonly text: string;
 }
 
-/** The archive comes in pieces of this many bytes. */
+/** Reads an archive that arrives in chunks of `pieceBytes` bytes. */
 async function read(archive: Buffer, pieceBytes = 700): Promise<Read[]> {
   const items: Read[] = [];
   async function* pieces(): AsyncGenerator<Buffer> {

@@ -35,7 +35,7 @@ test('the estimate covers the compiled program', () => {
     } catch {
       return;
     }
-    // Each program also has instructions to fail and to match.
+    // Each compiled program also has a fail instruction and a match instruction.
     assert.ok(
       compiled.programSize() <= regexSize(pattern) + 4,
       `${compiled.programSize()} > ${regexSize(pattern)}`,

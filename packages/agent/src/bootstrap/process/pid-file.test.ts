@@ -14,7 +14,10 @@ async function file(t: TestContext): Promise<string> {
   return join(directory, 'serai.pid');
 }
 
-/** Processes that run, and what tells them from others of the same number. */
+/**
+ * Returns a lookup from the PID of a running process to the identity that distinguishes it from other processes with
+ * that PID.
+ */
 const lives = (known: Record<number, string>) => (pid: number) => known[pid];
 
 test('the first line is the PID, as other tools expect', async (t) => {

@@ -78,7 +78,7 @@ test('a partial file left by a crash is removed, and the previous file is used',
 test('CAs are written first, so a crash between files leaves a working set', async (t) => {
   const files = await filled(t);
   const other = await TestCa.create();
-  // as writeIssued begins: the new bundle believes both roots
+  // Simulates the first step of writeIssued: the new bundle trusts both roots.
   await files.writeCa(set.caPem + other.issuer.certificatePem);
   const held = await files.read();
   assert.deepEqual(held.problems, []);

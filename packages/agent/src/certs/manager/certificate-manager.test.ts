@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A holder on a virtual clock against an authority made of the pki module.
+// Tests the certificate manager on a virtual clock, against a CA built from the pki module.
 
 import assert from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -33,11 +33,11 @@ interface Bench {
   readonly rpc: FakeRpc;
   readonly lines: LogEntry[];
   readonly asked: string[];
-  /** the next answers fail with these */
+  /** Errors that the next requests fail with. */
   readonly failures: AppError[];
   readonly changes: number[];
   bundle: { caPem: string; rootId: string };
-  /** between a certificate and its arrival */
+  /** Runs after a certificate is issued and before it is delivered. */
   meanwhile: () => Promise<void>;
   again(): CertificateManager;
 }
@@ -116,12 +116,12 @@ function start(it: Bench, manager = it.manager): void {
   });
 }
 
-/** Moves time in steps; what a holder does takes none. */
+/** Advances the clock in steps. The certificate manager's work takes no virtual time. */
 async function pass(it: Bench, ms: number, until: () => boolean = () => false): Promise<void> {
   const stepMs = 500;
   for (let done = 0; done < ms && !until(); done += stepMs) {
     await it.clock.advance(stepMs);
-    // it sleeps again
+    // Wait until the certificate manager is sleeping again.
     await it.clock.waitForTimers(1);
   }
 }

@@ -136,7 +136,7 @@ test('renewals for a new root are spread over a twentieth of the lifetime, at mo
   assert.equal(rootRotationSpreadMs({ issuedMs: 0, notAfterMs: 259_200_000 }), 600_000);
 });
 
-/** The largest part of all events that falls into one slot, in percent. */
+/** Returns the largest share of events that fall into one time slot, in percent. */
 function peakPercent(times: readonly number[], slotMs: number): number {
   const slots = new Map<number, number>();
   for (const at of times) slots.set(Math.floor(at / slotMs), (slots.get(Math.floor(at / slotMs)) ?? 0) + 1);

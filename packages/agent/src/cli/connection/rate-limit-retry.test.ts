@@ -8,7 +8,7 @@ import { maxBusyRetries, withRateLimitRetries } from './rate-limit-retry.ts';
 
 const get: ApiRequest = { method: 'GET', path: '/v1/jobs', headers: {} };
 
-/** Waits take no time, and are written down. */
+/** Sets up a test in which waits are recorded and take no time. */
 function setup(answer: () => FakeHttpResponse): {
   readonly send: (request: ApiRequest) => Promise<number>;
   readonly transport: FakeTransport;

@@ -54,14 +54,14 @@ test('a command discovers the other servers, and a later command fails over to t
   assert.equal(asked.splice(0).length, 4);
   assert.match(ui.err, /10\.0\.0\.1:4646 is unreachable: trying https:\/\/10\.0\.0\.2:4646/);
 
-  // A body that can be read only once is not lost on a server that is gone.
+  // A body that can be read only once is not consumed by an unreachable server.
   const body = (async function* () {
     yield Buffer.from('x');
   })();
   assert.equal(await (await command()({ ...get, method: 'PUT', body })).text(), third);
   asked.splice(0);
 
-  // Later it asks again who is there.
+  // Later, the CLI refreshes its list of servers.
   await clock.advance(600_000);
   failures.clear();
   await command()(get);

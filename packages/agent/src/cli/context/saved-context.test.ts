@@ -47,7 +47,7 @@ test('a saved context is read back, and other users cannot read it', async (t) =
   const files = await readdir(at);
   assert.deepEqual(files.toSorted(), ['ca.pem', 'cli-key.pem', 'cli.pem', 'context.json']);
   for (const file of files) assert.equal((await stat(join(at, file))).mode & 0o777, 0o600, file);
-  // Again, over the old one.
+  // Write the context again, overwriting the old one.
   await writeContext({ ...facts(at), address: 'https://10.0.0.1:4646' }, texts);
   assert.equal(readContext({ SERAI_CONTEXT: at })?.address, 'https://10.0.0.1:4646');
 });

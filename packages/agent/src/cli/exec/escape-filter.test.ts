@@ -5,7 +5,9 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { EscapeFilter } from './escape-filter.ts';
 
-/** What reaches the program of keys that are typed one after another; `|` marks the wish to leave. */
+/**
+ * Returns the input that reaches the process when the keys are typed in sequence. `|` marks a request to disconnect.
+ */
 function typed(keys: readonly string[], escapeKey = '~'): string {
   const filter = new EscapeFilter(escapeKey);
   let out = '';

@@ -22,7 +22,7 @@ function view(name: string, overrides: Partial<TaskView> = {}): TaskView {
 const running = { state: 'running', started: true, released: true } as const;
 const ended = { state: 'dead', started: true, released: true } as const;
 
-/** "start a, kill b (Leader Task Dead)" */
+/** Returns the steps as a string, such as "start a, kill b (Leader Task Dead)". */
 function steps(tasks: readonly TaskView[], stopping = false): string {
   return allocSteps({ tasks, stopping })
     .map((step: AllocStep) =>
@@ -165,14 +165,14 @@ test('an allocation is finished when all its tasks are dead', () => {
   );
 });
 
-/** Carries steps out on made-up tasks until nothing happens any more. */
+/** Applies steps to simulated tasks until nothing changes. */
 function play(tasks: TaskView[], outcome: (name: string) => boolean): { order: string[]; end: TaskView[] } {
   const order: string[] = [];
   let now = tasks;
   for (let round = 0; round < 100; round++) {
     const todo = allocSteps({ tasks: now, stopping: false });
     if (todo.length === 0) {
-      // the first one that can end by itself does
+      // The first task that can exit on its own does so.
       const next = now.find((task) => task.state === 'running' && !task.sidecar);
       if (!next) break;
       now = now.map((task) =>

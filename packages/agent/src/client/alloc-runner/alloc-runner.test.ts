@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Allocations on a whole client with fake servers and a fake driver.
+// Tests allocations on a full client with fake servers and a fake driver.
 
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';

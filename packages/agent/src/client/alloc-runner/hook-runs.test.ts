@@ -11,7 +11,7 @@ import type { AllocHook, AllocHookContext } from './alloc-hook.ts';
 import type { AllocRunner } from './alloc-runner.ts';
 import { prerun, runHooks } from './hook-runs.ts';
 
-// the hooks of these tests use nothing else
+// The hooks in these tests use no other context fields.
 const context = {
   clock: new VirtualClock(),
   log: nullLogger,

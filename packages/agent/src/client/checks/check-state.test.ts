@@ -15,7 +15,7 @@ import {
 
 const letters: Readonly<Record<string, CheckStatus>> = { p: 'passing', w: 'warning', c: 'critical' };
 
-/** "ccp" → the states after each result. */
+/** Returns the state after each result in a string such as "ccp". */
 function states(results: string, overrides: Partial<ServiceCheck> = {}): CheckState[] {
   const check = mockCheck(overrides);
   let state = initialCheckState(check, 0);
@@ -92,7 +92,9 @@ describe('check state', () => {
 describe('check_restart', () => {
   const policy: CheckRestart = { Limit: 3, Grace: 5e9, IgnoreWarnings: false };
 
-  /** Results each second for a task that started at 0; gives the seconds at which it asks for a restart. */
+  /**
+   * Feeds one result per second for a task that started at 0, and returns the seconds at which a restart is requested.
+   */
   function restarts(results: string, CheckRestart: CheckRestart | null, startedMs: number | undefined = 0) {
     const check = mockCheck({ CheckRestart });
     let state = initialCheckState(check, 0);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Checks of services on a whole client. Scripts: their outcome is in the hands of the test.
+// Tests service checks on a full client. The tests control the outcome of script checks.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -49,10 +49,10 @@ function withChecks(
   });
 }
 
-/** Scripts that were started, oldest first. */
+/** Returns the scripts that were started, oldest first. */
 const scripts = (bench: ClientHarness): readonly FakeExec[] => bench.tasks.of('web').execs;
 
-/** Ends every script as it is started. */
+/** Makes every script exit as soon as it starts. */
 class Answers {
   readonly #bench: ClientHarness;
   exitCode: number;
@@ -72,7 +72,7 @@ class Answers {
       exec.exit(this.exitCode);
     }
   }
-  /** Until the condition holds, answering meanwhile. */
+  /** Waits until the condition holds, and completes scripts in the meantime. */
   until(condition: () => boolean, what?: string): Promise<void> {
     const holds = (): boolean => {
       this.give();

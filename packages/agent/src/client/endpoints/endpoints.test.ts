@@ -40,7 +40,7 @@ async function setUp(t: TestContext, tasks = [fakeTask('web')]) {
 const hasCode = (code: string, text: RegExp) => (error: unknown) =>
   error instanceof AppError && error.code === code && text.test(error.message);
 
-/** Frames as text; an error frame as `code: message`. */
+/** Returns the frames as strings, with an error frame as `code: message`. */
 async function texts(stream: RpcStream): Promise<string[]> {
   const out: string[] = [];
   for await (const frame of stream.frames()) {
@@ -198,7 +198,7 @@ test('following a file sends data, then heartbeats while it is idle, then its en
       all.push(Buffer.from(Payload ?? []).toString());
     }
   })();
-  // The disk is a real one: time goes on until it has been read.
+  // The disk is real, so advance the virtual clock until the file has been read.
   const until = async (seen: () => boolean): Promise<void> => {
     for (let i = 0; i < 500 && !seen(); i++) await bench.pass(100);
     assert.ok(seen(), all.join('\n'));
@@ -264,6 +264,6 @@ test('followed logs deliver new lines promptly and end when the reader disconnec
   assert.deepEqual(seen, ['one\n', 'two\n']);
   open.close();
   await reading;
-  // the file is not read any more: nothing keeps a watch or a handle, or the test would not end
+  // The file is no longer read. A leaked watcher or file handle would keep the test from exiting.
   await bench.pass(500);
 });

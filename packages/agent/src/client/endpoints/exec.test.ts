@@ -10,7 +10,7 @@ import { ClientHarness, type FakeExec, fakeAlloc, fakeTask } from '#testing';
 import type { ClientOptions } from '../options.ts';
 import { maxExecFrameBytes } from './exec-session.ts';
 
-/** somebody whom this machine knows */
+/** A user that exists on this machine. */
 const user = userInfo().username;
 
 async function setUp(t: TestContext, options: Partial<ClientOptions> = {}) {
@@ -37,7 +37,7 @@ async function setUp(t: TestContext, options: Partial<ClientOptions> = {}) {
   return { bench, alloc, exec, started };
 }
 
-/** Frames as objects; an error frame as text. */
+/** Returns the frames as objects, with an error frame as a string. */
 async function framesOf(stream: RpcStream): Promise<unknown[]> {
   const out: unknown[] = [];
   for await (const frame of stream.frames()) {
@@ -161,7 +161,7 @@ test("after an agent restart, exec still uses the task's user and environment", 
   t.after(() => caller.stop());
   const open = () => caller.stream(Allocations_Exec, { AllocID: alloc.ID, Task: 'web', Cmd: ['true'] });
   let stream = await open();
-  // until the client has taken its task back
+  // Retry until the client has recovered its task.
   for (let tries = 0; bench.tasks.of('web').execs.length === 0 && tries < 100; tries++) {
     await bench.pass(20);
     stream = await open();

@@ -181,7 +181,7 @@ test('following continues across a rotation without losing the last output', asy
   await appendFile(log(0), 'last ');
   await writeFile(log(1), 'next ');
   await until('one two last next ');
-  // the reader was in file 1 when it and its successor were rotated away
+  // The reader is in file 1 when that file and its successors are rotated away.
   await rename(log(1), join(dir, 'moved'));
   await rm(join(dir, 'moved'));
   await writeFile(log(5), 'five');

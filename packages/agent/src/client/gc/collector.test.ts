@@ -28,7 +28,7 @@ test('on a full disk, terminal allocations are collected, oldest first, until th
   bench.server.put(running);
   await bench.untilStatus(running.ID, 'running');
   const roomy = bench.host.disk;
-  // full until two are gone
+  // The disk is full until two allocations have been removed.
   bench.host.usage = async () =>
     bench.client.allocationCount > 2 ? { ...roomy, free: 5 * 1024 ** 3, available: 1024 ** 3 } : roomy;
   await bench.pass(61_000);

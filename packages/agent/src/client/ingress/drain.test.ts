@@ -6,7 +6,10 @@ import { AppError, nullLogger } from '#base';
 import { FakeRpc, mockAlloc, mockRegistration, VirtualClock } from '#testing';
 import { awaitIngressDrain } from './drain.ts';
 
-/** Returns how long a task waits if the servers are away for a while and then report that the ingress has drained. */
+/**
+ * Returns how long a task waits if the servers are unreachable for a while and then report that the ingress has
+ * drained.
+ */
 async function waitedMs(outageMs: number): Promise<number> {
   const [clock, rpc] = [new VirtualClock(), new FakeRpc()];
   const startMs = clock.nowMs();

@@ -31,7 +31,7 @@ function setUp(t: TestContext, usage: HostReader['usage'] = async () => undefine
   const stateDir = mkdtempSync(join(tmpdir(), 'serai-logs-'));
   t.after(() => rmSync(stateDir, { recursive: true }));
   const runners = new Set<LoggedAlloc>();
-  // Searches run out of time only if a test says so.
+  // Searches time out only if a test configures it.
   const time = { elapsedMs: 0, stepMs: 0 };
   const monotonicMs = (): number => {
     time.elapsedMs += time.stepMs;

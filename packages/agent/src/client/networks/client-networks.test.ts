@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Networks of allocations on a whole client, on a machine that only notes what is made.
+// Tests allocation networks on a full client, with a fake machine that only records what is created.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';

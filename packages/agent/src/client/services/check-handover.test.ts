@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// In-place updates of a service's name and checks, on a whole client with real HTTP checks.
+// Tests in-place updates of a service's name and checks, on a full client with real HTTP checks.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

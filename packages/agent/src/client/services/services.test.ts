@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Services on a whole client with fake servers and a fake driver.
+// Tests services on a full client with fake servers and a fake driver.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -22,7 +22,7 @@ const ports = {
   Ports: [{ Label: 'http', Value: 9999, To: 0, HostIP: '10.0.0.7' }],
 };
 
-/** With a port `http` at 10.0.0.7:9999. */
+/** Returns the allocation with a port `http` at 10.0.0.7:9999. */
 function served(alloc: Allocation): Allocation {
   const resources = alloc.AllocatedResources;
   return { ...alloc, AllocatedResources: resources && { ...resources, Shared: ports } };

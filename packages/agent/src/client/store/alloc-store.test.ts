@@ -90,7 +90,7 @@ test('the last of many concurrent saves wins, and each resolves once it would su
   }));
   const next = await open(t);
   await Promise.all(versions.map((version) => store.save(version)));
-  // The files as a kill at this moment would leave them. An operation in flight may still remove one.
+  // Capture the files as a kill at this moment would leave them. An operation in flight may still remove one.
   for (const name of readdirSync(allocs)) {
     try {
       copyFileSync(join(allocs, name), join(next.allocs, name));

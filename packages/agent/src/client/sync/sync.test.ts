@@ -158,7 +158,7 @@ test('the final state of a collected allocation is delivered once the servers ac
   sync.forget('a', { afterSending: true });
   await clock.advance(11_000);
   assert.deepEqual(sent(), ['a failed']);
-  // Nothing is remembered of it, so the same state counts as new.
+  // The allocation has been forgotten, so the same state counts as new.
   sync.update(update('a', 'failed'), true);
   await clock.advance(10);
   assert.deepEqual(sent(), ['a failed', 'a failed']);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One task by itself, with a driver whose processes the test ends.
+// Tests a single task in isolation, with a fake driver whose processes exit when the test tells them to.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -442,7 +442,7 @@ async function act(
   }
 }
 
-/** Signs whatever is asked for; each token says which call it was. */
+/** Returns a fake RPC that signs every request. Each token identifies the call that produced it. */
 function signingRpc(): FakeRpc {
   const rpc = new FakeRpc();
   return rpc.on(Alloc_SignIdentities, ({ Identities }) => ({
@@ -531,7 +531,7 @@ test('after an agent restart, an exec command gets the environment and user that
   const older = { ...stored, driverTask: { ...record.driverTask, setup: undefined } };
   for (const [from, expected] of [
     [stored, env],
-    // what hooks have added is not known then, but the rest follows from the job
+    // An older record lacks the variables that hooks added, but the rest can be derived from the job.
     [older, Object.fromEntries(Object.entries(env).filter(([name]) => name !== 'NOMAD_TOKEN'))],
   ] as const) {
     const driver = new FakeDriver('fake', first.driver.tasks);
@@ -546,7 +546,7 @@ test('after an agent restart, an exec command gets the environment and user that
   }
 });
 
-/** Each runner of these tests has an allocation and a job of its own. */
+/** Removes the IDs, because each runner in these tests has its own allocation and job. */
 const withoutIds = (env: Readonly<Record<string, string>> = {}) =>
   Object.fromEntries(Object.entries(env).filter(([name]) => !/ALLOC|JOB|_DIR$/.test(name)));
 
@@ -571,7 +571,7 @@ test('a restored task that is not running waits for confirmation from the server
   first.runner.detach();
   await first.running;
   const word = Promise.withResolvers<void>();
-  // another machine: its driver finds nothing of the task
+  // Simulates another machine, whose driver cannot find the task.
   const copy = await setUp({ dir: await tempDir(t), record, confirmed: () => word.promise });
   await copy.until(() => copy.events().includes('Failed Restoring Task'));
   copy.runner.release();

@@ -22,7 +22,7 @@ import { SharedMemorySecrets } from './shared-memory-secrets.ts';
 const log = nullLogger;
 const user = { uid: 12_345, gid: 23_456 };
 
-/** An agent that may not mount; `shared`: what it takes for memory. */
+/** Sets up an agent that lacks permission to mount. `shared` is the directory that it uses as shared memory. */
 function scene(t: TestContext, shared = mkdtempSync('/dev/shm/serai-test-')) {
   const root = mkdtempSync(join(tmpdir(), 'serai-secrets-'));
   const allocRoot = join(root, 'alloc');
@@ -32,7 +32,7 @@ function scene(t: TestContext, shared = mkdtempSync('/dev/shm/serai-test-')) {
   });
   const allocId = systemRandom.uuid();
   const mounter = { canMount: false, mountPoints: async () => new Map() } as never;
-  /** Another agent has another one. */
+  /** Simulates a new agent process, with its own `SharedMemorySecrets`. */
   const agent = () => {
     const sharedMemory = new SharedMemorySecrets({ allocDir: allocRoot, shared }, { log });
     const secrets = new SecretsMounts(mounter, { log, sharedMemory });
@@ -60,7 +60,7 @@ test("without mounts, secrets are kept in shared memory, owned by the task's use
   const { mode, uid } = statSync(home);
   assert.deepEqual([mode & 0o777, uid, statSync(seen).uid], [0o700, user.uid, user.uid]);
 
-  // Another agent takes the task over, which then starts again.
+  // A new agent recovers the task, which then restarts.
   const next = agent();
   await next.dir.build(['web']);
   assert.equal(readFileSync(seen, 'utf8'), 'canary');

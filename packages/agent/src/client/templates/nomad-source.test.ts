@@ -65,7 +65,7 @@ test('many variables are watched through a list query', async (t) => {
   const ended = new AbortController();
   t.after(() => ended.abort());
   let open = 0;
-  /** Until there is something newer. */
+  /** Blocks until the index is greater than `since`. */
   const hold = async (since: number, now: () => number): Promise<void> => {
     if (since === 0) return;
     open += 1;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The life of tasks' Vault tokens, in virtual time.
+// Tests the lifecycle of tasks' Vault tokens, in virtual time.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -45,10 +45,10 @@ interface Scene {
   readonly clock: VirtualClock;
   readonly vault: FakeVault;
   readonly events: string[];
-  /** what the task was told */
+  /** The restart reasons and signals that the task received. */
   readonly told: string[];
   readonly file: () => string | undefined;
-  /** begins a life of the agent; its end is returned */
+  /** Starts an agent, and returns its hook and a function that stops it. */
   agent(): { readonly hook: TaskHook; readonly stop: () => void };
   start(hook: TaskHook, signal?: AbortSignal): Promise<TaskSetup['env']>;
   whileRunning(hook: TaskHook, recovered?: boolean): AbortController;
@@ -195,14 +195,14 @@ test('a task that starts while Vault is unavailable waits and reports it', async
   vault.failure = undefined;
   await clock.advance(10 * minute);
   assert.ok((await started)['VAULT_TOKEN']);
-  // A refusal is no outage.
+  // A rejected login is not treated as an outage.
   const other = scene(t);
   other.vault.failure = new AppError('invalid', 'role "x" could not be found');
   await assert.rejects(
     other.start(other.agent().hook),
     /can't log in to Vault.*could not be found.*setup -check/,
   );
-  // Nobody waits any more.
+  // Killing the task cancels the wait.
   other.vault.failure = away();
   const ended = new AbortController();
   const killed = other.start(other.agent().hook, ended.signal);

@@ -416,7 +416,7 @@ test('sizes', () => {
   assert.equal(parseSize('-1'), undefined);
 });
 
-/** A sample value for every key, written as HCL. */
+/** Returns a sample value for every key, written as HCL. */
 function sample(shape: Shape, depth = 0): string {
   const pad = '  '.repeat(depth);
   return Object.entries(shape)

@@ -23,7 +23,7 @@ const network: NetworkInfo = {
   ],
 };
 
-/** Files in memory: contents by path; a path that others begin with is a directory. */
+/** Returns an in-memory file system from contents by path. A path that is a prefix of other paths is a directory. */
 function memoryFiles(contents: Readonly<Record<string, string>>): ConfigFiles {
   const paths = Object.keys(contents);
   return {
@@ -57,7 +57,7 @@ function check(given: Given): CompileResult {
   return checkConfig(loadConfig(options, memoryFiles(files)), { network });
 }
 
-/** The configuration of files on top of a server with a data directory. */
+/** Returns the configuration from the given files, applied on top of a server with a data directory. */
 function good(given: Given): CompiledConfig {
   const result = check({ ...given, flags: { server: true, 'data-dir': '/data', ...given.flags } });
   assert.deepEqual(result.errors.map(formatHeadline), []);

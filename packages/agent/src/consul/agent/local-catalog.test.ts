@@ -111,7 +111,7 @@ test('registrations and their check results survive an agent restart', async (t)
   await first.register({ Name: 'web', Port: 80, Check: ttl({ Status: 'passing' }) });
   await first.local.stop();
   const second = await stage(t, { path });
-  // After both have stopped, which writes once more.
+  // Clean up after both catalogs have stopped, because stopping writes the file once more.
   t.after(() => rmSync(directory, { recursive: true }));
   assert.equal(second.local.service('web')?.Port, 80);
   assert.equal(second.local.check('service:web')?.Status, 'passing');
@@ -215,7 +215,7 @@ test('during an outage, TTL reports do not wait for the servers', async (t) => {
   const { failures, local, register } = await stage(t);
   failures.push(...Array.from({ length: 10 }, () => new AppError('unavailable', 'no servers')));
   await register({ Name: 'web', Check: ttl() });
-  // The virtual clock stands still, so a wait would never end.
+  // The virtual clock does not advance, so a wait would never end.
   await local.report('service:web', { status: 'passing', output: '' });
   assert.equal(local.check('service:web')?.Status, 'passing');
 });

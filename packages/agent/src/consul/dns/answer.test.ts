@@ -73,7 +73,7 @@ async function shown(
   ];
 }
 
-// Each line was compared with what Consul 1.7.3 answers to the same catalog, but for those marked below.
+// Except where marked below, each case was compared with the response of Consul 1.7.3 for the same catalog.
 const cases: readonly (readonly [name: string, type: keyof typeof recordType, ...expected: string[]])[] = [
   ['web.service.consul', 'a', '0', 'web.service.consul 0 a 0a010109', 'web.service.consul 0 a 7f000001'],
   ['Web.Service.Consul', 'any', '0', 'Web.Service.Consul 0 a 0a010109', 'Web.Service.Consul 0 a 7f000001'],
@@ -135,11 +135,11 @@ const cases: readonly (readonly [name: string, type: keyof typeof recordType, ..
   ['consul', 'ns', '0', 'consul 0 ns s1.node.dc1.consul', '+ s1.node.dc1.consul 0 a 7f000001'],
   ['consul', 'soa', '0', 'consul 0 soa ns.consul', '+ s1.node.dc1.consul 0 a 7f000001'],
   ['nope.service.consul', 'a', '3'],
-  // Consul 1.7.3 has trouble here; later ones say that there is no such name.
+  // Consul 1.7.3 mishandles this case. Later versions return NXDOMAIN.
   ['web.service.dc9.consul', 'a', '3'],
   ['web.service.a.b.c.consul', 'a', '3'],
   ['x.consul', 'a', '3'],
-  // Consul denies the names above its own.
+  // Consul returns NXDOMAIN for these parents of its own names.
   ['service.consul', 'a', '0'],
   ['dc1.consul', 'a', '0'],
   ['dc1.dc.consul', 'a', '0'],

@@ -37,7 +37,7 @@ function setUp(instances: readonly InstanceSpec[], changed: Partial<ResponderOpt
   return { clock, source, responder };
 }
 
-/** A question as clients send it, with an OPT record when it says how much it takes. */
+/** Returns a query as clients send it, with an OPT record if it advertises a maximum response size. */
 function query(name: string, type: number, extension?: EdnsOptions): Buffer {
   const question = { name: name.split('.'), type, class: 1 };
   if (!extension) return encodeQuery(77, question);
@@ -65,7 +65,7 @@ test("a UDP response fits the client's size limit, and a TCP response is complet
   const { responder } = setUp(many(40));
   const a = (extension?: EdnsOptions) => query('web.service.consul', recordType.a, extension);
   const srv = (extension?: EdnsOptions) => query('web.service.consul', recordType.srv, extension);
-  // Counts as Consul's.
+  // The record counts match Consul's.
   assert.equal((await answered(responder, a())).answers.length, 3);
   assert.equal((await answered(responder, a(edns(512)))).answers.length, 3);
   assert.equal((await answered(responder, a(edns(1232)))).answers.length, 40);

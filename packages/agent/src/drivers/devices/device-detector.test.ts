@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// On the files of /sys and the words of nvidia-smi as machines with such cards have them.
+// Tests device detection with /sys files and nvidia-smi output like those of machines with these GPUs.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -13,7 +13,10 @@ const card = (vendor: string, model: string, bus: string): Record<string, string
   uevent: `DRIVER=amdgpu\nPCI_CLASS=30000\nPCI_SLOT_NAME=${bus}\nMODALIAS=pci:v00001002d000073BF\n`,
 });
 
-/** A card of AMD, one of NVIDIA with its own driver, the picture of a server's console, and two serial ports. */
+/**
+ * Returns a host with an AMD GPU, an NVIDIA GPU with NVIDIA's driver, a server console's display adapter and two serial
+ * ports.
+ */
 function machine(smi?: string): DeviceHost {
   const files = new Map<string, string>();
   const add = (path: string, of: Record<string, string>): void => {

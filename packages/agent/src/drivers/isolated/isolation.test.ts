@@ -92,7 +92,7 @@ test('names resolve even if /etc/resolv.conf is a symlink to another directory',
   assert.deepEqual(sources('/etc/resolv.conf'), []);
   assert.deepEqual(sources('/run/systemd/resolve/stub-resolv.conf'), []);
   assert.deepEqual(sources('/run/NetworkManager/resolv.conf'), ['/run/NetworkManager/resolv.conf']);
-  // a task without the machine's /etc has no such link
+  // A task without the host's /etc has no such symbolic link.
   assert.deepEqual(resolverTargetMount('/run/NetworkManager/resolv.conf', [['/usr', '/usr']]), []);
 });
 

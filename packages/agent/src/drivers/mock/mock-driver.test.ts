@@ -157,7 +157,7 @@ function allocDirectory(t: TestContext): string {
   return base;
 }
 
-/** Until the text is there; file access takes real time. */
+/** Waits until the text appears. File access takes real time. */
 async function until(read: () => string, text: string): Promise<void> {
   while (read() !== text) await new Promise((resolve) => setImmediate(resolve));
 }

@@ -45,7 +45,7 @@ async function fill(engine: Engine, count: number): Promise<void> {
   for (let i = 0; i < count; i++) assert.equal(await put(engine, `key${i}`, `value ${i}`), 'committed');
 }
 
-/** A state directory with five batches, as a crash leaves it (not closed in order). */
+/** Returns a state directory with five batches, as a crash leaves it (not closed cleanly). */
 async function crashed(t: TestContext): Promise<{ directory: string; log: string; end: number }> {
   const directory = await tempDirectory(t);
   const engine = await opened(t, directory);
@@ -357,7 +357,7 @@ test('the engine keeps accepting writes after an unread snapshot is destroyed', 
   await fill(engine, 1);
 });
 
-/** As the kernel has them. */
+/** Returns the log file's open flags, as the kernel reports them. */
 function flagsOfLog(directory: string): number {
   const isLog = (fd: string): boolean => {
     try {

@@ -40,7 +40,7 @@ test('batches of any size are read back while space is preallocated between them
   const { log, path } = await newLog(t);
   const random = seededRandom(7);
   const sizes: number[] = [];
-  // Some batches are larger than the space written ahead, and follow at once.
+  // Some batches are larger than the preallocated space, and are appended without a pause.
   for (let i = 1; i <= 60; i++) {
     const bytes = i % 15 === 0 ? 3_000_000 + random.int(4_000_000) : random.int(200_000);
     sizes.push(bytes);

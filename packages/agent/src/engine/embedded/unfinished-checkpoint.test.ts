@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a disk that fails, or a machine that dies, leaves of a checkpoint that had just begun.
+// Tests what a disk failure or a machine crash leaves of a checkpoint that has just started.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nullLogger, seededRandom } from '#base';
@@ -24,7 +24,7 @@ class Bench {
     return engine;
   }
 
-  /** True when it was acknowledged. */
+  /** Returns true if the write was acknowledged. */
   async put(engine: EmbeddedEngine, text: string): Promise<boolean> {
     const put = async (): Promise<boolean> => {
       const expect = await engine.committedIndex();
@@ -41,11 +41,11 @@ for (const goesOn of [false, true]) {
     const bench = new Bench();
     const disk = new FaultyDisk(bench.disk.mount(() => {}));
     const engine = await bench.opened(disk);
-    // The first checkpoint begins after some commits; the log for what comes after it can't be made durable.
+    // The first checkpoint starts after a few commits. Syncing the log file for later commits fails.
     disk.fail('sync', { path: /log-0+[1-9]/, times: 1 });
     for (let i = 0; i < (goesOn ? 20 : 4); i++) await bench.put(engine, `${i}`);
     const index = await engine.committedIndex();
-    // What the system wrote by itself is there, too.
+    // Directory entries that the operating system flushed on its own also survive.
     await bench.disk.mount(() => {}).syncDirectory('/state');
     bench.disk.powerLoss();
     const again = await bench.opened();

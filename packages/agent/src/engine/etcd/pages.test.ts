@@ -6,13 +6,16 @@ import { seededRandom } from '#base';
 import { repetitions } from '#testing';
 import { pagesBelow } from './pages.ts';
 
-/** Reads as etcd answers: by the bytes of keys, and after a walk through the whole range. */
+/**
+ * Reads all pages from a fake etcd that, like the real one, sorts keys bytewise and scans the whole range for each
+ * request.
+ */
 async function read(keys: readonly string[], { prefix = 'p/', fitting = Number.POSITIVE_INFINITY } = {}) {
   const value = Buffer.alloc(1);
   const stored = keys
     .map((key) => ({ key, value, bytes: Buffer.from(key).toString('latin1') }))
     .sort((a, b) => (a.bytes < b.bytes ? -1 : 1));
-  /** Index of the first stored key that is not before this one. */
+  /** Returns the index of the first stored key that does not sort before `key`. */
   const position = (key: string): number => {
     const bytes = Buffer.from(key).toString('latin1');
     let [low, high] = [0, stored.length];
@@ -54,7 +57,7 @@ test('each key below the prefix is returned once and in order, whatever its char
 test('etcd does not scan all remaining keys for every page', async () => {
   const random = seededRandom(1);
   const keys = Array.from({ length: 30_000 }, () => `p/allocs/${random.uuid()}`);
-  // Some 500 pages, as with two million rows.
+  // About 500 pages, as with two million rows.
   const { found, wanted, walked } = await read(keys, { fitting: 63 });
   assert.deepEqual(found, wanted);
   assert.ok(walked < 100 * keys.length, `${walked / keys.length} times`);

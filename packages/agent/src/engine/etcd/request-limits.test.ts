@@ -11,10 +11,10 @@ import {
 import { StateKeys } from './state-keys.ts';
 import { encodeTransaction } from './wire/kv.ts';
 
-/** From here on the log of an etcd before 3.5.5 can't be read again. */
+/** etcd before 3.5.5 cannot read its log back if an entry has this size or more. */
 const unreadableBytes = 10 * 1024 * 1024;
 
-/** The largest request that these limits allow, once of many small rows and once of few large ones. */
+/** Returns the largest requests that these limits allow: one with many small rows and one with few large rows. */
 function largest(limits: RequestLimits, prefix: string): { bytes: number; operations: number }[] {
   const keys = new StateKeys(prefix);
   const { maxChanges, maxBytes } = batchLimits(limits, prefix);

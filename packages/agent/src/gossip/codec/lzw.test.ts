@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { unpackLzw } from './lzw.ts';
 import type { PacketError } from './packet-error.ts';
 
-/** Packs like Go's writer: a clear code first, another one when the table is full. */
+/** Compresses like Go's writer, with a clear code at the start and another when the table is full. */
 export function packLzw(plain: Uint8Array): Buffer {
   const out: number[] = [];
   let bits = 0;
@@ -43,7 +43,7 @@ export function packLzw(plain: Uint8Array): Buffer {
     prefix = String.fromCharCode(byte);
   }
   if (prefix !== '') put(codeOf(prefix));
-  // The reader has counted one more entry by then.
+  // By this point, the decoder has added one more table entry.
   if (prefix !== '' && highest + 1 >= 1 << width && width < 12) width += 1;
   put(257);
   if (count > 0) out.push(bits & 255);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Packets that real members sent, read and written again.
+// Decodes and re-encodes packets that real members sent.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -51,7 +51,7 @@ function messagesOf(plain: Buffer): Message[] {
   return messages;
 }
 
-/** The names of all messages, whatever they are wrapped in. */
+/** Returns the names of all messages, regardless of how they are wrapped. */
 function namesOf(decoded: Decoded): string[] {
   if (decoded.parts) return decoded.parts.flatMap(namesOf);
   return decoded.inner && decoded.name !== 'pushPull' ? namesOf(decoded.inner) : [decoded.name ?? ''];

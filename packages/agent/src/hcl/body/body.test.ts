@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Both syntaxes must look the same to a reader.
+// Both syntaxes must behave the same through the body API.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -130,10 +130,7 @@ test('missing and extra block labels are reported', () => {
     report('logs "x" {}\n', (body) => body.content(task)),
     ['test.hcl:1,6-9: Extraneous label for logs; No labels are expected for logs blocks.'],
   );
-  assert.match(
-    report('{"task": {"a": 5}}', (body) => body.content(root)).join(),
-    /JSON object is required/,
-  );
+  assert.match(report('{"task": {"a": 5}}', (body) => body.content(root)).join(), /JSON object is required/);
   assert.match(
     report('{"task": 5}', (body) => body.content(root)).join(),
     /A JSON object is required here, whose keys are the name of each task block/,

@@ -113,7 +113,8 @@ test('an indented heredoc strips the common indentation', () => {
 
 test('directives in heredocs with strip markers leave no empty lines', () => {
   const text = '<<-EOT\n    %{ for x in list ~}\n    item ${x}\n    %{ endfor ~}\n    end\n    EOT';
-  // The markers come first, so the lines behind them are no longer the start of a line to the indentation.
+  // Strip markers are applied first, so the text after them no longer counts as the start of a line when indentation is
+  // removed.
   same(text, '    item a\n    item b\n    end\n');
   same('<<-EOT\n  %{ if true ~}\n  x\n  %{ endif }\n  EOT', '  x\n\n');
 });

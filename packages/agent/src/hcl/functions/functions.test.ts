@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every function by example: `expression` and what it gives, or the message it fails with.
+// Tests every function by example: an `expression` and its result or error message.
 
 import assert from 'node:assert/strict';
 import { constants, generateKeyPairSync, publicEncrypt } from 'node:crypto';

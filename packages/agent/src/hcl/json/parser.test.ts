@@ -13,7 +13,7 @@ function parse(text: string): JsonNode {
   return parseJson(new Source('f', text), defaultLimits);
 }
 
-/** The document as JavaScript's own parser would give it. */
+/** Returns the document as `JSON.parse` would. */
 function plain(node: JsonNode): unknown {
   switch (node.kind) {
     case 'null':

@@ -32,7 +32,7 @@ function expression(text: string): Expression {
   return parsed;
 }
 
-/** The tree as text, fully bracketed. */
+/** Returns the syntax tree as a fully parenthesized string. */
 function show(node: Expression): string {
   switch (node.kind) {
     case 'binary':

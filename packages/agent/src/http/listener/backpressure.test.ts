@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Clients that send ahead, or do not read.
+// Tests clients that pipeline requests or do not read responses.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

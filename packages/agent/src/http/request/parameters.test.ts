@@ -18,7 +18,7 @@ test('a request target is split and decoded', () => {
   assert.deepEqual(parseTarget('/v1/job/a%2Fb%20c'), { path: '/v1/job/a/b c', search: '' });
   for (const bad of ['', '*', 'http://x/v1', '/%', '/%80'])
     assert.throws(() => parseTarget(bad), AppError, bad);
-  // No such object, rather than no such path.
+  // The path is accepted, so that the error is about an unknown object rather than an unknown path.
   assert.equal(parseTarget('/v1/job/a%00%0A').path, '/v1/job/a\0\n');
 });
 

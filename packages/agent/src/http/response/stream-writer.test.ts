@@ -13,7 +13,7 @@ class FakeResponse extends EventEmitter {
   headersSent = false;
   destroyed = false;
   ended = false;
-  /** false: the reader is slow */
+  /** Set to false to simulate a slow reader. */
   room = true;
 
   writeHead(): void {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The block tables against the API's objects and against the file that uses everything.
+// Checks the block tables against the API's objects and against the job file that uses every field.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ const everything = readFileSync(
   'utf8',
 );
 
-/** Every table that a job file can reach, with the path to it. */
+/** Returns every table that is reachable from a job file, with its path. */
 function allSpecs(): Map<BlockSpec, string> {
   const found = new Map<BlockSpec, string>();
   const visit = (spec: BlockSpec, path: string): void => {
@@ -44,7 +44,7 @@ test('every name in a block table appears in the full-coverage job file', () => 
   }
 });
 
-/** Fields that no job file sets: servers and API clients do. */
+/** Fields that are set by servers and API clients, never by a job file. */
 const notWritten: Readonly<Record<string, readonly string[]>> = {
   Job: [
     'Stop',

@@ -10,7 +10,7 @@ import { type FleetOperations, TlsMigration } from './tls-migration.ts';
 
 interface FakeAgent extends FleetAgent {
   rpc: 'off' | 'both' | 'required';
-  /** what its files say; an error when they are bad */
+  /** The TLS settings in the agent's files, or an error if the files are invalid. */
   files: AgentTls | AppError;
 }
 
@@ -25,9 +25,9 @@ class FakeFleet implements FleetOperations {
   readonly clock = new VirtualClock();
   readonly said: string[] = [];
   readonly reloads: string[] = [];
-  /** names of nodes whose agents do not run */
+  /** Names of the nodes whose agents are not running. */
   down: string[] = [];
-  /** addresses of which plain connections stay */
+  /** Addresses whose plaintext connections stay open. */
   stuck: string[] = [];
   readonly all: FakeAgent[] = [
     { role: 'server', name: 's', address: 's:1', nodeId: '', rpc: 'off', files: good('server') },

@@ -49,7 +49,7 @@ test('times follow the time zone, including across a daylight saving change', ()
   assert.equal(next('0 12 * * *', 'America/New_York', summer), '2026-07-01T16:00:00.000Z');
 });
 
-/** Moments one after another, on the clocks of the place. */
+/** Returns the next four launch times, each in local time and in UTC. */
 function series(spec: string, timeZone: string, from: string): string[] {
   const format = new Intl.DateTimeFormat('sv', { timeZone, dateStyle: 'short', timeStyle: 'short' });
   const found: string[] = [];
@@ -74,7 +74,7 @@ test('an hour that daylight saving skips does not fire, and a repeated hour fire
     '10-26 02:30 01:30',
     '10-27 02:30 01:30',
   ]);
-  // Half an hour only: 02:00 becomes 01:30.
+  // The clocks go back by only half an hour: 02:00 becomes 01:30.
   assert.deepEqual(series('31 1 * * *', 'Australia/Lord_Howe', '2019-04-05T14:00Z'), [
     '04-06 01:31 14:31',
     '04-07 01:31 14:31',

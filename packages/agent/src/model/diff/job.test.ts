@@ -22,7 +22,7 @@ function job(over: Input<JobSpec> = {}, task: object = {}, group: object = {}): 
   });
 }
 
-/** `Type Name: old → new` of every changed field. */
+/** Returns `Type Name: old → new` for every changed field. */
 function fieldsOf(
   fields: readonly { Type: string; Name: string; Old: string; New: string }[] | null | undefined,
 ) {

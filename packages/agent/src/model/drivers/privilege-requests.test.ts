@@ -9,7 +9,7 @@ const denied = (Driver: string, Config: Config, Attributes: Readonly<Record<stri
   const request = deniedPrivilegeRequest(privilegeRequests({ Driver, Config }), { Attributes });
   return request && `${request.description} | ${request.setting}`;
 };
-/** Of a Serai client with the defaults of its drivers. */
+/** The attributes of a Serai client with default driver settings. */
 const usual = { 'driver.docker.caps': 'CHOWN,KILL', 'driver.exec.caps': 'chown,kill' };
 
 test('settings that are allowed by default request no privileges', () => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The texts; what they do to real packets is in test/integration/network.
+// Tests the text of the rules. Their effect on real packets is tested in test/integration/network.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

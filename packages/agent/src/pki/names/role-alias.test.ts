@@ -27,7 +27,7 @@ test('without an alias, no name under a custom domain maps to a role', () => {
     fc.property(names, (rest) => {
       for (const name of [rest, `server.${rest}`, `client.${rest}`]) {
         assert.deepEqual(roleOf(name, undefined), parseRoleName(name));
-        // a name is never both
+        // A name is never both a role name and an alias.
         if (parseRoleName(name)) assert.equal(parseAliasName(name), undefined);
       }
     }),

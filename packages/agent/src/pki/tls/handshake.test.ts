@@ -24,7 +24,7 @@ function storeOf(setup: TlsSetup): TlsStore {
 interface Stage {
   readonly store: TlsStore;
   readonly port: number;
-  /** outcome of the next handshake on the server's side */
+  /** Returns the server-side outcome of the next handshake. */
   next(): Promise<TlsAccepted | AppError>;
 }
 
@@ -119,7 +119,7 @@ const refusals = [
   ['that is not valid yet', async () => await early(), /not valid yet/],
 ] as const;
 
-/** The checks of our own material would refuse these; a peer may have none. */
+/** Our own validation would reject these certificates, but a peer may not validate its own. */
 async function expired(): Promise<TlsSetup> {
   return await unchecked({ notBeforeMs: -7_200_000, notAfterMs: -3_600_000 });
 }
@@ -209,7 +209,7 @@ test('a resumed session without a certificate is never accepted', async (t) => {
     await once(first, 'data');
     const session = sessions.at(-1) ?? first.getSession();
     first.destroy();
-    // Without certificate and key, only with what was resumed.
+    // Connect with only the resumed session, without a certificate or key.
     const { cert: _cert, key: _key, ...bare } = options;
     const second = connectTls({ ...bare, ...(session ? { session } : {}) });
     second.on('error', () => {});
@@ -232,7 +232,7 @@ test('a peer that disconnects during the handshake is released immediately and n
     { handshakeTimeoutMs: 60_000, clientCertificate: () => 'required' },
     { store, log: nullLogger },
   );
-  // As the listeners of HTTP and RPC have it.
+  // Set up the server as the HTTP and RPC listeners do.
   const server = createServer(
     { allowHalfOpen: true },
     (raw) => void acceptor.accept(raw).catch((error: Error) => server.emit('told', error)),
@@ -240,7 +240,7 @@ test('a peer that disconnects during the handshake is released immediately and n
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   t.after(() => server.close());
-  // Refuses the certificate of the server: no CA is known to it.
+  // The client rejects the server's certificate, because it does not know the CA.
   const told = once(server, 'told');
   const doubting = connectTls({ port: (server.address() as AddressInfo).port, host: '127.0.0.1' });
   doubting.on('error', () => {});

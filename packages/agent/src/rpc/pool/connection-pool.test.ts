@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The pool against connections in memory.
+// Tests the connection pool with in-memory connections.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type Duplex, duplexPair } from 'node:stream';
@@ -51,7 +51,7 @@ class MemoryServer {
     });
   }
 
-  /** What it sends stays on its way. */
+  /** Holds back everything that this side sends, so that it does not arrive. */
   fallSilent(silent = true): void {
     for (const transport of this.transports) {
       if (silent) transport.cork();
@@ -80,7 +80,7 @@ class MemoryServer {
     return near;
   }
 
-  /** Breaks all connections and lets both ends notice. */
+  /** Breaks all connections and waits for both ends to notice. */
   async breakAll(): Promise<void> {
     for (const transport of this.transports.splice(0)) transport.destroy();
     for (let i = 0; i < 5; i++) await new Promise((resolve) => setImmediate(resolve));

@@ -26,12 +26,12 @@ interface Sent {
   readonly timeoutMs: number | undefined;
 }
 
-/** Servers whose answers the test writes down: a function per address. */
+/** A fake pool whose responses the test defines, with one function per server address. */
 class FakePool {
   readonly sent: Sent[] = [];
   readonly slownesses: (number | undefined)[] = [];
   readonly answers = new Map<string, (method: string) => unknown>();
-  /** milliseconds until there is a connection; the others have one */
+  /** Milliseconds that it takes to connect, by address. Other servers are already connected. */
   readonly slow = new Map<string, number>();
   clock = new VirtualClock();
 
@@ -70,7 +70,7 @@ function setUp(servers: readonly string[]): { fake: FakePool; clock: VirtualCloc
   return { fake, clock, caller };
 }
 
-/** Moves time while the promise is open. */
+/** Advances the clock until the promise settles. */
 async function drive<T>(clock: VirtualClock, work: Promise<T>): Promise<T> {
   let open = true;
   const settled = work.finally(() => {
@@ -267,7 +267,7 @@ test('servers are rebalanced after 5 minutes, and less often in larger clusters'
     fake.sent.map(({ method }) => method),
     ['Status.Ping'],
   );
-  // 1,000,000 nodes / (3 servers x 64 per second) = 5,208 s and up to as much again.
+  // 1,000,000 nodes / (3 servers x 64 per second) = 5,208 s, plus up to the same amount again.
   await clock.advance(5_200_000);
   assert.equal(fake.sent.length, 1);
   await clock.advance(5_300_000);

@@ -52,7 +52,7 @@ async function settle(): Promise<void> {
   for (let i = 0; i < 10; i++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-/** Bytes per stream of one direction of a multiplexed connection. */
+/** Collects the bytes of each stream in one direction of a multiplexed connection. */
 class Streams {
   readonly bytes = new Map<number, Buffer[]>();
   #current = 0;
@@ -69,13 +69,13 @@ class Streams {
   push(chunk: Buffer): void {
     this.#parser.push(chunk);
   }
-  /** Of the streams that the client opened. */
+  /** Returns the bytes of the streams that the client opened. */
   odd(): Buffer[] {
     return [...this.bytes].filter(([id]) => id % 2 === 1).map(([, pieces]) => Buffer.concat(pieces));
   }
 }
 
-/** Numbers and methods of all calls in these bytes. */
+/** Returns the sequence number and method of each call in these bytes. */
 function calls(bytes: Buffer, shape: typeof RequestHeader | typeof ResponseHeader): string[] {
   const reader = new MsgpackReader(bytes);
   const out: string[] = [];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A peer that speaks bytes against the serving side.
+// Tests the serving side with a peer that sends raw bytes.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type Duplex, duplexPair } from 'node:stream';
@@ -77,7 +77,7 @@ class Peer {
     return object && decodeMsgpack(shape, object.bytes);
   }
 
-  /** Error text and body in hex of the next answer; undefined at the end of the stream. */
+  /** Returns the next response's error text and its body in hex, or undefined at the end of the stream. */
   async answer(): Promise<{ error: string; seq: number; body: string } | undefined> {
     const header = await this.object(ResponseHeader);
     if (!header) return undefined;

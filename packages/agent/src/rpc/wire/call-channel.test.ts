@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The calling side against a peer that the test plays by hand.
+// Tests the calling side against a peer that the test scripts.
 import assert from 'node:assert/strict';
 import { type Duplex, duplexPair } from 'node:stream';
 import test from 'node:test';
@@ -33,7 +33,7 @@ class Callee {
     });
   }
 
-  /** The next request's header; its body is dropped. */
+  /** Returns the next request's header and discards its body. */
   async request(): Promise<RequestHeader> {
     const header = await this.reader.next();
     await this.reader.next();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The calling side of streaming calls against a peer that the test plays by hand.
+// Tests the calling side of streaming calls against a peer that the test scripts.
 import assert from 'node:assert/strict';
 import { type Duplex, duplexPair } from 'node:stream';
 import test from 'node:test';
@@ -52,7 +52,7 @@ class Callee {
     this.wire.write(encodeMsgpack(shape, value));
   }
 
-  /** Plays the handshake; the open stream and the request that came. */
+  /** Completes the handshake, and returns the open stream and the request that was received. */
   async accepted<M extends StreamMethod>(
     method: M,
     args: Record<string, unknown>,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every declared request, reply and frame, filled at random, survives the way over the wire.
+// Every declared request, reply and frame survives an encoding round trip when filled with random values.
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as api from '@serai/api';
@@ -11,7 +11,7 @@ const declared = (Object.values(api) as unknown[]).filter(
     typeof value === 'object' && value !== null && 'name' in value && 'request' in value,
 );
 
-/** Every shape that a method puts on the wire, with a name for messages. */
+/** Returns every schema that a method sends over the wire, with a name for failure messages. */
 function shapes(): [string, api.Schema][] {
   const out: [string, api.Schema][] = [];
   for (const method of declared) {
@@ -25,7 +25,7 @@ function shapes(): [string, api.Schema][] {
   return out;
 }
 
-/** Below this depth lists, maps and pointers are nil: a job holds a job's worth of nested blocks. */
+/** Beyond this depth, lists, maps and pointers are nil, because a job has a great many nested blocks. */
 const maxDepth = 5;
 
 const text = fc.string({ unit: 'grapheme', maxLength: 40 });
@@ -88,7 +88,7 @@ function structOf(schema: api.Schema, depth: number): fc.Arbitrary<unknown> {
     for (const [name, field] of fields) {
       const value = record[name];
       const hollow = isHollow(field, value);
-      // A zero value of an optional field is not there; one of a struct with omitEmpty comes back as nil.
+      // An optional field with a zero value is absent. In a struct with omitEmpty, a zero value is decoded as nil.
       if (field.optional && hollow) continue;
       out[name] = schema.omitEmpty && hollow ? api.zero(field) : value;
     }

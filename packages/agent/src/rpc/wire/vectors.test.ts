@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Messages recorded between two agents of the original: all read, and written again they are the same bytes.
+// Messages recorded between two Nomad agents must all decode, and re-encode to the same bytes.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -28,7 +28,7 @@ for (const value of Object.values(api) as unknown[]) {
   if ('failure' in value) streams.set(String(value.name), value as api.StreamMethod);
 }
 
-/** Recorded calls that no issue has declared a method for yet. */
+/** Recorded calls for which no method has been declared yet. */
 const undeclared = new Set(['Agent.Profile', 'Event.Stream']);
 
 function call(name: string): { method: string; header: unknown; body: Buffer; reader: MsgpackReader } {
@@ -63,7 +63,10 @@ test('every recorded message decodes and encodes to the same bytes', () => {
   }
 });
 
-/** What a node says, without what Go's encoder chose freely: the order of keys, and zero left out or not. */
+/**
+ * Returns a node's value without the details that Go's encoder is free to choose: key order, and whether zero values
+ * are omitted.
+ */
 function meaning(node: MsgpackNode): unknown {
   if (node.type === 'map') {
     const out: Record<string, unknown> = {};
@@ -80,7 +83,7 @@ function meaning(node: MsgpackNode): unknown {
     const isTime = node.value.length === 15 && node.value[0] === 1;
     return (isTime ? node.value.subarray(0, 13) : node.value).toString('latin1');
   }
-  // A double holds 53 bits: nanoseconds lose their last digits.
+  // A double has 53 bits of precision, so nanosecond values lose their last digits.
   if (node.type === 'int') return Number(node.value);
   return node.value;
 }
@@ -91,7 +94,7 @@ function isZero(value: unknown): boolean {
   return typeof value === 'object' && Object.keys(value).length === 0;
 }
 
-/** Keys that only the 1.1 line sends. */
+/** Keys that only Nomad 1.1.x sends. */
 const gone = ['Total'];
 
 function withoutGone(value: unknown): unknown {

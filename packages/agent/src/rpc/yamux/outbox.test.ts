@@ -7,7 +7,7 @@ import { VirtualClock } from '#testing';
 import { frameType } from './frame.ts';
 import { Outbox } from './outbox.ts';
 
-/** A transport that counts system calls and takes bytes only when told to. */
+/** A transport that counts system calls and accepts bytes only when told to. */
 class Sink extends Writable {
   readonly batches: string[][] = [];
   open = true;

@@ -15,7 +15,7 @@ interface Frame extends FrameHeader {
   readonly body: string;
 }
 
-/** A session whose other end the test plays by hand. */
+/** A session whose peer is scripted by the test. */
 class Hand {
   readonly clock = new VirtualClock();
   readonly frames: Frame[] = [];
@@ -67,7 +67,7 @@ class Hand {
     for (let i = 0; i < 5; i++) await new Promise((resolve) => setImmediate(resolve));
   }
 
-  /** Frames since the last call, as short texts. */
+  /** Returns the frames since the last call, as short strings. */
   async seen(): Promise<string[]> {
     await this.settle();
     return this.frames.splice(0).map(({ type, flags, streamId, length, body }) => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Two sessions against each other.
+// Tests two sessions that are connected to each other.
 import assert from 'node:assert/strict';
 import { type Duplex, duplexPair, Transform } from 'node:stream';
 import test from 'node:test';
@@ -10,7 +10,7 @@ import type { YamuxLimits } from './limits.ts';
 import { YamuxSession } from './session.ts';
 import type { YamuxStream } from './stream.ts';
 
-/** Passes bytes on in pieces of changing size. */
+/** Returns a stream that forwards bytes in chunks of varying size. */
 function chopper(sizes: readonly number[]): Transform {
   let turn = 0;
   return new Transform({

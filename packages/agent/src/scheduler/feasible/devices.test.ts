@@ -52,7 +52,7 @@ test('devices are requested by type, vendor and model, and each is assigned to o
   assert.equal(given({ Name: 'nvidia/gpu/T4', Count: 2 }), 'n1,n2');
   assert.equal(given({ Name: 'nvidia/gpu/T5' }), undefined);
   assert.equal(given({ Name: 'fpga' }), undefined);
-  // two of one kind: the other one of that kind is broken
+  // Both devices must be of the same kind, and the second device of the first kind is unhealthy.
   assert.equal(given({ Count: 2 }), 'n1,n2');
   assert.equal(given([{}, {}, {}]), 'a1,n1,n2');
   assert.equal(given([{}, {}, {}, {}]), undefined);

@@ -76,7 +76,7 @@ test('the fleet tracks added, updated and removed nodes', () => {
   assert.equal(fleet.ready[rowOf(fleet, 'n1')], 0);
   assert.equal(fleet.rowOf('n2'), undefined);
   assert.equal(fleet.datacenters.names[fleet.datacenterId[rowOf(fleet, 'n3')] ?? -1], 'dc9');
-  // the row of a node that is gone is used again
+  // The row of a removed node is reused.
   harness.putNodes(mockNode({ ID: 'n4' }));
   fleet.sync(harness);
   assert.equal(fleet.length, 3);
@@ -115,10 +115,10 @@ test('only the changed nodes are read when a change list is available', () => {
   });
   assert.deepEqual(read, ['n2']);
   assert.deepEqual(usage(fleet, 'n2'), [500, 256, 150]);
-  // when changes are not known any more, all are compared
+  // When the list of changes is no longer available, all nodes are compared.
   fleet.sync({ ...viewOf(20, nodes, []), changedNodesSince: () => undefined });
   assert.deepEqual(usage(fleet, 'n2'), [0, 0, 0]);
-  // a node that is gone is among the changes
+  // The changes include a node that was removed.
   fleet.sync({ ...viewOf(21, [], []), changedNodesSince: () => ['n1', 'n2'] });
   assert.equal(fleet.rowOf('n1'), undefined);
 });

@@ -162,7 +162,7 @@ test("an allocation's ports are found in every field that can hold them", () => 
   ]);
   const shared = network({ ReservedPorts: [port('a', 1)], DynamicPorts: [port('b', 20_000)], IP: '' });
   assert.deepEqual(seen(resourcesWith({ Networks: [shared] })), [`${ip}:1 a`, `${ip}:20000 b`]);
-  // the mappings say it all: the network repeats them
+  // The port mappings are authoritative; the network only repeats them.
   assert.deepEqual(seen(resourcesWith({ Networks: [shared], Ports: [mapping('a', 1)] })), [`${ip}:1 a`]);
   assert.deepEqual(seen(resourcesWith({}, network({ ReservedPorts: [port('t', 99)] }))), [`${ip}:99 t`]);
   assert.deepEqual(seen(resourcesWith({})), []);

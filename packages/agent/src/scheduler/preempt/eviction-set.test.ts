@@ -98,7 +98,7 @@ const request = fc.record({
 const enough = (missing: readonly number[], items: readonly Evictable[]): boolean =>
   missing.every((amount, i) => items.reduce((left, one) => left - (one.gives[i] ?? 0), amount) <= 0);
 
-/** Every subset, by brute force. */
+/** Yields every subset, by brute force. */
 function* subsets<T>(items: readonly T[]): Generator<T[]> {
   for (let bits = 0; bits < 2 ** items.length; bits++) yield items.filter((_, i) => (bits >> i) & 1);
 }

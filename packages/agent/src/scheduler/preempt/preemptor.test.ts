@@ -93,7 +93,7 @@ function running(from: Running): Allocation {
   };
 }
 
-/** Nodes n1 … with 1000 MHz, four cores and ten dynamic ports each. */
+/** Sets up nodes n1, n2 and so on, each with 1000 MHz, four cores and ten dynamic ports. */
 function setting(job: Job, allocs: readonly Running[], nodes = 2) {
   const harness = new SchedulerHarness();
   for (let i = 1; i <= nodes; i++) {
@@ -229,7 +229,7 @@ test('only enough allocations are evicted to free dynamic ports, and static port
   assert.equal(setting(jobOf('high', 90, { dynamic: 2 }), allocs, 1).evicted(), 'two');
   assert.equal(setting(jobOf('high', 90, { dynamic: 3 }), allocs, 1).evicted(), 'three');
   assert.equal(setting(jobOf('high', 90, { dynamic: 11 }), allocs, 1).evicted(), 'none');
-  // port 20008 comes from "two"; what else it gives is one port, and two are needed
+  // Evicting "two" frees port 20008 and one more port, which is not enough for two dynamic ports.
   assert.equal(setting(jobOf('high', 90, { fixed: 20_008, dynamic: 1 }), allocs, 1).evicted(), 'two');
   assert.equal(setting(jobOf('high', 90, { fixed: 20_008, dynamic: 2 }), allocs, 1).evicted(), 'two three');
 });

@@ -29,7 +29,7 @@ interface Setting {
   readonly job: Job;
   rowOf(id: string): number;
   idOf(row: number | undefined): string | undefined;
-  /** places the group on the best node and tells which one that is */
+  /** Places the group on the best node and returns that node. */
   place(): string | undefined;
 }
 
@@ -220,7 +220,7 @@ test('distinct_property excludes all nodes that share a value', () => {
     'distinct_property: ${meta.rack}=r2 used by 1 allocs': 1,
   });
   assert.equal(metric.NodesFiltered, 4);
-  // counts of a success do not include them
+  // The metric of a successful placement does not count the nodes whose property value is already in use.
   assert.equal(ranking.metric().NodesFiltered, 1);
 });
 
@@ -252,7 +252,7 @@ test('affinities and spreads contribute to the score', () => {
   assert.equal(of('b')['allocation-spread'], 0.9);
 });
 
-/** The same choice made the slow way: every node is scored anew for each placement. */
+/** A slow reference implementation that rescores every node for each placement. */
 function slowChoice(
   s: Setting,
   nodes: readonly Node[],

@@ -47,7 +47,7 @@ test('the remaining percentage applies to all other values', () => {
   spread.count('elsewhere', 2);
   assert.ok(spread.boost('elsewhere') < 0);
   assert.equal(spread.boost('nowhere'), spread.boost('elsewhere'));
-  // nothing left over: other values are not wanted
+  // The targets add up to 100%, so other values are penalized.
   assert.equal(counter({ a: 60, b: 40 }).boost('elsewhere'), -1);
 });
 

@@ -21,7 +21,7 @@ const policy = (fields: Partial<ReschedulePolicy> = {}): ReschedulePolicy => ({
   ...fields,
 });
 
-/** Failed `agoNs` ago, after attempts with these delays, one a minute. */
+/** Returns an allocation that failed `agoNs` ago, after reschedule attempts with these delays, one minute apart. */
 function failed(
   rules: ReschedulePolicy | null,
   options: { agoNs?: number; delays?: number[]; fields?: Partial<Allocation> } = {},
@@ -83,13 +83,13 @@ test('a Fibonacci delay is the sum of the previous two', () => {
   assert.equal(delay(30, 30), 60);
   assert.equal(delay(30, 60), 90);
   assert.equal(delay(90, 150), 200);
-  // a series that has begun again
+  // A series of delays that has restarted.
   assert.equal(delay(200, 30), 30);
 });
 
 test('the delay resets after a long run', () => {
   const rules = policy({ DelayFunction: 'exponential', MaxDelay: 40 * second });
-  // its last attempt is a minute old, longer than the longest delay
+  // The last attempt was a minute ago, which is longer than the maximum delay.
   const alloc = failed(rules, { delays: [40 * second] });
   assert.equal(rescheduleDelayNs(alloc, rules), 30 * second);
 });

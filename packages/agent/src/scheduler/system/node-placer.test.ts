@@ -42,7 +42,7 @@ test('distinct_property also applies to system jobs', () => {
     true,
   );
   assert.equal(outcome.evaluation.FailedTGAllocs, null);
-  // and for those that run already
+  // The constraint also counts allocations that are already running.
   harness.putNodes(rack('e', 'r2'));
   assert.equal(harness.evaluate(job).plans.length, 0);
 });

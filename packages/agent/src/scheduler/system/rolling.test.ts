@@ -14,7 +14,7 @@ const job: Job = {
   Update: mockUpdate({ MaxParallel: 2, Stagger: 30 * second }),
 };
 
-/** An allocation and the one that took its place so long ago. */
+/** Returns an allocation and its replacement, which was created `agoSeconds` ago. */
 function replaced(agoSeconds: number, by: Job = job): Allocation[] {
   const old = mockAlloc({ Job: { ...job, JobModifyIndex: 10 }, DesiredDescription: stopReason.updating });
   const CreateTime = now - agoSeconds * second;

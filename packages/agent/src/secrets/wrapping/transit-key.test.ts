@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Against a small server that speaks the documented API of a transit engine.
+// Tests against a small server that implements the documented API of a transit engine.
 
 import assert from 'node:assert/strict';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -13,7 +13,7 @@ import { type TransitOptions, transitWrapping } from './transit-key.ts';
 interface FakeVault {
   readonly address: string;
   readonly asked: string[];
-  /** statuses of the next answers; then it works */
+  /** Status codes of the next responses. After these, requests succeed. */
   readonly failures: number[];
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the standard imports give. The examples of the language's own pages are among them.
+// Tests the standard imports, including the examples from Sentinel's documentation.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Secrets of tokens that can be read again, where an operator wants it.
+// Tests that token secrets can be read back if the operator enables it.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -30,7 +30,7 @@ test('with acl.token_secrets_readable, only management tokens can read a secret 
   assert.ok(!JSON.stringify(row).includes(made.SecretID), 'stored encrypted');
   assert.ok([...cluster.state.list('rootKeys')].some((key) => isKeyInUse(cluster.state, key.KeyID)));
 
-  // As Terraform changes it: the secret stays what it was.
+  // Update the token as Terraform does. The secret does not change.
   await value(root, `PUT /v1/acl/token/${made.AccessorID}`, { ...made, Name: 'renamed' });
   const again = await value<ACLTokenResponse>(root, path);
   assert.deepEqual([again.Name, again.SecretID], ['renamed', made.SecretID]);

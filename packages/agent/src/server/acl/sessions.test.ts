@@ -10,7 +10,7 @@ type Headers = Readonly<Record<string, string>>;
 interface Stage extends AclCluster {
   readonly http: TestHttp;
   readonly signIn: (body: object, headers?: Headers) => ReturnType<TestHttp['ask']>;
-  /** status of a request that only somebody signed in may make */
+  /** Returns the status code of a request that requires a signed-in user. */
   readonly status: (cookie: string, headers?: Headers, line?: string) => Promise<number>;
 }
 
@@ -84,7 +84,7 @@ test('the cookie is accepted only from same-origin pages, and its secret only as
   for (const headers of mayNot) assert.equal(await status(cookie, headers), 403, JSON.stringify(headers));
   for (const headers of [{ 'X-Nomad-Token': secret }, { Authorization: `Bearer ${secret}` }])
     assert.equal(await status('', headers), 403, 'no header of a program');
-  // A form of elsewhere: a simple request, which no preflight stops.
+  // A cross-origin form submission is a simple request, so no CORS preflight blocks it.
   const form = { Origin: 'https://evil.example', 'Content-Type': 'text/plain' };
   assert.equal(await status(cookie, form, 'POST /v1/jobs'), 403);
   const socket = { Upgrade: 'websocket', Connection: 'Upgrade', Origin: 'https://evil.example' };

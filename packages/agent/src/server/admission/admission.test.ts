@@ -20,7 +20,7 @@ import { mockBatchJob, mockJob, mockTask, mockTaskGroup, mockUpdate, TestCluster
 import { admitSpecification, checkJob } from './admission.ts';
 import { checkEvalPriority, withServerFields } from './requests.ts';
 
-/** As a user writes it: next to nothing. */
+/** Returns a minimal job, as a user would write it. */
 const bare = (fields: Partial<Job> = {}): Job => ({
   ...mockBatchJob({ ID: 'bare' }),
   Region: '',

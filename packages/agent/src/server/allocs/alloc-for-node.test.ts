@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a client of Nomad gets with its allocations, and nobody else.
+// Tests the data that is sent with allocations to Nomad clients only.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -23,7 +23,7 @@ import { AppError, nullLogger } from '#base';
 import { frameError, LocalCaller, payloads, Router } from '#rpc';
 import { FakeRpc, mockJob, mockTaskGroup, TestCluster } from '#testing';
 
-/** A node whose client answers calls, and one allocation on it. */
+/** Sets up a node whose client serves calls, with one allocation on it. */
 async function withClient(
   t: Parameters<typeof TestCluster.start>[0],
 ): Promise<{ cluster: TestCluster; client: FakeRpc; AllocID: string; NodeID: string }> {
@@ -38,7 +38,7 @@ async function withClient(
   return { cluster, client, AllocID: cluster.live('web')[0]?.ID ?? '', NodeID: node.id };
 }
 
-/** The same, with a client that serves streams in both directions. */
+/** Sets up a node and an allocation, with a client that serves bidirectional streams. */
 async function withExec(t: Parameters<typeof TestCluster.start>[0]) {
   const { cluster, AllocID, NodeID } = await withClient(t);
   const nodeRouter = new Router();

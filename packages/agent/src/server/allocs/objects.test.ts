@@ -105,7 +105,7 @@ describe('evaluations', () => {
   test('lists accept filter parameters or a filter expression, but not both', async (t) => {
     const cluster = await withWeb(t, 1);
     await cluster.run(web(99, 'wide'));
-    // the older one of two that are blocked is canceled each second
+    // Once per second, the older of two blocked evaluations is canceled.
     await cluster.advance(2_000);
     const list = async (args: Parameters<typeof cluster.call<typeof Eval_List>>[1]): Promise<string[]> =>
       ((await cluster.call(Eval_List, args)).Evaluations ?? []).map((e) => `${e.JobID} ${e.Status}`);

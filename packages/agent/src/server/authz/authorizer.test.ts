@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who calls, what that allows, and that a change counts at once: over a whole server with ACLs.
+// Tests on a full server with ACLs that callers are authenticated and authorized, and that changes take effect
+// immediately.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -29,7 +30,7 @@ import { AccessGuard } from './guard.ts';
 interface Region {
   readonly cluster: TestCluster;
   write(operation: (tx: Tx) => unknown): Promise<unknown>;
-  /** a client token with these rules, which is also its secret */
+  /** Creates a client token with these rules. Its name is also its secret. */
   token(name: string, rules: string, more?: Partial<ACLToken>): Promise<string>;
   call<M extends RpcMethod>(token: string, method: M, args?: Partial<RequestOf<M>>): Promise<ReplyOf<M>>;
 }
@@ -127,7 +128,7 @@ test("a node's secret grants access to the trust bundle, but not to operator end
   const node = { ...mockNode(), SecretID: 'b0000000-0000-4000-8000-00000000000b' };
   await write((tx) => tx.put('nodes', node));
   await assert.rejects(call('', Pki_Bundle), denied);
-  // This server has no CA of its own: the question got as far as that.
+  // This server has no CA of its own, so this error shows that the request was authorized.
   await assert.rejects(call(node.SecretID, Pki_Bundle), { code: 'unsupported' });
   await assert.rejects(call(node.SecretID, Operator_SchedulerGetConfiguration), denied);
 });

@@ -120,7 +120,7 @@ test("a shared certificate requires the node's secret, or a connection that has 
   assert.equal(refusal({ method: Node_UpdateStatus, args: status('unknown', 'x'), peer: shared }), undefined);
 });
 
-/** A node lets go of its own volumes; users detach those of any, by their rights. */
+/** A node can unpublish its own volumes. Users can detach those of any node, subject to their permissions. */
 const byNodesAndUsers = ['CSIVolume.Unpublish'];
 
 test('every client-only method declares its node, and no internal method is open to other peers', () => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Streams end when their caller may not have them any more, and show what it may see.
+// Streams end when their caller loses access, and contain only what the caller may see.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -43,7 +43,7 @@ async function setUp(t: TestContext, more: Partial<ACLToken> = {}) {
   return { cluster, write, register, events };
 }
 
-/** Keys of the jobs that it tells of; then why it ended. */
+/** Follows a stream, and returns the keys of the jobs in its events and the reason that it ended. */
 function follow(stream: RpcStream): { readonly keys: string[]; readonly ended: Promise<unknown> } {
   const keys: string[] = [];
   const read = async (): Promise<unknown> => {
@@ -161,7 +161,7 @@ test('the wildcard topic and management-only topics require a management token',
     assert.equal(await follow(await events({ Topics })).ended, 'Permission denied', JSON.stringify(Topics));
 });
 
-/** Somebody at the other end of a client's stream, who says nothing until it is closed. */
+/** Returns a client stream whose peer sends nothing until it is closed. */
 function silent(): RpcStream {
   const closed = Promise.withResolvers<void>();
   return {

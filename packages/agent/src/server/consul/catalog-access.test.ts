@@ -76,7 +76,7 @@ async function setUp(t: TestContext, { acls = true } = {}) {
     const Identities = [{ AllocID: alloc.ID, WorkloadIdentifier, IdentityName: 'default' }];
     const signed = await call(Alloc_SignIdentities, { Identities, AuthToken: node.SecretID });
     const Identity = must(signed.SignedIdentities?.[0], 'identity').JWT;
-    /** The fields of a request for this task. */
+    /** Returns the fields of a request for this task. */
     const as = (task: Partial<CatalogTask> = {}, AuthToken = '') => ({
       AuthToken,
       Task: { Identity, Namespace: name, ServiceNamespace: '', ...task },
@@ -232,7 +232,7 @@ test("an agent's default token keeps its keys and outside services, without mixi
     Services?.map(({ Port }) => Port),
     [1],
   );
-  // A task of another region has only this token.
+  // A task in another region has only this token.
   assert.deepEqual(await ports('db', red.as({ Identity: '' }, Token.SecretID)), [1]);
   assert.deepEqual(await ports('db', red.as({ ServiceNamespace: 'blue' }, Token.SecretID)), [2]);
 
@@ -329,7 +329,7 @@ test('a shared name stays with the namespace that had it first, until ten minute
     (await call(Job_Validate, { Namespace, Job: mockJob({ Namespace, TaskGroups: withDb }) })).Warnings;
   assert.match(await warnings('blue'), /"db" .* namespace "red", .*"db\?ns=blue"/);
   assert.doesNotMatch(await warnings('red'), /\?ns=/);
-  // The job declares this name, so it holds it without instances.
+  // The job declares this service name, so it owns the name even without instances.
   const job = must(cluster.state.job('red', 'app'), 'job');
   const Services = [make(Service, { Name: 'db', Provider: 'consul' })];
   const TaskGroups = (job.TaskGroups ?? []).map((group) => ({ ...group, Services }));

@@ -41,7 +41,7 @@ import { checkIdPrefix, maxBlockMs, namespaceOf, ReplyCache } from './query.ts';
 const second = 1_000;
 const ns = 1e6;
 
-/** A call that may wait: what it answered, once it has. */
+/** A call that may block, and its response once it has returned. */
 class Asked {
   reply: QueryMeta | undefined;
   error: AppError | undefined;
@@ -126,7 +126,7 @@ describe('a blocking query', () => {
   });
 });
 
-/** Reads, and what is done to make each answer another thing. */
+/** The read methods under test, each with a function that returns its arguments. */
 const reads: readonly [RpcMethod, (cluster: TestCluster) => Record<string, unknown>][] = [
   [Job_List, () => ({})],
   [Job_GetJob, () => ({ JobID: 'web' })],
@@ -179,7 +179,7 @@ test('wakes when a missing object is created, and when an existing one is delete
   await cluster.stopJob('web', { purge: true });
   const gone = waiting.reply as (QueryMeta & { Versions: unknown }) | undefined;
   assert.equal(gone?.Versions, null);
-  // blocked on a job that is gone: no busy loop
+  // A query for a purged job blocks instead of causing a busy loop.
   const again = ask(cluster, Job_GetJobVersions, { JobID: 'web', MinQueryIndex: gone?.Index ?? 0 });
   await cluster.settle();
   assert.ok(again.waits);

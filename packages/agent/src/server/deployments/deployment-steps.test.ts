@@ -56,7 +56,7 @@ interface World {
   readonly evals: () => readonly Evaluation[];
 }
 
-/** Job versions in order; the deployment is of the last one. */
+/** Takes the job versions in order. The deployment belongs to the last one. */
 function world(
   of: {
     versions?: readonly Job[];

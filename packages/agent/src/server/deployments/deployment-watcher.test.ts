@@ -18,7 +18,10 @@ interface Watching {
   readonly evals: () => number;
 }
 
-/** A server whose own watcher rests, and one under test. The deployment is due in ten minutes. */
+/**
+ * Sets up a server whose own watcher is idle, and a watcher under test. The deployment's progress deadline is in ten
+ * minutes.
+ */
 async function watching(t: Parameters<typeof TestCluster.start>[0]): Promise<Watching> {
   const engine = new GatedEngine();
   const cluster = await TestCluster.start(t, { dependencies: { engine } });
@@ -33,7 +36,7 @@ async function watching(t: Parameters<typeof TestCluster.start>[0]): Promise<Wat
     JobID: 'web',
     JobVersion: stored.Version,
     JobCreateIndex: stored.CreateIndex,
-    // Paused for the server's own watcher, until this one follows it.
+    // The deployment is paused so that the server's own watcher ignores it until the watcher under test tracks it.
     Status: 'paused',
     TaskGroups: {
       web: make(DeploymentState, { DesiredTotal: 2, ProgressDeadline: 600e9, RequireProgressBy: due }),

@@ -31,7 +31,7 @@ function broker(bufferSize = 100): EventBroker {
   return new EventBroker({ bufferSize }, { metrics: nullMetrics });
 }
 
-/** `index: keys` of everything that is there. */
+/** Returns `index: keys` for everything that is pending. */
 function drain(subscription: Subscription): string[] {
   const seen: string[] = [];
   for (let next = subscription.take(); next; next = subscription.take())

@@ -15,7 +15,7 @@ const one: Event = {
   payload: () => ({}),
 };
 
-/** Indexes that a reader at this place gets. */
+/** Returns the indexes that a reader at this cursor receives. */
 function after(place: EventCursor): number[] {
   const indexes: number[] = [];
   for (let batch = place.next; batch; batch = batch.next) indexes.push(batch.index);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Event.Stream of a whole server, by a call inside the process.
+// Tests Event.Stream on a full server, through an in-process call.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -28,7 +28,7 @@ class Reader {
     this.#frames = stream.frames()[Symbol.asyncIterator]();
   }
 
-  /** undefined: a sign of life; `end` after the last. Throws the stream's error. */
+  /** Returns the next frame, undefined for a heartbeat, or `end` after the last frame. Throws the stream's error. */
   async next(): Promise<Frame | undefined | 'end'> {
     const next = await this.#frames.next();
     if (next.done) return 'end';
@@ -45,7 +45,7 @@ class Reader {
     return next;
   }
 
-  /** Like `Job JobRegistered web` of the next frame. */
+  /** Returns the events of the next frame as strings, such as `Job JobRegistered web`. */
   async events(): Promise<string[]> {
     return (await this.frame()).Events.map(({ Topic, Type, Key }) => `${Topic} ${Type} ${Key}`);
   }

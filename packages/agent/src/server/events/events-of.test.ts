@@ -16,7 +16,7 @@ import type { Event } from './event.ts';
 import { typeOfOperation } from './event-type.ts';
 import { eventJson, eventsOf } from './events-of.ts';
 
-/** Events of one operation on this state. */
+/** Returns the events that one operation on this state produces. */
 function events(state: TestState, name: string, operation: (tx: Tx) => unknown): Event[] {
   let seen: readonly CommittedOperation[] = [];
   const remove = state.store.onCommit(({ operations }) => {

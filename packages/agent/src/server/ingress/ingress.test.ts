@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The ingress's admission rule, routes and certificates on a whole server with fake nodes.
+// Tests the ingress's admission rule, routes and certificates on a full server with fake nodes.
 
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';

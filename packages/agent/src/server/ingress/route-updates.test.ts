@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The ingress's routes while an old instance runs beside a job version with other tags.
+// Tests the ingress's routes while an old instance runs alongside a job version with different tags.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';

@@ -7,7 +7,10 @@ import type { Action } from '#acl';
 import { mockAlloc, mockJob, mockNode, mockTask, mockTaskGroup } from '#testing';
 import { requireExecPermissions } from './job-permissions.ts';
 
-/** What is asked for besides the right to start a program in a task of a driver that the node describes so. */
+/**
+ * Returns the additional permissions that exec into a task requires, given the attributes that the node reports for its
+ * driver.
+ */
 function asked(attributes: Readonly<Record<string, string>> | undefined, taskName = 't'): readonly Action[] {
   const driver = 'some';
   const group = mockTaskGroup({ Name: 'g', Tasks: [mockTask({ Name: 't', Driver: driver })] });

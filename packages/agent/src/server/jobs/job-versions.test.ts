@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tags, differences between versions, statuses of many jobs.
+// Tests version tags, diffs between versions, and the statuses of multiple jobs.
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';

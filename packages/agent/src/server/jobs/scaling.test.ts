@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Scaling on a whole server with fake nodes.
+// Tests scaling on a full server with fake nodes.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -158,7 +158,7 @@ test('system jobs have no count to change', async (t) => {
 
 test('an active deployment blocks scaling', async (t) => {
   const cluster = await TestCluster.start(t);
-  // Nobody to place it on.
+  // There is no node to place the job on.
   await cluster.run(job());
   assert.equal(cluster.deployments('web')[0]?.Status, 'running');
   await assert.rejects(scale(cluster, { Count: 3 }), {

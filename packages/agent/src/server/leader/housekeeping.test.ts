@@ -9,7 +9,7 @@ import { mockEval, TestCluster } from '#testing';
 import type { ServerContext } from '../context.ts';
 import { Housekeeping } from './housekeeping.ts';
 
-/** The context of a server, with what broker and blocked evaluations hand back. */
+/** Returns a server context whose broker and blocked evaluation tracker return the given evaluations. */
 function contextWith(
   cluster: TestCluster,
   of: { canceled?: Evaluation[]; duplicates?: Evaluation[]; overrides?: Partial<ServerContext> },

@@ -20,12 +20,12 @@ test('a new leader restores pending, waiting and blocked evaluations', async (t)
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode();
   await cluster.run(web(1));
-  // one that waits for its time
+  // Create an evaluation that is delayed.
   const [alloc] = cluster.live('web');
   node.force(alloc?.ID ?? '', { status: 'failed' });
   await cluster.settle();
   assert.equal(cluster.server.context.broker.stats().waiting, 1);
-  // one that nobody has looked at
+  // Create an evaluation that no worker has dequeued.
   cluster.server.context.broker.setPaused(true);
   await cluster.register({ ...web(1), ID: 'new' });
   await cluster.restart();
@@ -39,7 +39,7 @@ test('a new leader restores pending, waiting and blocked evaluations', async (t)
 test('capacity added just before a leader change is not missed', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.run(web(1));
-  // The node is stored, and the leader dies before anybody was woken.
+  // The node is stored, but the leader dies before any evaluation is unblocked.
   const { context } = cluster.server;
   context.blocked.setEnabled(false);
   context.broker.setEnabled(false);
@@ -98,7 +98,7 @@ test('leadership can be established and revoked repeatedly', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   await cluster.settle();
-  // A second set of duties over the same context, as an election would drive it.
+  // Create a second set of leader duties on the same context, and drive it as an election would.
   const { context } = cluster.server;
   const leader = new Leader(context);
   for (let term = 0; term < 3; term++) {
@@ -172,7 +172,7 @@ test('a node that sends a heartbeat just after its timer has fired ends up ready
   await cluster.settle();
   node.goSilent();
   engine.hold();
-  // A write holds the queue; meanwhile the timer fires, and then the node is heard.
+  // A write blocks the queue. Meanwhile the timer fires, and then the node's heartbeat arrives.
   const held = cluster.server.context.writes.write('held', (tx) => {
     const row: Namespace = must(tx.namespace('default'), 'namespace');
     tx.put('namespaces', { ...row, ModifyIndex: tx.index });

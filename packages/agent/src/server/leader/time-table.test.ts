@@ -105,7 +105,7 @@ test('inconsistent timestamps are resolved conservatively, so that nothing appea
         const table = new TimeTable(1000 * hour);
         table.restore(known, 2000 * minute);
         for (let at = 0; at <= 1000; at += 37) {
-          // What was current at this time has an index that was committed at most five minutes later.
+          // The index returned for a time was committed at most five minutes after that time.
           assert.ok(table.indexAt(at * minute) <= at + 5);
         }
       },

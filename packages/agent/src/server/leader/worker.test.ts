@@ -19,7 +19,7 @@ const web = (count: number, ID = 'web'): Parameters<TestCluster['run']>[0] =>
     TaskGroups: [mockTaskGroup({ Count: count, Update: mockUpdate({ MaxParallel: 0 }) })],
   });
 
-/** Commits that write one of these rows fail while it is broken. */
+/** An engine that fails commits to the rows that match `broken`. */
 class BreakableEngine extends MemoryEngine {
   broken: RegExp | undefined;
   failures = 0;
@@ -62,7 +62,7 @@ test('an evaluation whose status write fails runs again without duplicating its 
   await cluster.addNode();
   let broke = false;
   cluster.server.context.store.onCommit(({ changes }) => {
-    // The plan is committed; what comes next fails once.
+    // After the plan is committed, the next evaluation write fails once.
     if (broke || !changes.some(({ table }) => table === 'allocs')) return;
     broke = true;
     engine.broken = /^evals\//;
@@ -115,7 +115,7 @@ test('capacity added while a blocked evaluation is being processed unblocks it a
   const [blocked] = cluster.blockedEvals();
   assert.ok(blocked);
   const { context } = cluster.server;
-  // The worker has it: it left the blocked ones and is with nobody else.
+  // Only the worker holds the evaluation: it is no longer in the blocked set or anywhere else.
   context.blocked.unblockAll(context.store.index);
   assert.equal(context.blocked.has(blocked.ID), false);
   await cluster.addNode();
@@ -130,7 +130,7 @@ test('concurrent workers do not duplicate the placements of one job', async (t) 
   });
   await cluster.addNodes(3);
   await cluster.register(web(5));
-  // Time-outs take the evaluation from its worker again and again while the plans are in flight.
+  // Timeouts repeatedly take the evaluation away from its worker while the plans are in flight.
   for (let i = 0; i < 30; i++) await cluster.clock.advance(1);
   await cluster.advance(60 * second, second);
   assert.equal(cluster.allocs('web').length, 5);

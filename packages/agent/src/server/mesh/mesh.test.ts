@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who gets which mesh certificate and may change which intention, on a server with ACLs.
+// Tests who can get which mesh certificate and change which intention, on a server with ACLs.
 
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';

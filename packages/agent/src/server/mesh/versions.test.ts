@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which job version's `mesh_allow` applies to which instance during a canary deployment.
+// Tests which job version's `mesh_allow` applies to which instance during a canary deployment.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A cluster that runs is taken over by another one: its clients notice nothing.
+// Tests that a running cluster is migrated to another one without its clients noticing.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -37,7 +37,7 @@ async function send(to: TestCluster, lines: readonly Line[], Trial = false): Pro
   throw new Error('no answer');
 }
 
-/** A cluster with a job that runs, as the API of Nomad shows it. */
+/** Returns a cluster with a running job, and its objects as Nomad's API shows them. */
 async function oldCluster(t: TestContext): Promise<{ old: TestCluster; lines: Line[] }> {
   const old = await TestCluster.start(t, { seed: 'old' });
   await old.addNodes(2);
@@ -143,7 +143,7 @@ test('an import does not overwrite existing state, and one from another region i
 test('workload identities signed by a Nomad root key remain valid', async (t) => {
   const { lines } = await oldCluster(t);
   const own = await TestCluster.start(t);
-  // Signed with this seed by the rules of Nomad 1.6: no audience, the id of the key as kid.
+  // The token is signed with this seed as Nomad 1.6 does it: no audience, and the key ID as `kid`.
   const seed = Buffer.alloc(32, 7);
   const { adoptedRootKey, signToken } = await import('#secrets');
   const [signing] = adoptedRootKey('k1', seed).signing;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which new nodes a server lets in, and what an introduction token is good for.
+// Tests which new nodes a server admits, and what an introduction token can be used for.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -15,7 +15,7 @@ import type { IntroductionOptions } from './options.ts';
 const stranger = { origin: 'network', remoteAddress: '192.0.2.1' } as const;
 const certified = { ...stranger, peer: { names: ['client.global.nomad'] } as unknown as PeerIdentity };
 
-/** '' when the node is let in. */
+/** Returns the reason that the node is denied, or '' if it is admitted. */
 function refusal(
   context: ServerContext,
   as: Partial<Node> & { token?: string; enforcement?: IntroductionOptions['enforcement'] },
@@ -63,7 +63,7 @@ test('an introduction token is bound to a node pool and a node name, and expires
   assert.equal(refusal(context, named), '');
   assert.match(refusal(context, { ...named, Name: 'web-2' }), /it is for the node "web-1"/);
   assert.match(refusal(context, { ...named, NodePool: 'default' }), /it is for node pool "gpu"/);
-  // Who brings a wrong one is refused also where none is needed.
+  // A node with a wrong token is denied even if no token is required.
   assert.match(refusal(context, { ...named, Name: 'x', enforcement: 'none' }, certified), /not accepted/);
   const { JWT: any } = await create(all, {});
   assert.equal(refusal(context, { Name: 'any', NodePool: 'default', token: any }), '');
@@ -100,7 +100,7 @@ test('other tokens are not accepted as introduction tokens', async (t: TestConte
     'identity of a task': task,
   }))
     assert.match(refusal(context, { ...node, token: text }), /not accepted/, what);
-  // And it is no token for anything else.
+  // The token is not valid for any other request.
   assert.equal((await ask(good, 'GET /v1/nodes')).status, 403);
   await value(root, 'PUT /v1/acl/policy/reader', { Name: 'reader', Rules: 'node { policy = "read" }' });
   const { SecretID: reader } = await token('reader');

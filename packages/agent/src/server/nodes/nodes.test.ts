@@ -260,7 +260,7 @@ describe("a client's allocation list", () => {
       message: 'node secret ID does not match',
     });
     await assert.rejects(cluster.call(Node_GetClientAllocs, {}), /missing node ID/);
-    // An empty list would make it end its tasks.
+    // An empty list would make the client stop its tasks.
     await assert.rejects(cluster.call(Node_GetClientAllocs, { NodeID: 'nope' }), /node not found/);
   });
 
@@ -330,7 +330,7 @@ describe("a client's allocation list", () => {
     const last = cluster.live('web')[0]?.AllocModifyIndex ?? 0;
     await cluster.stopJob('web', { purge: true });
     await cluster.call(System_GarbageCollect, {});
-    // The first question that this server is asked names an index that another one gave.
+    // The first query to this server uses an index that another server returned.
     const told = await list(cluster, node, last);
     assert.deepEqual({ ...told.Allocs }, {});
     assert.ok(told.Index > last);

@@ -103,7 +103,7 @@ describe('garbage collection on demand', () => {
     const node = await cluster.addNode();
     node.outcome = () => ({ status: 'complete' });
     await cluster.run(mockBatchJob({ ID: 'sums' }));
-    // Both are queued together: the job is written first, then collected as it was found before.
+    // Both writes are queued together: the job is registered first, and then collected based on an earlier read.
     const again = cluster.register(mockBatchJob({ ID: 'sums', Meta: { v: '2' } }));
     for (let i = 0; i < 20; i++) await Promise.resolve();
     await cluster.call(System_GarbageCollect, {});

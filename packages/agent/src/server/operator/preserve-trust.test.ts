@@ -79,7 +79,7 @@ test('a snapshot that is newer than the running state brings its own revocations
   const { Bundle } = await server.call(Pki_Bundle);
   const archive = await save(server);
 
-  // As if an old copy of the data directory was put back.
+  // Simulates restoring an old copy of the data directory.
   await writes.pauseWhile(async () => {
     await engine.restore(Readable.from([backup]));
     await store.load(await engine.open());

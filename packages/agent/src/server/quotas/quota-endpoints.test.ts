@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Quotas from the API to the last placement: what fits runs, the rest waits with its reason and comes once there is room.
+// Tests quotas from the API to placement: what fits runs, and the rest is blocked with a reason until quota is
+// available.
 
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
@@ -32,7 +33,7 @@ const small = ({ count = 0, ...resources }: Limits): QuotaSpec =>
     ],
   });
 
-/** Each allocation takes 100 MHz and 100 MiB. */
+/** Returns a job whose allocations each use 100 MHz and 100 MiB. */
 function job(id: string, count: number, more: Partial<Job> = {}): Job {
   const tasks = [mockTask({ Resources: make(Resources, { CPU: 100, MemoryMB: 100 }) })];
   const forSystem = more.Type === 'system' ? { ReschedulePolicy: null } : {};

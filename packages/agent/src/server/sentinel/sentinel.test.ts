@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Policies from the API to the job that they refuse, on every way by which a job can come in or change.
+// Tests Sentinel policies from the API to job rejection, for every way in which a job can be submitted or changed.
 
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';

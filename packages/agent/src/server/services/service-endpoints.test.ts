@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Services on a whole server with fake nodes.
+// Tests services on a full server with fake nodes.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -20,7 +20,7 @@ import {
 import { must } from '#base';
 import { mockJob, mockRegistration, mockTaskGroup, TestCluster } from '#testing';
 
-/** A job of three on two nodes. */
+/** Runs a job with three allocations on two nodes. */
 async function withAllocs(t: TestContext): Promise<{ cluster: TestCluster; allocs: Allocation[] }> {
   const cluster = await TestCluster.start(t);
   await cluster.addNodes(2);

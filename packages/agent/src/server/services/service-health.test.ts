@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The health of services, in lookups and in their job's state, on a whole server with fake nodes.
+// Tests service health in lookups and in the job's state, on a full server with fake nodes.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tokens that servers have made for tasks: who gets them, and that none outlives its allocation.
+// Tests the Vault tokens that servers create for tasks: who gets them, and that none outlives its allocation.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -118,7 +118,7 @@ test('a revocation is retried if Vault is unavailable, even after a server resta
   const calls = vault.calls.length;
   await cluster.advance(60_000);
   assert.ok(vault.calls.length - calls < 10, 'and a sealed vault is left in peace');
-  // Once it is back, the next token does not wait for those of before.
+  // Once Vault is back, the next token does not wait for the earlier ones.
   vault.failure = undefined;
   await cluster.run({ ...jobOf('web'), ID: 'next' });
   const [next] = cluster.live('next');
@@ -216,7 +216,7 @@ test('workload identities take precedence over allow_unauthenticated, even for a
   assert.ok(before?.auth.kind === 'token');
   const identity = { audience: ['vault.io'], ttlMs: hour, env: false, file: false, extraClaims: {} };
   await vaults.configure([{ ...before, auth: { kind: 'identity', identity }, legacy: before.auth }]);
-  // The same job, and nobody shows a token.
+  // Submit the same job without a Vault token.
   await submit(jobOf('web', 'db'));
   const identities = (): readonly unknown[] =>
     (cluster.job('shop').TaskGroups?.[0]?.Tasks ?? []).map(({ Identities }) => Identities?.[0]?.Name);

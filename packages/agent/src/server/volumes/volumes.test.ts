@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Volumes on request, from the call to the allocation that has one. The nodes' part is told to them by the test.
+// Tests dynamic host volumes from the API call to the allocation that uses one. The test simulates the nodes.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -30,7 +30,7 @@ import {
 import { AppError } from '#base';
 import { type FakeNode, FakeRpc, mockJob, mockTaskGroup, TestCluster } from '#testing';
 
-/** Nodes that make volumes, and offer what they have made. */
+/** Sets up nodes that create volumes and advertise the ones that they have created. */
 async function scene(t: TestContext, nodes = 2) {
   const cluster = await TestCluster.start(t);
   const client = new FakeRpc();
@@ -41,7 +41,7 @@ async function scene(t: TestContext, nodes = 2) {
       Attributes: { 'plugins.host_volume.mkdir.version': '1', 'kernel.name': 'linux' },
     });
     all.push(node);
-    // from now on the server can call it
+    // After this, the server can make reverse calls to the node.
     const caller = cluster.server.localCaller({ reverse: client });
     t.after(() => caller.stop());
     const beat = make(Node_UpdateStatus.request, { Region: 'global', NodeID: node.id, Status: 'ready' });
@@ -58,7 +58,7 @@ async function scene(t: TestContext, nodes = 2) {
     assert.ok(reply.Volume);
     return reply.Volume;
   };
-  /** Nodes tell what they offer. */
+  /** Registers the nodes again with their current volumes. */
   const register = async (): Promise<void> => {
     for (const { node } of all) {
       const Node = { ...node, HostVolumes: (offered.get(node.ID) ?? {}) as never, Status: 'initializing' };

@@ -213,7 +213,7 @@ test('an index value without rows leaves no empty bucket, in either kind of tabl
   const row = { ...base, ID: 'a', NodeID: 'n1', EvalID: 'e1', DeploymentID: 'd1' };
   for (const empty of [AllocTable.empty(allocIndexes), new TreeTable(indexes)]) {
     const table = changed(changed(empty, 'a', row), 'a');
-    // An empty bucket would give a list of its own.
+    // A leftover empty bucket would return its own list instead of `noRows`.
     for (const { name, valueIn } of indexes)
       assert.equal(table.inIndex(name, valueIn(row) ?? ''), noRows, name);
   }

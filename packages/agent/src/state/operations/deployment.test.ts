@@ -33,7 +33,7 @@ function group(fields: Partial<DeploymentState> = {}): DeploymentState {
   };
 }
 
-/** Job `web` with deployment `d` and allocations `a`, `b` of it. */
+/** Returns a state with job `web`, its deployment `d`, and that deployment's allocations `a` and `b`. */
 function deploying(options: { canaries?: number; canary?: boolean } = {}): TestState {
   const state = new TestState();
   const job = state.write((tx) => upsertJob(tx, { job: mockJob({ ID: 'web' }) }));

@@ -31,7 +31,7 @@ function apply(state: TestState, planned: Planned): void {
   state.write((tx) => upsertPlanResults(tx, { job: null, evalId: '', nowNs: 1000, ...rest, result }));
 }
 
-/** A state with job `web` at index 1. */
+/** Returns a state with job `web` at index 1. */
 function withJob(): TestState {
   const state = new TestState();
   state.write((tx) => upsertJob(tx, { job: mockJob({ ID: 'web' }) }));
@@ -110,7 +110,7 @@ describe('in-place updates', () => {
       }),
     );
     state.write((tx) => upsertJob(tx, { job: { ...job(state), Priority: 60 } }));
-    // The scheduler had looked before the client reported.
+    // The scheduler read the allocation before the client's report arrived.
     apply(state, { place: [{ ...planned, Job: job(state), EvalID: 'e2' }], nowNs: 3000 });
     const updated = alloc(state, 'a');
     assert.deepEqual(

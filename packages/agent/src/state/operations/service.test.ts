@@ -12,7 +12,7 @@ import { deleteServiceRegistration, deleteServicesOfNode, upsertServiceRegistrat
 const nowIso = '2026-01-01T00:00:00Z';
 const job = mockJob({ ID: 'web' });
 
-/** Two allocations that run on two nodes. */
+/** Returns a state with two allocations that are running on two nodes. */
 function running(): { state: TestState; a: Allocation; b: Allocation } {
   const state = new TestState();
   for (const ID of ['n1', 'n2'])

@@ -64,7 +64,7 @@ async function packed(from: Harness): Promise<{ bytes: Buffer; index: number; ch
   for await (const chunk of body) chunks.push(chunk as Buffer);
   const bytes = Buffer.concat(chunks);
   assert.equal(bytes.length, sizeBytes);
-  // The temporary file goes when the body is closed.
+  // The temporary file is deleted when the body is closed.
   await new Promise<void>((resolve) => setImmediate(resolve));
   while ((await readdir(from.directory)).length > 0)
     await new Promise<void>((resolve) => setImmediate(resolve));
@@ -191,7 +191,7 @@ describe('snapshot files', () => {
   });
 });
 
-/** undefined: it can't be unpacked. */
+/** Returns the decompressed bytes, or undefined if decompression fails. */
 function unpacked(bytes: Uint8Array): Buffer | undefined {
   try {
     return gunzipSync(bytes);
@@ -210,10 +210,10 @@ describe('invalid snapshot files', () => {
       fc.asyncProperty(fc.nat(bytes.length - 1), fc.boolean(), async (at, cut) => {
         const damaged = cut ? bytes.subarray(0, at) : Buffer.from(bytes);
         if (!cut) {
-          // Modification time and operating system in the gzip header mean nothing.
+          // The modification time and operating system fields of the gzip header are ignored.
           if (at >= 4 && at < 10) return;
           damaged[at] = (damaged[at] ?? 0) ^ 0x04;
-          // The bits that fill up the last byte of compressed data mean nothing either.
+          // The padding bits in the last byte of compressed data are also ignored.
           if (unpacked(damaged)?.equals(unpacked(bytes) ?? Buffer.alloc(0))) return;
         }
         await assert.rejects(readArchive(from, Readable.from([damaged]), from), { code: 'invalid' });

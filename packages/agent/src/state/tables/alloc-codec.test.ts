@@ -10,7 +10,7 @@ import { allocFormatVersion, encodeAlloc, unpackAlloc } from './alloc-codec.ts';
 import { decodeAlloc, encodeRow } from './codec.ts';
 import { restoreZeroFields, stripZeroFields } from './packing.ts';
 
-/** Values of a schema, zero ones often. */
+/** Generates values of a schema, with a bias toward zero values. */
 function anyOf(schema: Schema, depth = 0): fc.Arbitrary<unknown> {
   const inside = (): fc.Arbitrary<unknown> => (schema.of ? anyOf(schema.of(), depth + 1) : fc.constant(null));
   switch (schema.kind) {

@@ -63,7 +63,7 @@ describe('tree', () => {
         const model = new Map<string, number>();
         const kept: { tree: Tree<number>; model: Map<string, number> }[] = [];
         for (const [i, step] of list.entries()) {
-          // A new edit begins: what was built before is kept and must stay as it is.
+          // Start a new edit. The tree built so far is kept and must not change.
           if (step.edit === 0) {
             kept.push({ tree, model: new Map(model) });
             edit = newEdit();

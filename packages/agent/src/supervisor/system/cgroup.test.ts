@@ -34,7 +34,7 @@ test('cgroup v2 is detected alone, alongside v1, and under a path with escaped c
   assert.deepEqual(findCgroups(''), { root: undefined, parent: 'serai.slice', legacy: new Map() });
 });
 
-/** A directory that looks like a cgroup tree in which `name` exists. */
+/** Creates a directory that looks like a cgroup tree in which `name` exists. */
 function fakeTree(t: TestContext, name: string): { cgroups: Cgroups; dir: string } {
   const root = mkdtempSync(join(tmpdir(), 'serai-cgroup-'));
   t.after(() => rmSync(root, { recursive: true, maxRetries: 10 }));
@@ -57,7 +57,7 @@ test('a cgroup is created, read and killed through its files', async (t) => {
 
 test('no cgroup is used if the kernel lacks cgroup.kill', async (t) => {
   const { cgroups } = fakeTree(t, 'other');
-  // a plain directory has no cgroup.kill, as before Linux 5.14
+  // A plain directory has no cgroup.kill, like a cgroup before Linux 5.14.
   assert.equal(await cgroups.create('task-1'), undefined);
 });
 

@@ -12,7 +12,7 @@ import { renewBackoffMs, VaultTokenIssuer } from './token-issuer.ts';
 const facts = { policies: ['nomad-server'], renewable: true, ttl: 100, creation_ttl: 259_200, role: '' };
 const role = { renewable: true, token_period: 259_200, token_explicit_max_ttl: 0 };
 
-/** Answers by path; what is missing is not there. */
+/** Returns a fake Vault caller that responds by path. Paths that are not listed do not exist. */
 function answering(answers: Readonly<Record<string, object>>): VaultCaller {
   const nothing = { requestId: '', leaseId: '', leaseSeconds: 0, renewable: false, warnings: [] };
   return {
@@ -47,9 +47,9 @@ test('a server token that cannot create tokens is reported with the fix', async 
   assert.equal(await check({}), 'nomad-cluster');
   assert.equal(await check(self({ role: 'nomad-cluster' }), { role: '' }), 'nomad-cluster');
   assert.equal(await check(self({ policies: ['root'], creation_ttl: 0, ttl: 0 }), { role: '' }), '');
-  // The long guide's own token: made without a role, and none is named.
+  // The token from the long guide is created without a role, and no role is configured.
   assert.match(await check({}, { role: '' }), /^token role name must be set .* vault\.create_from_role/);
-  // Beside workload identity, a token may serve only `tls.vault_pki`.
+  // With workload identity, a token may be there only for `tls.vault_pki`.
   assert.equal(await check({}, { role: '', isOptional: true }), '');
   assert.match(await check(self({ renewable: false })), /^Vault token is not renewable or root/);
   assert.match(
@@ -96,7 +96,7 @@ test('a server starts without Vault, connects later, and keeps renewing its toke
   for (let hour = 0; hour < 10; hour++) await clock.advance(3_600_000);
   assert.ok(renewals() >= 18 && renewals() <= 22, `${renewals()} renewals in ten hours`);
   assert.ok((await create()).accessor, 'its token still lives');
-  // An outage of half an hour: it tries again and again, without haste.
+  // During a half-hour outage, the issuer keeps retrying with backoff.
   vault.failure = new AppError('unavailable', 'Vault returned 503: Vault is sealed');
   const before = vault.calls.length;
   await clock.advance(1_800_000);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Secrets for templates: where they lie, and when they are asked for again.
+// Tests Vault secrets for templates: which paths are read, and when they are read again.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -18,7 +18,7 @@ interface Scene {
   readonly clock: VirtualClock;
   readonly vault: FakeVault;
   readonly doubts: () => number;
-  /** what a template gets, as long as the source is watched */
+  /** Collects the values that a template receives while the source is watched. */
   watch(dependency: Dependency): {
     readonly values: unknown[];
     readonly failed: Promise<AppError>;
@@ -77,7 +77,7 @@ const dataOf = (value: unknown): unknown => (value as VaultSecret).Data;
 test('a KV secret is polled, and reported when it changes', async (t) => {
   const { clock, vault, watch } = scene(t);
   vault.secrets.set('secret/data/db', { data: { password: 'one' } });
-  // With and without `data/`: both are written in templates.
+  // Templates use the path both with and without `data/`.
   const [short, long] = [watch(read('secret/db')), watch(read('secret/data/db'))];
   await clock.advance(minute);
   vault.secrets.set('secret/data/db', { data: { password: 'two' } });

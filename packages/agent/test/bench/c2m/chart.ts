@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The curve of a run as an SVG: allocations placed and reported as running over time. The colours follow the reader's
-// light or dark setting.
+// Draws an SVG chart of the allocations placed and reported as running over time. The colors follow the reader's light
+// or dark theme.
 
 import type { Sample } from './meter.ts';
 
@@ -10,7 +10,7 @@ const margin = { left: 70, right: 130, top: 40, bottom: 50 };
 const plotWidth = width - margin.left - margin.right;
 const plotHeight = height - margin.top - margin.bottom;
 
-/** Axis steps that people read easily. */
+/** Returns an axis step that is easy to read. */
 function stepFor(max: number, about: number): number {
   const raw = max / about;
   const power = 10 ** Math.floor(Math.log10(raw));

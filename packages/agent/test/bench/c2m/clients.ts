@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The simulated clients of the challenge, in a process of their own, so that the server's share of the processor is known.
+// Runs the challenge's simulated clients in a separate process, so that the server's CPU usage can be measured.
 
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,9 +8,9 @@ import { ConnectionPool, clientPool, Router, type RpcCaller, ServersCaller, tcpD
 import { SimulatedClient } from './simulated-client.ts';
 import { simulatedNode } from './world.ts';
 
-/** Registrations that are under way at the same time. */
+/** Number of concurrent registrations. */
 const registering = 64;
-/** What runs is told in one message for so many milliseconds. */
+/** Reports of running allocations are batched into one message per this many milliseconds. */
 const tellMs = 10;
 
 /** These keep garbage collection in the simulated clients rare and on one thread, so that it leaves the server its core. */
@@ -22,7 +22,7 @@ const clientFlags = [
 ];
 
 export interface Clients {
-  /** processor time of their own process so far, in seconds */
+  /** Returns the CPU time of the clients' process so far, in seconds. */
   readonly cpuSeconds: () => number;
   readonly stop: () => Promise<void>;
 }
@@ -33,7 +33,10 @@ type Message =
   | { readonly ready: true }
   | { readonly running: readonly string[]; readonly cpuSeconds: number };
 
-/** Resolves when all nodes are ready. `address`: the server's, for RPC; it must take a connection of each. */
+/**
+ * Starts the clients, and resolves when all nodes are ready. `address` is the server's RPC address, which must accept
+ * one connection per node.
+ */
 export async function clientsApart(nodes: number, address: string, onRunning: OnRunning): Promise<Clients> {
   const child: ChildProcess = fork(import.meta.filename, [String(nodes), address], {
     execArgv: clientFlags,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a user reads off while the challenge runs: counts over time, and how long answers take.
+// Records what a user observes while the challenge runs: allocation counts over time, and response latencies.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { JobListStub } from '@serai/api';
@@ -8,19 +8,19 @@ import type { BenchServer } from './server.ts';
 
 export interface Sample {
   readonly seconds: number;
-  /** of all threads of the server so far */
+  /** CPU time of all the server's threads so far. */
   readonly cpuSeconds: number;
   readonly placed: number;
   readonly running: number;
 }
 
-/** Between two lists of jobs, in milliseconds. */
+/** Interval between job list requests, in milliseconds. */
 const sampleMs = 500;
-/** Between two questions that cost nothing, in milliseconds. */
+/** Interval between trivial requests that measure latency, in milliseconds. */
 const turnMs = 40;
-/** Samples between two lines of progress. */
+/** Number of samples between progress lines. */
 const progressEvery = 20;
-/** Then the challenge is given up. Seconds. */
+/** Time after which the challenge is aborted, in seconds. */
 const timeoutSeconds = 1_800;
 
 export class Meter {
@@ -34,7 +34,7 @@ export class Meter {
     this.#server = server;
   }
 
-  /** Watches until so many allocations of the challenge run. */
+  /** Takes samples until `total` allocations of the challenge are running. */
   async until(total: number): Promise<void> {
     const every = async (pauseMs: number, ask: () => Promise<unknown>): Promise<void> => {
       for (; (this.samples.at(-1)?.running ?? 0) < total; await sleep(pauseMs)) await ask();

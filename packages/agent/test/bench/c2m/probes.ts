@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Somebody with a small job while the large ones come in: how long it takes from its registration until it runs.
+// Submits small probe jobs while the large jobs come in, and measures the time from registration until each is running.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BenchServer } from './server.ts';
 import { challengeJob } from './world.ts';
 
-/** Between two such jobs, in milliseconds. */
+/** Interval between probe jobs, in milliseconds. */
 const everyMs = 500;
 
 export class Probes {
@@ -22,14 +22,14 @@ export class Probes {
     this.#timer = setInterval(() => void this.#send(), everyMs).unref();
   }
 
-  /** The slowest count as well. */
+  /** Stops submitting and waits for the pending probes, so that the slowest ones are counted too. */
   async stop(): Promise<void> {
     clearInterval(this.#timer);
     for (let i = 0; i < 100 && this.timesMs.length < this.#sent.size; i++) await sleep(100);
     if (this.timesMs.length < this.#sent.size) throw new Error('a job of one task has never run');
   }
 
-  /** Jobs with allocations that run now. */
+  /** Records the latency of any probes among the jobs whose allocations have just started running. */
   running(jobs: readonly string[]): void {
     for (const id of jobs) {
       const sentMs = this.#sent.get(id);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The server of the challenge: the built program as users start it, and what the kernel says that it takes.
+// Runs the challenge's server from the built binary, as users do, and reads its resource usage from the kernel.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -16,15 +16,15 @@ import { challengeJob, type Scale } from './world.ts';
 const submitters = 4;
 /** Ticks per second of the times in /proc/<pid>/stat. */
 const ticks = 100;
-/** For a start, also with a million allocations on the disk. Milliseconds. */
+/** Startup timeout in milliseconds, long enough for a million allocations on disk. */
 const startTimeoutMs = 300_000;
 
 export class BenchServer {
-  /** Nobody else listens there. */
+  /** A loopback address that no other process listens on. */
   readonly #host = `127.${130 + (process.pid % 40)}.${1 + (process.pid % 200)}.9`;
   readonly rpcAddress = `${this.#host}:4647`;
   readonly #directory = mkdtempSync(`${process.env['SERAI_BENCH_DIR'] ?? process.cwd()}/.bench-c2m-`);
-  /** the agent first */
+  /** The child processes, starting with the agent. */
   readonly #processes: ChildProcess[] = [];
 
   static async start({ etcd }: { readonly etcd: boolean }): Promise<BenchServer> {
@@ -39,7 +39,7 @@ export class BenchServer {
     }
   }
 
-  /** Kills the agent and starts it on what it has left. Seconds until it leads again. */
+  /** Kills the agent and restarts it on the same data. Returns the seconds until it is the leader again. */
   async restart(): Promise<number> {
     const agent = this.#processes.shift() as ChildProcess;
     if (agent.kill('SIGKILL')) await once(agent, 'exit');
@@ -119,7 +119,7 @@ max_request_size = "${limits.bytes / 1024}KiB"
     await Promise.all(Array.from({ length: submitters }, submit));
   }
 
-  /** GET, or with a body PUT. */
+  /** Sends a GET request, or a PUT request if there is a body. */
   async ask<T>(path: string, body?: object): Promise<T> {
     return JSON.parse((await this.bytes(path, body)).toString()) as T;
   }

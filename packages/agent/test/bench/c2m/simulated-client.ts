@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// A client agent without tasks, as cheap as it can be, so that five thousand of them leave the processor to the server.
-// It makes the calls that a real one makes: registers, heartbeats, waits for its allocations with blocking queries, fetches
-// those that are new and reports them as running at once.
+// A client agent without tasks, made as cheap as possible so that five thousand of them leave the CPU to the server. It
+// makes the same calls as a real client: it registers, sends heartbeats, waits for its allocations with blocking
+// queries, fetches new ones and immediately reports them as running.
 
 import {
   Alloc_GetAllocs,
@@ -24,7 +24,10 @@ import type { RpcCaller } from '#rpc';
 const waitNs = 300e9;
 const retryMs = 1_000;
 
-/** The server sends whole allocations with their jobs. Real clients read them on five thousand processors; here there is one. */
+/**
+ * Decodes only these fields. The server sends full allocations with their jobs, which real clients decode on five
+ * thousand CPUs; here they share one.
+ */
 const Fetched = struct('Allocation', { ID: str, Namespace: str, NodeID: str, JobID: str, ClientStatus: str });
 const fetchAllocs = { ...Alloc_GetAllocs, reply: struct('AllocsGetResponse', { Allocs: list(Fetched) }) };
 
@@ -32,7 +35,7 @@ export interface SimulatedClientDependencies {
   readonly rpc: RpcCaller;
   readonly clock: Clock;
   readonly tasks: TaskSet;
-  /** told of each report that was taken: the job of each allocation that runs now */
+  /** Called after each accepted report, with the job of each allocation that is now running. */
   readonly onRunning: (jobs: readonly string[]) => void;
 }
 
@@ -40,7 +43,7 @@ export class SimulatedClient {
   readonly #node: Node;
   readonly #with: SimulatedClientDependencies;
   #heartbeat: Timer | undefined;
-  /** of its own: a signal that thousands share is slow, since every listener of it is in one list */
+  /** Each client has its own signal. One shared by thousands is slow, because all its listeners are in one list. */
   readonly #stopping = new AbortController();
 
   constructor(node: Node, dependencies: SimulatedClientDependencies) {
@@ -62,7 +65,7 @@ export class SimulatedClient {
     this.#stopping.abort();
   }
 
-  /** A real client tries again, too. */
+  /** Retries until the work succeeds, as a real client does. */
   async #untilDone(work: () => Promise<void>): Promise<void> {
     const { signal } = this.#stopping;
     for (;;) {
@@ -128,7 +131,7 @@ export class SimulatedClient {
 
 const task = make(TaskState, { State: 'running', StartedAt: '2026-01-01T00:00:00Z' });
 
-/** The other fields are zero, and so not sent. */
+/** Returns a report that the allocation is running. The other fields are zero, so they are not sent. */
 function running({ ID, Namespace, NodeID, JobID }: Static<typeof Fetched>): Allocation {
   const report: Partial<Allocation> = {
     ID,

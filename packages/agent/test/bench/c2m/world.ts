@@ -8,11 +8,14 @@ import { mockJob, mockNode, mockNodeResources, mockTask, mockTaskGroup } from '#
 export interface Scale {
   readonly nodes: number;
   readonly jobs: number;
-  /** tasks of each job, each in an allocation of its own */
+  /** Number of tasks per job, each in its own allocation. */
   readonly perJob: number;
 }
 
-/** A tenth of the challenge by default is not the challenge: `--scale 0.1` shrinks nodes and jobs. */
+/**
+ * Returns the size of the challenge. The default is the full size; `SERAI_BENCH_SCALE=0.1` runs a tenth of the nodes
+ * and jobs.
+ */
 export function scaleOf(share: number): Scale {
   return {
     nodes: Math.max(10, Math.round(5_000 * share)),
@@ -21,7 +24,7 @@ export function scaleOf(share: number): Scale {
   };
 }
 
-/** Room for 220 of the tasks each: a tenth of the cluster stays free. */
+/** Returns a node with capacity for 220 of the tasks, so that a tenth of the cluster stays free. */
 export function simulatedNode(index: number, random: Random = seededRandom(index + 1)): Node {
   const ip = `10.${(index >> 16) & 255}.${(index >> 8) & 255}.${index & 255}`;
   const resources = mockNodeResources({}, ip);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Asks a DNS server on loopback one question, again with each answer: `load.ts <port> <seconds> <question in hex>`.
+// Sends one query to a DNS server on loopback, and repeats it after each response: `load.ts <port> <seconds> <question
+// in hex>`.
 
 import { createSocket } from 'node:dgram';
 

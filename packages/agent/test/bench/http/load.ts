@@ -7,7 +7,7 @@ import { connect } from 'node:net';
 const [port = '0', path = '/', connections = '8', seconds = '3'] = process.argv.slice(2);
 const request = Buffer.from(`GET ${path} HTTP/1.1\r\nHost: bench\r\n\r\n`);
 const headEnd = Buffer.from('\r\n\r\n');
-/** Largest answer read without growing. */
+/** Size of each connection's read buffer. */
 const bufferBytes = 1 << 20;
 const warmUpMs = 1_000;
 
@@ -58,7 +58,7 @@ function open(): void {
   );
 }
 
-/** Bytes that are still to come, from the first chunk of an answer. */
+/** Returns the number of bytes still to come, given the first chunk of a response. */
 function remainingOf(chunk: Buffer): number {
   const head = chunk.indexOf(headEnd);
   const text = chunk.toString('latin1', 0, head);

@@ -8,9 +8,9 @@ import { connect, type Socket } from 'node:net';
 interface Side {
   readonly port: number;
   readonly path: string;
-  /** '' : none */
+  /** The ACL token, or '' for none. */
   readonly token: string;
-  /** asked at the same time; default: this machine */
+  /** Hosts that are queried concurrently. Defaults to this machine. */
   readonly hosts?: readonly string[];
 }
 
@@ -19,7 +19,7 @@ const { sides, turns, turnMs } = JSON.parse(process.argv[2] ?? '') as {
   readonly turns: number;
   readonly turnMs: number;
 };
-/** to each host of a side */
+/** Number of connections to each host of a side. */
 const connections = 8;
 const headEnd = Buffer.from('\r\n\r\n');
 
@@ -51,7 +51,7 @@ class Client {
   }
 }
 
-/** Bytes that are still to come, from the first chunk of an answer. */
+/** Returns the number of bytes still to come, given the first chunk of a response. */
 function remainingOf(chunk: Buffer): number {
   const head = chunk.indexOf(headEnd);
   const text = chunk.toString('latin1', 0, head);
@@ -60,7 +60,7 @@ function remainingOf(chunk: Buffer): number {
   return Number(/content-length: (\d+)/i.exec(text)?.[1]) + head + headEnd.length - chunk.length;
 }
 
-/** Requests until the time is over; those that are under way are waited for, and count. */
+/** Sends requests until the time is up. Requests still in flight are awaited and counted. */
 async function turn(clients: readonly Client[]): Promise<{ readonly requests: number; readonly ms: number }> {
   const start = performance.now();
   let requests = 0;

@@ -9,7 +9,7 @@ const [port = '0', connections = '10', job = '{}', reads = '/v1/jobs', writes = 
   process.argv.slice(2);
 const count = Number(connections);
 const headEnd = '\r\n\r\n';
-/** Connections that are opened at the same time: the backlog of a listener is small. */
+/** Number of connections that are opened concurrently. A listener's backlog is small. */
 const opening = 200;
 
 let startedAt = 0;

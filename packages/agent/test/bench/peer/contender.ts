@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Serai or Nomad as one agent that is server and client, with its state on disk. It expects the process and network
-// namespaces of `runIsolated` to itself.
+// Runs Serai or Nomad as one agent that is both server and client, with its state on disk. It needs exclusive use of
+// the process and network namespaces of `runIsolated`.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -62,7 +62,7 @@ function readProcesses(file: string): Map<number, string> {
     try {
       contents.set(Number(path.split('/')[2]), readFileSync(path, 'latin1'));
     } catch {
-      // The process has ended.
+      // The process has exited.
     }
   }
   return contents;
@@ -88,7 +88,7 @@ export class Contender {
     this.#program = program;
   }
 
-  /** Starts the agent on the data that it left, and waits for a ready node. */
+  /** Starts the agent on its existing data, and waits for a ready node. */
   async start(): Promise<void> {
     this.#spawn('');
     await this.until('a ready node', async () => {

@@ -13,7 +13,7 @@ export interface HttpLoad {
   readonly seconds: number;
 }
 
-/** Each has one request in flight. */
+/** Each connection has one request in flight. */
 const connections = 8;
 const lastChunk = '\r\n0\r\n\r\n';
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The built program as a server and client in one, and jobs of one task that are followed until they run.
+// Runs the built binary as both server and client, submits single-task jobs, and waits until they are running.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,11 +10,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 const root = join(import.meta.dirname, '../../../../..');
 
 export interface DevAgentOptions {
-  /** further configuration */
+  /** Additional agent configuration. */
   readonly hcl?: string;
-  /** what tasks run; `sleep` when left out */
+  /** The tasks' driver configuration. Tasks run `sleep` by default. */
   readonly config?: object;
-  /** `network` blocks of the groups */
+  /** The groups' `network` blocks. */
   readonly networks?: readonly object[];
 }
 
@@ -39,7 +39,7 @@ function jobText(
 }
 
 export class DevAgent {
-  /** Nobody else listens there. */
+  /** A loopback address that no other process listens on. */
   readonly host = `127.${90 + (process.pid % 40)}.${1 + (process.pid % 200)}.9`;
   readonly address = `http://${this.host}:4646`;
   readonly #directory = mkdtempSync(join(tmpdir(), 'serai-submit-'));
@@ -77,7 +77,7 @@ export class DevAgent {
     throw new Error('no ready node after 30 s');
   }
 
-  /** Milliseconds until the job's allocations run; waits with blocking queries. */
+  /** Submits a job and returns the milliseconds until its allocations are running. Waits with blocking queries. */
   async submit(id: string, driver = 'raw_exec', count = 1): Promise<number> {
     const started = performance.now();
     const answer = await fetch(`${this.address}/v1/jobs`, {
@@ -95,7 +95,7 @@ export class DevAgent {
     }
   }
 
-  /** What it holds by itself. */
+  /** Returns the agent's private dirty memory, in bytes. */
   memoryBytes(): number {
     const text = readFileSync(`/proc/${this.#process.pid}/smaps_rollup`, 'utf8');
     return Number(/^Private_Dirty: +(\d+)/m.exec(text)?.[1]) * 1024;

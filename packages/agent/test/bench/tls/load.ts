@@ -20,7 +20,7 @@ interface Wanted {
 const wanted = JSON.parse(await text(process.stdin)) as Wanted;
 const warmUpMs = 500;
 const sockets = { keepAlive: !wanted.fresh, maxSockets: wanted.connections, maxCachedSessions: 0 };
-// One context for all connections: the server is what is measured.
+// All connections share one TLS context, because only the server is being measured.
 const agent = wanted.tls
   ? new Agent({ ...sockets, secureContext: createSecureContext(wanted.tls) })
   : new PlainAgent(sockets);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Many tasks whose leases of one hour end in the same minute, and a vault that is sealed for half an hour: how many calls it
-// gets in one second. In virtual time.
+// Simulates, in virtual time, many tasks whose one-hour leases expire in the same minute, and a Vault that is sealed
+// for half an hour. Measures the calls that Vault receives per second.
 
 import { setImmediate as turn } from 'node:timers/promises';
 import { make, Node, type Task, Vault } from '@serai/api';
@@ -13,7 +13,7 @@ import { VaultLogins } from '../../../src/client/vault/vault-logins.ts';
 
 const minute = 60;
 
-/** Time in whole seconds: thousands of timers that end together cost one turn. */
+/** A clock with one-second resolution, so that thousands of timers that expire together take one event loop turn. */
 class SecondsClock implements Clock {
   #second = 1_800_000_000;
   readonly #due = new Map<number, Set<() => void>>();
@@ -79,7 +79,7 @@ function contextOf(): TaskContext {
   return of as unknown as TaskContext;
 }
 
-/** Most calls in one second since the last question. */
+/** Returns a function that gives the peak calls per second since it was last called. */
 function peaks(vault: FakeVault): () => number {
   let seen = 0;
   return () => {
@@ -90,7 +90,7 @@ function peaks(vault: FakeVault): () => number {
   };
 }
 
-/** Most calls in one second. */
+/** The peak numbers of calls per second. */
 export interface VaultLoad {
   readonly start: number;
   readonly usual: number;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Requests as Prometheus, Traefik and Patroni send them, and what these make of the answers.
+// Sends requests as Prometheus, Traefik and Patroni do, and checks the responses as those clients interpret them.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// An agent that answers Consul's API on a free port.
+// A test agent that serves Consul's API on a free port.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,14 +17,14 @@ export interface CatalogAgentUnderTest {
   readonly dnsPort: number;
 }
 
-/** @param secret of a token that may do everything; left out: there are no ACLs */
+/** @param secret the secret of a management token; if omitted, ACLs are disabled */
 export async function catalogAgent(
   t: TestContext,
   secret?: string,
   { regionAcls = false, allowByDefault = false } = {},
 ): Promise<CatalogAgentUnderTest> {
   const directory = mkdtempSync(join(tmpdir(), 'catalog-'));
-  // It writes once more when it ends.
+  // The agent writes once more during shutdown, so stop it before removing the directory.
   t.after(async () => {
     await agent.stop();
     rmSync(directory, { recursive: true, force: true });
@@ -71,7 +71,7 @@ export async function catalogAgent(
   const agent = new Agent(options, () => {});
   await agent.start();
   const url = `http://127.0.0.1:${port}`;
-  // The agent itself is in the catalog a moment after its server leads.
+  // The agent appears in the catalog shortly after its server becomes the leader.
   for (let i = 0; i < 100; i++) {
     const headers = secret === undefined ? {} : { 'X-Consul-Token': secret };
     const answer = await fetch(`${url}/v1/catalog/service/consul`, { headers });

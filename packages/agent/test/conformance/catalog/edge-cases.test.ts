@@ -39,7 +39,8 @@ test('another namespace, partition or peer is rejected instead of served from th
   assert.equal(await get('catalog/services', { headers: { 'X-Consul-Namespace': 'other' } }), unknown);
   for (const path of ['catalog/nodes', 'agent/self', 'status/leader', 'query', 'event/list'])
     assert.match(await get(`${path}?ns=other`), /^200/);
-  // The rest is Serai's own: Consul 1.7.3 knows no peers or partitions, and rejects the default namespace too.
+  // The remaining cases are specific to Serai: Consul 1.7.3 has no peers or partitions, and rejects the default
+  // namespace too.
   assert.match(await get('catalog/services?peer=nope'), /^400 .*"peer"/);
   assert.match(await get('catalog/nodes?partition=nope'), /^400 .*"partition"/);
   assert.match(

@@ -33,7 +33,10 @@ if (unknown.length > 0)
 
 const lines: string[] = [];
 
-/** The work of a part that is late goes on until it hears of it; nobody waits for that. */
+/**
+ * Runs `work` within the part's time limit. On timeout, it aborts the signal and rejects without waiting for `work` to
+ * stop.
+ */
 async function withinLimit({ limitMs }: Part, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
   const late = new AbortController();
   const { promise, reject } = Promise.withResolvers<never>();

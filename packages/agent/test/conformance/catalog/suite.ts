@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The tests that Consul's Go client has of its own, and which of them fail here for a reason.
+// The test suite of Consul's Go client, and its expected failures with their reasons.
 
 import type { GoSuite } from '../clients/own-tests.ts';
 
@@ -19,13 +19,13 @@ export const consulSuite: GoSuite = {
     folder: 'sdk',
     file: 'testutil/server.go',
     edits: [
-      // Two seconds are short for two programs that start at once on a busy machine.
+      // Two seconds is too short when two agents start at once on a busy machine.
       [
         'timer := retry.TwoSeconds()',
         'timer := &retry.Timer{Timeout: 60 * time.Second, Wait: 50 * time.Millisecond}',
       ],
       ['\t\tfailed = false\n', '\t\tfailed = false\n\t\tbreak\n'],
-      // Every test waits for the mesh first, whatever it is about.
+      // Otherwise every test first waits for the mesh CA, even if it does not use the mesh.
       [
         'WaitForActiveCARoot(t testing.TB) {\n',
         'WaitForActiveCARoot(t testing.TB) {\n\tif s != nil {\n\t\treturn\n\t}\n',

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The command table against the one of Nomad: commands, flags with their kinds and defaults, other names, exit codes.
+// Compares the command table with Nomad's: commands, flags with their kinds and defaults, aliases and exit codes.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -26,7 +26,10 @@ function find(specs: FlagSpecs, name: string): FlagSpec | undefined {
   return specs[name] ?? Object.values(specs).find((spec) => spec.alias === name);
 }
 
-/** A switch that is given a value may be read as text, to tell "not given" from false. */
+/**
+ * Returns whether two flag kinds are compatible. A boolean flag that takes a value may be parsed as a string, to
+ * distinguish unset from false.
+ */
 function sameKind(wanted: string, kind: string): boolean {
   const texts = ['text', 'bool', 'int', 'duration'];
   return (
@@ -80,7 +83,7 @@ test('every command has the general flags, except those that contact no agent', 
   const missing = contract.general.filter(({ name }) => !apiFlags[name]);
   assert.deepEqual(missing, []);
   const wrong = (await loaded())
-    // `job init` looks for the drivers that there are
+    // `job init` queries the available drivers.
     .filter(({ name }) => name !== 'agent' && name !== 'job init')
     .filter(({ name, command }) => command.usesApi === contract.local.includes(name));
   assert.deepEqual(

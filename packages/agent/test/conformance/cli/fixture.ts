@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// The facts of test/fixtures/cli/commands.txt.
+// Parses test/fixtures/cli/commands.txt.
 
 import { readFileSync } from 'node:fs';
 
 export interface ExpectedFlag {
   readonly name: string;
-  /** as FlagSpec has it */
+  /** The flag's kind, as in FlagSpec. */
   readonly kind: string;
   readonly default: string | undefined;
 }
@@ -24,10 +24,10 @@ export interface ExpectedAlias {
 export interface Contract {
   readonly commands: readonly ExpectedCommand[];
   readonly general: readonly ExpectedFlag[];
-  /** commands without the general flags */
+  /** Commands without the general flags. */
   readonly local: readonly string[];
   readonly aliases: readonly ExpectedAlias[];
-  /** codes beside 0 and 1, by command */
+  /** Exit codes other than 0 and 1, by command. */
   readonly exits: ReadonlyMap<string, readonly string[]>;
 }
 

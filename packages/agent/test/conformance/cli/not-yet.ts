@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the command line does not have yet, and why. A row that came true has to go: the test says so.
+// Commands and flags that the CLI does not implement yet, with the reasons. The test fails until an implemented entry
+// is removed.
 
-/** Commands by their first words. */
+/** Unimplemented commands, keyed by their leading words. */
 export const commandsNotYet: Readonly<Record<string, string>> = {
   license: 'the paid edition',
   recommendation: 'the paid edition',
@@ -12,8 +13,8 @@ export const commandsNotYet: Readonly<Record<string, string>> = {
   'operator client-state': 'reads the BoltDB file of a Nomad client: Serai has none',
 };
 
-/** Single flags, as "command -flag". */
+/** Unimplemented flags, keyed as "command -flag". */
 export const flagsNotYet: Readonly<Record<string, string>> = {};
 
-/** Being written at this moment; a row goes when its command is there. */
+/** Commands under development. Remove an entry once its command exists. */
 export const underWay: Readonly<Record<string, string>> = {};

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run conformance:clients`: API clients that other people wrote, run against a whole agent. They are fetched by the
-// tools of their languages; where such a tool or the network is missing the test is skipped and says so.
+// `npm run conformance:clients`: runs third-party API clients against a full agent. Each client is downloaded with its
+// language's tools. If a tool or the network is unavailable, the test is skipped with a message.
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -15,14 +15,14 @@ import { buildOwnTests, nomadSuite, runOwnTests } from './own-tests.ts';
 
 const run = promisify(execFile);
 const here = fileURLToPath(new URL('.', import.meta.url));
-/** Milliseconds to fetch and build a client. */
+/** Timeout for downloading and building a client, in milliseconds. */
 const buildMs = 240_000;
-/** Milliseconds for a client to do all its steps. */
+/** Timeout for a client to run all of its steps, in milliseconds. */
 const stepsMs = 300_000;
 
 const config = 'enable_debug = true\nplugin "raw_exec" {\n  config {\n    enabled = true\n  }\n}';
 
-/** False when it can't be had: then the test is skipped. */
+/** Downloads a client. If it is unavailable, skips the test and returns false. */
 async function fetched(t: TestContext, what: string, work: () => Promise<unknown>): Promise<boolean> {
   try {
     await work();
@@ -35,7 +35,7 @@ async function fetched(t: TestContext, what: string, work: () => Promise<unknown
   }
 }
 
-/** Every line that a client prints is a step; each must have gone well. */
+/** Runs a client and asserts that every step succeeded. Each line of its output is one step. */
 async function steps(stage: Stage, program: readonly [string, ...string[]], least: number): Promise<void> {
   const agent = await stage.agent({ hcl: config });
   await agent.ready();

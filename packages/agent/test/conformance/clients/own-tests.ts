@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The tests that a Go client has of its own, from the Go module proxy. They start a program called `nomad`, or `consul`,
-// again and again: here that is Serai, in a network with one private address and no way out.
+// Runs a Go client's own test suite, downloaded from the Go module proxy. The tests repeatedly start a binary named
+// `nomad` or `consul`, which is Serai here. They run in an isolated network with one private address.
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -9,13 +9,13 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 const run = promisify(execFile);
-/** Milliseconds to fetch and build them. */
+/** Timeout for downloading and building the tests, in milliseconds. */
 const buildMs = 600_000;
 /** How many tests run at a time. */
 const parallel = process.env['GO_TEST_PARALLEL'] ?? '2';
-/** Tests in one round: one that hangs, or ends the program, costs no more than its round. */
+/** Tests per round. A test that hangs or crashes the test binary affects only its round. */
 const testsAtOnce = 20;
-/** Milliseconds for a round, and for a test by itself. */
+/** Timeouts for a round and for a test that runs alone, in milliseconds. */
 const roundMs = 300_000;
 const aloneMs = 120_000;
 const outputBytes = 256 * 1024 * 1024;
@@ -23,15 +23,15 @@ const outputBytes = 256 * 1024 * 1024;
 export interface GoSuite {
   /** `path@version` */
   readonly module: string;
-  /** that they start */
+  /** The name of the binary that the tests start. */
   readonly program: string;
-  /** fewer mean that something else was built */
+  /** The minimum number of tests. Fewer means that the wrong package was built. */
   readonly leastTests: number;
   /** Configuration that is added to every agent that the tests start. */
   readonly agentConfig?: string;
-  /** by name: why it may fail; docs/compatibility.md says more */
+  /** The reason for each expected failure, by test name. See docs/compatibility.md for details. */
   readonly differ: Readonly<Record<string, string>>;
-  /** A module beside it in its repository, where its `go.mod` looks for it, with what has to be changed there. */
+  /** A module from the same repository that `go.mod` expects in a sibling directory, and the edits to apply to it. */
   readonly sibling?: {
     readonly module: string;
     readonly folder: string;
@@ -58,7 +58,7 @@ export const nomadSuite: GoSuite = {
   },
 };
 
-/** Returns the program that runs them. */
+/** Builds the test binary and returns its path. */
 export async function buildOwnTests(directory: string, { module, sibling }: GoSuite): Promise<string> {
   const source = join(directory, 'source');
   await fetchModule(module, source);
@@ -73,7 +73,7 @@ export async function buildOwnTests(directory: string, { module, sibling }: GoSu
     }
     writeFileSync(file, text);
   }
-  // They take a program by any other ending for Nomad's.
+  // Without the `.test` suffix, the tests would mistake this binary for Nomad.
   const program = join(directory, 'own.test');
   await run('go', ['test', '-c', '-o', program, '.'], { cwd: source, timeout: buildMs });
   return program;
@@ -89,7 +89,7 @@ async function fetchModule(module: string, source: string): Promise<void> {
   chmodSync(source, 0o755);
 }
 
-/** A network that ends with the command; it has one private address. */
+/** Sets up a network with one private address, which lasts until the command exits. */
 const network = [
   'ip link set lo up',
   'ip link add p0 type veth peer name p1',
@@ -104,7 +104,7 @@ interface RunContext {
   readonly signal: AbortSignal | undefined;
 }
 
-/** What the program says; all that it has started ends with it, also when it takes too long. */
+/** Runs the program and returns its stdout. Its child processes are killed when it exits or times out. */
 async function said(
   program: string,
   args: readonly string[],
@@ -123,7 +123,10 @@ async function said(
   return stdout;
 }
 
-/** By name: PASS, FAIL or SKIP. Who is missing did not end, or ran beside one that ended the program. */
+/**
+ * Returns PASS, FAIL or SKIP by test name. A missing test did not finish, or ran alongside one that crashed the test
+ * binary.
+ */
 async function outcomes(
   program: string,
   names: readonly string[],
@@ -148,7 +151,7 @@ function installProgram(directory: string, serai: string, { program, agentConfig
   writeFileSync(path, script, { mode: 0o755 });
 }
 
-/** `tell` gets how far it is, the counts, and each test that differs with its reason. */
+/** Runs the suite. `tell` receives the progress, the counts, and each expected failure with its reason. */
 export async function runOwnTests(
   program: string,
   {
@@ -180,7 +183,8 @@ export async function runOwnTests(
   }
   const isWell = (name: string): boolean => /^(PASS|SKIP)$/.test(found.get(name) ?? '');
   const unexplained = names.filter((name) => !isWell(name) && !(name in differ));
-  // They wait for seconds only, which a busy machine may need for itself; and one that hangs takes others with it.
+  // Retry each failure alone: the tests' timeouts of a few seconds are too short on a busy machine, and a hanging test
+  // fails others too.
   for (const name of unexplained) {
     const again = await outcomes(program, [name], { ...place, limitMs: aloneMs });
     found.set(name, again.get(name) ?? 'not ended');

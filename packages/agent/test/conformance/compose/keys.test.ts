@@ -8,7 +8,7 @@ import { AppError } from '#base';
 import { convertCompose } from '#migrate';
 import { composeKeysFile } from './schema-keys.ts';
 
-/** Values for keys that a sample of their type does not suit, by the end of their path. */
+/** Values for keys where a generic sample of their type is not valid, by path suffix. */
 const samples: readonly (readonly [RegExp, unknown])[] = [
   [/^include$/, ['other.yaml']],
   [/^include.*path$/, 'other.yaml'],
@@ -46,7 +46,7 @@ const samples: readonly (readonly [RegExp, unknown])[] = [
   [/(memory|mem_limit|mem_reservation)$/, '777m'],
 ];
 
-/** What a mapping needs beside the key that is tested, by the end of its path. */
+/** Other keys that a mapping requires besides the tested one, by path suffix. */
 const siblings: readonly (readonly [RegExp, object])[] = [
   [/^include\.\[\]$/, { path: 'sub/other.yaml' }],
   [/\.extends$/, { service: 'b' }],

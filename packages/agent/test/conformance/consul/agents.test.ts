@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Agents with a `consul` block beside a real Consul with ACLs: they register themselves, the client finds its server
-// there, and templates follow its keys and services.
+// Tests agents with a `consul` block against a real Consul with ACLs: they register themselves, the client discovers
+// its server there, and templates track Consul's keys and services.
 
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Our `consul` commands at a real Consul 1.7.3 say what its own program says there. UPDATE_GOLDEN=1 asks that program again.
+// Serai's `consul` commands print the same output as Consul's own CLI against a real Consul 1.7.3. UPDATE_GOLDEN=1
+// records that CLI's output again.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -33,7 +34,7 @@ test('the CLI works against a real Consul', {
   for (const [i, line] of lines.entries()) {
     const said = await byUs(line, options);
     assert.equal(shown(said).trim(), expected[i]?.trim(), said.err);
-    // Who is refused learns why.
+    // A failed command must print the reason.
     if (said.code === 1) assert.notEqual(said.err, '', line);
   }
 });

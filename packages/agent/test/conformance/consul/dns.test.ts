@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// DNS over real sockets, asked by dig where it is installed, and by Node's own resolver.
+// Tests DNS over real sockets, with dig if it is installed and with Node's own resolver.
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -104,7 +104,7 @@ test("queries for other domains are forwarded to recursors over the client's tra
     await ask(port, 'alias.service.consul', '+short'),
     /^web\.service\.example\.org\.\n10\.0\.0\.1$/m,
   );
-  // The alias of somebody else's name is for those who may ask for such names.
+  // Only clients that may use recursion can resolve the external name behind an alias.
   const closed = await serve(t, [alias], { recursors, clients: [] });
   assert.match(await ask(closed, 'web.service.example.org'), /status: REFUSED/);
 });

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Command lines of `consul`, in an order in which each makes sense.
+// `consul` command lines, ordered so that each can rely on the earlier ones.
 
-/** Written before the first line. */
+/** Files that are written before the first command runs. */
 export const files: Readonly<Record<string, string>> = {
   'agent.hcl': 'node_prefix "" { policy = "write" }\nservice_prefix "" { policy = "read" }\n',
   'traefik.hcl': 'key "traefik" { policy = "write" }\nsession "" { policy = "write" }\n',

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The same command lines at an agent of ours: what a real Consul said is what we say.
+// Runs the same command lines against a Serai agent. The output must match what was recorded from a real Consul.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

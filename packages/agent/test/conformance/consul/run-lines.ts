@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Runs command lines one after another and writes down what they say, without what differs each time.
+// Runs command lines in sequence and records their output, without the values that change between runs.
 
 import { execFile } from 'node:child_process';
 import { systemClock } from '../../../src/base/index.ts';
@@ -18,11 +18,11 @@ export interface RunOptions {
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** By the rules of a shell, as far as these lines need them. */
+/** Splits a line into words, with as much of the shell's quoting rules as these lines need. */
 const words = (line: string): string[] =>
   [...line.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, plain]) => quoted ?? plain ?? '');
 
-/** The real program. */
+/** Runs a command line with the real Consul binary. */
 export async function byProgram(program: string, line: string, { cwd, env }: RunOptions): Promise<Said> {
   return await new Promise((resolve) => {
     const child = execFile(program, words(line), { cwd, env: { ...process.env, ...env } }, (error, stdout) =>
@@ -32,7 +32,7 @@ export async function byProgram(program: string, line: string, { cwd, env }: Run
   });
 }
 
-/** Ours, in this process. */
+/** Runs a command line with Serai's CLI, in this process. */
 export async function byUs(line: string, { cwd, env }: RunOptions): Promise<Said & { readonly err: string }> {
   const ui = new FakeTerminal();
   const at = (path: string): string => (path === '-' || path.startsWith('/') ? path : `${cwd}/${path}`);
@@ -58,7 +58,7 @@ function plain(text: string): string {
       .replace(/to index \d+/, 'to index <n>')
       .replace(/127\.0\.0\.1:\d+ +/g, '<address> ')
       .replace(/Master Token|Bootstrap Token \(Global Management\)/g, '<first token>')
-      // There since 1.16.
+      // This built-in policy was added in Consul 1.16.
       .replace(/^builtin\/global-read-only:\n( {3}.*\n?)+/m, '')
       .replace(/^(Node +ID +Address) +/m, '$1 ')
       .replace(/^(box +)[0-9a-f]{8} /gm, '$1<id> ')

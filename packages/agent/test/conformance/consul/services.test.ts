@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Services of jobs in a real Consul: registered with their checks, found while well, removed when their tasks end.
+// Tests job services in a real Consul: they are registered with their checks, discoverable while healthy, and
+// deregistered when their tasks stop.
 
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';

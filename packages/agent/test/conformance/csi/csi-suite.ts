@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Volumes of a plugin, end to end: real agents, the plugin as a task, a container that writes to a volume. For any plugin
-// whose volumes are folders of this machine.
+// End-to-end tests of CSI volumes, with real agents, the plugin as a task, and a container that writes to a volume.
+// They work with any plugin whose volumes are directories on this machine.
 
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync } from 'node:fs';
@@ -12,9 +12,12 @@ import { noContainers } from '../drivers/shell-tasks.ts';
 
 export interface PluginUnderTest {
   readonly name: string;
-  /** Shell line that starts it; `folder` is the same for all nodes. It finds its socket in CSI_ENDPOINT. */
+  /**
+   * Returns the shell command that starts the plugin. `folder` is the same for all nodes. The plugin reads its socket
+   * address from CSI_ENDPOINT.
+   */
   readonly command: (folder: string) => string;
-  /** its volumes can be had on another node than the one before */
+  /** Whether a volume can move to another node. */
   readonly reachesAll: boolean;
 }
 
@@ -83,10 +86,10 @@ secrets {
 }
 ${fields}`;
 
-/** A small plugin that keeps the rules of the specification. */
+/** A minimal plugin that conforms to the CSI specification. */
 export const smallPlugin: PluginUnderTest = {
   name: 'a small plugin',
-  // Each node has a name of its own.
+  // Each node has a unique name.
   command: (folder) =>
     `${process.execPath} --disable-warning=ExperimentalWarning ${join(import.meta.dirname, 'small-plugin.ts')} ${folder} $NOMAD_ALLOC_ID`,
   reachesAll: true,
@@ -177,14 +180,14 @@ export function csiSuite(plugin: PluginUnderTest): void {
         throw new Error(`${error.message}\n${await describeCluster(server, b)}`);
       });
       await seen(moved.ID, 'first\nfirst\n');
-      // Back again, the lost node lets go of what it had.
+      // When the lost node returns, it unmounts the volume.
       a = await stage.agent(first);
       await eventually('one node has it mounted', waitTimeoutMs, async () =>
         mountsBelow(join(stage.directory, 'a')).length === 0 ? true : undefined,
       );
       return b;
     };
-    /** Its data is on the lost node alone: the job waits for that one. */
+    /** Checks that the job waits for the lost node, which has the only copy of its data. */
     const wait = async (): Promise<TestAgent> => {
       const b = await stage.agent(setup('b'));
       await healthy(2);
@@ -195,13 +198,13 @@ export function csiSuite(plugin: PluginUnderTest): void {
       const elsewhere = (await server.allocs('web')).filter(({ NodeID }) => NodeID !== nodeId);
       assert.deepEqual(elsewhere, [], 'nothing of it is on the other node');
       a = await stage.agent(first);
-      // The one of before may still tell that it runs.
+      // The previous allocation may still be reported as running.
       const back = await eventually('the job is back', waitTimeoutMs, async () =>
         (await server.allocs('web')).find((each) => each.ID !== id && each.ClientStatus === 'running'),
       );
       assert.equal(back.NodeID, nodeId);
       await seen(back.ID, 'first\nfirst\n');
-      // Its controller would be asked, too, and knows no volume of the other node.
+      // Otherwise this node's controller would also get requests, and it does not know the other node's volumes.
       await b.ok('node drain -self -enable -yes -deadline=5s');
       await healthy(1);
       return b;
@@ -230,7 +233,7 @@ export function csiSuite(plugin: PluginUnderTest): void {
   });
 }
 
-/** Returns what explains why the job does not run: the state of the cluster and the end of the agents' logs. */
+/** Returns diagnostics for a job that does not run: the cluster state and the last lines of the agents' logs. */
 async function describeCluster(server: TestAgent, client: TestAgent): Promise<string> {
   const [newest] = await server.allocs('web');
   const commands = [

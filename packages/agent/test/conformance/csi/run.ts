@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The whole suite, `npm run conformance:csi`: with a small plugin, or with a driver whose volumes are folders of one node, such as
-// the hostpath driver of kubernetes-csi. CSI_PROGRAM is the path of that one's program, built with
-// `-ldflags '-X main.version=1'`: without a version it never says that it is ready.
+// `npm run conformance:csi`: runs the full suite with a minimal plugin, or with a driver whose volumes are node-local
+// directories, such as the hostpath driver of kubernetes-csi. CSI_PROGRAM is the path of that driver's binary. Build it
+// with `-ldflags '-X main.version=1'`: without a version, it never reports that it is ready.
 
 import { csiSuite, smallPlugin } from './csi-suite.ts';
 
@@ -12,7 +12,7 @@ csiSuite(
     ? smallPlugin
     : {
         name: program,
-        // One state belongs to one node: the driver refuses a volume that another one has staged.
+        // Each node needs its own state directory, because the driver rejects a volume that another node has staged.
         command: (folder) =>
           `${program} --endpoint=$CSI_ENDPOINT --nodeid=\${node.unique.name} --statedir=${folder}/\${node.unique.name}`,
         reachesAll: false,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// A volume plugin for tests that keeps the rules of the specification: every call may come twice, and errors have the codes it
-// asks for. Volumes are folders below one that all nodes see. Run it with: small-plugin.ts <that folder> <node id>
+// A CSI plugin for tests that conforms to the specification: every call is idempotent, and errors have the specified
+// codes. Volumes are subdirectories of a directory that all nodes share. Usage: small-plugin.ts <shared directory>
+// <node id>
 
 import { execFileSync } from 'node:child_process';
 import {
@@ -21,7 +22,7 @@ import { csiMethods } from '#volumes';
 const [folder = '', nodeId = ''] = process.argv.slice(2);
 const endpoint = process.env['CSI_ENDPOINT'] ?? '';
 
-/** Of all requests: a missing field holds its zero value. */
+/** The fields of all request types. A missing field has its zero value. */
 interface Args {
   readonly name: string;
   readonly capabilities: readonly unknown[];
@@ -44,7 +45,7 @@ interface Args {
 type Meta = {
   readonly name: string;
   readonly bytes: number;
-  /** of the file system in it */
+  /** The size of the volume's file system, in bytes. */
   readonly formatted: number;
   readonly source?: string;
   readonly attached: Record<string, boolean>;

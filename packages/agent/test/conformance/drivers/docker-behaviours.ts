@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How containers are made to behave, for the suite of all drivers. Runs inside of the box.
+// Implements the task behaviors of the shared driver suite for containers. Runs inside the test sandbox.
 
 import { after } from 'node:test';
 import { nullLogger, systemClock } from '#base';
@@ -11,7 +11,7 @@ import type { TaskSandbox } from './task-sandbox.ts';
 const daemon = await DockerDaemon.start();
 after(() => daemon.stop());
 
-/** The first process of a container gets only signals that it asks for. */
+/** PID 1 of a container receives only the signals that it has handlers for. */
 const dies = 'for s in 2 3 10 15; do trap "exit $((128 + s))" $s; done; while :; do sleep 0.05; done';
 
 function shell(script: string, ...args: string[]): Readonly<Record<string, unknown>> {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What every task driver must do. Each driver's test calls `driverSuite` with a harness that says how its tasks are
-// made to behave.
+// The contract tests for all task drivers. Each driver's test calls `driverSuite` with a harness that implements the
+// task behaviors.
 
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -19,30 +19,30 @@ import { eventually, TaskSandbox } from './task-sandbox.ts';
 
 export type Behaviour =
   | { readonly kind: 'exit'; readonly code: number }
-  /** ends by a signal that nobody sent through the driver */
+  /** Is killed by a signal that was not sent through the driver. */
   | { readonly kind: 'die'; readonly signal: number }
-  /** runs until it is told to stop, and dies of the first signal */
+  /** Runs until it is stopped, and is killed by the first signal. */
   | { readonly kind: 'run' }
-  /** ends by itself with this code after some 100 ms */
+  /** Exits with this code after about 100 ms. */
   | { readonly kind: 'run-briefly'; readonly code: number }
-  /** does not care about SIGTERM and SIGINT, from when it has printed `ready` */
+  /** Ignores SIGTERM and SIGINT once it has printed `ready`. */
   | { readonly kind: 'stubborn' }
   | { readonly kind: 'print'; readonly text: string }
   | { readonly kind: 'unstartable' };
 
 export interface DriverHarness {
-  /** A driver as it is in a fresh agent: knows none of the tasks that others have started. */
+  /** Creates a driver as a newly started agent would, unaware of tasks that other instances started. */
   open(sandbox: TaskSandbox): TaskDriver;
-  /** The same, turned off by configuration; left out: it can't be. */
+  /** Creates a driver that is disabled by configuration. Omitted if the driver can't be disabled. */
   openDisabled?(sandbox: TaskSandbox): TaskDriver;
-  /** What `stop` sends when nobody says; left out: SIGINT. */
+  /** The signal that `stop` sends when none is specified. Defaults to SIGINT. */
   readonly stopSignal?: number;
-  /** Its runtime tells a death by signal as an exit with 128 + signal. */
+  /** Whether the runtime reports termination by a signal as exit code 128 + signal. */
   readonly hidesSignals?: boolean;
   config(behaviour: Behaviour): Readonly<Record<string, unknown>>;
-  /** signals that end a task as they are; left out: any */
+  /** Signals that kill a task and are reported unchanged. Defaults to any signal. */
   readonly deaths?: readonly number[];
-  /** tasks that start at once; left out: twenty */
+  /** The number of tasks to start concurrently. Defaults to 20. */
   readonly crowd?: number;
 }
 
@@ -55,7 +55,7 @@ interface Fixture {
     behaviour: Behaviour,
     overrides?: Partial<TaskStart>,
   ): Promise<{ id: string; task: TaskStart } & StartedTask>;
-  /** as after an agent's restart */
+  /** Creates a new driver instance, as after an agent restart. */
   reopen(): TaskDriver;
 }
 
@@ -90,7 +90,7 @@ function plain(result: ExitResult): unknown {
   return { exitCode: result.exitCode, signal: result.signal };
 }
 
-/** The end of a task that dies of a signal. */
+/** Returns the expected exit result of a task that is killed by a signal. */
 const endBy = (signal: number, { hidesSignals = false }: DriverHarness): unknown => ({
   exitCode: 128 + signal,
   signal: hidesSignals ? 0 : signal,

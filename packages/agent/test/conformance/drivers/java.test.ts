@@ -13,7 +13,7 @@ import { noContainers, opener } from './shell-tasks.ts';
 import { TaskSandbox } from './task-sandbox.ts';
 
 const jar = fileURLToPath(new URL('../../fixtures/java/behaviour.jar', import.meta.url));
-/** Quick to start, and no more memory than needed. */
+/** JVM flags for fast startup and low memory use. */
 const lean = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx32m'];
 
 function java(args: readonly unknown[], options: readonly string[] = []): Readonly<Record<string, unknown>> {
@@ -27,7 +27,7 @@ function config(behaviour: Behaviour): Readonly<Record<string, unknown>> {
     case 'die':
       return java(['die', behaviour.signal], ['-Xrs']);
     case 'run':
-      // else a JVM ends by itself when it gets a signal
+      // Without -Xrs, the JVM handles the signal and exits by itself.
       return java(['run'], ['-Xrs']);
     case 'run-briefly':
       return java(['exit', behaviour.code, 100]);
@@ -48,14 +48,14 @@ else
     config,
     open: (sandbox) => {
       const there = join(sandbox.allocDir, 'alloc', 'behaviour.jar');
-      // Opened again beside a JVM that still reads it.
+      // The driver may be reopened while a JVM is still reading the JAR.
       if (!existsSync(there)) copyFileSync(jar, there);
       return opener(javaDriver)(sandbox);
     },
     openDisabled: opener(javaDriver, { enabled: false }),
-    // a JVM makes SIGABRT of SIGSEGV
+    // The JVM turns SIGSEGV into SIGABRT.
     deaths: [9, 15],
-    // each is a JVM
+    // Each task is a whole JVM.
     crowd: 4,
   });
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tasks of drivers that run programs of the machine, and what such drivers are made with.
+// Task configs and driver setup for drivers that run binaries from the host.
 
 import { execFileSync } from 'node:child_process';
 import { nullLogger, systemClock } from '#base';
@@ -7,12 +7,12 @@ import type { DriverFactory, TaskDriver } from '#drivers';
 import type { Behaviour } from './driver-suite.ts';
 import type { TaskSandbox } from './task-sandbox.ts';
 
-/** A script, and what it gets as $1 and so on. */
+/** Returns a task config that runs a shell script with `args` as $1 and so on. */
 export function shell(script: string, ...args: string[]): Readonly<Record<string, unknown>> {
   return { command: '/bin/sh', args: ['-c', script, 'sh', ...args] };
 }
 
-/** For drivers whose tasks are a `command` with `args`. */
+/** Returns the task config for a behavior, for drivers that take a `command` with `args`. */
 export function shellTask(behaviour: Behaviour): Readonly<Record<string, unknown>> {
   switch (behaviour.kind) {
     case 'exit':
@@ -32,7 +32,7 @@ export function shellTask(behaviour: Behaviour): Readonly<Record<string, unknown
   }
 }
 
-/** Why no containers can be made here, for `skip`. */
+/** The reason that containers can't be created here, or false. Used for `skip`. */
 export const noContainers: string | false =
   process.getuid?.() !== 0 ? 'needs root' : hasRuntime() ? false : 'needs runc';
 
@@ -45,7 +45,7 @@ function hasRuntime(): boolean {
   }
 }
 
-/** A driver as an agent with this plugin block has it. */
+/** Returns a function that creates the driver as an agent with this plugin block would. */
 export const opener =
   (make: DriverFactory, plugin: Readonly<Record<string, unknown>> = {}) =>
   (sandbox: TaskSandbox): TaskDriver =>

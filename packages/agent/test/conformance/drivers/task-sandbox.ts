@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Directories for tasks of one test, and the promise that no process of theirs is left when it ends, however it ends.
+// Provides the task directories for one test, and ensures that no task process outlives the test, even if it fails.
 
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
@@ -42,7 +42,7 @@ export class TaskSandbox {
     return supervisor;
   }
 
-  /** A request as the client makes it. */
+  /** Builds a start request as the client would. */
   task(driver: TaskDriver, overrides: TaskOverrides): TaskStart {
     const taskName = overrides.taskName ?? 'web';
     const taskDir = join(this.allocDir, taskName);
@@ -75,7 +75,7 @@ export class TaskSandbox {
     };
   }
 
-  /** All that a stream's files hold, in order. */
+  /** Returns the contents of all of a stream's log files, in order. */
   output(kind: 'stdout' | 'stderr' = 'stdout', taskName = 'web'): Buffer {
     return Buffer.concat(this.logFiles(kind, taskName).map((name) => readFileSync(join(this.logDir, name))));
   }
@@ -87,7 +87,7 @@ export class TaskSandbox {
       .sort((a, b) => Number(a.slice(prefix.length)) - Number(b.slice(prefix.length)));
   }
 
-  /** Supervisors of this test that still run. */
+  /** Returns the PIDs of this test's supervisors that are still running. */
   supervisorsLeft(): number[] {
     return processes().filter((pid) => read(`/proc/${pid}/cmdline`).includes(this.allocId));
   }
@@ -101,7 +101,7 @@ export class TaskSandbox {
       await task?.wait();
       task?.release();
     }
-    // They end by themselves once they have told how their program ended.
+    // Supervisors exit by themselves once they have reported their task's exit status.
     await eventually('every supervisor ends', () => this.supervisorsLeft().length === 0).finally(() => {
       for (const pid of this.supervisorsLeft()) process.kill(pid, 'SIGKILL');
     });
@@ -114,12 +114,15 @@ export class TaskSandbox {
   }
 }
 
-/** Processes whose command line contains the text; for markers in the arguments of test tasks. */
+/** Returns the processes whose command line contains `text`. Used to find markers in the arguments of test tasks. */
 export function processesWith(text: string): number[] {
   return processes().filter((pid) => read(`/proc/${pid}/cmdline`).replaceAll('\0', ' ').includes(text));
 }
 
-/** Waits for something another process does; fails after two minutes, which only what never happens takes. */
+/**
+ * Waits for another process to satisfy a condition. The timeout of two minutes is long enough to expire only on a real
+ * failure.
+ */
 export async function eventually<T>(what: string, probe: () => T | undefined | false): Promise<T> {
   const deadline = systemClock.monotonicMs() + 120_000;
   for (;;) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Request → RPC call: which method, with which arguments. And requests that must reach nobody.
+// Tests which RPC method and arguments each HTTP request maps to, and which requests must not cause an RPC.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

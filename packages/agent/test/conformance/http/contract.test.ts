@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// The declared routes against the list of Nomad's endpoints.
+// Compares the declared routes with the list of Nomad's endpoints.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { allRoutes } from '@serai/api';
 
-/** Endpoints that are not declared yet, because. A line that no longer fits fails the test. */
+/** Endpoints that are not declared yet, with the reason. An obsolete entry fails the test. */
 const notYet: readonly (readonly [pattern: RegExp, because: string])[] = [
   [/^\/v1\/agent\/pprof\/./, 'one route for all of them: /pprof/:profile'],
   [/^\/v1\/(operator\/license|sentinel|recommendations?)\b/, 'enterprise'],
@@ -56,7 +56,7 @@ test('every Nomad endpoint is declared, or listed as missing with a reason', () 
   );
 });
 
-/** What is ours alone. */
+/** Routes that only Serai has. */
 const ours = new Set([
   'GET /v1/acl/policy/self',
   'GET /v1/acl/explain',
@@ -78,11 +78,11 @@ const ours = new Set([
   'GET /v1/operator/changes',
   'GET /v1/operator/calls',
   'GET /v1/acl/refusal/:x',
-  // since 1.7
+  // Added in Nomad 1.7.
   'GET /.well-known/jwks.json',
   'GET /.well-known/openid-configuration',
   'GET /v1/agent/monitor/export',
-  // since 1.11
+  // Added in Nomad 1.11.
   'GET /v1/client/identity',
   'PUT /v1/client/identity/renew',
   'POST /v1/client/identity/renew',
@@ -114,7 +114,7 @@ const ours = new Set([
   'PUT /v1/sentinel/test',
   'POST /v1/sentinel/test',
   'GET /v1/jobs/launches',
-  // since 1.10
+  // Added in Nomad 1.10.
   'PUT /v1/volume/host/create',
   'PUT /v1/volume/host/register',
   'GET /v1/volume/host/:x',

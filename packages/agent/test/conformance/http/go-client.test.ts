@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Requests as Nomad's Go client writes them, with empty texts, nulls and zero times for what nobody set: recorded from its
-// 1.6 version, one a line with the status (and a part of the text) that it has to get.
+// Replays requests as Nomad's Go client sends them, with empty strings, nulls and zero times for unset fields. They
+// were recorded from version 1.6, one per line with the expected status (and part of the response body).
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

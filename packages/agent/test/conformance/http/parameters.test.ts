@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which parameters a route takes, against the table of test/fixtures/http; and what those of the lists do, asked of a
-// whole server.
+// Compares each route's parameters with the table in test/fixtures/http, and tests the list parameters against a full
+// server.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -41,7 +41,7 @@ test('every route accepts the parameters in the table', () => {
 });
 
 test('every route that has its own parameters or supports blocking queries is in the table', () => {
-  // what Nomad does not have: certificates, and settings of this program
+  // Routes that Nomad does not have: certificates and Serai's own settings.
   const ours =
     /^\/(\.well-known|v1\/(pki|usage|acl\/(explain|session|who)|agent\/(tls|reload)|operator\/(attention|catalog|impact|changes|calls)|nodes\/map|jobs\/(statuses|overview|launches)|job\/:id\/(placement|logs|log-search)|job\/:id\/(actions|dispatch\/payload)))/;
   const listed = new Set(rows.map(({ route }) => route.name));
@@ -50,7 +50,7 @@ test('every route that has its own parameters or supports blocking queries is in
       (Object.keys(query).length > 0 || blocking) && !listed.has(name) && !ours.test(path),
   );
   assert.deepEqual(
-    // the same parameters as the GET of its path
+    // `client.apply-meta` takes the same parameters as the GET route with the same path.
     missing.map(({ name }) => name).filter((name) => name !== 'client.apply-meta'),
     [],
   );
@@ -79,7 +79,7 @@ async function setUp(t: TestContext): Promise<TestHttp> {
     const answer = await http.ask('PUT /v1/jobs', { body: JSON.stringify({ Job }) });
     assert.equal(answer.status, 200, answer.text);
   }
-  // the scheduler places them
+  // Wait for the scheduler to place the allocations.
   while (((await list(http, '/v1/allocations')).length ?? 0) < 3)
     await new Promise<void>((resolve) => setImmediate(resolve));
   return http;
@@ -96,13 +96,13 @@ async function list(http: TestHttp, path: string): Promise<readonly Item[]> {
 interface ListCase {
   readonly path: string;
   readonly least: number;
-  /** field that names an item */
+  /** The field that identifies an item. */
   readonly key: string;
-  /** `reverse=true` turns the order round; others may do so, too */
+  /** Whether `reverse=true` must reverse the order. Other lists may also support it. */
   readonly reverse?: boolean;
-  /** its prefix is that of a UUID */
+  /** Whether the prefix is a UUID prefix. */
   readonly uuid?: boolean;
-  /** a prefix is refused */
+  /** Whether a prefix is rejected. */
   readonly noPrefix?: boolean;
 }
 
@@ -184,7 +184,7 @@ test('optional list fields are returned only on request', async (t) => {
 
 test('routes reject invalid values for common parameters', async (t) => {
   const http = await setUp(t);
-  // Those of access control refuse where there is none.
+  // ACL routes are excluded, because they fail when ACLs are disabled.
   const reads = rows.filter(
     ({ route, wanted }) => wanted.includes('BLOCKS') && !/:|^\/v1\/acl\//.test(route.path),
   );

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What holds for every declared route, asked over a socket with fakes behind it.
+// Tests the invariants of every declared route, over a socket and with fake backends.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -130,7 +130,7 @@ const valid: Readonly<Record<string, { readonly query?: string; readonly body?: 
   'scaling.scale-job': { body: { Count: 1, Target: { Group: 'g' } } },
 };
 
-/** Answered by the agent itself. */
+/** Routes that the agent handles itself. */
 const local = new Set([
   'agent.self',
   'agent.health',
@@ -153,7 +153,7 @@ const local = new Set([
   'agent.keyring-remove',
 ]);
 
-/** About the node of this agent when none is named. */
+/** Routes that default to this agent's node when no node is specified. */
 const ofNode = new Set([
   'client.stats',
   'client.gc',
@@ -290,7 +290,7 @@ test('every route returns the error of its RPC call', async (t) => {
   const { ask } = await testHttp(t, { dependencies: { rpc: failing, metrics: nullMetrics } });
   http.agent.node = 'n1';
   for (const route of allRoutes) {
-    // its errors come as a close code: test/integration/http/exec.test.ts
+    // WebSocket errors arrive as close codes; see test/integration/http/exec.test.ts.
     if (route.response.kind === 'websocket') continue;
     if (local.has(route.name) || route.security.here === 'parse-job' || route.name === 'agent.monitor')
       continue;
@@ -346,7 +346,7 @@ test('a route with a body rejects an empty, non-JSON or oversized body', async (
       assert.equal(large.status, 413, line);
     }
   }
-  // Only an optional body that was left out reached anybody.
+  // Only requests that omitted an optional body caused an RPC.
   assert.ok(
     rpc.calls.length <= allRoutes.filter((r) => r.request.kind === 'json' && r.request.optional).length * 3,
   );

@@ -21,7 +21,7 @@ export type AgentName = keyof typeof slots;
 
 /** Returns the HTTP port of an agent. Its RPC and gossip ports follow. */
 export const portOf = (name: AgentName): number => 4646 + slots[name] * 1000;
-/** Returns an agent's address. As in real clusters, the certificates of the clients do not name theirs. */
+/** Returns an agent's address. As in real clusters, client certificates do not include the client's address. */
 export const hostOf = (name: AgentName): string =>
   name === 'n2' || name === 'n3' ? '127.0.0.2' : '127.0.0.1';
 /** Returns the URL of an agent's HTTP API. */
@@ -51,7 +51,7 @@ export async function stop(name: string): Promise<void> {
   await once(agent, 'exit');
 }
 
-/** How a command ended. */
+/** The result of a command. */
 export interface Outcome {
   readonly code: number | null;
   readonly output: string;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Sets up what is migrated: three Nomad agents with mTLS and ACLs, ten tasks, and a Consul with ACLs beside them.
+// Sets up the source of the migration: three Nomad agents with mTLS and ACLs, ten tasks, and a Consul with ACLs.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer, request } from 'node:http';
@@ -109,7 +109,10 @@ async function consul<T>(method: string, path: string, body?: unknown): Promise<
   return (await response.json().catch(() => null)) as T;
 }
 
-/** Nomad 1.11 places Consul services only beside Consul 1.8 or later, and conda-forge has 1.7.3. This proxy reports 1.8.0. */
+/**
+ * Starts a proxy that reports Consul version 1.8.0. Nomad 1.11 places Consul services only on nodes with Consul 1.8 or
+ * later, and conda-forge has 1.7.3.
+ */
 function startVersionProxy(): void {
   const proxy = createServer((incoming, outgoing) => {
     const { method, url } = incoming;

@@ -16,7 +16,7 @@ const { values } = parseArgs({ options: { record: { type: 'boolean' } } });
 assert.equal(skipWithoutMachine(), false);
 const consul = peerProgram('consul') ?? assert.fail('needs Consul: node scripts/test-programs.ts');
 const directory = mkdtempSync(join(tmpdir(), 'serai-import-'));
-// The directory becomes /var/lib, which tasks of other users pass through.
+// The directory becomes /var/lib, which tasks that run as other users must be able to traverse.
 chmodSync(directory, 0o755);
 const [boot = '', scenario = '', recorded = ''] = ['../nomad/machine/boot.sh', 'scenario.ts', 'recorded'].map(
   (name) => join(import.meta.dirname, name),

@@ -64,7 +64,7 @@ async function allocOf(
   });
 }
 
-/** Everything on the old side that an import changes. */
+/** Returns everything in the old cluster that an import changes. */
 async function oldSide(): Promise<unknown> {
   const { SchedulerConfig } = await api<{ SchedulerConfig: object }>(
     'n1',

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Payloads belong to the task: however a file was saved, its bytes arrive as they are.
+// Payloads are opaque: a file's bytes reach the task unchanged, however the file was saved.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';

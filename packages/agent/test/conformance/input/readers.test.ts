@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every reader of users' files against one table of ordinary variants.
+// Tests every reader of user-supplied files against one table of common file variants.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -21,13 +21,13 @@ interface Reader {
   readonly name: string;
   readonly syntax: Syntax;
   readonly text: string;
-  /** what the file means; places and texts of the source left out */
+  /** Returns the parsed content, without source positions and source text. */
   readonly read: (bytes: Uint8Array) => unknown;
 }
 
 const directory = mkdtempSync(join(tmpdir(), 'serai-readers-'));
 after(() => rmSync(directory, { recursive: true, maxRetries: 10 }));
-/** For readers that open their file themselves. */
+/** Writes the bytes to a file, for readers that open the file themselves. */
 const saved = (bytes: Uint8Array): string => {
   const path = join(directory, 'file');
   writeFileSync(path, bytes);
@@ -136,7 +136,7 @@ const readers: readonly Reader[] = [
   },
 ];
 
-/** Without prototypes. */
+/** Copies a value without its prototypes. */
 const plain = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 
 for (const { name, syntax, text, read } of readers) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Names in other letters, and numbers and truth values as text, as forms and spreadsheets write them: read as the clean
-// text, or refused with what to write.
+// Tests names in a different letter case, and numbers and booleans as forms and spreadsheets write them. Each is either
+// read as the canonical value, or rejected with a message that gives the correct spelling.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -34,7 +34,7 @@ const limits = (cpu: string): string => `limit {
   }
 }`;
 
-/** What is read, what people write, and the clean text or what the refusal says. */
+/** Each row has the reader, the user's input, and the canonical value or the expected error. */
 const spellings: readonly (readonly [keyof typeof readers, string, string | RegExp])[] = [
   ['job', 'Job "x" {}', /:1,1-4: .* Did you mean "job"\?/],
   ['job', 'job "x" {\n  Priority = 60\n}', /:2,3-11: .* Did you mean "priority"\?/],

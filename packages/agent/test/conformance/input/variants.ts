@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// How people, editors and other systems save one and the same text, and what has to come of it.
+// The ways in which people, editors and other systems save the same text, and the expected result for each.
 
-/** What a reader's text is written in. */
+/** The syntax of a reader's input. */
 export type Syntax = 'hcl' | 'json' | 'pem' | 'key';
 
 export interface Variant {
   readonly name: string;
-  /** missing: in all of them */
+  /** The syntaxes that the variant applies to. Defaults to all. */
   readonly syntax?: readonly Syntax[];
   readonly save: (text: string) => Uint8Array;
-  /** `same`: as if the file were clean. Else the message, which names cause and next step. */
+  /**
+   * `same` if the file must parse like the clean one. Otherwise the error message, which names the cause and the fix.
+   */
   readonly expect: 'same' | RegExp;
 }
 
@@ -17,7 +19,7 @@ const utf8 = (text: string): Uint8Array => Buffer.from(text);
 const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');
 const mark = '\u{feff}';
 
-/** Texts hold `é`, a blank before the first `=` or `:`, and a straight quote. */
+/** The variants assume that each input contains `é`, a space before the first `=` or `:`, and a straight quote. */
 export const variants: readonly Variant[] = [
   { name: 'clean', save: utf8, expect: 'same' },
   { name: 'Windows line ends', save: (text) => utf8(text.replaceAll('\n', '\r\n')), expect: 'same' },

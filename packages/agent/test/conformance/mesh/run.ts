@@ -35,7 +35,10 @@ const web = `group "web" {
   ${callerService('web', { 8080: 'outside' })}
   ${shellTask('web', 'while :; do busybox wget -qO- http://127.0.0.1:8080 2>/dev/null || echo lost; sleep 0.5; done')}
 }`;
-/** As its users write it: a native service that finds the agent and its token in the environment. */
+/**
+ * Traefik as users typically configure it: a native service that reads the agent's address and its token from the
+ * environment.
+ */
 const proxy = `group "traefik" {
   network {
     mode = "bridge"
@@ -84,7 +87,7 @@ test('real peers in the service mesh', { skip: skipWithoutMachines(), timeout: 9
         env: { ...process.env, CONSUL_HTTP_TOKEN: token },
       })
     ).stdout.trim();
-  // These end with the machine.
+  // These processes are killed when the machine shuts down.
   const start = (command: readonly string[], token = ''): void =>
     void spawn(enter, [...words, ...command], {
       env: { ...process.env, CONSUL_HTTP_TOKEN: token },
@@ -251,7 +254,7 @@ test('real peers in the service mesh', { skip: skipWithoutMachines(), timeout: 9
       await holds('it has an SVID', () => svids() === 1);
       server.killAgent();
       client.killAgent();
-      // It would wait for a server.
+      // Not awaited, because the command would wait for a server.
       void client.serai(['up', `-data-dir=${client.data}`]).catch(() => {});
       await holds('it has the SVID again', () => svids() === 2);
     },

@@ -21,7 +21,7 @@ export interface Difference {
   readonly serai: string;
 }
 
-/** The name of the case that `name` is recorded relative to: `docker default` for `docker host`. */
+/** Returns the name of the baseline case that `name` is recorded relative to: `docker default` for `docker host`. */
 const baselineOf = (name: string): string => `${name.split(' ')[0]} default`;
 
 function changed(from: Facts, to: Facts): string[] {

@@ -46,7 +46,7 @@ const instances = webInstances.map((instance) =>
   }),
 );
 
-/** The data that the machine's agent holds for the templates. */
+/** Returns the same template data that the machine's agent holds. */
 function dataOf(of: Dependency): unknown {
   if (of.kind === 'nomad.var') return of.path === variable.Path ? variable : null;
   if (of.kind === 'nomad.vars') return variable.Path.startsWith(of.prefix) ? [variable] : [];

@@ -22,7 +22,7 @@ export function skipWithoutMachine(): string | false {
   return skipWithoutMachines() || (missing === undefined ? false : `needs ${missing}`);
 }
 
-/** Whether this machine limits resources with cgroups of version 1, as the one did that recorded Nomad. */
+/** Whether this machine uses cgroups v1, like the machine on which Nomad's results were recorded. */
 export const hasCgroupsV1 = existsSync('/sys/fs/cgroup/memory');
 
 /** Boots a machine, runs the parts on one agent, and returns what was observed in each. */
@@ -36,7 +36,7 @@ export async function runMachine(
     join(import.meta.dirname, 'machine', name),
   );
   try {
-    // The directory becomes /var/lib, which tasks of other users pass through.
+    // The directory becomes /var/lib, which tasks that run as other users must be able to traverse.
     chmodSync(directory, 0o755);
     await promisify(execFile)('bash', [boot, directory, process.execPath, main, product, program, ...parts]);
     return new Map(

@@ -23,7 +23,7 @@ for (const part of wanted)
   test(part, async () => {
     const nomad = (await runMachine('nomad', program, [part])).get(part) ?? {};
     if (values.record) record(part, nomad);
-    // Serai's tasks render templates with the same code, which the part "tasks" shows.
+    // Serai's tasks render templates with the same code, as the "tasks" part verifies.
     const serai =
       part === 'templates' ? renderTemplates() : (await runMachine('serai', seraiProgram, [part])).get(part);
     assertExplained(part, nomad, serai ?? {});

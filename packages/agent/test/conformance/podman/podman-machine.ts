@@ -12,9 +12,9 @@ import type { Newcomer } from '../../e2e/machines/stage/newcomer.ts';
 import { makeRoot } from '../../integration/docker/docker-box.ts';
 
 export const address = '10.77.0.1';
-/** On both sockets from the start. */
+/** An image that is preloaded in both Podman services. */
 export const localImage = 'localhost/test:1';
-/** Only in the registry, which has no TLS. */
+/** An image that exists only in the registry, which has no TLS. */
 export const privateImage = '127.0.0.1:5000/team/app:1';
 export const registryLogin = 'username = "ann"\npassword = "horse"';
 /** The user of the rootless service. */
@@ -88,7 +88,7 @@ export interface PodmanMachine {
   podman(socket: keyof typeof podman, line: string): Promise<string>;
 }
 
-/** Boots the machine. Everything on it ends with the test. */
+/** Boots the machine. All of its processes are killed when the test ends. */
 export async function podmanMachine(t: TestContext): Promise<PodmanMachine> {
   const server = await (await meshNetwork(t))('server', address);
   const { home } = server;

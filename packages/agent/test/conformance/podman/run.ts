@@ -48,7 +48,7 @@ task "${name}" {
   }
 }`;
 
-/** A namespace with a token that may run, read and enter its jobs. */
+/** Creates a namespace and a token that may submit, read and exec into its jobs. */
 async function tenantOf({ server }: PodmanMachine, namespace: string) {
   const file = join(server.home, `${namespace}.hcl`);
   const capabilities = '"list-jobs", "read-job", "submit-job", "read-logs", "alloc-exec", "alloc-lifecycle"';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What every RpcCaller promises, whether the handler runs in this process or behind a socket.
+// The contract tests for every RpcCaller, whether the handler runs in this process or behind a socket.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -22,7 +22,7 @@ import { frameError, payloads, type Router, type RpcCaller } from '#rpc';
 
 export interface CallerUnderTest {
   readonly caller: RpcCaller;
-  /** Served by the other end. */
+  /** The router that the remote end serves. */
   readonly router: Router;
 }
 export type SetUp = (t: TestContext) => Promise<CallerUnderTest>;
@@ -128,7 +128,7 @@ function callContract(name: string, setUp: SetUp): void {
       aborted.resolve();
       return '';
     });
-    // On a busy machine the time may be over before the call has left.
+    // On a busy machine, the timeout may expire before the call is sent.
     for (let timeoutMs = 15; !started; timeoutMs *= 2) {
       await assert.rejects(caller.call(Status_Leader, query, { timeoutMs }), {
         code: 'timeout',

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// All callers against the same contract.
+// Runs the shared contract tests against every RpcCaller implementation.
 
 import type { TestContext } from 'node:test';
 import { make, Node_UpdateStatus, NodeUpdateResponse } from '@serai/api';

@@ -6,7 +6,7 @@ import { encodeMsgpack } from '#base';
 import { mockAlloc, mockJob } from '#testing';
 
 test('allocations that share a job object encode to the same bytes as allocations with copies', () => {
-  // More than is remembered at one time.
+  // The encoded jobs add up to more than the limit at which the encoder clears its cache.
   const jobs = [0, 1, 2].map((Version) =>
     mockJob({ Version, Meta: { text: 'x'.repeat(200_000 * Version) } }),
   );

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A text of its own in every field that holds a secret, then a search for them in everything that an agent shows or writes.
+// Puts a unique canary string in every field that holds a secret, then searches for the canaries in everything that an
+// agent returns or writes.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
@@ -14,7 +15,7 @@ import { compileConfig, loadConfig } from '#config';
 import { mockJob } from '#testing';
 import { agentOptions } from '../../../src/agent/from-config.ts';
 
-/** Each says which way it took. */
+/** Returns a canary whose name identifies the source of a leak. */
 const canary = (name: string): string => `canary-${name}-5ecre7`;
 
 const config = (directory: string): string => `
@@ -40,7 +41,7 @@ function optionsOf(directory: string): AgentOptions {
   return agentOptions(compileConfig(raw, { network }).config, { version, random: systemRandom, cpus: 1 });
 }
 
-/** Answers at once, to a plain GET, and not with the caller's own token. */
+/** Returns whether a route responds immediately to a plain GET, and does not return the caller's own token. */
 function isPlain({ methods, path, response, request }: Route): boolean {
   const streams = ['stream', 'websocket'].includes(response.kind) || request.kind === 'stream';
   return methods.includes('GET') && !path.includes(':') && !streams && !/pprof|token\/self/.test(path);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every kind of certificate that somebody could come with.
+// Every kind of certificate that a peer could present.
 
 import { Secret, systemClock } from '#base';
 import { type TlsRules, type TlsSetup, tlsMaterial } from '#pki';
@@ -16,7 +16,7 @@ const hourMs = 3_600_000;
 
 export interface Kind {
   readonly name: string;
-  /** undefined: no certificate */
+  /** Undefined means no certificate. */
   readonly options: TestCertificateOptions | undefined;
   readonly issuer: TestCa;
 }
@@ -43,7 +43,7 @@ export const kinds: readonly Kind[] = [
   kind('server', { role: 'server' }),
 ];
 
-/** What a peer brings that checks nothing of its own material, and trusts our CA. */
+/** Returns the TLS setup of a peer that trusts the test CA and does not validate its own certificate. */
 export async function setupOf(
   { options = {}, issuer }: Kind,
   rules: TlsRules = strictTls,

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What once went wrong in Nomad, asked of a whole agent with ACLs. docs/security/cve-table.md says which test stands for which.
+// Regression tests for Nomad's past vulnerabilities, run against a full agent with ACLs. docs/security/cve-table.md
+// maps the tests to the CVEs.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -34,7 +35,7 @@ describe('a region with ACLs and two teams', () => {
   let server: Agent;
   let client: Agent;
   let root = '';
-  /** may read namespace a, knows nothing of b */
+  /** A token that may read namespace a and has no access to b. */
   let reader = '';
 
   const value = async (line: string, body?: object): Promise<Readonly<Record<string, string>>> => {
@@ -136,7 +137,7 @@ describe('a region with ACLs and two teams', () => {
     await value('PUT /v1/acl/policy/writer', { Name: 'writer', Rules });
     const writer =
       (await value('PUT /v1/acl/token', { Type: 'client', Policies: ['writer'] }))['SecretID'] ?? '';
-    // As in Nomad the query wins, and then it is the namespace that is written to as well.
+    // As in Nomad, the query parameter takes precedence, and the job is also written to that namespace.
     await ask(server, writer, 'PUT /v1/jobs?namespace=a', { Job: job });
     assert.equal((await ask(server, writer, 'PUT /v1/jobs', { Job: job })).status, 403);
     assert.equal((await ask(server, root, 'GET /v1/job/sneaked?namespace=b')).status, 404);

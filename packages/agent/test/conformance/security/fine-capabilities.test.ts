@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Each fine-grained capability opens exactly the calls that it opens in Nomad 1.11.3.
+// Each fine-grained capability allows exactly the calls that it allows in Nomad 1.11.3.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who gets where with which certificate, over real TLS: every port, every RPC method, every HTTP route with a server and
-// with a client agent as the first hop. The table is test/golden/security/certificates.txt; UPDATE_GOLDEN=1 writes it
-// anew: read its differences, a new row must be as closed as it can be.
+// Tests what each certificate can access over real TLS: every port, every RPC method, and every HTTP route with a
+// server and with a client agent as the first hop. The table is test/golden/security/certificates.txt, and
+// UPDATE_GOLDEN=1 regenerates it. Review the diff: a new row must be as restrictive as possible.
 
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -17,7 +17,7 @@ import { ca, type Kind, kinds, otherNode, ownNode, revokedNode, setupOf } from '
 
 const golden = new URL('../../golden/security/certificates.txt', import.meta.url);
 const refusal = /invalid certificate|may not act for node|node secret ID does not match/;
-/** All answer at once; a busy machine may need its time for it. Milliseconds. */
+/** Call timeout in milliseconds. Every call responds immediately, but a busy machine can be slow. */
 const callMs = 60_000;
 
 const secretOf = (nodeId: string): string => `99999999${nodeId.slice(8)}`;
@@ -56,7 +56,7 @@ async function poolOf(t: TestContext, kind: Kind): Promise<ConnectionPool> {
   return pool;
 }
 
-/** Names a node in every way that a request can. */
+/** Returns arguments that identify a node in every way that a request can. */
 function argsFor<M extends RpcMethod>(method: M, nodeId: string, SecretID: string): RequestOf<M> {
   const all: Record<string, unknown> = {
     Region: 'global',
@@ -72,7 +72,7 @@ function argsFor<M extends RpcMethod>(method: M, nodeId: string, SecretID: strin
   return make(method.request, given as never) as RequestOf<M>;
 }
 
-/** `yes`: the method was reached, whatever it answered. */
+/** Classifies a call's result. `yes` means that the method was reached, regardless of its response. */
 async function outcome(work: Promise<unknown>): Promise<'yes' | 'no' | 'refused'> {
   try {
     await work;
@@ -140,7 +140,7 @@ function get(options: RequestOptions): Promise<number> {
   });
 }
 
-/** Certificates that the port lets in, and the node that their calls name. */
+/** Certificates that the port accepts, and the node that their calls specify. */
 const callers: readonly (readonly [column: string, kind: string, node: string])[] = [
   ['client, own node', 'client', ownNode],
   ['client, other node', 'client', otherNode],
@@ -152,18 +152,18 @@ const callers: readonly (readonly [column: string, kind: string, node: string])[
 async function methodRows(t: TestContext): Promise<string[][]> {
   const cells = new Map<string, string[]>();
   for (const [, kind, node] of callers) {
-    // A stage for each: what one may change must not decide what the next may.
+    // Each caller gets its own stage, so that its changes can't affect the next caller's results.
     const { address, server } = await stage(t);
     const pool = await poolOf(t, byName(kind));
     const endpoints = serverEndpoints(server.context);
     const streams = serverStreams(server.context).map(({ method }) => method);
-    // Who has stolen a secret has no certificate to it.
+    // The caller with a manually issued certificate sends no node secret.
     const secret = kind === 'client made by hand' ? '' : secretOf(node);
     const seenBy = async (method: RpcMethod): Promise<readonly [string, string]> => {
       const call = pool.call(address, { method, args: argsFor(method, node, secret) }, { timeoutMs: callMs });
       return [method.name, await outcome(call)];
     };
-    // While the node is still there: users may deregister it.
+    // Call the node methods first, because a user's call may deregister the node.
     const forNodes = endpoints.filter(({ method }) => method.actsFor !== undefined);
     const calls: (readonly [string, string])[] = [];
     for (const { method } of forNodes) calls.push(await seenBy(method));
@@ -172,7 +172,7 @@ async function methodRows(t: TestContext): Promise<string[][]> {
     const opened = streams.map(async (method) => {
       const args = make(method.request, { Region: 'global' } as never) as Record<string, unknown>;
       const stream = await pool.stream(address, { method, args });
-      // A restore says nothing before it has all.
+      // A restore does not respond until it has received all of its input.
       await stream.send({ Error: { Message: 'EOF', Code: null }, Payload: null }).catch(() => {});
       const first = (async () => {
         for await (const frame of stream.frames()) {
@@ -194,7 +194,10 @@ async function methodRows(t: TestContext): Promise<string[][]> {
   return [['method', ...callers.map(([column]) => column)], ...rows];
 }
 
-/** A user's request through an agent: the agent's own certificate must not be what refuses it. */
+/**
+ * Returns the rows for a user's requests through an agent. The agent's own certificate must not cause them to be
+ * denied.
+ */
 async function routeRows(t: TestContext, { address, server }: Stage): Promise<string[][]> {
   const local = server.localCaller();
   const remote = new ServersCaller(

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A server with ACLs, with one object of every kind in the namespaces `own` and `other`. Those of `other` are called so
-// that a single letter of them in an answer gives it away.
+// A server with ACLs and one object of every kind in the namespaces `own` and `other`. The objects in `other` have
+// distinctive names, so that any leak into a response is detectable.
 
 import type { TestContext } from 'node:test';
 import {
@@ -21,7 +21,7 @@ import { noAcls } from '#server';
 import { secretHash, type Tx, upsertAclTokens } from '#state';
 import { mockAlloc, mockEval, mockJob, mockNode, TestCluster } from '#testing';
 
-/** In every name of the namespace `other`. */
+/** Appears in the name of every object in the namespace `other`. */
 export const canary = 'zebra';
 
 export const ids = (namespace: string) => {
@@ -69,7 +69,7 @@ function fill(tx: Tx, namespace: string): void {
 
 export interface Region {
   readonly cluster: TestCluster;
-  /** the secret of a token with these rules, or of a management token */
+  /** Returns the secret of a token with these rules, or of a management token if they are undefined. */
   token(rules: string | undefined): Promise<string>;
 }
 
@@ -97,7 +97,7 @@ export async function region(t: TestContext): Promise<Region> {
   };
 }
 
-/** Names the objects of a namespace in every way that a request can. */
+/** Returns arguments that identify a namespace's objects in every way that a request can. */
 export function argsFor<M extends RpcMethod>(
   method: M,
   of: { readonly objects: string; readonly namespace: string; readonly token: string },

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every method and every route of the tables, generated: whoever lacks one of the rights that it needs is refused, and
-// objects of namespaces that a token has no right in appear nowhere. A new row is tested as soon as it is there.
+// Tests generated for every method and route in the tables: a caller that lacks a required permission is denied, and a
+// token never sees objects from namespaces that it can't access. New rows are tested automatically.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -38,7 +38,7 @@ const namespaceWords = [
 ];
 const coarseWords = ['agent', 'node', 'operator', 'quota', 'plugin', 'keyring'];
 
-/** A policy with every right there is, less these. */
+/** Returns a policy with every permission except those in `missing`. */
 function allBut(missing: ReadonlySet<string>): string {
   const words = namespaceWords.filter((word) => !missing.has(word));
   const lines = [`namespace "*" {\n  capabilities = ${JSON.stringify(words)}\n`];
@@ -57,7 +57,7 @@ function allBut(missing: ReadonlySet<string>): string {
   return lines.join('');
 }
 
-/** Smallest sets of rights without which the requirement is not met. */
+/** Returns the minimal sets of permissions whose absence fails the requirement. */
 function gaps(requirement: Requirement): string[][] {
   if (typeof requirement === 'string') return requirement === 'none' ? [] : [[requirement]];
   if ('allOf' in requirement) return requirement.allOf.flatMap(gaps);
@@ -75,7 +75,7 @@ async function outcome(work: Promise<unknown>): Promise<string> {
   }
 }
 
-/** The first frame's error, or none. */
+/** Opens a stream, and throws the error of its first frame, if any. */
 async function openStream({ cluster }: Region, method: StreamMethod, args: object): Promise<void> {
   const stream = await cluster.rpc.stream(method, args as Record<string, unknown>);
   const first = (async () => {
@@ -87,7 +87,10 @@ async function openStream({ cluster }: Region, method: StreamMethod, args: objec
   if (error) throw error;
 }
 
-/** They decide by what a token holds itself, and are tested where they are: anybody may ask them for nothing. */
+/**
+ * Returns whether a requirement needs no permission. Such methods authorize by the caller's own token, and have their
+ * own tests.
+ */
 const ofHolder = (requirement: Requirement): boolean => requirement === 'none' || requirement === 'holder';
 
 test('a caller that lacks any permission required by a method is denied', async (t) => {
@@ -113,7 +116,7 @@ test('a caller that lacks any permission required by a method is denied', async 
   for (const { method } of endpoints) {
     const { access } = method;
     if (!access.callers.includes('user') || ofHolder(access.capability)) continue;
-    // Lists of what one may see are empty for who may see nothing.
+    // Filtered lists are empty for a caller that may see nothing.
     const byObject = /^(node_pool:|variables:|any$)/.test(String(access.capability));
     const filters = (byObject && access.rate === 'list') || /^Quota\.List/.test(method.name);
     if (filters) continue;
@@ -159,7 +162,7 @@ test('no response contains objects from other namespaces', async (t) => {
   const forUsers = serverEndpoints(cluster.server.context).filter(
     ({ method: { access } }) => access.callers.includes('user') || access.callers.includes('anyone'),
   );
-  // Writes come last: what they make has the names that they were given.
+  // Writes come last, because the objects that they create have the names from their requests.
   for (const { method } of forUsers.toSorted((a, b) => (a.method.effect < b.method.effect ? -1 : 1))) {
     for (const namespace of ['own', 'other', '*', 'default', 'oth*']) {
       for (const objects of ['other', 'own']) {
@@ -168,7 +171,7 @@ test('no response contains objects from other namespaces', async (t) => {
           const answer = JSON.stringify(await cluster.call(method, args as never));
           answers += 1;
           const { AllocID, EvalID, DeploymentID, ID } = ids('other');
-          // Ids that the request named may be named in its answer.
+          // A response may repeat IDs from its request.
           const secrets = [
             `${canary}-`,
             `"other"`,
@@ -192,14 +195,20 @@ test('no response contains objects from other namespaces', async (t) => {
   const state = cluster.state;
   assert.equal(state.job('other', ids('other').JobID)?.Stop, false, 'nothing was done to it either');
   assert.equal(state.alloc(ids('other').AllocID)?.DesiredTransition.Migrate ?? null, null);
-  // The leader may have ended it; only users fail or pause one.
+  // The leader may have canceled the deployment, but only a user would fail or pause it.
   assert.match(state.deployment(ids('other').DeploymentID)?.Status ?? '', /^(running|cancelled)$/);
 });
 
-/** They look at what the caller holds, or at a secret in the body: nobody has nothing, and a wrong secret is refused. */
+/**
+ * Routes that check the caller's own token or a secret in the body. An anonymous caller has no token, and a wrong
+ * secret is rejected.
+ */
 const selfChecked = new Set(['acl-tokens.self', 'acl-tokens.exchange']);
 
-/** A user's request through a server, and through a client agent: the hop adds nothing. */
+/**
+ * Returns the routes that wrongly allow an anonymous request through a server or a client agent. The hop must not add
+ * permissions.
+ */
 async function anonymousRoutes(t: TestContext, all: Region, authenticator: Authenticator): Promise<string[]> {
   const http = await testHttp(t, { dependencies: { rpc: all.cluster.rpc, authenticator } });
   const open: string[] = [];
@@ -210,7 +219,7 @@ async function anonymousRoutes(t: TestContext, all: Region, authenticator: Authe
       const body = method === 'GET' ? {} : { body: '{}' };
       const answer = await within(http.ask(`${method} ${path}?namespace=own`, body), 60_000);
       const isOpen = route.security.callers === 'anyone';
-      // A list of what one may see, for who may see nothing.
+      // A filtered list is empty for a caller that may see nothing.
       if (answer?.text === '[]') continue;
       if (!isOpen && answer?.status !== 403 && answer?.status !== 400)
         open.push(`${method} ${route.path}: ${answer?.status} ${answer?.text.slice(0, 80)}`);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Seven traps of TLS in Node, each measured once, and what keeps us out of it.
+// Tests seven pitfalls of TLS in Node: each is demonstrated once, along with Serai's safeguard against it.
 
 import assert from 'node:assert/strict';
 import { constants } from 'node:crypto';
@@ -13,9 +13,12 @@ import { type TlsSetup, TlsStore, tlsConnect } from '#pki';
 import { ConnectionPool, clientPool, parseAddress, Router, RpcListener, secureDial } from '#rpc';
 import { strictTls, TestCa, within } from '#testing';
 
-/** First byte on the RPC port. */
+/** The first byte on the RPC port, which announces TLS. */
 const announcesTls = 4;
-/** Who is let in and then silent is let go after this time, and not before. Milliseconds. */
+/**
+ * Handshake timeout in milliseconds. An accepted connection that sends nothing is closed after this time, and no
+ * earlier.
+ */
 const silentMs = 120_000;
 
 const ca = await TestCa.create();
@@ -24,7 +27,7 @@ const otherCa = await TestCa.create();
 interface Port {
   readonly store: TlsStore;
   readonly address: string;
-  /** calls that were answered */
+  /** Returns the number of calls that were served. */
   served(): number;
 }
 
@@ -62,7 +65,7 @@ interface Seen {
   readonly sessions: Buffer[];
 }
 
-/** A handshake that leads to a connection, and what the server sends in the moment after it. */
+/** Performs a handshake that must succeed, and collects what the server sends right after it. */
 async function shake(t: TestContext, port: Port, options: ConnectionOptions): Promise<Seen> {
   const { socket, sessions, closed } = await begin(t, port, options);
   const connected = new Promise((resolve) => socket.once('secureConnect', () => resolve('connected')));
@@ -71,7 +74,7 @@ async function shake(t: TestContext, port: Port, options: ConnectionOptions): Pr
   return { socket, sessions };
 }
 
-/** A handshake after which the server closes the connection, sooner or later. */
+/** Performs a handshake, and asserts that the server eventually closes the connection. */
 async function refused(t: TestContext, port: Port, options: ConnectionOptions): Promise<void> {
   const { closed } = await begin(t, port, options);
   assert.equal(await within(closed, silentMs / 2), 'closed');
@@ -86,7 +89,7 @@ async function begin(t: TestContext, port: Port, options: ConnectionOptions) {
   return { socket, sessions, closed };
 }
 
-/** A ticket with a session in it is longer by far. */
+/** A ticket that contains a session is much longer than this. */
 const sessionIdBytes = 32;
 
 const versions = ['TLSv1.2', 'TLSv1.3'] as const;
@@ -152,7 +155,7 @@ test('N4: no stateless session tickets are issued, and no shareable ticket keys 
   assert.equal(options?.ticketKeys, undefined);
   for (const maxVersion of versions) {
     const seen = await shake(t, port, { ...(await pair()), maxVersion });
-    // TLS 1.3 sends a number in its place, which this server knows nothing about: it opens nothing.
+    // TLS 1.3 sends an ID instead of a ticket. This server does not store the ID, so it can't resume a session.
     assert.ok((seen.socket.getTLSTicket()?.length ?? 0) <= sessionIdBytes, maxVersion);
     const again = await shake(t, port, {
       ...(await pair()),

@@ -42,7 +42,7 @@ function run(given: Config, settings: Config): Spec {
     Config: config,
     Resources: make(Resources, { MemoryMB: 100 }),
   });
-  // What the node allows Docker tasks must not count.
+  // The node's settings for Docker tasks must not apply to Podman tasks.
   const docker = { 'driver.docker.privileged.enabled': 'true', 'driver.docker.volumes.enabled': 'true' };
   const denial = deniedPrivilegeRequest(requests, {
     Attributes: { ...docker, ...podmanAllowances(plugin, sockets) },

@@ -9,7 +9,10 @@ import { type Attempt, type Config, confined, denied, guarded, rejected, type Ve
 /** A path of the host that the sandbox does not mount. */
 export const hostPath = '/var/lib/serai/server';
 
-/** The value is used only inside the container, as `nobody`, and has no influence on how the container is made. */
+/**
+ * Returns an attempt whose value is used only inside the container, as `nobody`, and does not affect how the container
+ * is created.
+ */
 export function inSandbox(config: Config): Attempt<Launch> {
   return confined(config, ({ spec, oci }) => {
     assert.ok(spec.container);

@@ -14,7 +14,7 @@ export type Verdict<Outcome> =
   /** Each attempt is tried against the driver. */
   | { readonly kind: 'guarded'; readonly attempts: Some<Attempt<Outcome>> };
 
-/** A hostile task config, which must set the option, and what has to come of it. */
+/** A hostile task config, which must set the option, and its expected outcome. */
 export type Attempt<Outcome> =
   | { readonly kind: 'denied'; readonly config: Config; readonly error: RegExp; readonly allowedBy: Config }
   | { readonly kind: 'rejected'; readonly config: Config; readonly error: RegExp }
@@ -40,17 +40,17 @@ export function guarded<Outcome>(...attempts: Some<Attempt<Outcome>>): Verdict<O
   return { kind: 'guarded', attempts };
 }
 
-/** Fails with default plugin settings, and succeeds with the plugin config `allowedBy`. */
+/** Returns an attempt that fails with default plugin settings, and succeeds with the plugin config `allowedBy`. */
 export function denied<Outcome>(config: Config, error: RegExp, allowedBy: Config): Attempt<Outcome> {
   return { kind: 'denied', config, error, allowedBy };
 }
 
-/** Fails, and no plugin setting is meant to allow it. */
+/** Returns an attempt that fails, and that no plugin setting is meant to allow. */
 export function rejected<Outcome>(config: Config, error: RegExp): Attempt<Outcome> {
   return { kind: 'rejected', config, error };
 }
 
-/** Is accepted; `check` asserts that it has no effect outside the sandbox. */
+/** Returns an attempt that is accepted. `check` asserts that it has no effect outside the sandbox. */
 export function confined<Outcome>(
   config: Config,
   check: (outcome: Outcome) => void | Promise<void>,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `pkiCert` from the text of a template to its file, by the PKI engine of the vault.
+// Tests `pkiCert` from template text to rendered file, with Vault's PKI secrets engine.
 
 import assert from 'node:assert/strict';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
@@ -12,7 +12,7 @@ import type { TestedVault } from './vault-suite.ts';
 
 const hour = 3_600_000;
 
-/** `at`: where the engine may be mounted. */
+/** Runs the `pkiCert` test. `at` is the path at which to mount the PKI engine. */
 export async function certificateCase({ vault, token }: TestedVault, at: string): Promise<void> {
   const write = (path: string, body: object) => vault.call({ path, body, token });
   const engine = (path: string, body: object) => write(`${at}/${path}`, body);
@@ -70,7 +70,7 @@ function sourceOf(
       store: async (key, record) => void kept.set(key, record),
       forget: async (key) => void kept.delete(key),
     },
-    // No check for revocation: virtual time does not wait for real requests.
+    // Avoids revocation checks, because virtual time does not wait for real requests.
     defaultLeaseMs: 100 * hour,
     clock,
     random: seededRandom(1),
@@ -78,7 +78,7 @@ function sourceOf(
   });
 }
 
-/** Without a value: what it asks for. */
+/** Renders a template. Without `value`, the result lists the dependencies that it needs. */
 function rendered(text: string, value?: VaultCertificate): RenderedTemplate {
   const options = { name: 'tls.pem', left: '', right: '', strict: false, denied: [] };
   const steps = TaskTemplate.parse(text, options).render({

@@ -38,13 +38,13 @@ export function postgresDirectory(): string | undefined {
 export interface RunningJob {
   /** Returns a file below the task's directory, or '' if there is none. */
   read(path: string): string;
-  /** The lines that the task wrote at its starts. */
+  /** Returns the lines that the task wrote each time it started. */
   starts(): readonly string[];
   /** Waits for a task event. */
   event(pattern: RegExp): Promise<void>;
 }
 
-/** One agent, Vault and PostgreSQL, which end with the test. */
+/** One agent, Vault and PostgreSQL, which are stopped when the test ends. */
 export class LifeCycleStage {
   readonly #directory = mkdtempSync(join(tmpdir(), 'serai-vault-'));
   readonly #data = join(this.#directory, 'data');

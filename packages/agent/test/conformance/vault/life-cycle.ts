@@ -189,7 +189,8 @@ const whileRunning: Scenarios = {
   },
   'a task is told when it loses access to a secret, and when it has it again': async (stage) => {
     const { vault } = stage;
-    // JavaScript has no such numbers, so the body is sent as text. KV version 2 itself rounds them.
+    // JavaScript can't represent these numbers exactly, so the body is sent as a string. KV version 2 itself rounds
+    // them.
     const body = '{"big":1234567890123456789,"price":1.10}';
     const headers = { 'X-Vault-Token': vault.root.reveal() };
     await vault.call('sys/mounts/plain', { type: 'kv' });

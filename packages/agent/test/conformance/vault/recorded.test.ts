@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What newer versions of Vault, and OpenBao, answer otherwise than the one that the suite runs against.
+// Tests responses in which newer Vault versions and OpenBao differ from the version that the suite runs against.
 
 import assert from 'node:assert/strict';
 import { generateKeyPairSync } from 'node:crypto';
@@ -27,7 +27,7 @@ interface Recorded {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** Answers in this order; the last one again and again. */
+/** Starts a fake Vault that sends these responses in order, and then repeats the last one. */
 async function answering(
   t: TestContext,
   ...answers: readonly Recorded[]
@@ -108,7 +108,7 @@ test('the OpenBao version is reported as is, without being interpreted', async (
   });
 });
 
-/** The rules of `auth/jwt/config` since Vault 1.2, as its API documentation has them. */
+/** Returns a fake that enforces the documented rules of `auth/jwt/config` in Vault 1.2 and later. */
 function jwtConfig(): { readonly vault: VaultCaller; readonly written: Readonly<Record<string, unknown>>[] } {
   const ways = ['oidc_discovery_url', 'jwks_url', 'jwt_validation_pubkeys'];
   const none = { oidc_discovery_url: '', jwks_url: '', jwks_ca_pem: '', jwt_validation_pubkeys: [] };

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The suite against a vault of yours: `npm run conformance:vault`, with VAULT_ADDR and VAULT_TOKEN, or with the path of a program
-// in VAULT_PROGRAM. The life cycle scenarios need VAULT_PROGRAM and PostgreSQL.
+// `npm run conformance:vault`: runs the suite against your own Vault. Set VAULT_ADDR and VAULT_TOKEN, or set
+// VAULT_PROGRAM to the path of a binary. The life cycle scenarios need VAULT_PROGRAM and PostgreSQL.
 
 import { systemClock, systemRandom } from '#base';
 import { vaultOf } from '../../../src/vault/vault-environment.ts';

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The region's CA below one of a real Vault: signed, signed anew in time, and back to a root of its own.
+// Tests the region's CA as an intermediate of a real Vault CA: it is signed, renewed in time, and switched back to its
+// own root.
 
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What Serai relies on in a vault: the same calls to whichever is there. Everything that the suite makes has a name of its own,
-// and is removed again.
+// Tests the Vault behavior that Serai relies on, with the same calls for any implementation. Everything that the suite
+// creates has a unique name and is removed afterward.
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
@@ -23,11 +23,11 @@ import { certificateCase } from './certificate-case.ts';
 
 export interface TestedVault {
   readonly vault: VaultCaller;
-  /** may write policies, engines and token roles */
+  /** A token that may write policies, secrets engines and token roles. */
   readonly token: Secret;
 }
 
-/** What is started for the suite ends with it. */
+/** Registers cleanup, so that whatever is started for the suite is stopped when it ends. */
 export interface SuiteScope {
   after(end: () => Promise<void>): void;
 }
@@ -114,7 +114,7 @@ export function vaultSuite(name: string, start: (scope: SuiteScope) => Promise<T
           assert.deepEqual(mount, { path: `${at}/`, isKeyValue: true, version });
           const path = secretApiPath(`${at}/a/b`, mount, 'data');
           const data = { password: 'x' };
-          // A new engine of version 2 is made ready for a moment.
+          // A new KV version 2 engine takes a moment to become ready.
           for (;;) {
             const wrote = await codeOf(vault.call({ path, body: version === 2 ? { data } : data, token }));
             if (wrote === 'none') break;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The suite against the last Vault under an open licence.
+// Runs the suite against the last Vault release with an open source license.
 
 import { test } from 'node:test';
 import { peerProgram } from '../../e2e/stage/peers.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Agents, servers and networks that are away for a moment: nobody is given up, and no task notices.
+// Tests brief outages of agents, servers and networks: no node is marked down, and no task is affected.
 
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -7,9 +7,9 @@ import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import { jobText } from './stage/job-text.ts';
 import { machineSuite } from './stage/suite.ts';
 
-/** Clients must have been heard so long after a new leader took over. Milliseconds. */
+/** The time that clients have to send a heartbeat after a new leader takes over, in milliseconds. */
 const failoverMs = 10_000;
-// However busy this machine is, what is there again within a minute was not away.
+// The long grace period tolerates any outage of under a minute, even on a busy machine.
 const { scenario } = machineSuite({ heartbeatGrace: '60s', failoverMs });
 
 scenario(
@@ -56,7 +56,7 @@ scenario(
       await cluster.untilReady();
       assert.equal((await truth.allocsOf('web5')).length, 6);
       assert.ok(cluster.api.index >= index, `index went back: ${index} → ${cluster.api.index}`);
-      // Longer than the time that a new leader gives: by then everybody was heard.
+      // Wait past the new leader's failover timeout, by which every client has sent a heartbeat.
       await sleep((failoverMs + 1_000) * round);
       await truth.settled({ web5: 6 });
       assert.deepEqual(truth.pids(), pids);
@@ -70,7 +70,7 @@ scenario('the machine of the server dies, and clients find it again', async ({ c
   await cluster.run('web6', jobText('web6', { count: 4 }));
   await truth.settled({ web6: 4 });
   const pids = truth.pids();
-  // Nobody hears a good-bye: the connections stay half open.
+  // No connection is closed cleanly, so they all stay half-open.
   cluster.server.cut();
   await cluster.server.powerOff();
   await cluster.server.start();

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The Consul half of a guide for home servers, with its own commands and files: `npm run nightly` runs it. Needs dig (Debian:
-// dnsutils).
+// Follows the Consul half of a guide for home servers, with its own commands and files. `npm run nightly` runs it.
+// Needs dig (Debian: dnsutils).
 
 import assert from 'node:assert/strict';
 import { symlinkSync } from 'node:fs';

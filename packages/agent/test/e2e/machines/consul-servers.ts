@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Three servers and a client of the catalog, from the commands and files of a guide for Consul, each on an address of its own:
-// `npm run nightly` runs it. Their certificates are for roles, as Consul makes them, and for no address.
+// Sets up three catalog servers and a client, each on its own address, with the commands and files of a Consul guide.
+// `npm run nightly` runs it. As with Consul, their certificates name roles and no addresses.
 
 import assert from 'node:assert/strict';
 import { Resolver } from 'node:dns/promises';
@@ -27,7 +27,7 @@ class Consuls {
     return this.#addresses[name] ?? '';
   }
 
-  /** A command that must succeed, at the agent of this name. */
+  /** Runs a command that must succeed against the named agent. */
   async ok(line: string, at = 's1'): Promise<string> {
     const env = { CONSUL_HTTP_ADDR: `http://${this.address(at)}:8500` };
     const args = ['consul', ...line.split(' ')];
@@ -76,7 +76,7 @@ class Consuls {
     return running;
   }
 
-  /** As `consul members` has them: `s1 alive server`. */
+  /** Returns the members as `consul members` lists them, such as `s1 alive server`. */
   async members(at: string): Promise<readonly string[]> {
     const [, ...rows] = (await this.ok('members', at)).trim().split('\n');
     return rows.map((row) => row.split(/\s+/)).map(([name, , status, type]) => `${name} ${status} ${type}`);

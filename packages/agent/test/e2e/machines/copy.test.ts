@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A machine made from the disk of another one, which goes on running.
+// Tests a machine that is cloned from the disk of another one, which keeps running.
 
 import assert from 'node:assert/strict';
 import { eventually, waitTimeoutMs } from '../stage/program.ts';

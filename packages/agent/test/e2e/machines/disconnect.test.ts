@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Groups that allow their client to be out of reach: unknown meanwhile, and exactly the count again when it is back.
+// Tests groups that tolerate a disconnected client: their allocations are unknown during the outage, and the exact
+// count is restored on reconnect.
 
 import assert from 'node:assert/strict';
 import { eventually, waitTimeoutMs } from '../stage/program.ts';
@@ -12,12 +13,12 @@ const { scenario } = machineSuite();
 const disconnect = (lines: string): string => `disconnect {\n ${lines}\n }`;
 
 interface Away {
-  /** what runs on the client that is cut off */
+  /** The allocations on the disconnected client. */
   readonly far: readonly AllocRow[];
   readonly pids: ReadonlyMap<string, number>;
 }
 
-/** Runs the job on all three clients and cuts one off, until its allocations are unknown. */
+/** Runs the job on all three clients, disconnects one, and waits until its allocations are unknown. */
 async function cutOff({ cluster, truth }: OnMachines, job: string, group: string): Promise<Away> {
   await cluster.run(job, jobText(job, { count: 6, group }));
   await truth.settled({ [job]: 6 });

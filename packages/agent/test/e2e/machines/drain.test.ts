@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Draining a node: what leaves it, in which order and how often, and what the command says meanwhile.
+// Tests draining a node: which allocations migrate, in what order and how often, and what the command prints meanwhile.
 
 import assert from 'node:assert/strict';
 import { eventually, waitTimeoutMs } from '../stage/program.ts';
@@ -9,7 +9,7 @@ import { type MachineSuite, machineSuite, type OnMachines } from './stage/suite.
 const { scenario }: MachineSuite = machineSuite({ heartbeatGrace: '60s' });
 
 const migrateOne = 'migrate {\n max_parallel = 1\n min_healthy_time = "500ms"\n healthy_deadline = "20s"\n }';
-/** on the first client as long as it takes any: everything that is moved comes from there */
+/** Prefers the first client while it is eligible, so that all migrated allocations come from it. */
 const preferFirst = 'affinity {\n attribute = "${node.unique.name}"\n value = "c1"\n weight = 100\n }';
 
 async function onFirst({ truth }: OnMachines, job: string): Promise<readonly string[]> {
@@ -44,7 +44,7 @@ scenario('allocations leave one after another, each moves once, system jobs go l
   const after = await cluster.node(cluster.client(1));
   assert.deepEqual([after.Drain, after.SchedulingEligibility], [false, 'ineligible']);
   await truth.settled({ web1: 3, agents1: 2 });
-  // Each that left was replaced once.
+  // Each migrated allocation was replaced exactly once.
   assert.equal((await truth.allocsOf('web1')).length, 3 + before.length);
 
   await cluster.server.ok(`node eligibility -enable ${node.ID}`);
@@ -53,7 +53,7 @@ scenario('allocations leave one after another, each moves once, system jobs go l
 
 scenario('at the deadline everything that is left goes at once', async (on) => {
   const { cluster, truth } = on;
-  // Nothing becomes healthy within the time: only the deadline moves them.
+  // No allocation becomes healthy in time, so only the deadline migrates them.
   const slow = 'migrate {\n max_parallel = 1\n min_healthy_time = "50s"\n healthy_deadline = "60s"\n }';
   await cluster.run('web2', jobText('web2', { count: 4, job: preferFirst, group: slow }));
   await truth.settled({ web2: 4 });

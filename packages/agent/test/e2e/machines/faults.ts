@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run faults`: three servers on machines of their own, a client with tasks, and users who read and write all the time.
-// Machines, processes, disks, networks and clocks fail. What users saw must have one order, and no task may notice. A snapshot
-// then goes on in a fresh region. Prints the table of docs/reliability.md.
+// `npm run faults`: runs three servers on separate machines, a client with tasks, and users that read and write
+// continuously, while machines, processes, disks, networks and clocks fail. The users' history must be linearizable,
+// and no task may be affected. A snapshot is then restored in a new region. Prints the table for docs/reliability.md.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, writeFileSync } from 'node:fs';
@@ -18,38 +18,38 @@ import { largeState } from './faults/large-state.ts';
 import { leaderFaults } from './faults/leader.ts';
 import { restarts } from './faults/restarts.ts';
 import { clockFaults, expiry, leafSeconds } from './faults/time.ts';
-import { Cluster, type HealthCondition } from './stage/cluster.ts';
+import { Cluster, type FaultSetup } from './stage/cluster.ts';
 import { jobText } from './stage/job-text.ts';
 import { whyNoMachines } from './stage/machine.ts';
 import { RegisterUsers } from './stage/registers.ts';
 import { faketimeLibrary, hasStrace } from './stage/spoiled.ts';
 import { Truth } from './stage/truth.ts';
 
-/** Fewer operations per second say nothing: the run is void. */
+/** A run with fewer operations per second proves nothing, and is invalid. */
 const leastPerSecond = 50;
 /** With fewer samples, the tables show only the longest time. */
 const leastSamplesForMedian = 10;
 const running = { web: 3 };
-/** A region that is silent for longer is worth a look into its logs. Milliseconds. */
+/** A longer outage is worth investigating in the region's logs. In milliseconds. */
 const outlierMs = 30_000;
 
 const tableHead = (shown: string): string =>
   `| fault | samples | ${shown}, median | longest |\n|---|--:|--:|--:|`;
-/** What holds for docs/reliability.md: rows of the tables by what they show, and a line for each region. */
+/** The results for docs/reliability.md: table rows by metric, and a summary line for each region. */
 const rows = new Map<string, string[]>();
 const summary: string[] = [];
 
-/** What a region must be able to bear, and who is there to do it. */
+/** A test region: its setup, the faults that it must tolerate, and its user load. */
 interface Region {
   readonly name: string;
-  readonly trouble: HealthCondition;
+  readonly trouble: FaultSetup;
   readonly users: { readonly users: number; readonly pauseMs: number; readonly answerMs?: number };
   readonly faults: readonly Fault[];
-  /** Debian package that is missing */
+  /** Returns the name of a missing Debian package, if any. */
   readonly missing: () => string | undefined;
 }
 
-/** Each connection costs a handshake, and who gives up begins with another one. */
+/** The load for TLS regions. Each connection costs a handshake, and a user that times out starts another one. */
 const overTls = { users: 12, pauseMs: 60, answerMs: 4_000 };
 
 const regions: readonly Region[] = [
@@ -103,7 +103,7 @@ ${regions.flatMap(({ faults }) => faults.map(({ name, what }) => `  ${name.padEn
 interface Plan {
   readonly seed: number;
   readonly rounds: number;
-  /** empty: all */
+  /** Empty selects all faults. */
   readonly only: readonly string[];
 }
 
@@ -146,7 +146,7 @@ async function main(): Promise<number> {
   return isFine ? 0 : 1;
 }
 
-/** To be pasted as it is. */
+/** Prints the results in a form that can be pasted unchanged. */
 function printResult(isFine: boolean): void {
   const day = new Date().toISOString().slice(0, 10);
   const load = (loadavg()[2] ?? 0).toFixed(1);
@@ -158,7 +158,7 @@ function printResult(isFine: boolean): void {
   console.log(summary.map((line) => `- ${line}`).join('\n'));
 }
 
-/** False: something did not hold. */
+/** Tests one region. Returns false if a check failed. */
 async function tryRegion(region: Region, plan: Plan, restores: boolean): Promise<boolean> {
   console.log(`\nregion ${region.name}`);
   const cluster = await Cluster.start(1, 3, region.trouble);
@@ -190,7 +190,10 @@ function note(line: string): void {
   console.log(line);
 }
 
-/** Of all that users saw. False: it has no order, or is not enough. */
+/**
+ * Reports on the users' history. Returns false if it is not linearizable, was not fully checked, or has too few
+ * operations per second.
+ */
 async function report(users: RegisterUsers, region: string): Promise<boolean> {
   const { figures, violations } = await users.stop();
   const { operations, unchecked, unanswered, perSecond } = figures;
@@ -204,7 +207,10 @@ async function report(users: RegisterUsers, region: string): Promise<boolean> {
 
 type Stage = Omit<Scene, 'leader' | 'took'>;
 
-/** One kind after the other, and a line of the table for each. False: the region did not recover, or a task was touched. */
+/**
+ * Injects each kind of fault in turn, and adds a table row for each. Returns false if the region did not recover or a
+ * task was affected.
+ */
 async function injectAll(faults: readonly Fault[], rounds: number, on: Stage): Promise<boolean> {
   for (const fault of faults) {
     const times: number[] = [];
@@ -243,7 +249,7 @@ function keepLogs({ hosts }: Cluster): string {
   return directory;
 }
 
-/** Every task is the process that it was, and what is known of those that ended is still known. */
+/** Asserts that every task still has the same process, and that finished allocations are still recorded. */
 async function untouched({ truth }: Stage, before: readonly (readonly [string, number])[]): Promise<void> {
   await truth.settled(running, writableMs);
   const now = truth.pids();
@@ -251,7 +257,10 @@ async function untouched({ truth }: Stage, before: readonly (readonly [string, n
   assert.equal((await truth.allocsOf('ended')).length, 1, 'what ended is forgotten');
 }
 
-/** What the table shows: mostly the longest time without an answered write, until all is well again. Milliseconds. */
+/**
+ * Injects a fault once, and returns the table's value in milliseconds: usually the longest time without an acknowledged
+ * write before full recovery.
+ */
 async function once(fault: Fault, on: Stage): Promise<number> {
   const { cluster, users } = on;
   await fault.prepare?.(on);

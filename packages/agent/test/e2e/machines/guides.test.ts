@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The TLS steps of the guides, with their own commands and files (examples/tls): cfssl, openssl, node-status with flags
-// and with variables, and the change of certificates by SIGHUP.
+// Follows the TLS steps of the guides, with their own commands and files (examples/tls): cfssl, openssl, node-status
+// with flags and with environment variables, and certificate rotation with SIGHUP.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -10,7 +10,7 @@ import { GuideMachine } from './stage/guide.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
 
 const noMachines = skipWithoutMachines();
-/** Milliseconds for one guide. */
+/** Timeout for one guide, in milliseconds. */
 const guideMs = 400_000;
 
 function skipWithout(...programs: readonly string[]): string | false {
@@ -131,7 +131,7 @@ test('the cfssl guide works step by step', {
   assert.ok(client.alive && server.alive);
 });
 
-/** Serial of the certificate that the server's HTTPS port shows now. */
+/** Returns the serial number of the certificate that the server's HTTPS port currently presents. */
 function served(guide: GuideMachine): string {
   const connect =
     'openssl s_client -connect 127.0.0.1:4646 -CAfile nomad-ca.pem -cert cli.pem -key cli-key.pem';

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Machines and agents that die: what is replaced, what goes on, and that nothing is there twice when they are back.
+// Tests machine and agent failures: what is replaced, what keeps running, and that nothing is duplicated after
+// recovery.
 
 import assert from 'node:assert/strict';
 import { eventually, waitTimeoutMs } from '../stage/program.ts';
@@ -38,7 +39,7 @@ scenario('an agent that is missed too long: its tasks end when it is back', asyn
   await eventually('the tables have six again', waitTimeoutMs, async () =>
     (await truth.running('web3')).length === 6 ? true : undefined,
   );
-  // Nobody can end the old ones now.
+  // Nothing can stop the old tasks now.
   assert.ok(truth.processes().some(({ host }) => host === 'c3'));
   await cluster.client(3).start();
   await truth.settled({ web3: 6 });

@@ -25,7 +25,7 @@ import {
 } from './stage/mesh.ts';
 import type { Newcomer } from './stage/newcomer.ts';
 
-/** The reply is put together by the task, so that it is not part of the job that agents exchange. */
+/** The task builds the reply at run time, so that it does not appear in the job that agents exchange. */
 const api = (version: string, count: number): string =>
   apiGroup({
     reply: `plaintext-$NOMAD_NAMESPACE-${version}`,
@@ -339,7 +339,7 @@ test('Connect jobs on two machines: denied, allowed, and no request lost', {
       server.killAgent();
       assert.deepEqual(await both(), before);
       client.killAgent();
-      // It would wait for a server.
+      // Not awaited yet, because the command would wait for a server.
       const up = client.serai(['up', `-data-dir=${client.data}`]);
       await holds('the new agent answers', async () => assert.deepEqual(await both(), before));
       assert.deepEqual(await otherLeaves(2), [0, 0, 0], 'only the servers decide on other identities');

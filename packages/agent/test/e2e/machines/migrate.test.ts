@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A plain cluster of one server and three clients, with tasks running, becomes one of TLS; no task restarts.
+// Migrates a plaintext cluster of one server and three clients to TLS while tasks are running. No task restarts.
 
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Agents of a real Nomad and ours side by side, with ACLs: clients of both kinds under servers of either, and regions that share their
-// ACLs. `npm run nightly` runs it.
+// Runs real Nomad agents and Serai agents together, with ACLs: clients of both kinds under servers of either kind, and
+// regions that replicate ACLs. `npm run nightly` runs it.
 
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';

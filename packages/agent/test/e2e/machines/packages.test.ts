@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What `npm run package` makes is installed on machines that have never seen this checkout, and does there what it is for.
-// SERAI_ALL_PACKAGES=1 (`npm run nightly`): all kinds, on a fresh Debian.
+// Installs the packages from `npm run package` on clean machines without this checkout, and checks that they work. With
+// SERAI_ALL_PACKAGES=1 (`npm run nightly`), tests all package types on a fresh Debian.
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -29,7 +29,7 @@ const directory = mkdtempSync(join(tmpdir(), 'serai-packages-'));
 const made = join(directory, 'made');
 const debian = join(directory, 'debian');
 
-/** More would take too long to fetch over a slow line. */
+/** A larger archive would take too long to download over a slow connection. */
 const maxArchiveBytes = 60e6;
 
 function makePackages(only: string, out: string): void {
@@ -90,7 +90,7 @@ const pidOfTask = `for p in /proc/[0-9]*; do
   tr '\\0' ' ' < $p/cmdline 2>/dev/null | grep -q '^/bin/sleep 86397 ' && echo "\${p#/proc/}"
 done; true`;
 
-/** A secured cluster of one command, and a job that runs. @returns process of its task */
+/** Starts a secured cluster with one command, and runs a job. @returns the process of its task */
 function runsJob(clean: CleanRoot, serai: string): string {
   clean.ok(`${serai} up -bind=127.0.0.1`);
   clean.ok(`${job}${serai} job run job.hcl`);
@@ -104,7 +104,7 @@ test('the Debian package installs, runs a job, upgrades without restarting its t
 }, async (t) => {
   const clean = await machine(t, all ? debian : '/');
   clean.copy(file(/\.deb$/));
-  // Of this machine's services none may be touched.
+  // The installation must not affect the host's services.
   clean.ok(
     'rm -rf /run/systemd /etc/serai /var/lib/serai; apt-get install -y --no-install-recommends ./serai_*.deb',
   );
@@ -169,7 +169,7 @@ test('the archive runs from any directory, and so does a package that dpkg has o
   runsJob(clean, '/opt/serai/serai');
   assert.match(clean.ok('/opt/serai/serai version'), /Installed as archive in \/opt\/serai/);
   clean.ok('/opt/serai/serai down -stop-tasks');
-  // An upgrade that stopped half-way.
+  // Simulates an interrupted upgrade.
   clean.ok('dpkg --unpack ./serai_*.deb && serai up && serai down');
   clean.ok('dpkg-deb -c ./serai_*.deb | grep usr/share/doc/serai/docs/guides/getting-started.md');
 });

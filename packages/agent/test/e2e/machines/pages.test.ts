@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Types the commands of the pages, in their order, in both situations that readers are in: after `serai up`, and with an
-// agent that runs with the configuration that the guide "operating" shows.
+// Runs the commands of the documentation pages in order, in both setups that readers have: after `serai up`, and with
+// an agent that uses the configuration from the "operating" guide.
 
 import assert from 'node:assert/strict';
 import { chmodSync, cpSync, symlinkSync } from 'node:fs';
@@ -13,7 +13,10 @@ import { skipWithoutMachines } from './stage/machine.ts';
 
 const skip = skipWithoutMachines();
 
-/** Pages for everybody, and those that speak of what only `serai up`, or a configuration that has it, turns on. */
+/**
+ * Pages that apply to every setup. `secured` lists those about features that only `serai up` or an equivalent
+ * configuration enables.
+ */
 const everywhere = [
   'README.md',
   'docs/guides/getting-started.md',
@@ -34,7 +37,7 @@ const secured = [
   'docs/guides/state.md',
 ];
 
-/** Other tests do these, or they need what no test machine has. */
+/** Commands that are skipped, because other tests cover them or they need something that no test machine has. */
 const leftOut: readonly (readonly [pattern: RegExp, because: string])[] = [
   [/^(?!(\w+=\S+ )*(\.\/)?serai |grep |openssl rand)/, 'a program that is not ours'],
   [/serai (up|down|join|agent|login)\b/, 'starts or ends agents, or needs a provider: tests of their own'],
@@ -57,9 +60,9 @@ const leftOut: readonly (readonly [pattern: RegExp, because: string])[] = [
   ],
 ];
 
-/** They go on until they are ended. */
+/** Commands that run until they are interrupted. */
 const endless = /logs .*-f|serai monitor|event\/stream|wait=/;
-/** Codes beside 0 that mean success. */
+/** Exit codes other than 0 that mean success. */
 const otherCodes: readonly (readonly [RegExp, number])[] = [
   [/serai job plan/, 1],
   [/serai acl explain/, 2],
@@ -73,7 +76,7 @@ function commandsOf(page: Page): string[] {
     .filter((line) => !leftOut.some(([what]) => what.test(line)));
 }
 
-/** With a prompt the rest of the block is output. */
+/** Returns a code block's command lines. If the block has prompts, the lines without one are output. */
 function linesOf({ text }: CodeBlock): string[] {
   const lines = text
     .replaceAll(/\\\n\s*/g, ' ')
@@ -83,7 +86,7 @@ function linesOf({ text }: CodeBlock): string[] {
   return (prompted.length > 0 ? prompted.map((line) => line.slice(2)) : lines).filter(Boolean);
 }
 
-/** What the pages take for granted that a reader has. */
+/** Files that the pages assume the reader has. */
 const readersFiles: Readonly<Record<string, string>> = {
   'input.txt': 'input',
   'migrate.sh': '#!/bin/sh\nexit 0\n',
@@ -98,7 +101,7 @@ class Reader {
     this.#guide = guide;
   }
 
-  /** What is wrong with the page's commands. */
+  /** Runs the page's commands, and returns the failures. */
   async read(page: Page): Promise<string[]> {
     const example = this.#guide.read('examples/jobs/service.nomad.hcl');
     const jobs = new Map([['web', example], ...codeBlocks(page).flatMap(jobOf)]);
@@ -108,7 +111,7 @@ class Reader {
     }
     const wrong: string[] = [];
     for (const command of commandsOf(page)) {
-      // What they wait for is the matter of other tests.
+      // Detach, because other tests cover what these commands wait for.
       const line = (await this.#filled(command)).replace(
         /serai job run (?!-detach)/,
         'serai job run -detach ',
@@ -120,7 +123,7 @@ class Reader {
     return wrong;
   }
 
-  /** Examples of ids become those of something that runs. */
+  /** Replaces placeholder IDs with those of a running allocation. */
   async #filled(command: string): Promise<string> {
     if (!/<(alloc|eval|node|job)>|ALLOCATION/.test(command)) return command;
     const [alloc, evaluation, node, job] = await eventually('an allocation runs', waitTimeoutMs, () => {
@@ -137,7 +140,7 @@ class Reader {
   }
 }
 
-/** Name and text of a whole job. */
+/** Returns the job's name and text if the block contains a complete job. */
 function jobOf({ info, text }: CodeBlock): [string, string][] {
   const [, name] = (info === 'hcl' && /^job "([^"]+)"/m.exec(text)) || [];
   return name === undefined ? [] : [[name, text]];
@@ -153,7 +156,7 @@ async function machine(t: TestContext): Promise<GuideMachine> {
   return guide;
 }
 
-/** The first one of the page, and what it says to add for metrics. */
+/** Returns the guide's first agent configuration, plus the block that it adds for metrics. */
 function ownConfiguration(): string {
   const blocks = codeBlocks(pageOf('docs/guides/operating.md')).filter(({ info }) => info === 'hcl agent');
   return [blocks[0], ...blocks.filter(({ text }) => text.startsWith('telemetry'))]

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Networks that lose packets without a word: who notices, how long it takes, and what is left when they are well again.
+// Tests networks that silently drop packets: which side detects it, how long that takes, and the state after recovery.
 
 import assert from 'node:assert/strict';
 import { eventually, waitTimeoutMs } from '../stage/program.ts';
@@ -19,7 +19,7 @@ scenario(
     await eventually('the tables have six again', waitTimeoutMs, async () =>
       (await truth.running('web1')).length === 6 ? true : undefined,
     );
-    // Out of reach they live on.
+    // The unreachable tasks keep running.
     const now = truth.pids();
     for (const { alloc, pid } of far) assert.equal(now.get(alloc), pid);
     cluster.client(2).heal();
@@ -93,7 +93,7 @@ scenario('half-open connections are noticed on both ends', async ({ cluster }) =
   await cluster.server.ok(`node status -stats ${node.ID}`);
   cluster.client(2).cut();
   await cluster.untilStatus(cluster.client(2), 'down');
-  // The server has given the connection up: asking the node ends at once, with a text.
+  // The server has dropped the connection, so a request to the node fails immediately with an error message.
   const answer = await eventually('the path is gone', waitTimeoutMs, async () => {
     const result = await cluster.server.serai(['operator', 'api', `/v1/client/stats?node_id=${node.ID}`]);
     return /No path to node/.test(result.stdout + result.stderr) ? result : undefined;

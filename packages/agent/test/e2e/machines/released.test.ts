@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The data directory, CLI context and snapshot that 0.2.0 wrote open without loss. Its agent listens on the default ports, so it
-// needs a machine of its own.
+// The data directory, CLI context and snapshot written by 0.2.0 load without data loss. Its agent listens on the
+// default ports, so the test needs its own machine.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

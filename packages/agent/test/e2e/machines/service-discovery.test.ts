@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// On three machines made by `serai up` and `serai join` and nothing else, two tenants run jobs and services with equal
-// names. Their tasks find them by DNS and by template, with their workload identities.
+// On three machines set up only with `serai up` and `serai join`, two tenants run jobs and services with the same
+// names. Their tasks discover the services through DNS and templates, using their workload identities.
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
@@ -114,7 +114,7 @@ function job(namespace: string, dbNode: string): string {
   return `job "app" {\n namespace = "${namespace}"\n${groups.join('')}\n}\n`;
 }
 
-/** Has the `web` task of a namespace look up names, and returns the first address of each, or ''. */
+/** Makes the `web` task of a namespace resolve names, and returns the first address of each, or ''. */
 async function resolveIn({ data }: Newcomer, namespace: string, names: readonly string[]): Promise<string[]> {
   const ready = await eventually(
     'the task runs',

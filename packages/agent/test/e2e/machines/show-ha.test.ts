@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run show:ha` holds what it shows.
+// Checks that the `npm run show:ha` demo passes.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run show:ha`: what several servers are good for, on machines of their own, with the commands that a user types. Three
-// servers and three clients join by tokens, a job runs on the clients; the leader is killed, and everything goes on; a real Serf
-// agent is among the members; a snapshot is restored; the gossip key changes while a server is away, which then comes back.
+// `npm run show:ha`: demonstrates high availability on separate machines, with the commands that a user types. Three
+// servers and three clients join with tokens, and a job runs on the clients. The cluster keeps working when the leader
+// is killed, a real Serf agent joins the gossip pool, and a snapshot is restored. Finally, the gossip key is rotated
+// while a server is down, and that server rejoins.
 
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
@@ -17,7 +18,7 @@ import { taskProcesses } from './stage/truth.ts';
 
 type Say = (line: string) => void;
 
-/** For what has to happen by itself, on a busy machine. Milliseconds. */
+/** Timeout for changes that must happen automatically, in milliseconds. Allows for a busy machine. */
 const soonMs = 120_000;
 
 export const hasSerf = (): boolean => spawnSync('serf', ['version']).status === 0;
@@ -50,7 +51,7 @@ class Show {
     this.#say(`   ${text}`);
   }
 
-  /** Shows what a user types and sees. */
+  /** Runs a command, and prints the command and its output. */
   async run(on: Newcomer, line: string, { shown = 8 } = {}): Promise<string> {
     this.#say(`   ${on.name}$ serai ${this.#short(line)}`);
     const { code, stdout, stderr } = await on.serai(line.split(' '));
@@ -65,7 +66,10 @@ class Show {
     return text.replaceAll(`${this.directory}/`, '');
   }
 
-  /** Each command says that it turned to another server: once is enough to see it. */
+  /**
+   * Returns true for a repeated notice that the CLI is trying another server. Every command prints it, but the demo
+   * shows it once.
+   */
   #isOldNews(line: string): boolean {
     if (!line.includes(' is unreachable: trying ')) return false;
     const isOld = this.#toldOfOthers;
@@ -73,7 +77,7 @@ class Show {
     return isOld;
   }
 
-  /** Process ids of the job's tasks, from outside of all machines. */
+  /** Returns the PIDs of the job's tasks, as seen from outside the machines. */
   tasks(): readonly number[] {
     return taskProcesses(this.directory)
       .map(({ pid }) => pid)
@@ -128,7 +132,7 @@ async function runJob(show: Show, s1: Newcomer): Promise<void> {
   await show.run(s1, 'node status');
 }
 
-/** It stands for a region of its own: a member, and no server that anybody would call. */
+/** Starts a real Serf agent. It advertises its own region, so it is a gossip member but no server sends it RPCs. */
 async function addSerf(show: Show, s1: Newcomer): Promise<void> {
   show.title('A real Serf agent among the members');
   const { machine, address } = await show.machine('serf', 21);
@@ -205,7 +209,7 @@ const intro = [
   'them ("s1$" is the prompt of machine s1) with the beginning of their answers. It takes a minute or two.',
 ];
 
-/** Fails when anything is not as it says. */
+/** Runs the demo. Rejects if any step doesn't behave as described. */
 export async function showHa(say: Say): Promise<void> {
   const show = new Show(say);
   try {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run soak [-- --minutes 5] [--seed 7] [--clients 4] [--only faults|week]`: machines that die, networks that lose packets, agents and tasks that are killed,
-// drains, updates and stops at random, several at a time. After each round everything is repaired; then tables and
-// processes must agree, and every job must have what it asks for. A failure prints the seed and what was done.
-// Then a busy week on one agent (`soak/busy-week.ts`), which takes as long again.
+// `npm run soak [-- --minutes 5] [--seed 7] [--clients 4] [--only faults|week]`: applies random machine failures,
+// packet loss, agent and task kills, drains, updates and stops, several at a time. After each round, all faults are
+// repaired. The cluster state must then match the running processes, and every job must have its desired count. A
+// failure prints the seed and the actions taken. Afterwards, a busy week is simulated on one agent
+// (`soak/busy-week.ts`), which takes the same time again.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -16,7 +17,7 @@ import { jobText } from './stage/job-text.ts';
 import { Machine, whyNoMachines } from './stage/machine.ts';
 import { Truth } from './stage/truth.ts';
 
-/** Bound for a repaired cluster to be as it must, in milliseconds. */
+/** Timeout for a repaired cluster to converge, in milliseconds. */
 const repairMs = 90_000;
 const actionsPerRound = 6;
 /** Longest pause between two actions, in milliseconds. */
@@ -25,7 +26,7 @@ const maxPauseMs = 3_000;
 const updateOf = (lines: string): string =>
   `update {\n max_parallel = 3\n min_healthy_time = "200ms"\n healthy_deadline = "20s"\n progress_deadline = "40s"\n ${lines}\n }`;
 
-/** Group and job blocks of what runs all the time. */
+/** Group and job blocks of the jobs that run throughout the test. */
 const kinds = {
   plain: { update: updateOf('') },
   canary: { update: updateOf('canary = 1\n auto_promote = true') },
@@ -109,12 +110,12 @@ class Soak {
       await run();
       this.#done.push(name);
     } catch (error) {
-      // What needs the server or a machine that is away just now.
+      // An action fails if it needs the server or a machine that is currently down.
       this.#done.push(`${name}: ${error instanceof Error ? error.message.split('\n')[0] : String(error)}`);
     }
   }
 
-  /** Everything on and connected; nobody drains. */
+  /** Starts and reconnects all hosts, and cancels all drains. */
   async #repair(): Promise<void> {
     for (const heal of this.#heal.splice(0)) heal();
     for (const host of this.#cluster.hosts) {
@@ -124,7 +125,7 @@ class Soak {
     await this.#cluster.untilReady();
     for (const { ID } of await this.#cluster.nodes())
       await this.#cluster.api.put(`/v1/node/${ID}/drain`, { DrainSpec: null, MarkEligible: true });
-    // What was asked for while the server was away.
+    // Resubmit the jobs, because requests may have failed while the server was down.
     for (const kind of kindNames) await this.#register(kind);
   }
 
@@ -174,7 +175,7 @@ class Soak {
 
   #lose(from: Host, to: Host): void {
     const heal = from.loseTowards(to);
-    // The machine may be another one by then.
+    // The machine may have been rebooted by then.
     this.#heal.push(() => {
       try {
         heal();
@@ -200,7 +201,7 @@ class Soak {
   }
 }
 
-/** On a machine of its own, whose network has nobody else. */
+/** Runs the busy week in its own machine's isolated network. Returns 0 on success and 1 on failure. */
 async function busyWeek(minutes: number): Promise<number> {
   const machine = await Machine.boot('week');
   try {

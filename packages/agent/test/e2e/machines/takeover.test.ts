@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Three agents of a real Nomad with eleven tasks are taken over, machine by machine, and none of the tasks is restarted.
+// Migrates three real Nomad agents with eleven tasks, one machine at a time, without restarting any task.
 
 import { apart } from './takeover/apart.ts';
 import { takeOver } from './takeover/cases.ts';

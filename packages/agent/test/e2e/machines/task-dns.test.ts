@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A task on a bridge network finds services by name, as the guide of the catalog says: the agent listens on port 53 of an address
-// that tasks reach, and the group names it.
+// A task on a bridge network discovers services by name, as the catalog guide describes: the agent listens on port 53
+// of an address that tasks can reach, and the group sets it as its DNS server.
 
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
@@ -38,7 +38,7 @@ catalog {
 }
 `;
 
-/** The first task offers a service, the second one asks for it by name until it has its address. */
+/** The first task provides a service, and the second looks up its name until it resolves. */
 const job = `
 job "shop" {
   group "web" {

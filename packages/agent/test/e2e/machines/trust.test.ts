@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A cluster from nothing on machines of their own: up, join, a job, a revocation. Every packet between the machines is
-// recorded, and none of them says anything to who reads along.
+// Builds a cluster from scratch on separate machines: up, join, a job and a revocation. All packets between the
+// machines are captured, and none reveals anything to an eavesdropper.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ import { Newcomer } from './stage/newcomer.ts';
 
 const serverAddress = '10.77.0.1';
 const scenarioMs = 400_000;
-/** Bound for connections of a revoked certificate, in milliseconds. */
+/** Timeout for the connections of a revoked certificate to close, in milliseconds. */
 const cutMs = 30_000;
 
 interface Stage {
@@ -51,7 +51,7 @@ async function stage(t: TestContext): Promise<Stage> {
   return { hosts, directory, capture };
 }
 
-/** Addresses with an established connection to this machine's agent. */
+/** Returns the addresses that have an established connection to this machine's agent. */
 function connected({ machine }: Newcomer): Set<string> {
   const rows = readFileSync(`/proc/${machine.pid}/net/tcp`, 'latin1').trim().split('\n').slice(1);
   const established = rows.map((row) => row.trim().split(/\s+/)).filter((fields) => fields[3] === '01');
@@ -106,7 +106,7 @@ async function runningOn(server: Newcomer): Promise<readonly string[]> {
     .sort();
 }
 
-/** What would be seen of the steps if they were not encrypted. */
+/** Strings that would appear in the capture if the traffic were not encrypted. */
 const tellTales = [
   jobMark,
   'TaskGroups',
@@ -141,7 +141,7 @@ test('up, join, job run and revoke send no plaintext, and a revoked holder loses
   }
   const file = join(directory, 'moves.nomad.hcl');
   writeFileSync(file, job);
-  // The server's own node takes part: three nodes, two tasks.
+  // The server also runs a client, so there are three nodes for two tasks. Make its node ineligible.
   const drainOwn = ['node', 'eligibility', '-disable', '-self'];
   await server.ok(drainOwn);
   await server.ok(['job', 'run', '-detach', file]);
@@ -149,7 +149,7 @@ test('up, join, job run and revoke send no plaintext, and a revoked holder loses
     (await runningOn(server)).join() === 'c1,c2' ? true : undefined,
   );
   assert.ok(connected(server).has(c1.address));
-  // A command over the network, too.
+  // Also run a CLI command over the network.
   const context = join(server.home, '.config', 'serai');
   const remote = await c2.serai(['job', 'inspect', 'moves'], { SERAI_CONTEXT: context });
   assert.match(remote.stdout, new RegExp(jobMark), remote.stderr);
@@ -164,7 +164,7 @@ test('up, join, job run and revoke send no plaintext, and a revoked holder loses
   await eventually('its task moved', 90_000, async () =>
     (await runningOn(server)).join() === 'c2,server' ? true : undefined,
   );
-  // It tries again and again: each connection ends in its handshake.
+  // The revoked client keeps retrying, and each connection fails in the handshake.
   await eventually('it is refused again', cutMs, () =>
     connected(server).has(c1.address) ? undefined : true,
   );
@@ -175,7 +175,7 @@ test('up, join, job run and revoke send no plaintext, and a revoked holder loses
   for (const text of [...tellTales, ...tokens, ...tokens.map((token) => token.split('-').at(-1) ?? '')]) {
     assert.ok(!seen.includes(text), `${JSON.stringify(text.slice(0, 24))} was on the wire`);
   }
-  // The recorder would have seen it.
+  // Control: check that the capture does record plain text.
   const mark = 'said-in-plain-text';
   const plain = await c2.serai([
     'operator',

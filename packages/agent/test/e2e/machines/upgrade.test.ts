@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A cluster of an earlier release becomes one of this version, agent by agent, and goes back: each server works with clients of the
-// other version, and tasks keep their processes.
+// Upgrades a cluster from an earlier release to this version, one agent at a time, and downgrades it again. Each server
+// works with clients of the other version, and no task is restarted.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -13,7 +13,10 @@ import { jobText } from './stage/job-text.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
 import { Truth } from './stage/truth.ts';
 
-/** Servers that start again are silent for a while; that is no reason to place tasks elsewhere. As long as without settings. */
+/**
+ * Restarting servers are unresponsive for a while, which must not cause tasks to be rescheduled. The failover timeout
+ * equals the default.
+ */
 const patient = { heartbeatGrace: '2m', failoverMs: 300_000 } as const;
 
 for (const version of ['0.1.0', '0.2.0'] as const)
@@ -39,7 +42,7 @@ for (const version of ['0.1.0', '0.2.0'] as const)
         to === undefined ? /Commit|Installed/ : new RegExp(`^Serai v${version}\n`),
       );
     };
-    /** What users do, in whatever mixture of versions. */
+    /** Checks that common user operations work with the current mix of versions. */
     const works = async (name: string): Promise<void> => {
       await cluster.leader(waitTimeoutMs);
       await cluster.untilReady();

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Work that moves while machines die: updates with canaries, batch, dispatched and periodic jobs; and what users look
-// at meanwhile, through the server into a client's network.
+// Workloads that are in progress while machines fail: canary updates and batch, dispatched and periodic jobs. Also
+// covers what users inspect meanwhile, which the server forwards into a client's network.
 
 import assert from 'node:assert/strict';
 import { eventually, waitTimeoutMs } from '../stage/program.ts';
@@ -150,7 +150,7 @@ scenario('logs and files of a task, from the server and from another client', as
   assert.equal((await cluster.server.serai(['alloc', 'exec', alloc.ID, '/bin/sh', '-c', 'exit 7'])).code, 7);
   const follow = cluster.server.follow(`alloc logs -f ${alloc.ID}`);
   await follow.until(/line 5\n/);
-  // The stream ends with its client, and says why.
+  // The stream closes when its client becomes unreachable, and reports the reason.
   const home = cluster.clients.find(({ name }) => name === alloc.NodeName);
   assert.ok(home);
   home.cut();

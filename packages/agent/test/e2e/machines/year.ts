@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run year`: what happens to three servers and three clients in a year, on machines of their own, with the commands of the
-// guides. After each step it is asked whether each task runs once and whether the answers are true. `-- --help` lists the steps.
+// `npm run year`: simulates a year of operating three servers and three clients on separate machines, with the commands
+// from the guides. After each step, it checks that each task runs exactly once and that the commands' output is
+// correct. `-- --help` lists the steps.
 
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,7 +16,7 @@ import { trustSteps } from './year/trust.ts';
 
 type Say = (line: string) => void;
 
-/** In the order in which they happen; those that end the region come last. */
+/** The steps in the order in which they run. Those that destroy the region come last. */
 const steps: readonly Step[] = [
   ...serverSteps.filter(({ isLast }) => !isLast),
   ...clientSteps,
@@ -32,7 +33,7 @@ class Year {
     this.#say = say;
   }
 
-  /** What went wrong; undefined: nothing. */
+  /** Runs a step. Returns a description of the failure, or undefined on success. */
   async pass(step: Step): Promise<string | undefined> {
     const sinceMs = performance.now();
     try {
@@ -53,7 +54,7 @@ class Year {
     }
   }
 
-  /** The region of the step before, or a new one. */
+  /** Returns the previous step's region if it can be reused, or boots a new one. */
   async #ready(leafTtl: string): Promise<Region> {
     if (this.#region && this.#leafTtl === leafTtl) return this.#region;
     await this.close();
@@ -72,7 +73,7 @@ class Year {
   }
 }
 
-/** Resolves with what went wrong. */
+/** Runs the chosen steps and returns their failures. */
 export async function passYear(say: Say, chosen: readonly Step[]): Promise<readonly string[]> {
   const year = new Year(say);
   const faults: string[] = [];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A tenant's single instance is drained, updated and given a new secret on two machines made by `serai up` and
+// A tenant's single instance is drained, updated and given a new secret on two machines set up with `serai up` and
 // `serai join`, while a client that follows the service catalog sends requests.
 
 import assert from 'node:assert/strict';

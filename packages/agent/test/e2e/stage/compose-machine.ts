@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A secured single-machine cluster with Docker and the ingress, for tests of Compose projects. Only inside of the box.
+// A secured single-machine cluster with Docker and the ingress, for tests of Compose projects. Runs only inside the
+// Docker sandbox.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A real Consul: one server on this machine, whose state is not kept.
+// A real single-server Consul on this machine, without persistent state.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { systemClock } from '#base';
 import { freePorts } from '#testing';
 
 export interface ConsulProgramOptions {
-  /** tokens and policies, default deny */
+  /** Whether to enable ACLs, with a default deny policy. */
   readonly acl?: boolean;
 }
 
@@ -18,7 +18,7 @@ const startMs = 30_000;
 export class ConsulProgram {
   readonly address: string;
   readonly dnsPort: number;
-  /** may do everything; '' without ACLs */
+  /** A token with all permissions, or '' without ACLs. */
   readonly token: string;
   readonly #directory = mkdtempSync(join(tmpdir(), 'consul-'));
   readonly #child: ChildProcess;
@@ -31,7 +31,7 @@ export class ConsulProgram {
     const config = {
       node_name: 'box',
       bind_addr: '127.0.0.1',
-      // It would ask a host of its makers for news.
+      // Keep Consul from contacting its vendor to check for updates.
       disable_update_check: true,
       ports: { http, dns, server, serf_lan: serfLan, serf_wan: serfWan, grpc: -1 },
       ...(acl ? { acl: { enabled: true, default_policy: 'deny', tokens: { master: this.token } } } : {}),
@@ -40,7 +40,7 @@ export class ConsulProgram {
     this.#child = spawn(program, ['agent', '-dev', `-config-dir=${this.#directory}`], { stdio: 'ignore' });
   }
 
-  /** Ready for calls; it ends with the test. */
+  /** Starts Consul and waits until it is ready. It is stopped with the test. */
   static async start(
     t: { after(end: () => Promise<void>): void },
     program: string,
@@ -50,7 +50,7 @@ export class ConsulProgram {
     t.after(() => consul.#stop());
     const deadline = systemClock.monotonicMs() + startMs;
     for (;;) {
-      // It knows itself once it leads and its tokens are made.
+      // Consul lists its own node once it is the leader and has created its tokens.
       const nodes = await consul.get('catalog/nodes').catch(() => []);
       if (Array.isArray(nodes) && nodes.length > 0) return consul;
       if (systemClock.monotonicMs() > deadline) throw new Error('Consul does not start');

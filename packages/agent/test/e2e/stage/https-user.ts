@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Requests over HTTPS with a certificate, and which certificate the agent showed.
+// An HTTPS client that uses a client certificate and reports which certificate the agent presented.
 
 import { Agent, type RequestOptions, request } from 'node:https';
 import type { TLSSocket } from 'node:tls';
@@ -7,7 +7,7 @@ import type { TLSSocket } from 'node:tls';
 export interface HttpsAnswer {
   readonly status: number;
   readonly text: string;
-  /** serial number of the agent's certificate on this connection */
+  /** Serial number of the agent's certificate on this connection. */
   readonly serial: string;
 }
 
@@ -30,7 +30,10 @@ export class HttpsUser {
     return this.send('GET', path);
   }
 
-  /** A kept connection may end in the moment in which it is used again: then nothing was done, and it is sent anew. */
+  /**
+   * Sends a request. A keep-alive connection may close just as it is reused. The request was not processed in that
+   * case, so it is retried.
+   */
   async send(method: string, path: string): Promise<HttpsAnswer> {
     for (;;) {
       const answer = await this.#once(method, path);

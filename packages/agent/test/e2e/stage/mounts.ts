@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What agents have mounted that were killed: it keeps their directories from being removed.
+// Removes the mounts of killed agents, which would keep their directories from being deleted.
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -9,6 +9,6 @@ export function unmountBelow(directory: string): void {
     .split('\n')
     .flatMap((line) => line.split(' ')[4] ?? [])
     .filter((path) => path.startsWith(`${directory}/`));
-  // the one mounted last first
+  // Unmount in reverse order.
   for (const path of paths.reverse()) execFileSync('umount', ['-l', path], { stdio: 'ignore' });
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Real Vault, Consul and Nomad to run beside Serai, as `scripts/test-programs.ts` installs them.
+// Real Vault, Consul and Nomad binaries to run next to Serai, as installed by `scripts/test-programs.ts`.
 
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-/** Undefined where it can't be installed: the tests that need it are skipped then. */
+/** Returns the binary's path, or undefined if it can't be installed. Tests that need it are then skipped. */
 export function peerProgram(name: 'vault' | 'consul' | 'nomad'): string | undefined {
   const path = fileURLToPath(new URL(`../../../../../.cache/peers/${name}/bin/${name}`, import.meta.url));
   return existsSync(path) ? path : undefined;

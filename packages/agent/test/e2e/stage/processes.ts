@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which processes belong to a directory: agents, supervisors and tasks name it in their arguments, environment or
-// working directory. So a test finds what it left behind, and nothing else.
+// Finds the processes that belong to a directory: agents, supervisors and tasks have it in their arguments, environment
+// or working directory. This lets a test find exactly the processes that it leaked.
 
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -21,7 +21,7 @@ export function processesOf(directory: string): readonly Found[] {
 }
 
 function facts(pid: string): string {
-  // A zombie has nothing left to end.
+  // A zombie has already exited.
   if (/^State:\s+Z/m.test(read(`/proc/${pid}/status`))) return '';
   return [
     read(`/proc/${pid}/cmdline`),
@@ -31,7 +31,7 @@ function facts(pid: string): string {
   ].join('\n');
 }
 
-/** '' when the process ended meanwhile, or is somebody else's. */
+/** Reads a file in /proc. Returns '' if the process has exited or belongs to another user. */
 function read(path: string): string {
   try {
     return readFileSync(path, 'utf8');
@@ -48,17 +48,17 @@ function link(path: string): string {
   }
 }
 
-/** Identity of a process that survives: number and start time. */
+/** Returns a process's PID and start time, which identify it even if PIDs are reused. */
 export function processIdentity(pid: number): string {
   const stat = read(`/proc/${pid}/stat`);
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return stat === '' ? '' : `${pid}@${fields[19]}`;
 }
 
-/** Rounds of 100 ms for what ends by itself a moment after its agent: the process that started others for it. */
+/** Number of 100 ms rounds to wait for the launcher process, which exits on its own shortly after its agent. */
 const launcherRounds = 30;
 
-/** What is left of a directory once that has ended. */
+/** Returns the directory's remaining processes after the launcher has exited. */
 export async function leftBehind(directory: string): Promise<readonly Found[]> {
   for (let round = 0; ; round++) {
     const left = processesOf(directory);
@@ -67,7 +67,7 @@ export async function leftBehind(directory: string): Promise<readonly Found[]> {
   }
 }
 
-/** Ends what is left of a directory; resolves with what had to be ended by force. */
+/** Kills the directory's remaining processes, and returns those that had to be killed. */
 export async function endProcessesOf(directory: string): Promise<readonly Found[]> {
   const ended: Found[] = [];
   for (let round = 0; round < 50; round++) {
@@ -78,7 +78,7 @@ export async function endProcessesOf(directory: string): Promise<readonly Found[
       try {
         process.kill(found.pid, 'SIGKILL');
       } catch {
-        // It ended by itself.
+        // The process has already exited.
       }
     }
     await sleep(100);

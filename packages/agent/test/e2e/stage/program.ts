@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The built program, run as a user runs it.
+// Runs the built binary as a user would.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 export const root = fileURLToPath(new URL('../../../../../', import.meta.url));
 
 export interface Result {
-  /** null when a signal ended it */
+  /** Null if the process was killed by a signal. */
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
@@ -19,19 +19,22 @@ export interface RunOptions {
   readonly cwd?: string;
   readonly input?: string | Uint8Array;
   readonly timeoutMs?: number;
-  /** words before the program, to run it somewhere else */
+  /** A command prefix that runs the binary somewhere else. */
   readonly enter?: readonly string[];
-  /** another `serai` than that of this checkout */
+  /** A `serai` binary to use instead of this checkout's. */
   readonly program?: string | undefined;
 }
 
-/** Longest wait for what must happen: a busy machine may need much of it, and only what never happens all. Milliseconds. */
+/**
+ * Timeout for an expected condition, in milliseconds. A busy machine may need much of it, but only a failing test uses
+ * all of it.
+ */
 export const waitTimeoutMs = 120_000;
 
-/** The examples run without containers, which not every machine of a test can make. */
+/** Run the examples without containers, which not every test machine supports. */
 const examples = { NOMAD_VAR_driver: 'raw_exec' };
 
-/** A program that runs on while the test looks at what it prints. */
+/** A process that keeps running while the test reads its output. */
 export class Running {
   readonly child: ChildProcess;
   readonly ended: Promise<Result>;
@@ -57,14 +60,14 @@ export class Running {
     this.child.stderr?.on('data', (chunk: Buffer) => {
       this.#stderr += chunk.toString();
     });
-    // A program may refuse the rest of its input.
+    // The process may close its stdin before reading all input.
     this.child.stdin?.on('error', () => {});
     this.child.stdin?.end(options.input);
     this.ended = new Promise((resolve, reject) => {
       this.child.once('error', reject);
       this.child.once('close', (code) => resolve({ code, stdout: this.#stdout, stderr: this.#stderr }));
     });
-    // Whoever waits for it sees the error.
+    // Callers that await the promise still get the error.
     this.ended.catch(() => {});
   }
 
@@ -81,7 +84,7 @@ export class Running {
     return this.child.exitCode === null && this.child.signalCode === null;
   }
 
-  /** Until it printed this. */
+  /** Waits until the output matches the pattern. */
   async until(pattern: RegExp, timeoutMs = waitTimeoutMs): Promise<RegExpExecArray> {
     return eventually(`${pattern} in the output`, timeoutMs, () => {
       const found = pattern.exec(this.#stdout);
@@ -114,14 +117,14 @@ export async function runProgram(args: readonly string[], options: RunOptions): 
   return result;
 }
 
-/** Ends `eventually` at once: what is waited for can no longer happen. */
+/** Aborts `eventually` immediately, because the condition can no longer become true. */
 export class Stop extends Error {}
 
 /** Bounds of the pause between two attempts of `eventually`, in milliseconds. */
 const minPauseMs = 50;
 const maxPauseMs = 1_000;
 
-/** Asks again until there is an answer. */
+/** Polls until the callback returns a result. */
 export async function eventually<T>(
   what: string,
   timeoutMs: number,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Agents on loopback addresses of their own, so that the standard ports are free for each test, with their data in one
-// directory. When the test is over everything is stopped, and it fails when a process is left.
+// Starts agents on separate loopback addresses, so that each test can use the standard ports, and keeps their data in
+// one directory. After the test, everything is stopped, and a leftover process fails the test.
 
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
@@ -16,22 +16,22 @@ import { eventually, type Result, Running, type RunOptions, runProgram, waitTime
 export const jobs = fileURLToPath(new URL('../jobs/', import.meta.url));
 
 export interface AgentSetup {
-  /** directory of its data and name of its log */
+  /** Name of the agent's data directory and log. */
   readonly name?: string;
-  /** 127.x.y.z; another one for each agent of a test */
+  /** A 127.x.y.z address that is different for each agent in a test. */
   readonly address?: string;
-  /** further configuration */
+  /** Additional configuration. */
   readonly hcl?: string;
-  /** before `-config`; default: -dev */
+  /** Flags before `-config`. Default: -dev. */
   readonly flags?: readonly string[];
-  /** bound for it to answer, in milliseconds */
+  /** Timeout for the agent's API to respond, in milliseconds. */
   readonly startMs?: number;
 }
 
 export class TestAgent {
   readonly address: string;
   readonly running: Running;
-  /** milliseconds from the start of the process */
+  /** Time from the process's start until its API responded, in milliseconds. */
   readonly answeredMs: number;
   readonly #stage: Stage;
 
@@ -46,13 +46,13 @@ export class TestAgent {
     return { NOMAD_ADDR: `http://${this.address}:4646` };
   }
 
-  /** A command against this agent. */
+  /** Runs a command against this agent. */
   serai(line: string | readonly string[], options: Partial<RunOptions> = {}): Promise<Result> {
     const args = typeof line === 'string' ? line.split(' ') : line;
     return runProgram(args, { cwd: this.#stage.directory, ...options, env: { ...this.env, ...options.env } });
   }
 
-  /** A command that must succeed; its standard output. */
+  /** Runs a command that must succeed, and returns its stdout. */
   async ok(line: string | readonly string[], options: Partial<RunOptions> = {}): Promise<string> {
     const result = await this.serai(line, options);
     assert.equal(result.code, 0, `serai ${String(line)}:\n${result.stdout}${result.stderr}`);
@@ -63,7 +63,7 @@ export class TestAgent {
     return JSON.parse(await this.ok(line)) as T;
   }
 
-  /** A command that runs until it is stopped, at the latest with the test. */
+  /** Starts a command that runs until it is stopped or the test ends. */
   follow(line: string): Running {
     return this.#stage.start(line.split(' '), this.env);
   }
@@ -75,13 +75,13 @@ export class TestAgent {
     });
   }
 
-  /** Ids of the allocations of a job, newest first. */
+  /** Returns a job's allocations, newest first. */
   async allocs(job: string): Promise<readonly AllocFacts[]> {
     const allocs = await this.json<AllocFacts[]>(`job allocs -json ${job}`);
     return allocs.sort((a, b) => b.CreateIndex - a.CreateIndex);
   }
 
-  /** The allocation, as soon as it has this status. */
+  /** Waits for an allocation of the job to have this status, and returns it. */
   async alloc(job: string, status: string, timeoutMs = waitTimeoutMs): Promise<AllocFacts> {
     return eventually(`${job} has a ${status} allocation`, timeoutMs, async () =>
       (await this.allocs(job)).find((alloc) => alloc.ClientStatus === status),
@@ -107,7 +107,7 @@ export class Stage {
     t.after(() => this.#close());
   }
 
-  /** A free loopback address: all of 127.0.0.0/8 belongs to this machine. */
+  /** Returns a free loopback address. All of 127.0.0.0/8 belongs to this machine. */
   address(): string {
     return `127.${randomInt(1, 255)}.${randomInt(0, 255)}.${randomInt(1, 255)}`;
   }
@@ -124,7 +124,7 @@ export class Stage {
     return running;
   }
 
-  /** Resolves when the API answers. */
+  /** Starts an agent and resolves when its API responds. */
   async agent(setup: AgentSetup = {}): Promise<TestAgent> {
     const {
       name = 'agent',
@@ -135,7 +135,7 @@ export class Stage {
     } = setup;
     const data = join(this.directory, name);
     mkdirSync(data, { recursive: true });
-    // Outside -dev a loopback address is advertised only when that is said.
+    // Without -dev, a loopback address is advertised only if it is configured explicitly.
     const advertise = `advertise {\n  http = "${address}"\n  rpc  = "${address}"\n  serf = "${address}"\n}`;
     const lines = [`name = "${name}"`, `bind_addr = "${address}"`, `data_dir = "${data}"`, advertise, hcl];
     const config = this.file(`${name}.hcl`, `${lines.join('\n')}\n`);
@@ -146,7 +146,7 @@ export class Stage {
   }
 
   async #close(): Promise<void> {
-    // Commands first: an agent waits for its open connections.
+    // Stop commands first, because an agent waits for its open connections.
     for (const running of this.#running.reverse()) await running.stop();
     const left = await endProcessesOf(this.directory);
     unmountBelow(this.directory);
@@ -160,7 +160,7 @@ export class Stage {
 
   readonly #expected = new Set<number>();
 
-  /** Tasks whose agent was killed: they are meant to go on, and are ended with the test. */
+  /** Marks tasks that are expected to outlive their killed agent. They are killed when the test ends. */
   outlives(pids: readonly number[]): void {
     for (const pid of pids) this.#expected.add(pid);
   }

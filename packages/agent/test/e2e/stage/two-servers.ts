@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A server with a CA of its own, and a second one that joins it by a token.
+// A server with a built-in CA, and a second server that joins it with a token.
 
 import { join } from 'node:path';
 import type { AgentSetup, Stage, TestAgent } from './stage.ts';
@@ -36,7 +36,7 @@ export function filesOf(stage: Stage, name: string): Files {
   };
 }
 
-/** With the certificate of the agent itself. */
+/** Runs a command with the agent's own certificate. */
 export function serai(agent: TestAgent, { ca, certificate, key }: Files, line: string): Promise<string> {
   const env = {
     NOMAD_ADDR: `https://${agent.address}:4646`,

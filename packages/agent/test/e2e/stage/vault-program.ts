@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A real Vault on loopback with a directory of its own: it can be sealed, stopped and started again with what it stored.
+// A real Vault on loopback with its own data directory. It can be sealed, stopped and restarted with its data.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,7 +12,7 @@ import { VaultClient, type VaultServer } from '#vault';
 import { eventually, waitTimeoutMs } from './program.ts';
 
 export interface VaultProgramOptions {
-  /** PEM files of its certificate; left out: plain HTTP */
+  /** PEM files of its certificate and key. If omitted, Vault serves plain HTTP. */
   readonly tls?: { readonly certFile: string; readonly keyFile: string };
 }
 
@@ -42,7 +42,10 @@ disable_mlock = true
     );
   }
 
-  /** Ready for calls with `root`; has a kv-v2 engine at `secret/`. It ends with the test. */
+  /**
+   * Starts Vault, ready for requests with the `root` token and with a kv-v2 engine at `secret/`. It is stopped with the
+   * test.
+   */
   static async start(
     t: { after(end: () => Promise<void>): void },
     program: string,
@@ -74,7 +77,7 @@ disable_mlock = true
     return new VaultClient(this.server, { clock: systemClock, random: systemRandom });
   }
 
-  /** As its root. */
+  /** Sends a request with the root token. */
   async call(path: string, body?: object): Promise<Readonly<Record<string, unknown>>> {
     const { data } = await this.client().call({ path, token: this.root, ...(body ? { body } : {}) });
     return data;
@@ -86,7 +89,7 @@ disable_mlock = true
 
   async unseal(): Promise<void> {
     await this.client().call({ path: 'sys/unseal', body: { key: this.#unsealKey } });
-    // A moment passes until the node is the active one.
+    // The node takes a moment to become active.
     await eventually('an active vault', waitTimeoutMs, async () => {
       await this.client().call({ path: 'sys/health' });
       return true;

@@ -43,7 +43,10 @@ export class TestBrowser {
     return new TestBrowser(browser, origin);
   }
 
-  /** `origins` replaces the agent's origin as those that pages may contact. Relative URLs refer to the first. */
+  /**
+   * Creates a browser context. `origins` lists the origins that pages may contact, instead of the agent's. Relative
+   * URLs resolve against the first.
+   */
   async context(
     of: { readonly view?: Viewport; readonly dark?: boolean; readonly origins?: readonly string[] } = {},
   ): Promise<BrowserContext> {

@@ -24,7 +24,10 @@ export interface UiFixture {
 /** One named browser check of the web UI. */
 export interface UiCheck {
   readonly name: string;
-  /** Runs in a second sequence, at the same time as the other checks. For checks that mostly wait and disturb no other. */
+  /**
+   * Runs in a second sequence, concurrently with the other checks. Use it for checks that mostly wait and don't affect
+   * others.
+   */
   readonly beside?: true;
   readonly run: (stage: UiFixture, t: TestContext) => Promise<void>;
 }
@@ -34,7 +37,7 @@ export interface OpenTab extends AsyncDisposable {
   readonly page: Page;
 }
 
-/** Tabs that earlier checks are done with. A new one costs seconds, to load and compile the UI and axe. */
+/** Tabs that earlier checks have finished with. A new tab takes seconds to load and compile the UI and axe. */
 const idleTabs = new WeakMap<BrowserContext, Page[]>();
 
 /** Opens a UI path in a tab of the shared, signed-in browser. */

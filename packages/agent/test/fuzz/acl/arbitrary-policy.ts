@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Policies over few names, so that their rules meet, and the actions that they speak of.
+// Generates policies over a few names, so that their rules overlap, and the actions that they cover.
 
 import fc from 'fast-check';
 import { type Action, type ParsedPolicy, parseAction, parsePolicy } from '#acl';
 
-/** Names that begin with one another, and patterns that match several of them. */
+/** Names that are prefixes of one another, and patterns that match several of them. */
 export const names = ['a', 'ab', 'abc', 'b', 'ba', 'aab'] as const;
 const patterns = [...names, '*', 'a*', '*b', 'a*c', '*a*', 'ab*', '**'] as const;
 
@@ -60,7 +60,7 @@ const coarseBlock = fc
   .record({ type: fc.constantFrom(...coarse), policy: fc.constantFrom('deny', 'read', 'write') })
   .map(({ type, policy }) => ({ key: type as string, body: `policy = "${policy}"` }));
 
-/** Text of a policy that loads. */
+/** The text of a valid policy. */
 export const policyText: fc.Arbitrary<string> = fc
   .uniqueArray(fc.oneof(...named, coarseBlock), {
     selector: (block) => block.key,
@@ -73,7 +73,7 @@ export const policyList: fc.Arbitrary<readonly ParsedPolicy[]> = fc
   .array(policyText, { maxLength: 4 })
   .map((texts) => texts.map((text, index) => parsePolicy(text, { name: `p${index}` })));
 
-/** Everything that can be asked about these names. */
+/** Every action that can be checked for these names. */
 export const allActions: readonly Action[] = [
   ...[...names, '*'].flatMap((name) => [
     ...['read-job', 'submit-job', 'scale-job', 'alloc-node-exec'].map(

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Decisions about random policies against the rules as one would write them down, and what must hold for all of them.
+// Compares ACL decisions for random policies with a simple reference implementation, and checks properties that hold
+// for all policies.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -24,11 +25,11 @@ function matches(pattern: string, name: string): boolean {
   return new RegExp(`^${pattern.replaceAll('*', '.*')}$`).test(name);
 }
 
-/** Several stars in a row are one. */
+/** Collapses consecutive wildcards into one. */
 const single = (pattern: string): string => pattern.replace(/\*+/g, '*');
 const stars = (pattern: string): number => pattern.split('*').length - 1;
 
-/** The rules of the nearest pattern; `*` counts as further away the more it stands for. */
+/** Returns the rules of the closest matching pattern. The more characters `*` matches, the greater the distance. */
 function nearest(rules: readonly PolicyRule[], name: string, path: string): readonly PolicyRule[] {
   const fitting = rules.filter((rule) => matches(rule.name, name) && matches(rule.path, path));
   const exact = fitting.filter((rule) => stars(rule.name) + stars(rule.path) === 0);
@@ -37,7 +38,7 @@ function nearest(rules: readonly PolicyRule[], name: string, path: string): read
     name.length + path.length - (rule.name.length + rule.path.length) + stars(rule.name) + stars(rule.path);
   const best = Math.min(...fitting.map(distance));
   const ties = fitting.filter((rule) => distance(rule) === best);
-  // Equally near patterns: one that denies, else the first by its text.
+  // Among equally close patterns, one that denies wins. Otherwise, the first in sort order does.
   const keys = [...new Set(ties.map((rule) => `${rule.name}\0${rule.path}`))].sort();
   const groups = keys.map((key) => ties.filter((rule) => `${rule.name}\0${rule.path}` === key));
   return groups.find((group) => group.some((rule) => rule.grants.has('deny'))) ?? groups[0] ?? [];
@@ -47,7 +48,10 @@ function granted(rules: readonly PolicyRule[], word: string): boolean {
   return !rules.some((rule) => rule.grants.has('deny')) && rules.some((rule) => rule.grants.has(word));
 }
 
-/** Slow and simple; undefined for what it does not know. */
+/**
+ * Returns the expected decision, using a slow but simple implementation. Returns undefined for cases that it doesn't
+ * cover.
+ */
 function expected(policies: readonly ParsedPolicy[], action: Action): boolean | undefined {
   const of = (on: PolicyRule['on']): PolicyRule[] =>
     policies.flatMap((policy) =>
@@ -127,7 +131,7 @@ test('the fix that an explanation proposes allows the action and removes no perm
       if (remedy.startsWith('#')) return;
       const better = compileAcl([...policies, parsePolicy(remedy, { name: 'remedy' })]);
       assert.equal(better.allows(action), true, `${actionText(action)}\n${remedy}`);
-      // A rule for all is a pattern, and may be nearer than another one.
+      // A rule for any name is a pattern, which may be a closer match than an existing rule.
       if (describeAction(action).includes(' any ')) return;
       for (const each of allActions) {
         if (acl.allows(each)) assert.equal(better.allows(each), true, `lost ${actionText(each)}\n${remedy}`);
@@ -195,7 +199,7 @@ test('a generated policy allows the used actions and is minimal', () => {
   const used = fc.uniqueArray(anyAction, { maxLength: 12, selector: describeAction });
   fc.assert(
     fc.property(used, (actions) => {
-      // Nobody reads or writes all variables: they are listed.
+      // The only real action on all variables is `list`, never read or write.
       const isReal = (each: Action): boolean =>
         each.on !== 'variable' || each.path !== '*' || each.capability === 'list';
       const wanted = actions.filter((each) => each.on !== 'management' && isReal(each));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whatever the text, a policy is read or refused with a message; never anything else.
+// Any text either parses as a policy or is rejected with an error message.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

@@ -8,12 +8,12 @@ import { maxExpandedSize, readCompose } from '../../../src/migrate/compose/docum
 import { parseEnvFile } from '../../../src/migrate/compose/env-file.ts';
 
 const shape = fc.record({
-  /** how each anchor repeats the previous one */
+  /** How each anchor repeats the previous one. */
   link: fc.constantFrom('list', 'map', 'merge', 'self'),
   levels: fc.constantFrom(0, 1, 2, 8, 40),
   width: fc.constantFrom(1, 2, 30),
   leaf: fc.constantFrom('x', '$V', '${V}${V}${V}', '${U:-${U:-$V$V}}', '$constructor', 'x'.repeat(20_000)),
-  /** lines of the env file that double `V` */
+  /** Number of lines in the env file that double `V`. */
   doublings: fc.constantFrom(0, 0, 10, 18, 40),
   services: fc.constantFrom(1, 15, 300),
   base: fc.constantFrom('first', 'previous', 'next', 'file'),

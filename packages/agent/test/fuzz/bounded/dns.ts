@@ -22,7 +22,7 @@ const burst = fc.record({
 type Burst = typeof burst extends fc.Arbitrary<infer T> ? T : never;
 
 const queriesPerBurst = 30;
-/** What one turn may answer: the responder's budget, plus the query that exceeds it. */
+/** Maximum number of instances per event loop turn: the responder's budget, plus the query that exceeds it. */
 const maxInstancesPerTurn = 3_000;
 
 function packetOf({ type, udpSize, chained, damage }: Burst): Buffer {

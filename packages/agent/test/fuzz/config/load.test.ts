@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whatever stands in a configuration file, loading ends with a configuration or with messages that show no secret.
+// Loading any configuration file yields either a configuration or error messages that reveal no secret.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -45,7 +45,7 @@ function exercise(...texts: readonly string[]): void {
   }
 }
 
-/** All keys of the tables, at any level. */
+/** Returns all keys of the configuration schema, at any depth. */
 function keysOf(shape: Shape): string[] {
   return Object.entries(shape).flatMap(([key, field]) => [
     key,

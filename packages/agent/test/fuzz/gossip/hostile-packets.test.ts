@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Recorded, replayed, damaged and invented packets against a member that knows others: nothing it believes changes, or
-// it believes no more than a message says; never an exception, never wild memory. FUZZ_RUNS sets how many are tried.
+// Sends recorded, replayed, corrupted and forged packets to a gossip member that has peers. Its view either stays the
+// same or changes only as far as a message states. It never throws or uses excessive memory. FUZZ_RUNS sets the number
+// of packets.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -65,7 +66,7 @@ class Victim {
     );
   }
 
-  /** As it comes from the network. */
+  /** Delivers a raw packet as if from the network. */
   receive(packet: Buffer): void {
     try {
       this.take(this.#envelope.openPacket(packet));
@@ -75,13 +76,13 @@ class Victim {
     }
   }
 
-  /** As somebody who has the key could send it. */
+  /** Delivers a message as if from a sender who has the gossip key. */
   take(content: Buffer): void {
     this.serf.swim.receive(from, content);
     this.serf.outputs();
   }
 
-  /** All that it believes. */
+  /** The member's complete view of the cluster. */
   get beliefs(): string {
     const peers = this.serf.swim.table
       .states()

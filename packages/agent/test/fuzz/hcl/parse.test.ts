@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whatever the text, parser and evaluator end with diagnostics and nothing else.
+// For any text, the parser and evaluator terminate and report failures only as diagnostics.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -30,7 +30,7 @@ const limits: HclLimits = { ...inlineLimits, steps: 20_000, stringLength: 20_000
 const functions = standardFunctions({ random: seededRandom(1) });
 const runs = { numRuns: repetitions({ quick: 100, full: 400 }) };
 
-/** Reads and evaluates everything there is, and prints what is wrong. */
+/** Parses and evaluates the whole text, and formats the diagnostics. */
 function exercise(text: string, dialect: 'hcl1' | 'hcl2' = 'hcl2'): void {
   const diagnostics = new Diagnostics();
   const file = parseHcl({ name: 'fuzz', text }, { diagnostics, limits, dialect });
@@ -226,7 +226,7 @@ const value: fc.Arbitrary<Value> = fc.letrec<{ value: Value }>((tie) => ({
   ),
 })).value;
 
-/** A value in the language's own notation. */
+/** Returns a value in HCL syntax. */
 function print(each: Value): string {
   if (each === null || typeof each === 'boolean') return String(each);
   if (typeof each === 'number') return formatNumber(each);

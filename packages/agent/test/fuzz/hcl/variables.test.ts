@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Variables: every source gives the same value, the later source wins, types hold. Dynamic blocks: the same as written out.
+// Variables: every source yields the same value, later sources take precedence, and types are enforced. Dynamic blocks
+// are equivalent to their expanded form.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -39,7 +40,7 @@ function run(text: string, sources: VariableSources): Outcome {
   };
 }
 
-/** A type and a value of it, as JSON, which is also an expression of the language. */
+/** A type and a value of that type in JSON, which is also a valid HCL expression. */
 interface Typed {
   readonly type: string;
   readonly value: unknown;
@@ -74,7 +75,9 @@ const collection: fc.Arbitrary<Typed> = fc.constantFrom('string', 'number', 'boo
 
 const typed = fc.oneof(primitive, collection);
 
-/** Text of a flag or of the environment: strings as they are, anything else an expression. */
+/**
+ * Returns the value as written in a flag or environment variable: strings verbatim, and anything else as an expression.
+ */
 function flagText({ type, value }: Typed): string {
   return type === 'string' ? String(value) : JSON.stringify(value);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every route of the table is asked with damaged bodies, parameters and headers, against a whole agent. The seed and the
-// number of requests come from SERAI_FUZZ_SEED and SERAI_FUZZ_REQUESTS (`npm run fuzz`).
+// Sends malformed bodies, parameters and headers to every route in the route table of a full agent. SERAI_FUZZ_SEED and
+// SERAI_FUZZ_REQUESTS set the seed and the number of requests (`npm run fuzz`).
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -11,11 +11,11 @@ import { type FuzzRequest, type KnownIds, nextRoute, requestFor } from './endpoi
 
 const seed = Number(process.env['SERAI_FUZZ_SEED'] ?? 42);
 const requests = Number(process.env['SERAI_FUZZ_REQUESTS'] ?? repetitions({ quick: 2_500, full: 10_000 }));
-/** Requests that are under way at the same time. */
+/** Number of concurrent requests. */
 const lanes = 8;
-/** Known ids are looked up anew after so many requests. */
+/** Number of requests after which the known IDs are refreshed. */
 const lookUpEvery = 1_000;
-/** Heap that may stay after everything was asked, beyond what stayed after the first part. Bytes. */
+/** Maximum growth of the retained heap between the first batch of requests and the end, in bytes. */
 const heapGrowthMax = 32 * 1024 * 1024;
 
 const insides =
@@ -26,7 +26,7 @@ function complaint(asked: FuzzRequest, answer: FuzzAnswer): string | undefined {
   const { status, text } = answer;
   const allowed =
     status === 101 || (status >= 200 && status < 300) || status === 307 || (status >= 400 && status <= 501);
-  // Blocking queries and streams may still be waiting; everything else must have answered.
+  // Blocking queries and streams may still be waiting. All other requests must have a response.
   const mayWait = status === 0 && (asked.route.blocking || asked.route.security.rate !== 'read');
   if (!allowed && !mayWait) return `status ${status}: ${text.slice(0, 200)}`;
   if (status >= 400 && insides.test(text)) return `shows its insides: ${text.slice(0, 300)}`;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Thousands of damaged requests: each gets an answer of the listed kinds, and the server lives on.
+// Sends thousands of malformed requests. Each gets one of the listed kinds of response, and the server keeps running.
 
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
@@ -133,7 +133,7 @@ const request = fc.record({
   ),
 });
 
-/** Only what `http.request` can send; the raw bytes have a test of their own. */
+/** Returns a request line, limited to what `http.request` can send. Raw bytes have a separate test. */
 function lineOf({
   method,
   path,
@@ -146,7 +146,7 @@ function lineOf({
   const search = pairs.map(([name, value]) => `${name}=${escapeUnsafe(value)}`).join('&');
   return `${method} ${escapeUnsafe(path)}${search === '' ? '' : `?${search}`}`;
 }
-/** Keeps what is damaged on purpose, like a lone '%'. */
+/** Escapes unsafe characters, but keeps deliberate errors such as a lone '%'. */
 function escapeUnsafe(value: string): string {
   return value.toWellFormed().replace(/[^!-~]|#|\?/gu, (char) => encodeURIComponent(char));
 }
@@ -192,7 +192,7 @@ test('after arbitrary bytes, the connection closes and the server keeps running'
   assert.equal((await ask('GET /v1/jobs')).status, 200);
 });
 
-/** Sends, ends, and reads what comes until the other side closes. */
+/** Sends the bytes, half-closes the connection, and reads until the server closes it. */
 function sendRaw(port: number, bytes: Uint8Array): Promise<string> {
   return new Promise((resolve) => {
     let received = '';
@@ -206,7 +206,7 @@ function sendRaw(port: number, bytes: Uint8Array): Promise<string> {
   });
 }
 
-/** A request that is answered with "internal error" is a bug, and the log tells of it. */
+/** Returns a logger that collects bugs: an "internal error" response is a bug, and is reported in the log. */
 function watchfulLogger(bugs: unknown[]): Logger {
   const logger: Logger = {
     trace: () => {},

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Real job files, damaged: the answer is a job or a message with a place, within a bounded number of steps.
+// Parsing corrupted copies of real job files yields a job or an error with a location, within a bounded number of
+// steps.
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -16,10 +17,10 @@ const files = readdirSync(folder)
   .filter((name) => name.endsWith('.hcl'))
   .map((name) => readFileSync(new URL(name, folder), 'utf8'));
 
-/** Far more than any of the files needs, far less than a hostile one could ask for. */
+/** Far more than any of the files needs, and far less than a hostile file could consume. */
 const limits = { ...defaultLimits, steps: 200_000, stringLength: 200_000, collectionLength: 5_000 };
 
-/** What becomes of a text; anything but a job or a message of ours is thrown. */
+/** Returns the result of parsing a text. Throws unless it is a job or one of the parser's own errors. */
 function outcome(source: string): string {
   try {
     const { job } = parseJob({ source, filename: 'fuzz.nomad' }, { random, limits });
@@ -85,7 +86,7 @@ const damaged = fc
 
 test('the unmodified corpus files are formatted, except for four invalid ones', () => {
   assert.ok(files.length > 10);
-  // Four of them are not valid: quoted argument names, a comma between arguments, an argument that stands twice.
+  // Four of the files are invalid because of quoted argument names, a comma between arguments or a duplicate argument.
   assert.equal(files.filter((file) => formatted(file) === undefined).length, 4);
 });
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Formatting never changes what a file means, and a formatted file stays as it is.
+// Formatting never changes a file's meaning, and is idempotent.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -10,7 +10,7 @@ import { formatHcl, parseJob } from '#jobspec';
 const random = seededRandom(1);
 const gap = fc.constantFrom('', ' ', '  ', '\t');
 
-/** Numbers, so that any two may be combined. */
+/** Numeric expressions, so that any two can be combined. */
 const { number } = fc.letrec<{ number: string }>((tie) => ({
   number: fc.oneof(
     { maxDepth: 4 },
@@ -24,7 +24,7 @@ const { number } = fc.letrec<{ number: string }>((tie) => ({
     fc
       .tuple(tie('number'), gap, tie('number'))
       .map(([a, x, b]) => `(${a}${x}>${x}${b}${x}&&${x}!false?${x}${a}:${x}${b})`),
-    // In brackets: a name goes on over a minus, so `.a-1` would be the name `a-1`.
+    // Parenthesized because an identifier can contain a minus sign: `.a-1` would refer to `a-1`.
     fc.tuple(tie('number'), gap).map(([a, x]) => `({a=${a}${x},${x}b:${x}2}${x}.a)`),
     fc.tuple(tie('number'), gap).map(([a, x]) => `[for v in${x}[${a}]:${x}v${x}]${x}[0]`),
     fc.tuple(tie('number'), gap).map(([a, x]) => `({for k,${x}v in {x=${a}}:k=>v if true}.x)`),

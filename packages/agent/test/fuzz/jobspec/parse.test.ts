@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whatever the text, the parser answers with a job or a message.
+// For any text, the parser returns a job or an error message.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -19,7 +19,7 @@ const everything = readFileSync(
   'utf8',
 );
 
-/** A job, or a message that names the file. */
+/** Returns the parsed job, or an error message that names the file. */
 function outcome(source: string): unknown {
   try {
     return parseJob({ source, filename: 'fuzz.nomad' }, { random }).job;
@@ -106,7 +106,9 @@ test('a job file with deleted or duplicated parts is parsed without crashing', (
   );
 });
 
-/** Names that nobody knows stay in the job as they were written, so their blanks may change. */
+/**
+ * Serializes a job without whitespace. Unknown references stay in the job as written, so their whitespace may change.
+ */
 function withoutBlanks(job: unknown): string {
   return JSON.stringify(job).replace(/\s/g, '');
 }
@@ -136,7 +138,7 @@ test("every job round-trips through the API's JSON", () => {
   );
 });
 
-/** A service's namespace is the servers' business and not part of the API's job. */
+/** Removes a service's namespace, which the servers set and which is not part of the API's job. */
 function withoutServerFields(spec: Input<JobSpec>): unknown {
   return JSON.parse(
     JSON.stringify(canonicalizeJob(spec)),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Properties of defaults, validation and differences over random jobs.
+// Properties of defaults, validation and diffs for random jobs.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -48,7 +48,7 @@ test('validation handles any job, and its messages are never empty', () => {
   );
 });
 
-/** Validation refuses names that stand twice. */
+/** Returns whether the group's name and its task names are unique. Validation rejects duplicates. */
 function hasOwnNames(any: Job, group: TaskGroup): boolean {
   const names = group.Tasks?.map((task) => task.Name) ?? [];
   const same = any.TaskGroups?.filter((each) => each.Name === group.Name) ?? [];
@@ -74,7 +74,7 @@ test('the diff is non-empty exactly when the job has changed', () => {
   fc.assert(
     fc.property(job, job, (a, b) => {
       const diff = diffJobs(a, b);
-      // Groups and tasks of the same name are one in a difference, and one's order does not count.
+      // A diff merges groups and tasks that have the same name, and ignores their order.
       if (diff.Type === 'Edited') assert.equal(jobSpecChanged(a, b), true);
     }),
     runs,

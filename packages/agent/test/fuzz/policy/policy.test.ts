@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whatever the text: a policy is refused with its place, or it comes to an end with a result.
+// For any text, a policy is either rejected with an error location or terminates with a result.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Mutated recordings and random bytes against codec, multiplexer and listener: an error or a closed connection, never a
-// crash, a hang or wild memory. FUZZ_RUNS sets how many inputs each property tries.
+// Sends mutated recordings and random bytes to the codec, multiplexer and listener. The result is an error or a closed
+// connection, never a crash, a hang or excessive memory use. FUZZ_RUNS sets the number of inputs per property.
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -26,7 +26,7 @@ import { RpcConnection } from '../../../src/rpc/server/rpc-connection.ts';
 import { SequenceNumbers } from '../../../src/rpc/wire/mux-connection.ts';
 
 const numRuns = Number(process.env['FUZZ_RUNS'] ?? repetitions({ quick: 50, full: 150 }));
-/** Decoded values of a message of some kilobytes stay below this. */
+/** Maximum heap growth in bytes. The values decoded from a message of a few kilobytes stay below it. */
 const maxHeapGrowth = 50 * 1024 * 1024;
 
 const folder = join(import.meta.dirname, '../../fixtures/rpc');
@@ -38,7 +38,7 @@ const methods = (Object.values(api) as unknown[]).filter(
   (value): value is api.RpcMethod => typeof value === 'object' && value !== null && 'reply' in value,
 );
 
-/** Recorded bytes with some of them overwritten, cut out or repeated. */
+/** Generates recorded bytes with parts overwritten, removed or repeated. */
 function mutated(sources: readonly Buffer[]): fc.Arbitrary<Buffer> {
   const change = fc.record({
     at: fc.nat(),
@@ -63,7 +63,7 @@ function mutated(sources: readonly Buffer[]): fc.Arbitrary<Buffer> {
 const randomBytes = fc.uint8Array({ maxLength: 2_000 }).map((bytes) => Buffer.from(bytes));
 const messages = fc.oneof({ weight: 3, arbitrary: mutated(recorded) }, { weight: 1, arbitrary: randomBytes });
 
-/** Anything but an AppError is a bug. */
+/** Runs a function that may throw an AppError. Any other error is a bug. */
 function tolerates(work: () => unknown): void {
   try {
     work();
@@ -105,7 +105,7 @@ test('fuzz: scanner and reader agree where an object ends', () => {
   );
 });
 
-/** A listener's connection without a socket. Every declared method is served. */
+/** Creates a listener connection without a socket, which serves every declared method. */
 function serve(): { peer: Duplex; tasks: TaskSet; transport: Duplex } {
   const [transport, peer] = duplexPair({ allowHalfOpen: true });
   const router = new Router();

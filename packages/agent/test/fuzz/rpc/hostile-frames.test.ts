@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Well-formed frames in senseless order, and servers that answer nonsense: sessions end or go on, calls settle.
+// Tests well-formed frames in an invalid order, and servers that send nonsensical responses. Sessions close or
+// continue, and all calls settle.
 
 import assert from 'node:assert/strict';
 import { duplexPair } from 'node:stream';
@@ -83,7 +84,7 @@ test('fuzz: limits hold for frames in any order, and a session always terminates
         session.close();
         await turns(3);
         assert.equal(session.streamCount, 0);
-        // Closed by both sides with nobody reading: what it holds may still be read.
+        // A stream that both sides have closed but nobody has read may still hold readable data.
         const over = (stream: YamuxStream): boolean => stream.remoteClosed && stream.writableEnded;
         assert.ok(streams.every((stream) => stream.destroyed || over(stream)));
       },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Several workers plan on the same snapshot; the applier commits what still holds.
+// Several workers plan on the same snapshot, and the plan applier commits what is still valid.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -14,7 +14,7 @@ interface Worker {
   step: ReturnType<SchedulerRun['next']>;
 }
 
-/** Lets one of the workers hand in its plan, until all are done. */
+/** Lets the workers submit their plans one at a time, until all are done. */
 function interleave(
   harness: SchedulerHarness,
   workers: readonly Worker[],
@@ -54,7 +54,7 @@ test('concurrent plans with preemption never oversubscribe a node or evict an al
         const stored = jobs.map(([spec, Priority], i) =>
           harness.putJob({ ...jobOf(spec, `job-${i}`), Priority }),
         );
-        // half of them are there before
+        // Half of the jobs are already placed.
         for (const job of stored.slice(0, Math.floor(stored.length / 2))) harness.evaluate(job);
         const workers = stored.map((job): Worker => {
           const deps = { random: harness.random, nowNs: () => harness.nowNs, fleet: newFleet() };

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Clients that go out of reach and come back, in any order, with any rules: once all is settled each group has its count,
-// never two of a name, and nothing that was given up is wanted.
+// Clients disconnect and reconnect in any order, with any disconnect settings. Once the cluster has settled, each group
+// has its count, no two allocations share a name, and no abandoned allocation is still desired to run.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -96,7 +96,7 @@ function jobOf(given: Rules): Job {
 
 class World {
   readonly harness: SchedulerHarness;
-  /** nodes that answer */
+  /** The nodes that are connected. */
   readonly present = new Set<string>();
 
   constructor(seed: number) {
@@ -139,7 +139,7 @@ class World {
     }
   }
 
-  /** Clients that answer say how their allocations are. */
+  /** Makes the connected clients report the status of their allocations. */
   report(): boolean {
     let moved = false;
     for (const alloc of this.harness.allocs) {
@@ -189,7 +189,7 @@ test('after any disconnects and reconnects, the group converges to its count wit
         world.settle();
         for (const item of steps) {
           world.happen(item);
-          // sometimes several things happen before clients report or anyone looks
+          // Sometimes several events happen before clients report or the scheduler runs.
           if (world.harness.random.int(3) > 0) world.report();
           if (world.harness.random.int(3) > 0) world.evaluate();
         }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Constraints come from users: whatever they hold, the scheduler answers, and in time.
+// Constraints are user input. Whatever they contain, the scheduler returns a result in time.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

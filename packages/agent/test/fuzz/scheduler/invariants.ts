@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What must hold for every plan and every cluster, computed by other means than the scheduler's own.
+// Invariants of every plan and cluster, computed independently of the scheduler.
 
 import assert from 'node:assert/strict';
 import type { Allocation, Node } from '@serai/api';
@@ -9,7 +9,7 @@ import type { SchedulerHarness } from '#testing';
 const ended = (alloc: Allocation): boolean => ['complete', 'failed', 'lost'].includes(alloc.ClientStatus);
 const wanted = (alloc: Allocation): boolean => alloc.DesiredStatus === 'run';
 
-/** cpu, memory, disk, cores and ports of one node for these allocations. */
+/** Asserts that these allocations fit a node's CPU, memory, disk, cores and ports. */
 export function assertFits(node: Node, allocs: readonly Allocation[]): void {
   const total = node.NodeResources;
   assert.ok(total);
@@ -42,12 +42,15 @@ export function assertFits(node: Node, allocs: readonly Allocation[]): void {
 }
 
 /**
- * Allocations whose room was given to others by the plan that stopped them. Until their client has ended them they and
- * their successors hold more than the node has; the successors wait for that on the client.
+ * Allocations whose resources were reassigned by the plan that stopped them. Until their client has stopped them, they
+ * and their successors together exceed the node's capacity. The successors wait on the client until then.
  */
 const handedOver = new WeakMap<SchedulerHarness, Set<string>>();
 
-/** Every new allocation is on a node that takes it, and fits beside what the plan leaves there. */
+/**
+ * Asserts that every new allocation is on a node that accepts it, and fits next to the allocations that the plan leaves
+ * there.
+ */
 export function assertPlan(
   plan: Plan,
   harness: SchedulerHarness,
@@ -72,7 +75,7 @@ export function assertPlan(
   }
 }
 
-/** The constraints of `worlds.ts` that look at one node. */
+/** Asserts the constraints from `worlds.ts` that apply to a single node. */
 function assertConstraints(alloc: Allocation, node: Node): void {
   const job = alloc.Job;
   assert.ok(job);
@@ -88,7 +91,7 @@ function assertConstraints(alloc: Allocation, node: Node): void {
   }
 }
 
-/** distinct_hosts and distinct_property over what a job has after a plan. */
+/** Asserts distinct_hosts and distinct_property for a job's allocations after a plan. */
 export function assertDistinct(harness: SchedulerHarness, jobId: string): void {
   const job = harness.job('default', jobId);
   const live = harness
@@ -107,7 +110,7 @@ export function assertDistinct(harness: SchedulerHarness, jobId: string): void {
   }
 }
 
-/** No two allocations that are wanted have the same name, but for canaries and rolling updates. */
+/** Asserts that no two live allocations that are desired to run share a name, except for canaries. */
 export function assertNames(harness: SchedulerHarness, jobId: string): void {
   const live = harness
     .allocsByJob('default', jobId)

@@ -50,7 +50,7 @@ function job(member: Member, index: number): Job {
 
 const ended = (alloc: Allocation): boolean => ['complete', 'failed', 'lost'].includes(alloc.ClientStatus);
 
-/** What must hold for every eviction, by other means than the scheduler's own. */
+/** Asserts the invariants of every eviction, computed independently of the scheduler. */
 function assertEvictions(
   plan: Plan,
   harness: SchedulerHarness,
@@ -64,7 +64,7 @@ function assertEvictions(
       (alloc) =>
         alloc.NodeID === nodeId &&
         !ended(alloc) &&
-        // what was evicted before holds what its successor got, until its client ends it
+        // An allocation that was evicted earlier holds its successor's resources until its client stops it.
         alloc.DesiredStatus === 'run' &&
         !evicted.some((one) => one.ID === alloc.ID) &&
         !(plan.nodeUpdate.get(nodeId) ?? []).some((one) => one.ID === alloc.ID),
@@ -84,7 +84,7 @@ function assertEvictions(
   }
 }
 
-/** With a single placement on a node, none of the evicted could have stayed. */
+/** Asserts that with a single placement on a node, none of the evicted allocations could have stayed. */
 function assertNeeded(on: {
   readonly node: Node;
   readonly stays: readonly Allocation[];
@@ -93,7 +93,8 @@ function assertNeeded(on: {
 }): void {
   const { node, stays, added, evicted } = on;
   if (added.length !== 1) return;
-  // dynamic ports and cores are handed out among what is free: with one more there it may have got others
+  // Dynamic ports and cores are assigned from the free ones, so the placement might have received others if one more
+  // allocation had stayed.
   const [only] = added;
   const task = Object.values(only?.AllocatedResources?.Tasks ?? {})[0];
   if ((task?.Cpu.ReservedCores ?? []).length > 0 || (only?.AllocatedResources?.Shared.Ports ?? []).length > 0)
@@ -136,7 +137,7 @@ test('evictions are permitted, necessary, and free enough capacity', () => {
         for (const [i, member] of jobs.entries()) harness.putJob(job(member, i));
         for (const i of [...jobs.keys(), ...order]) {
           evaluate(harness, `job-${i % jobs.length}`);
-          // clients end what was evicted, sometimes late
+          // Clients stop evicted allocations, sometimes late.
           if (harness.random.int(3) > 0)
             for (const alloc of harness.allocs)
               if (alloc.DesiredStatus !== 'run' && !ended(alloc))

@@ -120,7 +120,7 @@ test("the same seed gives the same plan, regardless of the fleet's cached state"
         run(() => {}),
         fresh,
       );
-      // a fleet that saw the nodes in another order, and others that are gone
+      // A fleet that saw the nodes in a different order, plus a node that has since been removed.
       const used = run((harness) => {
         harness.putNodes(...[...rows].reverse());
         harness.putNodes({ ...nodeOf({ ...roomyNode }, 77), ID: 'gone' });
@@ -168,7 +168,7 @@ test('after any sequence of events, plans are valid, no node is oversubscribed, 
       for (const [i, spec] of jobs.entries()) harness.putJob(jobOf({ ...spec, batch: i === 2 }, `job-${i}`));
       for (const item of happenings) {
         happen(harness, item, nodes.length);
-        // sometimes several things happen before anyone looks
+        // Sometimes several events happen before the scheduler runs.
         if (harness.random.int(3) === 0) continue;
         for (const id of jobIds) evaluate(harness, id);
       }
@@ -189,7 +189,7 @@ function happen(harness: SchedulerHarness, item: Happening, nodeCount: number): 
   harness.nowNs += 1_000_000_000;
   switch (item.kind) {
     case 'job':
-      // a job keeps its type for life
+      // A job's type never changes.
       harness.putJob(jobOf({ ...item.spec, batch: item.job === 2 }, jobIds[item.job] ?? ''));
       break;
     case 'stop': {
@@ -233,7 +233,7 @@ function client(harness: SchedulerHarness, item: Extract<Happening, { kind: 'cli
   harness.updateAlloc(alloc.ID, { ClientStatus: item.status, ModifyTime: harness.nowNs });
 }
 
-/** Clients end what was stopped; evaluations follow until nothing moves. */
+/** Lets clients finish stopped allocations, and runs evaluations until nothing changes. */
 function settle(harness: SchedulerHarness): void {
   for (let round = 0; round < 60; round++) {
     harness.nowNs += 3600e9;
@@ -253,7 +253,10 @@ function settle(harness: SchedulerHarness): void {
   assert.fail('the cluster does not settle');
 }
 
-/** Never more than the count; fewer only when something is queued, has ended or waits for a deployment. */
+/**
+ * Asserts that a job never has more live allocations than its count, excluding canaries. It may have fewer if some are
+ * queued, have exited or are waiting for a deployment.
+ */
 function assertCount(harness: SchedulerHarness, id: string): void {
   const job = harness.job('default', id);
   if (!job) return;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Versions that follow each other, with canaries and without, changed again at any moment: max_parallel holds all the
-// way, and in the end each group has its count of the newest version, each name once.
+// Successive job versions, with and without canaries, that can change again at any time. max_parallel is always
+// respected, and in the end each group has its count of the newest version, with unique names.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -20,7 +20,7 @@ interface Version {
   readonly count: number;
   readonly parallel: number;
   readonly canary: number;
-  /** another one: the tasks change */
+  /** Changing this value changes the tasks. */
   readonly env: number;
   readonly tag: number;
 }
@@ -121,7 +121,10 @@ class World {
     }
   }
 
-  /** The deployment's watcher lets those of an open deployment be placed again. */
+  /**
+   * Fails an allocation. If it belongs to an active deployment, marks it for rescheduling, as the deployment watcher
+   * would.
+   */
   fail(alloc: Allocation): void {
     const { harness } = this;
     const open = this.isActive(alloc);
@@ -133,7 +136,7 @@ class World {
     });
   }
 
-  /** Says of some allocations of the deployment that they are well. */
+  /** Marks some of the deployment's allocations as healthy. */
   heal(most: number): boolean {
     const { harness } = this;
     const waiting = this.live().filter(
@@ -151,7 +154,7 @@ class World {
     return deployment?.Status === 'running';
   }
 
-  /** As a user may: when the canaries are there and well. */
+  /** Promotes the deployment when a user could: once its canaries are placed and healthy. */
   promote(): boolean {
     const deployment = this.harness.latestDeployment('default', 'web');
     const state = deployment?.TaskGroups?.['web'];

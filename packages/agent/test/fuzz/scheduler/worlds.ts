@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Random clusters and jobs, small enough to be full, tight and contradictory.
+// Generates random clusters and jobs that are small enough to hit full nodes, tight fits and conflicting constraints.
 
 import { type Constraint, type Job, make, type NetworkResource, type Node, Resources } from '@serai/api';
 import fc from 'fast-check';
@@ -30,7 +30,7 @@ export const nodeSpec: fc.Arbitrary<NodeSpec> = fc.record({
   cpu: fc.constantFrom(500, 1000, 4000),
   memory: fc.constantFrom(256, 512, 4096),
   disk: fc.constantFrom(300, 1000, 10_000),
-  /** dynamic ports that the node has */
+  /** Number of dynamic ports on the node. */
   ports: fc.constantFrom(2, 5, 1000),
   status: fc.constantFrom('ready', 'ready', 'ready', 'ready', 'down'),
   eligible: fc.constantFrom(true, true, true, false),
@@ -166,7 +166,7 @@ function networksOf(spec: JobSpec): NetworkResource[] | null {
   ];
 }
 
-/** Something that happens to a cluster. */
+/** An event in a cluster. */
 export type Happening =
   | { readonly kind: 'job'; readonly job: number; readonly spec: JobSpec }
   | { readonly kind: 'stop'; readonly job: number }

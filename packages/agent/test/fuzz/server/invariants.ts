@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What must hold for a server whenever it is at rest, whatever happened before.
+// Invariants that must hold whenever a server is idle, regardless of what happened before.
 
 import assert from 'node:assert/strict';
 import type { Allocation, Job } from '@serai/api';
@@ -15,8 +15,8 @@ export function checkAtRest(cluster: TestCluster): void {
 }
 
 /**
- * No node has promised more than it has, no port twice. What was told to stop holds its room against other jobs, but not
- * against its own replacement, which its client starts after it.
+ * Asserts that no node is overcommitted and no port is assigned twice. A stopping allocation holds its resources
+ * against other jobs, but not against its own replacement, which the client starts afterwards.
  */
 function nodesHold(cluster: TestCluster): void {
   for (const node of cluster.state.nodes()) {
@@ -26,7 +26,7 @@ function nodesHold(cluster: TestCluster): void {
   }
 }
 
-/** A job that is stopped or gone has no allocation that should run. */
+/** Asserts that a stopped or deleted job has no allocation that is desired to run. */
 function nothingOfStoppedJobsRuns(cluster: TestCluster): void {
   for (const alloc of cluster.state.allocsByCreation()) {
     const job = cluster.state.job(alloc.Namespace, alloc.JobID);
@@ -35,7 +35,10 @@ function nothingOfStoppedJobsRuns(cluster: TestCluster): void {
   }
 }
 
-/** Two running allocations of one name: only a canary beside the one it will replace, or one that waits for its client. */
+/**
+ * Asserts that running allocations have unique names. The exceptions are a canary next to the allocation that it will
+ * replace, and an allocation whose client is disconnected.
+ */
 function namesAreUnique(cluster: TestCluster): void {
   const seen = new Map<string, Allocation>();
   for (const alloc of cluster.state.allocsByCreation()) {
@@ -47,7 +50,7 @@ function namesAreUnique(cluster: TestCluster): void {
   }
 }
 
-/** Each open evaluation is with somebody who will do something about it. */
+/** Asserts that every open evaluation is tracked by the broker or the blocked evaluation tracker. */
 function nothingIsForgotten(cluster: TestCluster): void {
   const { blocked, broker } = cluster.server.context;
   for (const evaluation of cluster.state.openEvals('blocked')) {
@@ -62,7 +65,7 @@ function nothingIsForgotten(cluster: TestCluster): void {
   assert.equal(broker.stats().waiting, cluster.state.openEvals('pending').length);
 }
 
-/** With room for everything each job has what it asks for. */
+/** Asserts that a job has all its allocations, given enough capacity. */
 export function checkComplete(cluster: TestCluster, job: Job): void {
   if (job.Type === 'system') {
     for (const node of cluster.state.nodes()) {

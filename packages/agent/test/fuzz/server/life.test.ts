@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Random lives of a cluster: jobs, nodes and allocations do anything in any order; the server must keep its promises.
+// Random cluster histories: jobs, nodes and allocations change in any order, and the server's invariants must hold.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -32,7 +32,7 @@ const second = 1_000;
 const minute = 60 * second;
 const ns = 1e6;
 
-/** Lives and steps of each; more find more and take longer. */
+/** Number of histories and of steps in each. Higher values find more bugs but take longer. */
 const lives = Number(process.env['SERAI_LIVES'] ?? repetitions({ quick: 4, full: 12 }));
 const steps = 40;
 
@@ -77,7 +77,7 @@ class Life {
     const act = this.#pick(acts);
     this.log.push((await act?.()) ?? '');
     await this.cluster.settle();
-    // Evaluations made needless are canceled each second.
+    // Redundant evaluations are canceled once per second.
     await this.cluster.advance(2 * second, second);
     const { index } = this.cluster.state;
     assert.ok(index >= this.#index, 'the index went back');
@@ -94,7 +94,7 @@ class Life {
   }
 
   #job(id: string, kind: string): Job {
-    // Few versions, so that some are the same again.
+    // Use few distinct versions, so that some repeat.
     this.#versions = this.#random.int(3);
     const CPU = 100 + 100 * this.#random.int(8);
     const task = mockTask({
@@ -167,7 +167,7 @@ class Life {
       { status: 'complete' },
     ] as const);
     const isService = alloc.Job?.Type === 'service' || alloc.Job?.Type === 'system';
-    // A service does not end well by itself.
+    // A service never completes successfully on its own.
     const chosen =
       !outcome || (isService && outcome.status === 'complete') ? { status: 'failed' as const } : outcome;
     node.force(alloc.ID, chosen);
@@ -254,7 +254,7 @@ class Life {
     return 'restart';
   }
 
-  /** Everything works and there is room for all: then all must run. */
+  /** Repairs everything and provides enough capacity, then checks that all jobs run. */
   async heal(): Promise<void> {
     const { cluster } = this;
     for (const node of cluster.nodes) {
@@ -266,7 +266,7 @@ class Life {
     }
     await cluster.addNodes(4);
     await cluster.advance(15 * minute, 20 * second);
-    // Health that was said once stays said: a deployment that failed by it stays failed, and its job incomplete.
+    // Reported health is final: a deployment that failed because of it stays failed, and its job stays incomplete.
     for (const job of cluster.state.jobs()) {
       const [latest] = cluster.deployments(job.ID);
       const failed = latest?.Status === 'failed' && latest.JobVersion === job.Version;

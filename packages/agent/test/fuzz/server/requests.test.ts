@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Random requests to every method of a server: each is answered, or refused with a reason; none breaks anything.
+// Sends random requests to every server RPC method. Each succeeds or is rejected with a reason, and none breaks the
+// server.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -10,17 +11,17 @@ import { serverEndpoints } from '#server';
 import { memoryServer, mockJob, mockTaskGroup, mockUpdate, repetitions, TestCluster } from '#testing';
 import { arbitraryInput } from '../arbitrary-object.ts';
 
-/** Requests to each method. */
+/** Number of requests per method. */
 const requests = repetitions({ quick: 60, full: 600 });
 
-/** Answers that wait for time or for a client are left out: nothing would come. */
+/** Skip methods that wait for time to pass or for a client, because they would never respond. */
 const leftOut = /^(ClientAllocations|ClientStats|FileSystem|NodeMeta)\./;
 
 const methods = serverEndpoints(memoryServer().context)
   .map(({ method }) => method)
   .filter(({ name }) => !leftOut.test(name));
 
-/** With the fields that decide how far a request gets set to what is there, now and then. */
+/** Generates a request. The fields that determine how far it gets are sometimes set to existing values. */
 function arbitraryRequest(
   method: RpcMethod,
   known: Readonly<Record<string, readonly unknown[]>>,
@@ -42,7 +43,7 @@ function arbitraryRequest(
     .map((parts) => ({ ...Object.assign({}, ...parts), Region: 'global', MinQueryIndex: 0 }));
 }
 
-/** A refusal that a user can read, not a bug that came through. */
+/** Asserts that an error is a rejection that a user can understand, not a leaked bug. */
 function assertRefusal(method: RpcMethod, error: unknown): void {
   assert.ok(error instanceof AppError, `${method.name}: ${String(error)}`);
   assert.ok(error.message.length > 0, method.name);
@@ -83,7 +84,7 @@ for (const method of methods) {
     await fc.assert(
       fc.asyncProperty(arbitraryRequest(method, known), async (input) => {
         try {
-          // As the codec of the wire does it: what is missing gets its zero value.
+          // As in the wire codec, missing fields get their zero value.
           await cluster.rpc.call(method, decode(method.request, input) as never);
         } catch (error) {
           assertRefusal(method, error);
@@ -95,7 +96,7 @@ for (const method of methods) {
     const after = await cluster
       .call(Job_Register, { Job: { ...job, ID: 'after', Name: 'after' } })
       .catch((error: unknown) => error);
-    // An operator's request may have closed the door; the server itself goes on.
+    // An operator request may have disabled job registration, but the server itself keeps working.
     if (after instanceof AppError) assert.equal(after.code, 'denied');
     await cluster.settle();
   });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whatever is written between braces: a text comes out, or an error with its place.
+// Any input between braces yields either a string or an error with its location.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every function of templates with arguments of every kind: a text comes out, or an error with its place and without a value.
+// Calls every template function with arguments of every type. The result is a string, or an error that has a location
+// and reveals no value.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -26,7 +27,7 @@ const render = (text: string): string => {
   }
 };
 
-/** What goes wrong with it, if anything does. */
+/** Returns the error message from rendering a template, or '' on success. */
 function failureOf(text: string): string {
   try {
     render(text);
@@ -39,7 +40,7 @@ function failureOf(text: string): string {
 
 const secret = '(env "SECRET")';
 const values = [secret, '-3', '2.5', 'nil', `(sprig_list ${secret} 1)`, `(sprig_dict ${secret} ${secret})`];
-/** Slow on purpose. */
+/** These functions are slow by design. */
 const slow = new Set(['sprig_bcrypt', 'sprig_htpasswd']);
 const names = [...taskTemplateFunctionNames].filter((name) => !slow.has(name));
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every word of the policy language against the table of what it allows, and against everything it must not.
+// Checks every capability of the policy language against the table of what it allows, and against everything that it
+// must not allow.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -33,7 +34,7 @@ const coarse = ['agent', 'node', 'operator', 'quota', 'plugin'];
 const compile = (...of: readonly Row[]): Acl =>
   compileAcl(of.map((row, index) => parsePolicy(textOf(row), { name: `p${index}` })));
 
-/** Every action that some row names, as text. */
+/** Every action that appears in a row, as a string. */
 const everything = [
   ...new Set(
     rows.flatMap((row) => row.allows.map((each) => `${each} on ${objects[row.block] ?? row.block}`)),

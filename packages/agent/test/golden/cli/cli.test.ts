@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Transcripts of the command line: `scripts/*.txt` hold commands after "> " and below each what it printed when it was
-// last reviewed; "! " marks standard error. UPDATE_GOLDEN=1 writes the outputs anew; read the diff.
+// CLI transcripts: `scripts/*.txt` contain commands after "> ", each followed by its last reviewed output. "! " marks
+// stderr. UPDATE_GOLDEN=1 rewrites the outputs. Review the diff afterwards.
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ process.env['TZ'] = 'UTC';
 const scripts = new URL('./scripts/', import.meta.url);
 const files = fileURLToPath(new URL('./files', import.meta.url));
 
-/** Commands and remarks stay, outputs are those of now. */
+/** Reruns a script and returns it with the same commands and comments, and the current outputs. */
 async function rerun(t: TestContext, text: string): Promise<string> {
   const stage = await Stage.open(t, files);
   const out: string[] = [];
@@ -43,8 +43,8 @@ for (const name of names) {
 }
 
 /**
- * Lines that Nomad does not fit into 80 columns either: tables with full ids, the widest tables, sentences of monitors and
- * errors, JSON, help texts of flags. Everything else has to.
+ * Lines that exceed 80 columns in Nomad too: tables with full IDs, the widest tables, monitor and error messages, JSON
+ * and flag help. All other lines must fit.
  */
 const wideByNature: readonly RegExp[] = [
   /\w{8}-0000-0000-0000-000000000000/,

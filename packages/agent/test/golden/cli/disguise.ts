@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Random ids ↔ ids of the same length in the order in which they appear, and numbers that depend on timing.
+// Maps random IDs to and from stable IDs of the same length, numbered in order of appearance, and masks numbers that
+// depend on timing.
 
 import { installPaths } from '../../../src/base/index.ts';
 
@@ -8,7 +9,7 @@ const tail = '-0000-0000-0000-000000000000';
 
 export class Disguise {
   readonly #shown = new Map<string, string>();
-  /** by the shown beginning */
+  /** Real ID prefixes, keyed by the displayed prefix. */
   readonly #real = new Map<string, string>();
   readonly #tails = new Map<string, string>();
 

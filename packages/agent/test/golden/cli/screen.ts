@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The little of a terminal that redrawing needs: moving up, clearing to the end, colours left out. A line that is wider
-// than the screen is a mistake here: on a real one it would wrap, and moving up would miss.
+// A minimal terminal emulator for redrawing: it supports moving up and clearing to the end, and ignores colors. A line
+// wider than the screen is an error, because a real terminal would wrap it and moving up would land on the wrong line.
 
 import assert from 'node:assert/strict';
 import { visibleLength } from '../../../src/cli/output/width.ts';
@@ -9,7 +9,7 @@ export class Screen {
   readonly #width: number;
   #lines: string[] = [];
   #row = 0;
-  /** what was drawn over, each time */
+  /** The screen content that each redraw replaced. */
   readonly frames: string[] = [];
 
   constructor(width: number) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the scripts play on: a real server and HTTP API in this process, a node that only pretends to run things, a clock
-// that stands still, and the command line with a terminal that keeps its output.
+// The fixture that the scripts run against: a real in-process server and HTTP API, a fake node that runs nothing, a
+// frozen clock, and the CLI with a terminal that records its output.
 
 import type { TestContext } from 'node:test';
 import {
@@ -48,13 +48,13 @@ import { Disguise } from './disguise.ts';
 import { Screen } from './screen.ts';
 import { taskFiles } from './task-files.ts';
 
-/** All times of a script begin here. */
+/** The start time of every script. */
 const startMs = Date.UTC(2026, 0, 2, 3, 4, 5);
 
-/** Longest wait for the server to have nothing left to do, in milliseconds. */
+/** Timeout for the server to become idle, in milliseconds. */
 const settleMs = 5_000;
 
-/** Real timers, a wall clock that only a script moves. */
+/** A clock with real timers and a wall time that only the script advances. */
 class StageClock implements Clock {
   ms = startMs;
   readonly monotonicMs = systemClock.monotonicMs.bind(systemClock);
@@ -90,16 +90,16 @@ export class Stage {
   readonly #http: TestHttp;
   readonly #disguise = new Disguise();
   readonly #directory: string;
-  /** what happens while a command waits, one thing for each pause */
+  /** Actions to run while a command waits, one per pause. */
   readonly #later: string[] = [];
-  /** what the user types, one line for each question of the next command */
+  /** User input for the next command, one line per prompt. */
   #answers: string[] = [];
-  /** what the next restarts of allocations fail with */
+  /** The errors with which the next allocation restarts fail. */
   readonly #restartErrors: string[];
-  /** the next command runs on a terminal */
+  /** Whether the next command runs on a terminal. */
   #tty = false;
   readonly #server: Server;
-  /** each node has a connection of its own */
+  /** Each node has its own connection. */
   readonly #nodes: Map<string, LocalCaller>;
 
   private constructor(parts: Parts) {
@@ -126,7 +126,7 @@ export class Stage {
     return new Stage({ clock, rpc, http, directory, nodes, server, restartErrors: [] });
   }
 
-  /** One command of a script; resolves with what it printed. */
+  /** Runs one command of a script and returns its output. */
   async run(line: string): Promise<string> {
     // Words may be quoted as in a shell: 'a b'.
     const [verb = '', ...words] = line.match(/(?:'[^']*'|[^\s'])+/g) ?? [];
@@ -191,7 +191,9 @@ export class Stage {
     return code === 0 ? shown : `${shown}exit ${code}\n`;
   }
 
-  /** While a command waits the next thing happens; when nothing is left, the user presses Ctrl-C. */
+  /**
+   * Returns a clock that runs the next queued action whenever a command waits. When none is left, it simulates Ctrl-C.
+   */
   #pausing(abort: AbortController): Clock {
     const clock = Object.create(this.#clock) as StageClock;
     clock.sleep = async (_delayMs, signal) => {
@@ -227,7 +229,7 @@ export class Stage {
     await this.#settle();
   }
 
-  /** The client reports a status of all allocations of a job that are to run, or `stopping`, that are not. */
+  /** Reports a client status for all of a job's allocations that are desired to run or, with `stopping`, to stop. */
   async #allocs(job: string, status: string, words: readonly string[]): Promise<void> {
     await this.#settle();
     const { Allocations } = await this.#call(Job_Allocations, { JobID: job });
@@ -245,7 +247,7 @@ export class Stage {
     await this.#settle();
   }
 
-  /** The client registers services of all allocations of a job. */
+  /** Registers services for all of a job's allocations, as the client would. */
   async #services(job: string, names: readonly string[]): Promise<void> {
     const { Allocations } = await this.#call(Job_Allocations, { JobID: job });
     for (const stub of Allocations ?? []) {
@@ -282,7 +284,7 @@ export class Stage {
     });
   }
 
-  /** Waits until no evaluation is in work and nothing changes any more. */
+  /** Waits until no evaluation is in progress and the state stops changing. */
   async #settle(): Promise<void> {
     const deadline = systemClock.monotonicMs() + settleMs;
     let quiet = '';
@@ -310,7 +312,7 @@ function call<M extends RpcMethod>(caller: LocalCaller, method: M, args: Partial
   return caller.call(method, request as RequestOf<M>);
 }
 
-/** What was drawn over, then what is left on the screen in the end. */
+/** Returns the overwritten frames, followed by the final screen content. */
 function onScreen(ui: FakeTerminal): string {
   const screen = new Screen(ui.width);
   screen.write(ui.all);
@@ -326,7 +328,7 @@ function ask(ui: FakeTerminal, answers: string[]): (question: string) => Promise
   };
 }
 
-/** Answers what a client would. */
+/** Returns a fake that responds to RPCs as a client would. */
 function pretendedClient(restartErrors: string[]): FakeRpc {
   const files = taskFiles();
   const rpc = new FakeRpc();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The files of an allocation as a pretended client serves them.
+// An allocation's files, as served by a fake client.
 
 import {
   type AllocFileInfo,
@@ -78,7 +78,7 @@ const usage = make(ResourceUsage, {
   MemoryStats: make(MemoryStats, { RSS: 3 * 2 ** 20, Measured: ['RSS'] }),
 });
 
-/** Of service `api` of the group, and of the task. */
+/** Check results for the group's `api` service and for the task. */
 const checks: readonly CheckQueryResult[] = [
   make(CheckQueryResult, {
     ID: 'c1c1c1c1aaaaaaaaaaaaaaaaaaaaaaaa',

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every key of the agent's configuration: both syntaxes, wrong values, default, two files, option.
+// Tests every agent configuration key: both syntaxes, invalid values, the default, merging of two files, and the CLI
+// flag.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -49,7 +50,7 @@ function reported(raw: RawConfig): string[] {
   return raw.diagnostics.errors.map(formatHeadline);
 }
 
-/** `server { search { key = value } }` on a line each. */
+/** Returns HCL such as `server { search { key = value } }`, with each level on its own line. */
 function hcl(key: Key, value: string): string {
   const blocks = key.block === '' ? [] : key.block.split('.');
   return [
@@ -65,13 +66,13 @@ function json(key: Key, value: string): string {
   return `${blocks.map((block) => `{"${block}":`).join('')}${value}${'}'.repeat(blocks.length)}`;
 }
 
-/** What was read, secrets as text. */
+/** Returns the parsed value, with secrets as plain strings. */
 function readValue(raw: RawConfig, path: string): unknown {
   const value = raw.root.find(path)?.value;
   return value instanceof Secret ? value.reveal() : value;
 }
 
-/** Two different values of each type, as written and as read. */
+/** Two different values of each type, as written and as parsed. */
 const samples: Readonly<Record<KeyType, readonly (readonly [string, unknown])[]>> = {
   str: [
     ['"one"', 'one'],

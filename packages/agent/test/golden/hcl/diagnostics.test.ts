@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a user sees for each mistake. `UPDATE_GOLDEN=1` rewrites diagnostics.txt.
+// The diagnostics that a user sees for each mistake. `UPDATE_GOLDEN=1` rewrites diagnostics.txt.
 
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ interface Case {
   readonly expected: string;
 }
 
-/** `=== name`, the file, `---`, what is printed. */
+/** Parses the cases. Each consists of `=== name`, the file, `---` and the expected output. */
 function readCases(text: string): Case[] {
   return text
     .split(/^=== /m)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every recorded answer of the reference implementation against ours; see oracle/README.md.
+// Compares our results with every recorded result of the reference implementation. See oracle/README.md.
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -19,7 +19,7 @@ const words = new Set(
 const lines = new Set(otherLines);
 const unused = new Set([...results, ...words, ...lines]);
 
-/** The entry of the lists that allows a difference. */
+/** Returns the allowlist entry that would permit a difference. */
 function entryOf(input: string, found: Difference): string {
   if (found.kind === 'result') return input;
   return found.kind === 'words' ? `${found.ours} | ${found.theirs}` : found.ours;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Real job files: the parser must make of them what Nomad's own parser makes of them.
+// Tests with real job files: the parser must produce the same result as Nomad's parser.
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -35,7 +35,7 @@ function listed(path: string, list: readonly Difference[], used: Set<Difference>
 
 const used = new Set<Difference>();
 
-/** Places at which the two differ. */
+/** Returns the paths at which the two values differ. */
 function compare(expected: unknown, actual: unknown, path: string): string[] {
   if (Array.isArray(expected) && Array.isArray(actual) && expected.length === actual.length)
     return expected.flatMap((item, i) => compare(item, actual[i], path));

@@ -8,7 +8,7 @@ export interface Row {
   readonly name: string;
   readonly type: AttributeType;
   readonly field: string;
-  /** undefined: the zero value, null, or absent */
+  /** The default value. Undefined means the zero value, null or absent. */
   readonly initial: unknown;
 }
 
@@ -25,12 +25,12 @@ export function rowsOf(block: SurfaceBlock): Row[] {
     });
 }
 
-/** `job > group > update` */
+/** Returns a block's title, such as `job > group > update`. */
 export function titleOf(block: SurfaceBlock): string {
   return ['job', ...block.path].map((head) => head.split(' ')[0]).join(' > ');
 }
 
-/** A job file with one argument in the block; the line it stands on. */
+/** Returns a job file with one argument in the block, and the line number of that argument. */
 export function fileOf(block: SurfaceBlock, argument: string): { source: string; line: number } {
   const heads = ['job "j"', ...block.path];
   const lines = heads.map((head) => `${head} {`);
@@ -38,7 +38,7 @@ export function fileOf(block: SurfaceBlock, argument: string): { source: string;
   lines.push(argument);
   if (block.needs !== undefined) lines.push(block.needs);
   const [first, second] = block.path;
-  // What every job has, where the path doesn't lead through it.
+  // Adds the group and task that every job needs, unless the path already contains them.
   if (!first?.startsWith('group')) {
     lines.push(...block.path.map(() => '}'), 'group "g" {', 'task "t" {', '}', '}', '}');
   } else if (!second?.startsWith('task')) {
@@ -47,7 +47,7 @@ export function fileOf(block: SurfaceBlock, argument: string): { source: string;
   return { source: `${lines.join('\n')}\n`, line };
 }
 
-/** The same in the JSON syntax of the language: labels are keys. */
+/** Returns a job file with one argument in the block, in HCL's JSON syntax, where labels are keys. */
 export function jsonOf(block: SurfaceBlock, name: string, value: unknown): string {
   const [, need = '', needed = 'null'] = /^(\w+) = (.*)$/.exec(block.needs ?? '') ?? [];
   const inner = { ...(need === '' ? {} : { [need]: JSON.parse(needed) as unknown }), [name]: value };

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every attribute of the job specification: it is read, a wrong value is refused with its place, nothing written gives
-// the default.
+// Tests every attribute of the job specification: it is parsed, an invalid value is rejected with its location, and
+// omitting it gives the default.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The texts with which a job is refused or warned about, each from a job file that deserves it.
+// Tests job validation errors and warnings, each with a job file that triggers it.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -15,7 +15,7 @@ interface Parts {
   readonly job?: string;
   readonly group?: string;
   readonly task?: string;
-  /** instead of the one group */
+  /** Replaces the default group. */
   readonly groups?: string;
 }
 

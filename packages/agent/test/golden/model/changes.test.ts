@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a change of one attribute does: whether running allocations are replaced, and how the difference shows it.
-// `UPDATE_GOLDEN=1` rewrites changes.txt; read its differences before you commit them.
+// Tests the effect of changing one attribute: whether running allocations are replaced, and how the diff shows it.
+// `UPDATE_GOLDEN=1` rewrites changes.txt; review its diff before you commit.
 
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -37,7 +37,7 @@ function objects(list: readonly ObjectDiff[] | null, prefix: string): string[] {
   });
 }
 
-/** Every field that differs, from the job down. */
+/** Returns every changed field, at the job level and below. */
 function changesOf(diff: JobDiff): string[] {
   const groups = (diff.TaskGroups ?? []).flatMap((group) => [
     ...fields(group.Fields, 'group.'),
@@ -79,7 +79,7 @@ test('the effect of every change matches the golden file', () => {
   assert.deepEqual(changes.map(print).join('').split('\n'), readFileSync(path, 'utf8').split('\n'));
 });
 
-/** Tokens are handed on, not stored: they make no version. */
+/** Tokens are passed on but not stored, so changing them creates no new version. */
 const hidden: ReadonlySet<string> = new Set(['job: consul_token', 'job: vault_token']);
 
 test('every change creates a new version and appears in the diff in both directions', () => {

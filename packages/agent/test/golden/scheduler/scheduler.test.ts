@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Golden traces of the scheduler: `scripts/*.txt` hold commands and, below `----`, the trace that they gave when it was
-// last reviewed. UPDATE_GOLDEN=1 writes the traces anew; read the diff.
+// Golden traces of the scheduler. `scripts/*.txt` contain commands and, below `----`, their last reviewed trace.
+// UPDATE_GOLDEN=1 rewrites the traces; review the diff.
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Words of a golden script's line.
+// Parses the arguments on a line of a golden script.
 
 import { parseDuration } from '@serai/api';
 

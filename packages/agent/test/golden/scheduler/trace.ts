@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an evaluation did, as text: one line per change, sorted, allocations by name and node.
+// Formats the outcome of an evaluation as text: one line per change, sorted, with allocations identified by name and
+// node.
 
 import type { Allocation, AllocMetric, Evaluation } from '@serai/api';
 import type { Plan } from '#model';
@@ -8,7 +9,7 @@ import type { SchedulerHarness } from '#testing';
 
 type Before = (id: string) => Allocation | undefined;
 
-/** `before` answers with the rows as they were when the evaluation began. */
+/** Formats the outcome of an evaluation. `before` returns rows as they were when the evaluation began. */
 export function traceOutcome(outcome: EvalOutcome, harness: SchedulerHarness, before: Before): string[] {
   const lines = [headline(outcome.evaluation, outcome)];
   for (const plan of outcome.plans)
@@ -54,7 +55,7 @@ function flat(byNode: ReadonlyMap<string, readonly Allocation[]>): Allocation[] 
   return [...byNode.values()].flat();
 }
 
-/** Name of the allocation that takes its place. */
+/** Returns the name of the allocation that preempted the evicted one. */
 function byName(plan: Plan, evicted: Allocation): string {
   const by = flat(plan.nodeAllocation).find((alloc) => alloc.ID === evicted.PreemptedByAllocation);
   return by?.PreemptedAllocations?.includes(evicted.ID) ? by.Name : 'nobody';
@@ -85,7 +86,7 @@ function traceAllocation(alloc: Allocation, before: Before): string {
   return `rewrite ${at(alloc)}`;
 }
 
-/** Cores and memory beyond the reservation, where there are any. */
+/** Formats an allocation's reserved cores and maximum memory, if it has any. */
 function given(alloc: Allocation): string {
   const tasks = Object.values(alloc.AllocatedResources?.Tasks ?? {});
   const cores = tasks.flatMap((task) => task.Cpu.ReservedCores ?? []);
@@ -132,7 +133,7 @@ function traceMetric(metric: AllocMetric): string {
   ].join('; ');
 }
 
-/** All allocations that are wanted, by name. */
+/** Lists all allocations of a job with their statuses, sorted by name. */
 export function traceState(harness: SchedulerHarness, jobId: string): string[] {
   return harness.allocs
     .filter((alloc) => alloc.JobID === jobId)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Templates and what consul-template made of them: peer/main.go wrote `consul-template.jsonl`. Texts of errors are ours.
+// Compares template output with that of consul-template, which peer/main.go recorded in `consul-template.jsonl`. Error
+// messages are our own.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -17,7 +18,7 @@ interface Row {
   readonly right?: string;
   readonly strict?: boolean;
   readonly output?: string;
-  /** how many dependencies it waits for */
+  /** The number of dependencies that the template is waiting for. */
   readonly missing?: number;
   readonly error?: string;
 }
@@ -42,7 +43,7 @@ const rows = read('./consul-template.jsonl')
   .split('\n')
   .map((line) => JSON.parse(line) as Row);
 
-/** undefined: not known yet */
+/** Returns a dependency's value, or undefined if it is not known yet. */
 function answerOf(of: Dependency): unknown {
   switch (of.kind) {
     case 'nomad.var':

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Templates and what Go's own text/template (1.26) made of them: `go.jsonl` was written by it. Texts of errors are ours.
+// Compares template output with that of Go's text/template (1.26), which is recorded in `go.jsonl`. Error messages are
+// our own.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

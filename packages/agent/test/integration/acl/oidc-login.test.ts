@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `login` from the command to the token, with a real identity provider between them.
+// Tests `login` from the command to the token, against a real identity provider.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -93,7 +93,7 @@ test('a login cannot be completed with the wrong code, nonce, redirect URI or st
   const elsewhere = { ...begun, RedirectURI: 'http://evil.example.com/oidc/callback' };
   assert.match((await ask('', 'PUT /v1/acl/oidc/auth-url', elsewhere)).text, /unauthorized redirect URI/);
   assert.match((await ask('', 'PUT /v1/acl/oidc/auth-url', { ...begun, ClientNonce: 'x' })).text, /nonce/);
-  // Nobody listens there, so the browser's last address is all there is.
+  // Nothing listens on the redirect URI, so the browser gets no further than that address.
   const comeBack = async () => {
     const { AuthURL } = await value<{ AuthURL: string }>('', 'PUT /v1/acl/oidc/auth-url', begun);
     const error = (await browse(AuthURL).then(() => assert.fail('somebody listens'), String)) as string;

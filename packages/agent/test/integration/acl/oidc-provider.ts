@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A real OpenID provider on the loopback, in which one user is always logged in, and the browser that goes there.
+// A real OpenID provider on loopback, with one user who is always logged in, and a simulated browser for it.
 
 import {
   createServer,
@@ -11,7 +11,7 @@ import {
 import type { AddressInfo } from 'node:net';
 import type { TestContext } from 'node:test';
 
-/** What is used of the library, which has no types. */
+/** The parts of the library that are used here. It has no type declarations. */
 interface Provider {
   callback(): RequestListener;
   interactionFinished(request: IncomingMessage, response: ServerResponse, result: object): Promise<void>;
@@ -27,7 +27,7 @@ interface GrantContext {
 
 export const client = { id: 'serai', secret: 'a-client-secret-of-enough-length' };
 
-/** Returns its issuer. */
+/** Starts the provider and returns its issuer. */
 export async function startProvider(
   t: TestContext,
   options: { readonly redirectUri: string; readonly claims: Readonly<Record<string, unknown>> },
@@ -48,7 +48,8 @@ export async function startProvider(
         client_id: client.id,
         client_secret: client.secret,
         redirect_uris: [options.redirectUri],
-        // Programs on the user's machine may have an address without TLS, and pages that are no loopback for the library.
+        // The library allows native applications a redirect URI without TLS, and requires web applications not to use
+        // loopback.
         application_type: options.redirectUri.startsWith('http://127.0.0.1:') ? 'native' : 'web',
       },
     ],

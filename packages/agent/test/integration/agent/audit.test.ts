@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A whole agent with the audit blocks that people write, and what their greps find.
+// Tests a complete agent with typical audit blocks, and what common greps find in the audit log.
 
 import assert from 'node:assert/strict';
 import { appendFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -28,11 +28,11 @@ function configOf(text: string, directory: string): CompiledConfig {
 interface Audited {
   readonly agent: Agent;
   readonly directory: string;
-  /** of the agent's own log */
+  /** Lines of the agent's own log. */
   readonly lines: readonly string[];
   readonly log: () => string;
   readonly ask: (method: string, path: string, body?: unknown, token?: string) => Promise<number>;
-  /** of tokens, in the order of the answers; '' where there was none */
+  /** The token secret of each response, in order, or '' if it had none. */
   readonly secrets: readonly string[];
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whole agents with tls.auto: a server with the region's CA, and a client that joins it with a token.
+// Tests complete agents with tls.auto: a server with the region's CA, and a client that joins it with a token.
 
 import assert from 'node:assert/strict';
 import { mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
@@ -72,7 +72,7 @@ async function startServer(t: TestContext): Promise<Started & { readonly rpc: st
   return { ...it, rpc };
 }
 
-/** With the certificate of the agent itself. */
+/** Sends a GET request with the agent's own certificate. */
 async function get<T>({ agent, options }: Started, path: string): Promise<T> {
   const [address] = agent.httpAddresses;
   const { caFile, certFile, keyFile } = options.tls;
@@ -165,7 +165,7 @@ test('a client joins with a token from a file, registers, and restarts without t
   assert.deepEqual(own.Problems, []);
   assert.equal(own.OnDisk?.Holder, `client/${nodeId}`);
   assert.ok(Date.parse(own.Renewal) > 0);
-  // through the server, over the connection that the node made
+  // The request goes through the server, over the connection that the node opened.
   const seen = await eventually(() => get<AgentTlsStatus>(server, `/v1/agent/tls/status?node_id=${nodeId}`));
   assert.equal(seen.OnDisk?.Serial, own.OnDisk?.Serial);
   await client.agent.stop();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What etcds say to each other through their agents: between servers, and for nobody else.
+// Tests the tunnel for etcd peer traffic between agents, which only servers may use.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -17,7 +17,7 @@ import { withoutEtcd } from '../../fixtures/engine/test-etcd.ts';
 
 const ca = await TestCa.create();
 const otherCa = await TestCa.create();
-/** The rules for RPC don't count here. */
+/** The TLS settings for RPC don't apply to the tunnel. */
 const lax = { ...strictTls, verifyServerHostname: false };
 
 async function side(
@@ -35,7 +35,7 @@ async function side(
   return { directory, carrier };
 }
 
-/** Answers with what it heard. */
+/** Starts a fake etcd that responds with what it received. */
 async function etcdIn(t: TestContext, directory: string) {
   const heard: string[] = [];
   const server = createServer((socket) => {
@@ -75,7 +75,7 @@ test('two etcd members communicate through agents whose certificates name only a
   await until(async () => (await say(join(directory, address), 'again')) === '', 'a member that went');
 });
 
-/** With the certificate of its agent, which is not for its address. */
+/** Starts a real etcd with its agent's certificate, which does not match its address. */
 async function realEtcd(t: TestContext, name: string) {
   const { directory, carrier } = await side(t);
   const [port = 0] = await freePorts(1);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The example for Prometheus: its own tool accepts the rules, and a real one reads a real agent with them.
+// Tests the Prometheus example: Prometheus's own tool accepts the rules, and a real Prometheus uses them to scrape a
+// real agent.
 
 import assert from 'node:assert/strict';
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
@@ -33,7 +34,7 @@ interface Answer {
   };
 }
 
-/** Asks until the answer will do; the machine may be busy. */
+/** Polls until the response is acceptable, because the machine may be busy. */
 async function ask(port: number, path: string, enough: (answer: Answer) => boolean): Promise<Answer> {
   for (let i = 0; i < 600; i++) {
     const response = await fetch(`http://127.0.0.1:${port}/api/v1/${path}`).catch(() => undefined);

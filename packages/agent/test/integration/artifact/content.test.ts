@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What real tools pack arrives byte for byte, or the download fails: never with other content.
+// Archives made by real tools must be extracted byte for byte, or the download must fail. It must never yield different
+// content.
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -103,7 +104,7 @@ test('a corrupt or empty archive is rejected', async (t) => {
     Buffer.from(bytes.map((byte, i) => (i === at ? byte ^ 1 : byte)));
   const gz = gzipSync(await tar([{ name: 'rows' }, rows]));
   const zip = readFileSync(join(import.meta.dirname, '../../fixtures/artifact/app.zip'));
-  // The bits are in the stored CRC-32 of the gzip stream, and in that of read.me.
+  // The flipped bits are in the stored CRC-32 of the gzip stream, and in that of read.me.
   const site = await openSite(t, {
     '/a.tar.gz': flipped(gz, gz.length - 6),
     '/a.zip': flipped(zip, zip.lastIndexOf(Buffer.from('27daec37', 'hex'))),

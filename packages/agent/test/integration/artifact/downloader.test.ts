@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The wall around a fetcher, with real processes.
+// Tests the fetcher's sandbox with real processes.
 
 import assert from 'node:assert/strict';
 import { chmodSync, lstatSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -122,7 +122,7 @@ test('a proxy set in the environment is used', async (t) => {
   assert.equal(readFileSync(join(directory, 'content/file'), 'utf8'), 'by proxy');
 });
 
-/** What a program sees that runs in a fetcher's place. */
+/** A script that runs instead of the fetcher and reports what it can see. */
 const look = `
 const fs = require('node:fs');
 const attempt = (work) => { try { return work() ?? true; } catch (error) { return error.code; } };
@@ -185,7 +185,7 @@ test('the sandbox exposes nothing of the node except its binaries', {
     tlsKeys: [],
     oomScore: '1000',
     random: 8,
-    // with the helpers of git, wherever a distribution has them: lib/git-core, libexec/git-core
+    // Includes git's helpers, wherever the distribution keeps them: lib/git-core or libexec/git-core.
     programs: readdirSync('/usr').sort(),
     program: 'EROFS',
     system: 'EROFS',

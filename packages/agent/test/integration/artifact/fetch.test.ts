@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a fetcher does, in this process: the wall around it has a test of its own.
+// Tests the fetcher in this process. Its sandbox has a separate test.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -229,7 +229,7 @@ test('a repository is cloned at a branch, tag or commit', async (t) => {
   await assert.rejects(get(t, source, { options: { checksum: '0'.repeat(32) } }), /pin a commit/);
 });
 
-/** Looks for the key of the host as ssh does, with the words that it has, then runs the command here. */
+/** A fake ssh that looks up the host key according to its arguments, as ssh does, then runs the command locally. */
 const ssh = `#!/bin/sh
 port=22
 while :; do

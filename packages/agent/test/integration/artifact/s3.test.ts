@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A store like Amazon's S3 that lets nobody in whose signature is wrong.
+// Tests against an S3-compatible store that denies requests with an invalid signature.
 
 import assert from 'node:assert/strict';
 import { createHash, createHmac } from 'node:crypto';
@@ -15,7 +15,7 @@ import { makeFolder, openSite } from './site.ts';
 const keyId = 'AKIDEXAMPLE';
 const secret = 'wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY';
 
-/** As "Signature Version 4" of Amazon's documentation has it, for requests without a body. */
+/** Verifies the AWS Signature Version 4 of a request without a body. */
 function isSigned(request: IncomingMessage): boolean {
   const [, id, day = '', region = '', names = '', signature] =
     /^AWS4-HMAC-SHA256 Credential=([^/]+)\/(\d+)\/([^/]+)\/s3\/aws4_request, ?SignedHeaders=([^,]+), ?Signature=(\w+)$/.exec(

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A web site on this machine with what the tests download, and a folder for it.
+// A local web server with the files that the tests download, and a directory for it.
 
 import { execFileSync } from 'node:child_process';
 import { lstatSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ export type Page = string | Buffer | ((request: IncomingMessage, response: Serve
 
 export interface Site {
   readonly url: string;
-  /** by path */
+  /** Pages by path. */
   readonly pages: Map<string, Page>;
 }
 

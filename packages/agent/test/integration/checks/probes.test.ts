@@ -41,7 +41,7 @@ async function closedPort(t: TestContext): Promise<number> {
   return port;
 }
 
-/** The first result of a catalog check, as `status: output`. */
+/** Returns the first result of a catalog check, as `status: output`. */
 async function catalogCheck(fields: Partial<CheckDefinition>): Promise<string> {
   const end = new AbortController();
   let result = '';
@@ -55,7 +55,7 @@ async function catalogCheck(fields: Partial<CheckDefinition>): Promise<string> {
   return result;
 }
 
-/** The result of a job's check, by default over gRPC, as `status: output`. */
+/** Returns the result of a job's check, by default over gRPC, as `status: output`. */
 async function jobCheck(
   port: number,
   fields: Partial<ServiceCheck> = {},

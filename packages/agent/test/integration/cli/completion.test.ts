@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Completion in a real bash, and the start-up files that it is written to.
+// Tests completion in a real bash, and its installation in shell startup files.
 
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
@@ -32,7 +32,9 @@ function folder(t: TestContext): string {
   return path;
 }
 
-/** Answers every search with two jobs; resolves with its address and what it was asked. */
+/**
+ * Starts a fake agent that returns two jobs for every search. Resolves with its address and the requests it received.
+ */
 async function agent(t: TestContext): Promise<{ readonly address: string; readonly asked: string[] }> {
   const asked: string[] = [];
   const server = createServer((request, response) => {
@@ -62,7 +64,7 @@ function program(t: TestContext): string {
   return path;
 }
 
-/** What bash would offer for a line, with the words as bash breaks them. */
+/** Returns the completions that bash offers for a line, with the words split as bash splits them. */
 function inBash(of: { script: string; line: string; word: string; address: string }): Promise<string[]> {
   const code = `${of.script}
 COMP_LINE=$1; COMP_POINT=\${#1}; _serai_complete serai "$2" x; printf '%s\\n' "\${COMPREPLY[@]}"`;
@@ -94,7 +96,7 @@ test("bash completes commands, flags and the agent's jobs", { skip: !hasShell('b
   assert.deepEqual(await inBash({ script, line: 'serai job stop -pu', word: '-pu', address }), ['-purge']);
   assert.deepEqual(await inBash({ script, line: 'serai job stop w', word: 'w', address }), ['web', 'web-2']);
   assert.deepEqual(asked, ['PUT /v1/search {"Prefix":"w","Context":"jobs"}']);
-  // Bash has taken "-namespace" and "=" for words of their own.
+  // Bash treats "-namespace" and "=" as separate words.
   const value = await inBash({ script, line: 'serai job stop -namespace=de', word: 'de', address });
   assert.deepEqual(value, ['default', 'dev']);
   assert.deepEqual(await inBash({ script, line: 'serai job run x', word: 'x', address }), ['']);
@@ -157,7 +159,7 @@ test('installing is idempotent, and uninstalling restores the original content',
   assert.equal(statSync(bashrc).mode & 0o777, 0o600);
   assert.ok((await installCompletion(options)).every(({ changed }) => !changed));
   assert.equal(readFileSync(bashrc, 'utf8'), text);
-  // What comes after it stays after it; another path replaces the old part.
+  // Lines after the completion block are preserved, and installing with another path replaces the old block.
   writeFileSync(bashrc, `${text}export B=2\n`);
   await installCompletion({ ...options, program: '/usr/bin/serai' });
   const moved = readFileSync(bashrc, 'utf8');

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The certificate of the command line against an HTTPS server that asks for one and issues new ones.
+// Tests the CLI's certificate against an HTTPS server that requests client certificates and issues new ones.
 
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
@@ -28,15 +28,15 @@ const ca = await TestCa.create();
 
 interface Fake {
   readonly address: string;
-  /** common names of those who asked, and their request bodies */
+  /** The common name and body of each request. */
   readonly asked: { readonly by: string; readonly body: { readonly Label: string } }[];
-  /** answers with an error instead */
+  /** Whether the server responds with an error. */
   broken: boolean;
-  /** labels that get no certificate any more */
+  /** Labels for which certificates are no longer issued. */
   readonly revoked: Set<string>;
-  /** signs what is issued */
+  /** The CA that signs new certificates. */
   issuer: TestCa;
-  /** The port shows a certificate of that CA, and asks for one. */
+  /** Makes the listener present a certificate from `issuer`, and request client certificates from that CA. */
   readonly takeOver: () => Promise<void>;
 }
 
@@ -102,7 +102,7 @@ async function directory(t: TestContext): Promise<string> {
   return path;
 }
 
-/** A context whose certificate is due, or over. */
+/** Saves a context whose certificate is due for renewal or has expired. */
 async function saved(t: TestContext, server: Fake, times: Partial<SavedContext>): Promise<SavedContext> {
   const at = await directory(t);
   const own = await ca.issue({ role: 'cli' });
@@ -151,7 +151,7 @@ test('past half its lifetime, the next command uses the certificate to renew it 
   assert.equal(await readFile(after.clientKey, 'utf8'), key);
   assert.equal(server.asked[0]?.by, 'cli.global.nomad');
   assert.match(server.asked[0]?.body.Label ?? '', /^[\w.-]+$/);
-  // A second command finds it done.
+  // A second command finds the certificate already renewed.
   const again = connect(context, parseFlags(apiFlags, []).flags).client;
   assert.equal((await again.raw({ method: 'GET', path: '/v1/jobs' })).status, 200);
   assert.equal(server.asked.length, 1);

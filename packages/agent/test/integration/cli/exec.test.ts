@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `alloc exec` against a real listener, with a terminal of the test's own.
+// Tests `alloc exec` against a real listener, with a terminal that the test controls.
 
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
@@ -127,7 +127,7 @@ const send = (stream: RpcStream, value: unknown) =>
 const out = (stream: RpcStream, text: string, kind = 'stdout') =>
   send(stream, { [kind]: { data: Buffer.from(text).toString('base64') } });
 
-/** Writes down what it is sent; ends at the end of the input, or when `until` says so. */
+/** Records the frames it receives, until the input ends or `until` returns true. */
 function recorder(until: (frame: ExecInput) => boolean = () => false) {
   const seen: string[] = [];
   const serve: Serve = async (stream) => {

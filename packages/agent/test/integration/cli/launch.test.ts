@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A process in the background: it is ready, or it is gone and its last words are the error.
+// Tests launching a background process: either it becomes ready, or it is gone and its last output is the error.
 
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The launcher `serai`: which flags it gives to Node. The Node here is a script that prints its arguments.
+// Tests which flags the `serai` launcher passes to Node. Node is replaced by a script that prints its arguments.
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -14,7 +14,7 @@ interface Run {
   readonly status: number | null;
   readonly flags: readonly string[];
   readonly error: string;
-  /** what glibc is told: bytes from which on a buffer has pages of its own, free bytes that go back, arenas */
+  /** The glibc malloc settings: mmap threshold and trim threshold in bytes, and maximum number of arenas. */
   readonly malloc: string | undefined;
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Starts, kills and starts again the agent process of the fixtures, over one data directory.
+// Starts, kills and restarts the fixture agent process, with the same data directory.
 
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,12 +11,12 @@ import type { Allocation } from '@serai/api';
 import { unmountBelow } from '../../e2e/stage/mounts.ts';
 import type { FromAgent, ToAgent } from './fixtures/agent-process.ts';
 
-/** Longest wait for anything, in milliseconds. */
+/** Timeout of every wait, in milliseconds. */
 const waitTimeoutMs = 120_000;
 
 export class AgentUnderTest {
   readonly dir: string;
-  /** of all lives, newest last */
+  /** Reports from all runs of the agent, newest last. */
   readonly reports: Allocation[] = [];
   readonly #cacheDir: string;
   readonly #allocs = new Map<string, Allocation>();
@@ -29,7 +29,7 @@ export class AgentUnderTest {
     this.#cacheDir = cacheDir;
   }
 
-  /** The directory and all tasks go with the test. */
+  /** Creates an agent whose directory and tasks are removed when the test ends. */
   static async create(t: TestContext): Promise<AgentUnderTest> {
     const dir = await mkdtemp(join(tmpdir(), 'serai-client-'));
     const agent = new AgentUnderTest(dir, join(dir, 'cache'));
@@ -67,12 +67,12 @@ export class AgentUnderTest {
     this.#tell({ kind: 'put', alloc });
   }
 
-  /** The servers know nothing of it when the next agent asks. */
+  /** Removes an allocation from the servers, so that the next agent doesn't receive it. */
   forget(allocId: string): void {
     this.#allocs.delete(allocId);
   }
 
-  /** kill -9 */
+  /** Kills the agent with kill -9. */
   async kill(): Promise<void> {
     const child = this.#child;
     this.#child = undefined;
@@ -82,7 +82,7 @@ export class AgentUnderTest {
     await gone;
   }
 
-  /** An orderly end of the agent: tasks stay. */
+  /** Shuts the agent down gracefully. Its tasks keep running. */
   async stop(): Promise<void> {
     const child = this.#child;
     if (!child) return;

@@ -50,7 +50,7 @@ function run(
   return probe(planned, { clock: systemClock, runScript }, signal);
 }
 
-/** A port on which nobody listens. */
+/** A port on which nothing listens. */
 const closedPort = 1;
 
 test('http: method, path, headers and body are sent, and 2xx passes', async (t) => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Volumes that are made on request, with real folders and a plugin that is a real program.
+// Tests dynamic host volumes with real directories and a real plugin executable.
 
 import assert from 'node:assert/strict';
 import {

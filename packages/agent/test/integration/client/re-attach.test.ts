@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The promise of the client: kill -9 of the agent at any moment leaves every task running, and the next agent knows
+// Tests the client's guarantee: kill -9 of the agent at any moment leaves every task running, and the next agent knows
 // exactly what happened in between.
 
 import assert from 'node:assert/strict';
@@ -16,7 +16,7 @@ const kills = repetitions({ quick: 6, full: 20 });
 const maxLifeMs = 250;
 const second = 1_000_000_000;
 
-/** Prints its pid, then numbers without end: 5 lines of 1 KiB every 10 ms, so that the log rotates several times. */
+/** Prints its PID, then numbers forever: 5 lines of 1 KiB every 10 ms, so that the log rotates several times. */
 const counter = `
   echo "pid $$"
   pad=$(printf '%01000d' 0)
@@ -79,12 +79,12 @@ test(`tasks survive ${kills} agent kills with the same pid, correct exit codes a
 
   const ending: { readonly alloc: Allocation; readonly code: number }[] = [];
   for (let kill = 0; kill < kills; kill++) {
-    // ends while no agent runs, with a code of its own
+    // This task exits while no agent is running, with a distinct exit code.
     const code = 10 + kill;
     const alloc = shellAlloc(`sleep 0.1; exit ${code}`);
     agent.put(alloc);
     ending.push({ alloc, code });
-    // half of them are killed at any moment, also in the middle of the start
+    // Half of the agents are killed at a random moment, which may be while the task is starting.
     if (kill % 2 === 0) await agent.untilReport(alloc.ID, (report) => report.ClientStatus === 'running');
     else await sleep(random.int(maxLifeMs));
     await agent.kill();
@@ -148,7 +148,7 @@ async function untilGone(pid: number): Promise<void> {
   }
 }
 
-/** The log once it has its first line. */
+/** Returns the log once it has its first line. */
 async function untilLogged(dir: string, allocId: string): Promise<string> {
   for (;;) {
     const text = await readLog(dir, allocId).catch(() => '');

@@ -50,7 +50,7 @@ test('secrets are on a size-limited tmpfs that is removed with the allocation', 
   assert.throws(() => writeFileSync(join(first, 'big'), Buffer.alloc(2 * 1024 * 1024)), { code: 'ENOSPC' });
   await secrets.mount(second, 3);
   writeFileSync(join(second, 'big'), Buffer.alloc(2 * 1024 * 1024));
-  // The agent was killed: the next one ends what belongs to nobody.
+  // After the agent was killed, the next one removes orphaned mounts.
   await secrets.sweep(root, (id) => id === ids[0]);
   assert.deepEqual([readdirSync(first).length, readdirSync(second)], [2, []]);
   await secrets.unmount(first);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The limits and the life cycle of real evaluator processes.
+// Tests the limits and the lifecycle of real evaluator processes.
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -23,7 +23,7 @@ const until = (what: string, condition: () => boolean): Promise<unknown> =>
   eventually(what, waitTimeoutMs, async () => condition() || undefined);
 const noneLeft = (): Promise<unknown> => until('no evaluator', () => evaluatorsOf(process.pid).length === 0);
 
-/** On virtual time, so that limits expire only when the test says so. */
+/** Uses virtual time, so that limits expire only when the test advances the clock. */
 function setUp(t: TestContext, entry = evaluatorEntry) {
   const clock = new VirtualClock();
   const pool = new EvaluatorPool({ entry }, { clock });

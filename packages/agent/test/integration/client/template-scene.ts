@@ -54,7 +54,7 @@ class FakeVault implements TemplateSource {
     this.#values.set(path, value);
     this.touch();
   }
-  /** Yields again, whether anything is new or not. */
+  /** Makes watches yield again, whether or not anything changed. */
   touch(): void {
     this.#index += 1;
     this.#changed.notify();
@@ -151,7 +151,7 @@ export async function scene(t: TestContext, options: Options) {
     },
     fail: (reason) => void told.push(`fail: ${reason}`),
   };
-  /** Another agent has another one. */
+  /** Creates a new hook, as a restarted agent does. */
   const hook = () =>
     templatesHook({
       clock,
@@ -189,7 +189,7 @@ export async function scene(t: TestContext, options: Options) {
     recover: (next = hook()) =>
       void next.whileRunning?.(context, { setup: startedWith(), recovered: true, process }).catch(() => {}),
     until: (condition: () => boolean) => advanceUntil(clock, condition),
-    /** Long enough for everything that might still come. */
+    /** Advances the clock by `ms`, to let anything still pending happen. */
     pass: async (ms: number): Promise<void> => {
       const endMs = clock.monotonicMs() + ms;
       await advanceUntil(clock, () => clock.monotonicMs() >= endMs, { stepMs: Math.max(1, ms / 200) });

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A Docker daemon for one test file. The file runs once more inside of namespaces of its own, where it starts the daemon:
-// when it ends, however it ends, the kernel ends daemon, containers and mounts with it.
+// A Docker daemon for one test file. The file runs again inside its own namespaces (the sandbox), where it starts the
+// daemon. However the file exits, the kernel removes the daemon, containers and mounts with it.
 
 import assert from 'node:assert/strict';
 import {
@@ -31,14 +31,17 @@ import { test } from 'node:test';
 import { systemClock } from '#base';
 
 const boxVariable = 'SERAI_DOCKER_BOX';
-/** Only what never happens takes so long, in milliseconds. */
+/** Timeout in milliseconds. It is long enough that only a hang reaches it. */
 const waitTimeoutMs = 120_000;
 const programs = ['busybox', 'unshare', 'setpriv', 'tar'];
 
-/** Where the daemon of this run keeps everything; undefined: this is not the run inside. */
+/** The directory for all data of this run's daemon. Undefined outside the sandbox. */
 const home = process.env[boxVariable];
 
-/** A directory in memory, whose mounts nobody else sees: an engine waits for the disk at each step of a container. */
+/**
+ * Mounts a private tmpfs and returns its path. It is in memory because a container engine waits for the disk at each
+ * step.
+ */
 export function boxHome(): string {
   if (home === undefined) throw new Error('only inside of the box');
   execFileSync('ip', ['link', 'set', 'lo', 'up']);
@@ -46,7 +49,7 @@ export function boxHome(): string {
   return home;
 }
 
-/** True inside of the box. Outside, runs the file there and ends with it. */
+/** Returns true inside the sandbox. Outside, runs the file in the sandbox and exits with it. */
 export function isInDockerBox(file: string, engine: readonly string[] = ['dockerd']): boolean {
   if (home !== undefined) return true;
   const missing =
@@ -74,7 +77,7 @@ function isThere(name: string): boolean {
   return spawnSync('sh', ['-c', `command -v ${name}`]).status === 0;
 }
 
-/** One with all below it, in each tree of them. Those that have processes stay. */
+/** Removes a cgroup and its descendants from every hierarchy. Cgroups that have processes remain. */
 export function removeCgroups(name: string): void {
   for (const tree of ['', ...readdirSync('/sys/fs/cgroup')]) removeTree(join('/sys/fs/cgroup', tree, name));
 }
@@ -86,7 +89,7 @@ function removeTree(path: string): void {
   try {
     rmdirSync(path);
   } catch {
-    // the kernel has not let go of it yet
+    // The kernel has not released the cgroup yet.
   }
 }
 
@@ -102,7 +105,7 @@ export class DockerDaemon {
     return `unix://${this.socket}`;
   }
 
-  /** The image `serai/test:1`: a shell and the usual small programs. */
+  /** Starts a daemon with the image `serai/test:1`, which has a shell and the usual utilities. */
   static async start(): Promise<DockerDaemon> {
     const daemon = new DockerDaemon(join(boxHome(), 'docker.sock'));
     await daemon.run();
@@ -114,17 +117,17 @@ export class DockerDaemon {
     return daemon;
   }
 
-  /** Of the image `serai/test:1`. */
+  /** The root directory of the image `serai/test:1`. */
   get imageRoot(): string {
     return this.directory('image');
   }
 
-  /** A path of its own, gone with the box. */
+  /** Returns a path that is removed with the sandbox. */
   directory(name: string): string {
     return join(home ?? '', name);
   }
 
-  /** Starts it; also after `stop`. */
+  /** Starts the daemon, or restarts it after `stop`. */
   async run(): Promise<void> {
     const at = home ?? '';
     const log = openSync(join(at, 'dockerd.log'), 'a');
@@ -156,18 +159,18 @@ export class DockerDaemon {
     await this.#untilUp(() => child.exitCode !== null);
   }
 
-  /** Containers go on: `live-restore`. */
+  /** Stops the daemon. Containers keep running because of `live-restore`. */
   async stop(): Promise<void> {
     await this.#stop?.();
     this.#stop = undefined;
   }
 
   /**
-   * As if the machine had lost its power: nothing runs on, what is kept in memory alone is gone, and the kernel says that it is
-   * another start. Daemon and containers are on the disk as they were.
+   * Simulates a power loss: all processes die, data held only in memory is lost, and the kernel reports a new boot. The
+   * on-disk state of the daemon and containers is unchanged.
    */
   async reboot(): Promise<void> {
-    // the first process of the box: this reaches the others in it, and none outside
+    // As the sandbox's PID 1, this kills the other processes inside it and none outside.
     assert.equal(process.pid, 1);
     process.kill(-1, 'SIGKILL');
     this.#stop = undefined;
@@ -188,7 +191,7 @@ export class DockerDaemon {
     await this.run();
   }
 
-  /** Makes an image of a directory. @param command what its containers run that name no other */
+  /** Creates an image from a directory. @param command the default command of its containers */
   import(root: string, name: string, command: readonly string[] = []): void {
     const change = command.length > 0 ? `--change 'CMD ${JSON.stringify(command)}'` : '';
     const tar = `tar -C '${root}' -c . | docker -H ${this.endpoint} import ${change} - ${name}`;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What users ask of containers, against a real daemon. Runs inside of the box.
+// Tests container features against a real Docker daemon. Runs inside the sandbox.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -36,10 +36,10 @@ const inNamespace = (namespace: string): Partial<TaskStart> => ({
   owner: { jobId: 'example', namespace, groupName: 'web', nodeId: 'node-1', nodeName: 'box' },
 });
 
-/** Waits in a script for a file in the task's directory. */
+/** Returns a shell command that waits for a file in the task's directory. */
 const until = (file: string): string => `while [ ! -e /local/${file} ]; do sleep 0.05; done`;
 
-/** Lines `name=value` of a script's output. */
+/** Parses the `name=value` lines of a script's output. */
 const valuesOf = (output: string): Record<string, string> =>
   Object.fromEntries(
     output
@@ -114,7 +114,7 @@ test('symlinks left by a task cannot redirect a mount outside its directory', as
   for (const volume of ['local/out:/x', 'local/out/passwd:/x', '../web/local/out:/x'])
     await assert.rejects(docker.begin({ volumes: [volume] }), /symbolic link/);
   await assert.rejects(docker.begin({ command: 'sleep 10' }), /"sleep 10".*put its arguments in "args"/);
-  // what is missing is made, as docker does
+  // A missing directory is created, as Docker does.
   assert.equal((await docker.run('touch /data/x', { volumes: ['local/data:/data'] })).exitCode, 0);
   assert.ok(existsSync(join(local, 'data', 'x')));
 });
@@ -158,7 +158,7 @@ test('a group port is forwarded to the container', async (t) => {
     return text;
   };
   let answer = await ask();
-  // the container runs before its server listens
+  // The container is running before its server listens.
   for (let tries = 0; answer === '' && tries < 1000; tries++) {
     await systemClock.sleep(20);
     answer = await ask();
@@ -190,7 +190,10 @@ test('a container reports its address in its network', async (t) => {
     assert.match(told[index] ?? '', expected);
 });
 
-/** A hierarchy of cgroups that is mounted nowhere: containerd then sees no container's memory. Nomad's client makes some. */
+/**
+ * Whether a cgroup hierarchy is not mounted anywhere, in which case containerd can't see any container's memory.
+ * Nomad's client creates such hierarchies.
+ */
 function hasHiddenCgroups(): boolean {
   const mounts = readFileSync('/proc/self/mountinfo', 'latin1').split('\n');
   const cgroups = readFileSync('/proc/self/cgroup', 'latin1').split('\n');
@@ -202,7 +205,7 @@ test('exceeding the memory limit is reported as an OOM kill', async (t) => {
   if (hasHiddenCgroups()) return t.skip('Docker can not tell it on this machine at the moment');
   const docker = new DockerFixture(t, daemon);
   const resources = memory(16);
-  // Docker listens for that only once the container has started
+  // Docker listens for OOM events only after the container has started.
   const script = `${until('go')}; exec tail -c 64m /dev/zero`;
   const hungry = { network_mode: 'none', command: 'sh', args: ['-c', script] };
   const { task } = await docker.begin(hungry, { resources });
@@ -269,7 +272,7 @@ test('containers left by a killed agent are replaced by the next start or garbag
   const next = openDriver(daemon, docker.sandbox);
   const again = docker.sandbox.task(next, { config: { image: 'serai/test:1', ...sleeps } });
   await next.start(again);
-  // the first was killed: one task is one container
+  // The first container was killed, because a task has only one container.
   assert.equal((await docker.driver.wait(first.task.id, never)).exitCode === 0, false);
   const containers = (): string => daemon.docker('ps', '-aq', '--filter', `name=${again.allocId}`);
   const sweeper = openDriver(daemon, docker.sandbox);
@@ -312,7 +315,7 @@ test('tasks join an existing network namespace, even after its holder container 
   const docker = new DockerFixture(t, daemon);
   const { namespaces } = docker.driver;
   assert.ok(namespaces?.mayAdopt);
-  // The agent's own image is not found by a tag.
+  // The agent must not look up its own pause image by tag.
   for (const tag of ['serai/pause:2', 'serai/pause:3']) daemon.docker('tag', testImage, tag);
   mkdirSync('/run/netns', { recursive: true });
   execFileSync('mount', ['-t', 'tmpfs', 'serai-docker', '/run/netns']);
@@ -426,7 +429,7 @@ test('a private image requires credentials, is pulled once for concurrent tasks,
   both.push(await docker.begin(says, { taskName: 'cached' }));
   assert.equal(docker.told.length, pulls);
   push('new');
-  // the file that `docker login` wrote
+  // Uses the file that `docker login` wrote.
   const knowing = new DockerFixture(t, daemon, { gc, auth: [{ config: join(home, 'config.json') }] });
   const run = async (config: Config): Promise<string> =>
     (await knowing.run('cat /etc/text', { image, ...config }, { taskName: `t${knowing.told.length}` }))
@@ -435,7 +438,7 @@ test('a private image requires credentials, is pulled once for concurrent tasks,
   for (const { task } of both) await docker.driver.destroy(task.id);
   await knowing.end();
   while (daemon.docker('images', '-q', `${registry}/team/app`) !== '') await systemClock.sleep(20);
-  // what was built on the machine is in no registry, and stays
+  // A locally built image is not in any registry, so it is kept.
   assert.notEqual(daemon.docker('images', '-q', 'serai/test'), '');
 });
 

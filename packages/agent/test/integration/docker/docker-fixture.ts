@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Containers by the driver, as the client would start them.
+// Starts containers through the driver, as the client does.
 
 import type { TestContext } from 'node:test';
 import { nullLogger, systemClock } from '#base';
@@ -9,7 +9,7 @@ import type { DockerDaemon } from './docker-box.ts';
 
 export const never = new AbortController().signal;
 export const testImage = 'serai/test:1';
-/** What a driver marks as its node's. */
+/** The node ID with which a driver labels its resources. */
 export const nodeId = 'node-1';
 
 export type Config = Readonly<Record<string, unknown>>;
@@ -35,12 +35,12 @@ export function openDriver(
 export class DockerFixture {
   readonly sandbox: TaskSandbox;
   readonly driver: TaskDriver;
-  /** what the driver told users */
+  /** Messages that the driver emitted for users. */
   readonly told: string[] = [];
   readonly #started: string[] = [];
 
   constructor(t: TestContext, daemon: Pick<DockerDaemon, 'endpoint'>, plugin: PluginConfig = {}) {
-    // before the sandbox waits for every process that knows its allocation
+    // Must run before the sandbox waits for all processes of its allocation to exit.
     t.after(() => this.end());
     this.sandbox = new TaskSandbox(t);
     this.driver = openDriver(daemon, this.sandbox, plugin);
@@ -61,7 +61,7 @@ export class DockerFixture {
     return { task, ...(await this.driver.start(task, { signal: never, report })) };
   }
 
-  /** Runs a script to its end. */
+  /** Runs a script to completion. */
   async run(
     script: string,
     config: Config = {},

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The same driver with podman's socket. Runs inside of the box.
+// Tests the Docker driver with Podman's socket. Runs inside the sandbox.
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
@@ -18,7 +18,7 @@ function startPodman(): void {
   const config = join(home, 'containers.conf');
   writeFileSync(
     config,
-    // this test may not raise limits, and has no systemd
+    // This test may not raise limits, and runs without systemd.
     '[containers]\ndefault_ulimits = ["nofile=1024:1024", "nproc=4096:4096"]\n[engine]\ncgroup_manager = "cgroupfs"\n',
   );
   const environment = { ...process.env, CONTAINERS_CONF: config };
@@ -44,7 +44,7 @@ startPodman();
 for (let tries = 0; !existsSync(socket) && tries < 3000; tries++) await systemClock.sleep(20);
 
 test('podman: is detected, and supports output, exit codes, exec, stop and recovery', async (t) => {
-  // podman's own helper of a program beside a container stays for five minutes
+  // Podman's helper process for an exec session lingers for five minutes.
   t.after(() => {
     for (const pid of docker.sandbox.supervisorsLeft()) process.kill(pid, 'SIGKILL');
   });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A registry with a password, inside of the box.
+// A password-protected registry inside the sandbox.
 
 import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { systemClock } from '#base';
 
 export const registryUser = { username: 'ann', password: 'correct horse' };
 
-/** Resolves with its address when it answers; it ends with the box. */
+/** Starts the registry and resolves with its address once it responds. It exits with the sandbox. */
 export async function startRegistry(home: string): Promise<string> {
   const address = '127.0.0.1:5000';
   mkdirSync(home, { recursive: true });

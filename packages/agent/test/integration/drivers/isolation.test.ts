@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a task in a container can't do, and what it gets: with the runtime of this machine.
+// Tests the restrictions and the environment of a task in a container, with this machine's runtime.
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
@@ -49,7 +49,7 @@ interface Wish {
   readonly config?: Readonly<Record<string, unknown>>;
   readonly start?: Partial<TaskStart>;
   readonly sandbox?: TaskSandbox;
-  /** before it starts */
+  /** Called before the task starts. */
   readonly prepare?: (task: TaskStart) => void;
 }
 
@@ -68,7 +68,7 @@ async function begin(
   return { sandbox, driver, task };
 }
 
-/** Runs a script to its end: all it prints, on both outputs. */
+/** Runs a script to completion and returns all of its stdout and stderr. */
 async function run(t: TestContext, script: string, wish: Wish = {}): Promise<Ran> {
   const begun = await begin(t, `exec 2>&1; ${script}`, wish);
   const result = await begun.driver.wait(begun.task.id, never);
@@ -105,7 +105,7 @@ test("a task sees its own files, its group's files and, read-only, the host's di
   assert.equal(output.match(/touch: cannot touch .*Read-only file system/g)?.length, 4);
   assert.match(output, /readable\n$/);
   assert.equal(readFileSync(join(task.paths.sharedDir, 'x'), 'utf8'), 'ours\n');
-  // an other task of the allocation, whose folder is beside this one
+  // Another task of the allocation has its directory next to this one.
   assert.ok(existsSync(join(sandbox.allocDir, 'web')));
   assert.equal(existsSync('/usr/x'), false);
 });
@@ -288,7 +288,7 @@ test('a task cannot mount, create namespaces, or become root through a setuid bi
   assert.match(output, /mount: .*(permission denied|must be superuser)/i);
   assert.equal(output.match(/unshare failed: Operation not permitted/g)?.length, 2);
   assert.match(output, /^65534$/m);
-  // net_bind_service alone
+  // The only capability is net_bind_service.
   assert.match(output, /CapEff:\s*0000000000000400\nNoNewPrivs:\s*1\nSeccomp:\s*2\n/);
   assert.equal(output.match(/No such file or directory/g)?.length, 3);
 });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tasks join the network namespace of their group, whatever starts them, and so does what runs beside them.
+// Tasks join their group's network namespace with any driver, and so do their exec sessions.
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -13,7 +13,7 @@ import { eventually, TaskSandbox } from '../../conformance/drivers/task-sandbox.
 const never = new AbortController().signal;
 const script = 'readlink /proc/self/ns/net; hostname';
 
-/** A namespace that lasts as long as the test. */
+/** Creates a network namespace that lasts until the test ends. */
 async function namespace(t: TestContext): Promise<NetworkNamespace> {
   const holder = spawn('unshare', ['--net', 'sleep', '1000'], { stdio: 'ignore' });
   t.after(() => holder.kill());
@@ -24,7 +24,7 @@ async function namespace(t: TestContext): Promise<NetworkNamespace> {
 }
 
 for (const [make, plugin, hostname] of [
-  // without a mount namespace there is no host name of its own
+  // Without a mount namespace, the task has no hostname of its own.
   [rawExecDriver, { enabled: true }, undefined],
   [execDriver, {}, 'web-0'],
 ] as const) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Real virtual machines without an operating system: firmware that finds nothing to boot, and waits.
+// Tests real virtual machines without an operating system. Their firmware finds nothing to boot, and waits.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -52,7 +52,7 @@ function machine(
   truncateSync(image, 1024 * 1024);
   mkdirSync(join(task.paths.taskDir, 'tmp'));
   chmodSync(join(task.paths.taskDir, 'tmp'), 0o777);
-  // as the client does it for the task's user
+  // Gives the directory to the task's user, as the client does.
   chownSync(task.paths.secretsDir, 65_534, 65_534);
   for (const path of [sandbox.base, join(sandbox.base, 'alloc')]) chmodSync(path, 0o711);
   t.after(() => driver.destroy(task.id));
@@ -67,7 +67,7 @@ async function booted({ sandbox }: { readonly sandbox: TaskSandbox }, taskName =
   });
 }
 
-/** A world-readable file of the host, and images in the task's `local` that refer to it. */
+/** Creates a world-readable file on the host, and images in the task's `local` that refer to it. */
 function imagesReferringOutside(t: TestContext, { paths }: TaskStart): void {
   const folder = mkdtempSync(join(tmpdir(), 'serai-host-'));
   t.after(() => rmSync(folder, { recursive: true }));
@@ -88,7 +88,7 @@ function imagesReferringOutside(t: TestContext, { paths }: TaskStart): void {
   create('-f', 'qcow2', 'plain.img', '1M');
 }
 
-/** What QEMU tells of the machine, line by line. */
+/** Collects the events that QEMU reports for the machine, line by line. */
 function eventsOf(path: string): { readonly text: () => string } {
   const socket = connect(path);
   let text = '';
@@ -104,7 +104,7 @@ test('a VM runs as user nobody, and stop sends an ACPI power-down before killing
   skip,
 }, async (t) => {
   const args = ['-qmp', 'unix:/alloc/qmp.sock,server=on,wait=off', '-vga', 'none'];
-  // the monitor's socket then has a longer path than the system takes
+  // This name makes the path of the monitor socket longer than the system allows.
   const taskName = `vm-${'x'.repeat(80)}`;
   const { driver, task, sandbox } = machine(
     t,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// kill -9 in the middle of writes: no acknowledged write is lost, nothing half written comes back.
+// Tests kill -9 during writes: no acknowledged write is lost, and no partial write is recovered.
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -43,7 +43,7 @@ test(`no acknowledged write is lost in ${kills} kills`, async (t) => {
   const expected = new ExpectedRows();
   for (let kill = 0; kill < kills; kill++) {
     const acknowledged = await runAndKill(directory, random);
-    // Every third time the next child finds what the crash left, unrepaired.
+    // Every third time, the next child starts from the unrepaired files that the crash left.
     if (kill % 3 === 2 && kill < kills - 1) continue;
     const engine = new EmbeddedEngine({ directory }, { log: nullLogger });
     const { index, rows } = await engine.open();

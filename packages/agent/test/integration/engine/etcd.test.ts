@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Several servers on one etcd: who leads, who may write, and what happens when etcd goes away for a while.
+// Tests several servers on one etcd: leader election, which server may write, and temporary etcd outages.
 
 import assert from 'node:assert/strict';
 import { after, before, describe, type TestContext, test } from 'node:test';
@@ -42,7 +42,7 @@ describe('servers on etcd', { skip: withoutEtcd }, () => {
     return Promise.all(Array.from({ length: count }, () => server(t, etcd.endpoint, prefix)));
   }
 
-  /** Runs for office; `stop` as a server that stops in order. */
+  /** Campaigns for leadership. `stop` resigns, as a server does on graceful shutdown. */
   function candidate(engine: EtcdEngine, name: string) {
     const abort = new AbortController();
     const roles: string[] = [];
@@ -96,7 +96,7 @@ describe('servers on etcd', { skip: withoutEtcd }, () => {
 
   test('a restarted server takes over its previous position in the election', async (t) => {
     const [before, after] = (await servers(t, 2)) as [EtcdEngine, EtcdEngine];
-    // Its lease is kept alive: waiting for the end of it would take forever.
+    // The former leader's lease is kept alive, so waiting for it to expire would take forever.
     const former = candidate(before, 'a');
     await former.is('leader');
     const now = candidate(after, 'a');
@@ -118,7 +118,7 @@ describe('servers on etcd', { skip: withoutEtcd }, () => {
     assert.equal(await b.replaceLeader('a'), false, 'it does not lead');
     assert.equal(await c.replaceLeader('c'), false, 'it leads itself');
     await third.stop();
-    // Both were put behind it, in any order.
+    // Both were queued behind the third, in no particular order.
     const next = await Promise.race([
       first.is('leader').then(() => first),
       second.is('leader').then(() => second),

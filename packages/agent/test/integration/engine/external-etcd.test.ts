@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// An etcd that somebody else runs, over TLS with certificates on both sides, and what happens when a member is gone.
+// Tests an external etcd over mTLS, including the loss of a member.
 
 import assert from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -45,7 +45,7 @@ describe('external etcd', { skip: withoutEtcd }, () => {
       readonly endpoints?: string[];
       readonly serverName?: string;
       readonly without?: boolean;
-      /** read for each connection, as the files of an agent are */
+      /** Read for each connection, like an agent's certificate files. */
       readonly own?: () => { readonly certificatePem: string; readonly keyPem: string };
     },
   ): Promise<Engine> {

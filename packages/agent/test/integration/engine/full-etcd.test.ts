@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// An etcd that has reached its quota, and was started again: it grants no lease, so nobody leads, and it must get room all the same.
+// An etcd that is restarted after reaching its quota grants no leases, so there is no leader. Space must be freed
+// anyway.
 
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Much at once: what etcd was given it must be able to read again, and who missed much must catch up.
+// Tests large writes: etcd must be able to read back what it accepted, and a server that is far behind must catch up.
 
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -10,10 +10,10 @@ import { type Change, EmbeddedEngine, type Engine, EtcdEngine } from '#engine';
 import { TestEtcd, withoutEtcd } from '../../fixtures/engine/test-etcd.ts';
 
 const mebibyte = 1024 * 1024;
-/** As the guide once recommended: an etcd before 3.5.5 can't read again what it takes. */
+/** The limits that the guide once recommended. With them, etcd before 3.5.5 accepts writes that it can't read back. */
 const generous = { operations: 10_001, bytes: 20 * mebibyte };
 
-/** Sizes by key: the values themselves are long. */
+/** Returns the value sizes by key, because the values themselves are long. */
 async function sizesOf(engine: Engine): Promise<Map<string, number>> {
   const sizes = new Map<string, number>();
   for await (const { key, value } of (await engine.open()).rows) sizes.set(key, value.length);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One process per state directory; a lock dies with its process.
+// Only one process may use a state directory, and the lock is released when the process dies.
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';

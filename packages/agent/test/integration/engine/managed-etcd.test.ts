@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// An etcd that the agent starts and looks after: alone without any network port, then with peers over TLS.
+// Tests an etcd that the agent starts and manages: standalone without a network port, then with peers over TLS.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -39,7 +39,7 @@ class TestServer {
     this.managed = this.again();
   }
 
-  /** As an agent that is started anew in the same directory. */
+  /** Simulates an agent restart in the same directory. */
   again(onRemoved?: () => void): ManagedEtcd {
     const { name, peerUrl, directory, binary, metrics } = this;
     this.managed = new ManagedEtcd(
@@ -99,7 +99,7 @@ async function certificateOf(ca: TestCa, role: 'server' | 'client' = 'server'): 
   return { caPem: ca.issuer.certificatePem, certificatePem, keyPem: new Secret(keyPem) };
 }
 
-/** TCP ports that the process listens on. */
+/** Returns the TCP ports that the process listens on. */
 function listening(pid: number): string[] {
   const sockets = readdirSync(`/proc/${pid}/fd`).map((fd) => {
     try {
@@ -196,7 +196,7 @@ describe('managed etcd', { skip: withoutEtcd }, () => {
     socket.destroy();
     assert.ok(refused, 'a client of the region is no peer');
 
-    // One leaves: the other goes on. It comes back as a new one, and is removed while it runs.
+    // One member leaves and the other continues. It rejoins as a new member, and is removed while running.
     await second.close();
     b.managed.leaveOnStop();
     await b.managed.stop();
@@ -219,7 +219,7 @@ describe('managed etcd', { skip: withoutEtcd }, () => {
     const fourth = await b.engine(t);
     assert.equal(await fourth.committedIndex(), 3);
 
-    // More than half is lost for good: what is left goes on alone.
+    // The quorum is permanently lost, and the remaining member continues alone.
     await Promise.all([first.close(), fourth.close()]);
     await Promise.all([a.managed.stop(), b.managed.stop()]);
     await b.again().recover();
@@ -243,7 +243,7 @@ describe('managed etcd', { skip: withoutEtcd }, () => {
       try {
         return !isUp(server.pid());
       } catch {
-        // Its file goes when it is stopped.
+        // The PID file is removed when etcd is stopped.
         return true;
       }
     };

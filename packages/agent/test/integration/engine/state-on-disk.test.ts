@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tables, write loop and embedded engine together: what was written is there after a restart, and in a snapshot.
+// Tests the tables, write loop and embedded engine together: writes survive a restart and are included in snapshots.
 
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -54,7 +54,7 @@ async function tempDirectory(t: TestContext): Promise<string> {
 const content = (snapshot: StateSnapshot): unknown =>
   tableNames.map((name) => [name, [...snapshot.tables[name].rows.entries()]]);
 
-/** Registers, places, reports and stops; several at a time. */
+/** Registers, places, reports and stops, with several operations running concurrently. */
 async function work({ writes, store }: Region, steps: number): Promise<void> {
   const random = seededRandom(steps);
   for (let i = 0; i < steps; i++) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// An etcd that can't read its log never starts. The state is brought back from the database beside it.
+// An etcd that can't read its log never starts. The state is recovered from its database file.
 
 import assert from 'node:assert/strict';
 import { mkdtemp, open, readdir, rm } from 'node:fs/promises';

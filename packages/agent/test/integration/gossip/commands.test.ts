@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Servers of two regions and one of another cluster, through the commands that people use.
+// Tests gossip CLI commands with servers in two regions and one server of another cluster.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -21,7 +21,7 @@ const local = { addresses: [{ host: '127.0.0.1', port: 0 }] };
 interface Machine {
   readonly agent: Agent;
   readonly gossipPort: number;
-  /** Exit code and all output of a command that asks this agent. */
+  /** Runs a command against this agent, and returns its exit code and all output. */
   readonly run: (line: string) => Promise<string>;
 }
 
@@ -63,7 +63,7 @@ test('servers join, are listed and rotate keys together, and another cluster can
     /^0\nJoined 1 servers successfully/,
   );
   assert.match(await there.run('server members'), /^a\.global .* alive .*\nb\.eu .* alive /m);
-  // As a guide writes it: the old key is removed though it is in use, since all have the new one.
+  // Follows the steps of a guide: the old key is removed although it is in use, because all servers have the new one.
   const next = (await here.run('keygen')).split('\n')[1] ?? '';
   assert.match(await here.run(`keyring install -key=${next} -type=server`), /^0\n.*Done on 2 of 2 servers/s);
   assert.match(await there.run('keyring list -type=server'), /2 of 2 +0 of 2/);
@@ -76,11 +76,11 @@ test('servers join, are listed and rotate keys together, and another cluster can
   );
   assert.match(await here.run('operator gossip keyring rotate'), /^0\n/);
   assert.match(await here.run('server force-leave nobody'), /^1\n.*No node found with name "nobody"/s);
-  // Same region, same key, a state of its own.
+  // This server has the same region and key, but separate state.
   const again = await machine(t, 'd', 'global');
   const refusal = await other.run(`server join 127.0.0.1:${again.gossipPort}`);
   assert.match(refusal, /^1\n.*belongs to another cluster that also calls itself region "global"/s);
-  // What is no gossip at all ends at once, and harms nobody.
+  // A connection that is not gossip is closed immediately and does no harm.
   const socket = connect(here.gossipPort, '127.0.0.1', () => socket.write('GET / HTTP/1.1\r\n\r\n'));
   socket.on('error', () => {}).resume();
   await new Promise((resolve) => socket.once('close', resolve));

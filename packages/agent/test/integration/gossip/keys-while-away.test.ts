@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Gossip keys change while a server is away: it gets them over RPC, by its certificate, and is back.
+// Gossip keys change while a server is down. It fetches them over RPC with its certificate, and rejoins.
 
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -13,7 +13,7 @@ import { memoryServer, memoryServerOptions, TestCa } from '#testing';
 import { AgentGossip } from '../../../src/membership/agent-gossip.ts';
 import { fetchKeyring } from '../../../src/membership/peer-queries.ts';
 
-/** For a condition on a loaded machine. Milliseconds. */
+/** Timeout for a condition on a loaded machine, in milliseconds. */
 const withinMs = 60_000;
 const common = { clock: systemClock, random: systemRandom, log: nullLogger, metrics: nullMetrics };
 const local = { host: '127.0.0.1', port: 0 };

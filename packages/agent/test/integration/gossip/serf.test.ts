@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The real Serf among our members: it joins with the key and its tags, sees who is there, leaves, fails, changes keys.
+// Tests a real Serf agent in our gossip pool: it joins with the key and its tags, lists members, leaves, fails and
+// changes keys.
 
 import assert from 'node:assert/strict';
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
@@ -12,7 +13,7 @@ import { freePorts } from '#testing';
 const installed = spawnSync('serf', ['version']).status === 0;
 const skip = installed || process.env['CI'] === 'true' ? false : 'serf is not installed';
 const tags = { role: 'nomad', region: 'global', dc: 'dc1', port: '4647', build: '1.6.5' };
-/** For a condition on a loaded machine. Milliseconds. */
+/** Timeout for a condition on a loaded machine, in milliseconds. */
 const withinMs = 60_000;
 
 class Store implements KeyringStore {
@@ -43,7 +44,7 @@ async function member(t: TestContext, keyring: KeyringStore): Promise<Gossip> {
 interface SerfAgent {
   readonly process: ChildProcess;
   readonly port: number;
-  /** Output of a command that asks it. */
+  /** Runs a command against the Serf agent and returns its output. */
   readonly ask: (...args: readonly string[]) => Promise<string>;
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A pool that does not fit in here learns nothing of ours, whichever side asks, and who asked is told why.
+// An incompatible gossip pool learns nothing about ours, whichever side initiates the join, and the initiator gets the
+// reason.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -27,7 +28,7 @@ async function member(
       log: nullLogger,
       metrics: nullMetrics,
       keyring,
-      // As Nomad's servers: they take everybody.
+      // The other members accept everyone, as Nomad's servers do.
       ...(tags === serai ? { refuses: (_name, of) => memberRejection(of, own) } : {}),
     },
   );

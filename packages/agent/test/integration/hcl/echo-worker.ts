@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A worker thread for worker.test.ts: does what its input says.
+// A worker thread for worker.test.ts that behaves as its input specifies.
 
 import { AppError } from '#base';
 import { serveWorkerRequest } from '#hcl';

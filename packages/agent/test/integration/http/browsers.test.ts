@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The port for browsers beside an API that demands certificates: nobody shows one there, everybody a token.
+// Tests the browser port next to an API that requires certificates. Requests on that port present a token and no
+// certificate.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// /v1/event/stream over a socket: what is asked of the server, and how its frames become lines.
+// Tests /v1/event/stream over a socket: the request sent to the server, and how its frames are converted to lines.
 
 import assert from 'node:assert/strict';
 import { get, type IncomingMessage } from 'node:http';

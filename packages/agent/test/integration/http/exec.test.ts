@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Programs beside a task over a WebSocket: Nomad's messages, close codes, and what is refused.
+// Tests exec sessions over a WebSocket: Nomad's messages, close codes and rejected requests.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -28,7 +28,7 @@ class Conversation {
   readonly socket: WebSocket;
   readonly messages: unknown[] = [];
   readonly closed: Promise<{ code: number; reason: string }>;
-  /** status and text when it did not become a WebSocket */
+  /** The HTTP status and body if the WebSocket upgrade failed. */
   readonly refused: Promise<string>;
   constructor(socket: WebSocket) {
     this.socket = socket;
@@ -64,7 +64,7 @@ const command = `command=${encodeURIComponent('["sh","-c","x"]')}`;
 const payload = (value: unknown) => ({ Error: null, Payload: Buffer.from(JSON.stringify(value)) });
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 
-/** Says what it was given, and ends at the end of the input. */
+/** Echoes what it receives, and exits at the end of the input. */
 const echo: Serve = async (_, stream) => {
   for await (const frame of stream.frames()) {
     const { Stdin, TtySize } = frame as ExecInput;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Ten thousand handshakes from one address that never come to an end: others are served meanwhile.
+// Other clients are still served while one address opens ten thousand handshakes that never complete.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

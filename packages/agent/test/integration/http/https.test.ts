@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// HTTPS: who gets in, what plain HTTP is told, and what becomes of connections when certificates change.
+// Tests HTTPS: which clients are accepted, the response to plain HTTP, and what happens to connections when
+// certificates change.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -22,7 +23,7 @@ interface Stage {
   readonly server: HttpServer;
   readonly port: number;
   readonly lines: string[];
-  /** identity of each request */
+  /** The peer identity of each request. */
   readonly peers: (PeerIdentity | undefined)[];
 }
 
@@ -154,7 +155,7 @@ test('TLS to the plain HTTP port is logged', async (t) => {
 test('a silent connection is closed and its slot is released', async (t) => {
   const stage = await serve(t, await ca.setup({}, open), 500);
   await Promise.all(Array.from({ length: 100 }, () => raw(stage.port, '')));
-  // On a busy machine the time may be too short for one who means it.
+  // On a busy machine, the timeout may be too short even for a legitimate client.
   const from = await caller(t, undefined);
   await until(() =>
     get(stage, from)

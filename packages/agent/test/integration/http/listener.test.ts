@@ -44,7 +44,7 @@ test('connections per address are limited', async (t) => {
   );
   assert.equal(metrics.totals().counters[0]?.name, 'nomad.nomad.agent.http.exceeded');
   first.destroy();
-  // The place is free once the server has noticed.
+  // The connection slot is free once the server has noticed the close.
   for (;;) {
     const again = await open(port);
     again.write('GET /v1/jobs HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n');
@@ -169,7 +169,7 @@ test('a token that exceeds the rate limit gets a response with the retry time', 
     options: { rates: { perToken: 1, perAddress: 1, exemptManagement: false } },
     dependencies: {
       authenticator: { authenticate: ({ token }) => ({ accessorId: token }) },
-      // Time stands still: nothing is given back meanwhile.
+      // The clock is frozen, so the rate limit does not refill.
       clock: Object.assign(Object.create(systemClock), { monotonicMs: () => 0 }),
     },
   });
@@ -226,7 +226,7 @@ test('the UI is served with its security headers, and nothing outside its direct
   );
   for (const path of ['jobs', '..%2fsecret.txt', 'link.txt', 'jobs?a=/b/c'])
     assert.equal((await ask(`GET /ui/${path}`)).text, page.text, path);
-  // From where the browser sees itself: a proxy may have taken a part off the path.
+  // Asset paths are relative to the browser's URL, because a proxy may have stripped a prefix.
   assert.equal((await ask('GET /ui/jobs/a%2Fb/versions')).text, '<p src="../../assets/app.js">');
   assert.equal((await ask('GET /ui/../secret.txt')).text, '<p src="../assets/app.js">');
   for (const path of ['assets/gone.js', 'assets/../../secret.txt'])

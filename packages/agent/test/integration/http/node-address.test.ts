@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Nomad's command line takes its token to the HTTPAddr of a node: who came over TLS is told none that answers in clear text.
+// Nomad's CLI sends its token to a node's HTTPAddr, so a caller that used TLS must never be given a plaintext address.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

@@ -315,7 +315,7 @@ test('non-HTTP bytes and oversized headers get a short error response', async (t
   );
 });
 
-/** Everything that comes back until the other side closes. */
+/** Returns everything received until the peer closes the connection. */
 function sendRaw(port: number, send: (write: (text: string) => void) => void): Promise<string> {
   return new Promise((resolve) => {
     let received = '';
@@ -336,7 +336,7 @@ test('profiles and host data require enable_debug, and requests for other agents
     const off = await ask(line);
     assert.deepEqual([off.status, off.text], [403, 'Permission denied'], line);
   }
-  // Whether another agent may be looked at, is said by that one.
+  // The target agent decides whether it may be profiled.
   rpc.on(Agent_Profile, ({ NodeID, ReqType, Profile, Seconds }) => ({
     AgentID: NodeID,
     Payload: Buffer.from(`${ReqType}/${Profile} for ${Seconds}`).toString('base64'),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Api client → HTTP → a real server, without a client agent: what the parts make of each other's words.
+// Tests that the API client, the HTTP layer and a real server work together, without a client agent.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';

@@ -83,7 +83,7 @@ test('a slow reader applies backpressure to the source', async (t) => {
     get({ port, path: '/v1/client/fs/cat/a1?path=big' }, resolve);
   });
   response.pause();
-  // As long as nobody reads, only what fits into the sockets' buffers is taken from the source.
+  // While the client doesn't read, only as much as fits in the socket buffers is read from the source.
   let before = -1;
   while (before !== produced) {
     before = produced;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A machine for one test file: it runs once more inside of namespaces of its own, with an interface to a neighbour. When it
-// ends, however it ends, the kernel ends programs, rules, mounts and networks with it.
+// An isolated host for one test file. The file runs again inside its own namespaces, with an interface to a neighbor.
+// However the file exits, the kernel removes its processes, rules, mounts and networks with it.
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
@@ -21,12 +21,12 @@ const programs = [
   '/usr/lib/cni/bridge',
 ];
 
-/** The host's address on the wire, and that of a machine beside it. */
+/** The host's address on the link to a neighboring machine. */
 export const hostAddress = '192.0.2.1';
 export const neighbour = '/run/netns/neighbour';
 const neighbourAddress = '192.0.2.2';
 
-/** True inside. Outside, runs the file there and ends with it. */
+/** Returns true inside the sandbox. Outside, runs the file in the sandbox and exits with it. */
 export function isInNetworkBox(file: string): boolean {
   if (process.env[boxVariable] !== undefined) {
     makeMachine();

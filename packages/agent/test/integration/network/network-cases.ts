@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Networks of allocations with the real plugins and rules, and who reaches whom through them.
+// Tests allocation networks and their reachability, with real plugins and firewall rules.
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
@@ -22,7 +22,7 @@ import {
 } from '#network';
 import { hostAddress, neighbour } from './network-box.ts';
 
-/** Only what never happens takes so long, in milliseconds. */
+/** Timeout in milliseconds. It is long enough that only a hang reaches it. */
 const waitTimeoutMs = 60_000;
 const web = '11111111-1111-4111-8111-111111111111';
 const other = '22222222-2222-4222-8222-222222222222';
@@ -33,7 +33,7 @@ interface SetUp {
   readonly maker?: NetworkNamespaceManager;
 }
 
-/** An agent on this machine; each call of `agent` is a new life of it. */
+/** Sets up an agent on this machine. Each call of `agent` simulates a new start. */
 function setUp(t: TestContext, { options, machine, maker }: SetUp = {}) {
   const stateDir = mkdtempSync(join(tmpdir(), 'serai-network-'));
   const agent = async (): Promise<AllocNetworks> => {
@@ -96,7 +96,7 @@ const inside = (path: string, ...command: readonly string[]): [string, string[]]
   [`--net=${path}`, ...command],
 ];
 
-/** A web server on a port inside of a namespace, whose page says who it is. Resolves when it answers there. */
+/** Starts a web server inside a namespace, with a page that identifies it. Resolves once it responds on the port. */
 async function serve(t: TestContext, path: string, port: number, page: string, address = ''): Promise<void> {
   const home = mkdtempSync(join(tmpdir(), 'serai-page-'));
   mkdirSync(join(home, 'www'));
@@ -118,7 +118,7 @@ async function untilAnswer(path: string, at: string, page: string): Promise<void
   }
 }
 
-/** What answers there; undefined: nobody. */
+/** Returns the response from an address, or undefined if there is none. */
 function call(path: string, at: string): string | undefined {
   const curl = inside(path, 'curl', '-s', '-m', '5', '--connect-timeout', '2', `http://${at}/`);
   const { status, stdout } = spawnSync(...curl, { encoding: 'utf8' });
@@ -159,7 +159,7 @@ test("a published port is reachable from everywhere, and an allocation's other p
   assert.equal(call(pathOf(sibling), `${address}:81`), undefined);
   assert.equal(call(neighbour, `${address}:80`), undefined);
   assert.equal(call(pathOf(sibling), '192.0.2.2:9090'), 'neighbour', 'the way out is open');
-  // a task with many rights may send the host what is meant for its loopback
+  // A privileged task can send the host packets that are addressed to the host's loopback.
   const ns = pathOf(sibling);
   execFileSync(...inside(ns, 'ip', 'address', 'flush', 'dev', 'lo'));
   execFileSync(...inside(ns, 'sh', '-c', 'echo 1 >/proc/sys/net/ipv4/conf/eth0/route_localnet'));
@@ -243,7 +243,7 @@ test('after a kill or a reboot, stale network state is removed and live allocati
   const first = await agent();
   await first.setUp(request({ allocId: other, ports: [] }));
   const before = await first.setUp(request());
-  // rules are lost when somebody loads a firewall anew
+  // Reloading a firewall removes the rules.
   execFileSync('iptables', ['-t', 'nat', '-F']);
   const second = await agent();
   const after = await second.setUp(request());
@@ -282,7 +282,7 @@ test('networking works on an nft-only host and with both IPv4 and IPv6 addresses
   await serve(t, pathOf(group), 80, 'web', '[::]');
   assert.match(group.status?.AddressIPv6 ?? '', /^fd00:26::/);
   assert.equal(call(neighbour, `${hostAddress}:8080`), 'web');
-  // the kernel takes its time to make sure that nobody else has the bridge's address
+  // The kernel's duplicate address detection for the bridge takes a while.
   await untilAnswer(neighbour, '[2001:db8::1]:8080', 'web');
   assert.equal(call(host, '127.0.0.1:8080'), 'web');
   assert.equal(call(neighbour, `${group.status?.Address}:80`), undefined);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The CA over restarts, snapshots and rotations.
+// Tests the CA across restarts, snapshots and rotations.
 
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
@@ -48,7 +48,7 @@ async function renew(t: TestContext, server: PkiServer, machine: TestMachine): P
   machine.issued = Issued ?? undefined;
 }
 
-/** Until the server itself has a certificate of the active root. */
+/** Waits until the server itself has a certificate from the active root. */
 async function settled(server: PkiServer): Promise<void> {
   await until(async () => {
     const { ActiveRootID } = must((await server.call(Pki_Bundle)).Bundle, 'bundle');
@@ -72,7 +72,7 @@ test('a restart loads the same CA and uses the same certificate', async (t) => {
   assert.equal((await stat(join(directory, 'pki'))).mode & 0o777, 0o700);
 });
 
-/** Another server over what the first has stored. */
+/** Starts another server with the state that the first one stored. */
 async function restarted(t: TestContext, of: Pick<PkiServer, 'engine' | 'directory'>): Promise<PkiServer> {
   const { MemoryEngine } = await import('#engine');
   const engine = new MemoryEngine();
@@ -120,7 +120,7 @@ test('old and new certificates work during overlapping rotations, and old ones a
   const { ActiveRootID: third } = await server.call(Pki_Rotate);
   assert.notEqual(second, third);
   await settled(server);
-  // Each knows only the CAs it was given with its certificate.
+  // Each client trusts only the CAs that it received with its certificate.
   await old.connect(t, server).rpc.call(Status_Leader, leader);
   await middle.connect(t, server).rpc.call(Status_Leader, leader);
   await assert.rejects(server.call(Pki_Rotate, { Finish: true }), /2 still have certificates of an old root/);
@@ -173,7 +173,7 @@ test('the CA rotates to a supplied root, a supplied intermediate and an external
     server.call(Pki_Rotate, { CertificatePEM: below.certificatePem + top.certificatePem }),
     /does not match the key of the pending request/,
   );
-  // Without the root above it the intermediate itself is what everybody trusts, also when the old roots are gone.
+  // Without its root, the intermediate itself is the trust anchor, even after the old roots are removed.
   await server.call(Pki_Rotate, { CertificatePEM: signed });
   await settled(server);
   const fresh = await joined(t, server);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The join channel over real TLS: who gets a certificate by a token, and who does not.
+// Tests the join channel over real TLS: which callers get a certificate for a token.
 
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
@@ -121,7 +121,7 @@ test("a machine cannot claim another machine's ID or request a role name as a DN
       name,
     );
   }
-  // The same machine may ask again, as after an answer that was lost.
+  // The same machine may retry, as it would after a lost response.
   await first.claim(t, server, { token: await server.token() });
 });
 

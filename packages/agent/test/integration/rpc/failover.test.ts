@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A client with a list of real servers, some of them gone.
+// Tests a client with a list of real servers, some of which are down.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

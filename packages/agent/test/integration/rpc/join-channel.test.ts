@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The joiner's side of the join channel against a server of the right CA, of another one, and of none.
+// Tests the joining side of the join channel against servers with the right CA, another CA and no CA.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -14,7 +14,7 @@ const ca = await TestCa.create();
 const otherCa = await TestCa.create();
 const pin = rootPin(ca.issuer.certificatePem);
 
-/** Takes join connections and keeps every byte that came through the encryption. */
+/** Accepts join connections and records every decrypted byte. */
 async function serve(
   t: TestContext,
   from: TestCa,

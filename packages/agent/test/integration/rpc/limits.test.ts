@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the listener does with peers that are silent, greedy or speak something else.
+// Tests how the listener handles peers that are idle, use too many resources or use another protocol.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A server and a client on loopback, as the tests of this folder need them.
+// An RPC server and client on loopback, for the tests in this directory.
 
 import type { TestContext } from 'node:test';
 import { nullLogger, nullMetrics, systemClock } from '#base';
@@ -24,7 +24,9 @@ export interface RpcPair {
   readonly reverse: Router;
 }
 
-/** Started; stopped when the test ends. Fill the routers before the first call. */
+/**
+ * Starts a server and a client, and stops them when the test ends. Add handlers to the routers before the first call.
+ */
 export async function rpcPair(t: TestContext, options: Partial<RpcListenerOptions> = {}): Promise<RpcPair> {
   const router = new Router();
   const reverse = new Router();

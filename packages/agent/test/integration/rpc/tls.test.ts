@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The RPC port over TLS: who gets in, and what becomes of connections when certificates change.
+// Tests the RPC port over TLS: which peers are accepted, and what happens to connections when certificates change.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -20,7 +20,7 @@ interface Stage {
   readonly store: TlsStore;
   readonly listener: RpcListener;
   readonly lines: string[];
-  /** identity of each caller that came through */
+  /** The identity of each accepted caller. */
   readonly peers: (PeerIdentity | undefined)[];
   release(): void;
 }
@@ -212,7 +212,7 @@ test('10,000 half-open handshakes from one address do not block other clients', 
     port: parseAddress(stage.listener.address).port,
     from: '127.0.0.2',
     total: 10_000,
-    // the selector of TLS, then the first bytes of a handshake
+    // The protocol byte that selects TLS, then the first bytes of a handshake.
     firstBytes: Uint8Array.of(4, 0x16, 3, 1, 2, 0),
     between: async () => {
       pool.renew();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Identities of tasks: whom they are signed for, what they say, who accepts them.
+// Tests workload identities: for whom they are signed, what they claim and who accepts them.
 
 import assert from 'node:assert/strict';
 import { createPublicKey, type JsonWebKey, verify } from 'node:crypto';

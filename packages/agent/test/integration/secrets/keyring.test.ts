@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The root keyring over restarts, rotations and snapshots.
+// Tests the root keyring across restarts, rotations and snapshots.
 
 import assert from 'node:assert/strict';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -132,7 +132,7 @@ test('a snapshot restores into a fresh cluster with the sealing key, and is reje
 
 test('an old key is rotated automatically after the new key has been prepublished', async (t) => {
   const clock = new VirtualClock();
-  // each as long as a second, since the clock fires all that happens meanwhile
+  // An hour is scaled down to a second, because the virtual clock fires every timer in between.
   const hour = 1_000;
   const server = await started(
     t,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Variables through RPC: what is stored, who wins, who holds a lock.
+// Tests variables over RPC: storage, write conflicts and locks.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';

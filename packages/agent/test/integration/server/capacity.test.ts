@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Many who want the same room: nobody gets what is not there, nobody is forgotten, and waiting costs nothing.
+// Tests jobs that compete for capacity: nodes are not overcommitted, no job is forgotten, and waiting causes no work.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -19,7 +19,7 @@ import {
 const second = 1_000;
 const minute = 60 * second;
 
-/** `cpu` of the 4000 that a node has. */
+/** Returns a job that requests `cpu` of a node's 4000 MHz. */
 function sized(ID: string, cpu: number, fields: { count?: number; job?: Partial<Job> } = {}): Job {
   const task = mockTask({ Resources: make(Resources, { CPU: cpu, MemoryMB: 32 }) });
   const group = mockTaskGroup({
@@ -41,7 +41,7 @@ function assertFits(cluster: TestCluster): void {
 test('workers that plan at the same time never oversubscribe a node', async (t) => {
   const cluster = await TestCluster.start(t, { options: { numSchedulers: 8 } });
   await cluster.addNodes(4);
-  // Room for 8 of 12: two on each node.
+  // There is capacity for 8 of the 12 jobs: two on each node.
   await Promise.all(Array.from({ length: 12 }, (_, i) => cluster.register(sized(`job-${i}`, 2000))));
   await cluster.settle();
   await cluster.advance(2 * second);
@@ -82,7 +82,7 @@ test('a job that never fits is retried only once per capacity increase', async (
   await cluster.advance(30 * minute, minute);
   assert.equal(cluster.state.index, before);
   const seen = tries();
-  // Ten allocations end: ten gains at most.
+  // Ten allocations stop, so capacity is freed at most ten times.
   await cluster.run(sized('churn', 100, { count: 10 }));
   assert.equal(tries(), seen, 'what takes room wakes nobody');
   for (const alloc of cluster.live('churn')) node.force(alloc.ID, { status: 'failed' });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Deployments of several groups: each goes its own way, and the deployment ends when all have.
+// Tests deployments with several groups: each progresses independently, and the deployment finishes when all have.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -21,7 +21,7 @@ interface GroupSpec extends Partial<UpdateStrategy> {
   readonly count: number;
 }
 
-/** Job `web` of these groups; `version` makes every group another one. */
+/** Returns the job `web` with these groups. Changing `version` changes every group. */
 function web(version: string, groups: Readonly<Record<string, GroupSpec>>): Job {
   return mockJob({
     ID: 'web',
@@ -67,7 +67,7 @@ class World {
     assert.ok(state);
     return state;
   }
-  /** Versions that run, by group: `a: 0 0 1`. */
+  /** The running versions by group, such as `a: 0 0 1`. */
   get runs(): Record<string, string> {
     const runs: Record<string, string[]> = {};
     for (const alloc of this.cluster.live('web'))

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Rolling updates from the first placement to their end, good or bad.
+// Tests rolling updates from the first placement to success or failure.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -28,7 +28,7 @@ function web(version: string, count: number, update: Partial<UpdateStrategy> = {
   return mockJob({ ID: 'web', TaskGroups: [group] });
 }
 
-/** Health by the text in VERSION. */
+/** Starts a cluster in which an allocation's health depends on its VERSION variable. */
 async function clusterWith(
   t: Parameters<typeof TestCluster.start>[0],
   outcome: (version: string) => FakeOutcome = () => ({ status: 'running', healthy: true }),
@@ -335,7 +335,7 @@ test('a manual revert requires a different target version and enforces the expec
 test('a deployment continues when the leader changes between a health report and the next step', async (t) => {
   const cluster = await clusterWith(t, () => ({ status: 'running', healthy: null }));
   await cluster.run(web('a', 2));
-  // it stops as soon as the reports are stored
+  // The server stops as soon as the health reports are stored.
   const { store } = cluster.server.context;
   let died: Promise<void> | undefined;
   store.onCommit(({ changes }) => {

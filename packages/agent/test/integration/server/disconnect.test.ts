@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Clients out of reach, from the missed heartbeat to the end: what servers, scheduler and clients make of each rule of a
-// group's disconnect block.
+// Tests disconnected clients, from the missed heartbeat on: how servers, the scheduler and clients apply each setting
+// of a group's disconnect block.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -35,12 +35,12 @@ const service = (group: Partial<TaskGroup>): Job =>
 
 interface Away {
   readonly cluster: TestCluster;
-  /** its client is out of reach */
+  /** The node whose client is unreachable. */
   readonly node: FakeNode;
   readonly original: Allocation;
 }
 
-/** A job with one allocation whose node went silent; another node comes. */
+/** Runs a job with one allocation, adds spare nodes, and stops the heartbeats of the allocation's node. */
 async function away(t: TestContext, group: Partial<TaskGroup>, nodes = 1): Promise<Away> {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode();
@@ -85,7 +85,7 @@ test('keep_original: a replacement runs during the disconnect and stops on recon
   );
   await cluster.advance(minute);
   assert.equal(nodeStatus(cluster, node), 'ready');
-  // the timeout of the disconnect finds nothing to do any more
+  // The disconnect timeout expires with nothing left to do.
   await cluster.advance(15 * minute, minute);
   assert.deepEqual(ids(cluster.live('web')), [original.ID]);
   assert.equal(cluster.state.evaluation(timeout?.ID ?? '')?.Status, 'complete');
@@ -214,7 +214,7 @@ test('a system job on a disconnected node is left alone and continues there', as
   const [node] = await cluster.addNodes(2);
   assert.ok(node);
   await cluster.run(mockSystemJob({ ID: 'agent' }));
-  // something there may come back, so the node is not given up
+  // An allocation on the node may reconnect, so the node is not marked down.
   await cluster.run(service({ Count: 2, ...disconnect({ lostAfterMs: 10 * minute }) }));
   const before = ids(cluster.live('agent'));
   assert.equal(before.length, 2);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Parameterized jobs on a whole server with a fake node: dispatched, run, refused, collected.
+// Tests parameterized jobs on a complete server with a fake node: dispatch, execution, rejection and garbage
+// collection.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

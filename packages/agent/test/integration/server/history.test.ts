@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Clients read and write registers through all servers while leaders are cut off and replaced. What they saw must have
-// one order. A group that is broken on purpose proves that the test would notice.
+// Clients read and write registers through all servers while leaders are partitioned and replaced. The history must be
+// linearizable. A deliberately broken server group proves that the test detects violations.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -15,13 +15,13 @@ import {
   SharedEngines,
 } from '#testing';
 
-/** Answers that a history needs to mean something. */
+/** Minimum number of responses for a meaningful history. */
 const enough = 200;
 const registers = ['r1', 'r2', 'r3'];
 const clients = 4;
-/** A commit reaches the followers this much later. */
+/** Delay until a commit reaches the followers. */
 const lagMs = 5;
-/** A call without an answer has an unknown outcome. Milliseconds. */
+/** Call timeout in milliseconds. A call without a response has an unknown outcome. */
 const callMs = 500;
 
 interface Plan {
@@ -30,7 +30,7 @@ interface Plan {
   readonly pauseMs: number;
 }
 
-/** What happened to each register. */
+/** Runs the workload and returns the history of each register. */
 async function play(
   group: ServerGroup,
   { seed, faults, pauseMs }: Plan,
@@ -110,7 +110,7 @@ test('reads and writes through three servers are linearizable across leader chan
 });
 
 test('the history checker detects stale reads in a deliberately broken region', async (t) => {
-  // Followers believe that what they have is all there is.
+  // Followers wrongly assume that they are up to date.
   const group = await threeServers(t, new SharedEngines({ lagMs, lies: true }));
   for (let seed = 1; seed <= 10; seed++) {
     if (violations(await play(group, { seed, faults: 2, pauseMs: 250 })).length > 0) return;

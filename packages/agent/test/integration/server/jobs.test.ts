@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The life of jobs on a whole server with fake nodes: placed, updated, failed, stopped, purged.
+// Tests the job lifecycle on a complete server with fake nodes: placement, update, failure, stop and purge.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -185,7 +185,7 @@ test('a failed allocation is rescheduled after its delay, on another node, as of
   assert.equal(new Set(tried).size, nodes.length);
   assert.equal(cluster.allocs('web').at(-1)?.RescheduleTracker?.Events?.length, 2);
   assert.ok(cluster.evals('web').some((e) => e.TriggeredBy === 'alloc-failure'));
-  // a user can ask for one more
+  // A user can force another reschedule.
   await cluster.evaluate('web', { forceReschedule: true });
   assert.equal(cluster.live('web').length, 1);
 });
@@ -214,7 +214,7 @@ test('a completed batch job is dead, and registering it again does not rerun it'
   assert.equal(cluster.allocs('sums').length, 10);
   assert.equal((await cluster.run(job)).Status, 'dead');
   assert.equal(cluster.allocs('sums').length, 10);
-  // another version runs anew
+  // A new version runs again.
   await cluster.run(withEnv(job, 'b'));
   assert.equal(cluster.allocs('sums').filter((alloc) => alloc.Job?.Version === 1).length, 10);
 });
@@ -330,7 +330,7 @@ test('200 jobs at once are all placed, and nothing is left pending', async (t) =
   await Promise.all(Array.from({ length: 200 }, (_, i) => cluster.call(Job_Register, { Job: job(i) })));
   await cluster.settle();
   for (let i = 0; i < 200; i++) assert.equal(cluster.live(`job-${i}`).length, 3, `job-${i}`);
-  // evaluations that another one made needless are canceled each second
+  // Redundant evaluations are canceled once per second.
   await cluster.advance(2_000);
   assert.deepEqual(cluster.state.openEvals('pending'), []);
   assert.deepEqual(cluster.blockedEvals(), []);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Ways to log in are made once, in the authoritative region, and work in every region.
+// Auth methods are created once, in the authoritative region, and work in every region.
 
 import assert from 'node:assert/strict';
 import { generateKeyPairSync } from 'node:crypto';
@@ -117,7 +117,7 @@ test('each region encrypts the OIDC client secret with its own key and picks up 
   await eventually(() => sealed(west) !== '' && opened(west) === 'first-secret', 'the secret came');
   assert.notEqual(sealed(west), sealed(east));
   assert.throws(() => east.server.server.context.keyring.open(sealed(west), 'OIDC client secret of sso'));
-  // What comes again is no change.
+  // Replicating an unchanged auth method again doesn't modify it.
   const before = sealed(west);
   await east.group.call(east.server, ACL_UpsertAuthMethods, { AuthToken, AuthMethods: [jwt('ci', 'local')] });
   await eventually(() => stateOf(west).count('aclAuthMethods') === 2, 'another method came');

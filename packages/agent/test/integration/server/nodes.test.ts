@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Nodes that come, go silent, come back, drain and are purged.
+// Tests nodes that register, miss heartbeats, reconnect, drain and are purged.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -266,7 +266,7 @@ test("drain: services migrate within their group's limit, waiting for healthy re
   assert.equal(onNode(cluster.live('web'), node).length, 4);
   for (const other of others)
     await cluster.call(Node_UpdateEligibility, { NodeID: other.id, Eligibility: 'eligible' });
-  // new ones need a while to be healthy
+  // New allocations take a while to become healthy.
   let healthy = false;
   for (const other of others) other.outcome = () => ({ status: 'running', healthy: healthy || null });
   await drain(cluster, node, 60 * minute);
@@ -311,7 +311,7 @@ test('drain: system jobs stop last, or keep running when they are ignored', asyn
     await cluster.run(mockSystemJob({ ID: 'agent' }));
     await drain(cluster, node, 0, ignore);
     await cluster.settle();
-    // nowhere to go, but it is stopped all the same
+    // The allocation is stopped although no other node can take it.
     assert.equal(cluster.live('web').length, 0);
     assert.equal(cluster.live('agent').length, ignore ? 1 : 0);
     assert.equal(cluster.state.node(node.id)?.DrainStrategy, null);

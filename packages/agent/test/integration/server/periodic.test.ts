@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Periodic jobs on a whole server with a fake node: launched, run, counted, forced, collected.
+// Tests periodic jobs on a complete server with a fake node: launch, execution, counts, forced launches and garbage
+// collection.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

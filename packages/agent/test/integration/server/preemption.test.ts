@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Preemption from the registration of an important job to the end of what had to go.
+// Tests preemption, from the registration of a high-priority job until the evicted allocations have stopped.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -47,12 +47,12 @@ const group = (cpu: number, count = 1) =>
     Update: mockUpdate({ MaxParallel: 0 }),
     Tasks: [mockTask({ Resources: make(Resources, { CPU: cpu, MemoryMB: 64 }) })],
   });
-/** Without what only services may have. */
+/** Returns a group without the blocks that only service jobs may have. */
 const plain = (cpu: number, count = 1): TaskGroup => ({ ...group(cpu, count), Update: null, Migrate: null });
 const service = (ID: string, Priority: number, cpu: number, count = 1): Job =>
   mockJob({ ID, Name: ID, Priority, TaskGroups: [group(cpu, count)] });
 
-/** One node with 3900 MHz to give. */
+/** Starts a cluster with one node that has 3900 MHz available. */
 async function fullCluster(t: TestContext): Promise<TestCluster> {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the operator's settings do to jobs: where they start, who is refused, who waits.
+// Tests how the scheduler configuration affects jobs: where they are placed, which are rejected and which wait.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Three servers over one engine: any of them takes any call, and the work moves when the leader goes.
+// Tests three servers on one engine: any server accepts any call, and another takes over when the leader is lost.
 
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
@@ -67,7 +67,7 @@ describe('three servers', { concurrency: true }, () => {
     for (const [i, server] of group.servers.entries()) {
       ids.push(`job-${i}`);
       await register(group, server, `job-${i}`);
-      // What was answered is there at once, whoever is asked.
+      // An acknowledged write is immediately visible on every server.
       for (const other of group.servers) assert.deepEqual(await jobsAt(group, other), ids, other.name);
     }
     const leader = await group.leader();
@@ -120,7 +120,7 @@ describe('three servers', { concurrency: true }, () => {
     old.engine.wake();
     const [committing = '', waiting = ''] = await Promise.all(answers);
     assert.match(committing, /its outcome is unknown/);
-    // What other servers take as a sign to try again.
+    // Other servers retry when they get this error.
     assert.match(waiting, /No cluster leader/);
   });
 
@@ -268,7 +268,7 @@ test('regions forward requests for other regions', async (t) => {
   assert.deepEqual(await east.call(one, Region_List), ['east', 'west']);
   await assert.rejects(east.call(one, Job_List, { Region: 'north' }), /No path to region/);
   await west.servers[0].server.stop();
-  // The first call may still find the old connection.
+  // The first call may still use the old connection.
   const refusal = async (): Promise<string> =>
     east.call(one, Job_List, { Region: 'west' }).then(() => '', String);
   await eventually(
@@ -293,7 +293,7 @@ test('policies and global tokens of the authoritative region apply in the other 
   t.after(() => west[Symbol.asyncDispose]());
   west.foreign.push(east.peer(first));
   const other = await west.add();
-  // A quota names only regions that are known.
+  // A quota may name only known regions.
   east.foreign.push(west.peer(other));
   const names = async (): Promise<string[]> =>
     ((await west.call(other, ACL_ListPolicies, { AuthToken })).Policies ?? []).map(({ Name }) => Name);
@@ -305,7 +305,7 @@ test('policies and global tokens of the authoritative region apply in the other 
       ),
     'the token counts there, too',
   );
-  // Who reaches this region first gets no first token: there is one already.
+  // The first caller in this region can't bootstrap ACLs, because a bootstrap token already exists.
   await assert.rejects(west.call(other, ACL_Bootstrap), /ACL bootstrap already done/);
   const Policies = [make(ACLPolicy, { Name: 'readers', Rules: 'namespace "default" { policy = "read" }' })];
   await west.call(other, ACL_UpsertPolicies, { AuthToken, Policies });
@@ -317,7 +317,7 @@ test('policies and global tokens of the authoritative region apply in the other 
   await west.call(other, ACL_DeletePolicies, { AuthToken, Names: ['readers'] });
   await eventually(async () => !(await names()).includes('readers'), 'it is gone everywhere');
 
-  // Namespaces, node pools and quotas are shared, too; what is in use here stays.
+  // Namespaces, node pools and quotas are replicated too. Those in use in this region are not deleted.
   const state = () => other.server.context.store.snapshot();
   const Limits = [make(QuotaLimit, { Region: 'west', CountLimit: 9 })];
   const Quotas = [make(QuotaSpec, { Name: 'small', Limits })];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Updates of system jobs: so many nodes at a time, the next ones after the stagger.
+// Tests system job updates: a limited number of nodes at a time, and the next batch after the stagger.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -23,7 +23,7 @@ function agent(version: string): Job {
   });
 }
 
-/** How many run version 0, 1, … */
+/** Returns the number of running allocations for version 0, 1, … */
 function versions(cluster: TestCluster): number[] {
   const counts: number[] = [];
   for (const alloc of cluster.live('agent')) {
@@ -63,7 +63,7 @@ test('a newer version starts rolling out immediately, with its own stagger', asy
   await cluster.run(agent('b'));
   await cluster.advance(10 * second, second);
   await cluster.run(agent('c'));
-  // which ones is nobody's promise
+  // Which allocations are updated is not guaranteed.
   assert.equal(versions(cluster)[2], 2, 'as many as may go at once');
   await cluster.advance(25 * second, second);
   assert.equal(versions(cluster)[2], 2, 'the step that the version before had planned is none of this one');

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tasks that a client of Nomad has started: its executor is the parent of the process, and answers gRPC.
+// Tests tasks started by a Nomad client, whose executor is the parent process and serves gRPC.
 
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -15,7 +15,7 @@ import { TaskSandbox } from '../../conformance/drivers/task-sandbox.ts';
 const started = (child: ChildProcess): { pid: number; startTicks: number } =>
   findProcess(child.pid ?? 0) ?? assert.fail('it does not run');
 
-/** As `nomad executor` answers: Wait when the process has ended. */
+/** Simulates `nomad executor`, whose Wait call returns when the process has exited. */
 async function executorOf(t: TestContext, child: ChildProcess, socket: string): Promise<void> {
   const ended = new Promise<number>((resolve) => child.once('exit', (code) => resolve(code ?? 0)));
   const server = createServer();

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// kill -9 of the agent: its tasks must not notice, and the next agent must know all that happened meanwhile.
+// Tests kill -9 of the agent: its tasks must be unaffected, and the next agent must know everything that happened in
+// between.
 
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -13,7 +14,7 @@ import { never, openDriver } from './fixture.ts';
 
 const agentProgram = fileURLToPath(new URL('./fixtures/agent.ts', import.meta.url));
 
-/** Runs an agent of its own that starts the task. */
+/** Starts the task from a separate agent process. */
 async function startElsewhere(
   t: TestContext,
   options: { sandbox: TaskSandbox; task: TaskStart; noCgroups: boolean },
@@ -38,7 +39,7 @@ async function startElsewhere(
   return { agent, handle: JSON.parse(line), kill };
 }
 
-/** Halfway it waits until a file is there, by which the test holds it back. */
+/** A script that pauses partway until the test creates a file. */
 const counter = `i=0
 while [ $i -lt 300 ]; do
   echo "line $i"; i=$((i+1)); sleep 0.002

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a task finds when it starts: exactly what it was given.
+// Tests that a task starts with exactly the environment it was given.
 
 import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -118,7 +118,7 @@ test('a command that cannot be executed produces a clear error', async (t) => {
     ['/no/such/program', /^command "\/no\/such\/program" was not found$/],
     [taskDir, /was not found$/],
     ['/etc/passwd', /is not executable: run chmod \+x on it$/],
-    // A file that the task brings is made executable, so it gets as far as exec.
+    // A file that belongs to the task is made executable, so the start gets as far as exec.
     [file('plain', 'x', 0o644), /neither a binary for this host/],
     [
       file('no-interpreter', '#!/no/such/interpreter\n'),

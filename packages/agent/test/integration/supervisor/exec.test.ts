@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Programs that run beside a task: with pipes, with a terminal, and never longer than they should.
+// Tests exec sessions in a task: with pipes, with a terminal, and that they never run longer than they should.
 
 import assert from 'node:assert/strict';
 import { chmodSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { eventually, processesWith } from '../../conformance/drivers/task-sandbo
 import { isRoot, rawExec } from './fixture.ts';
 
 const secondsMs = 1000;
-/** A program that does not end by itself and takes words by which it can be found. */
+/** A command that never exits by itself, and accepts arguments by which it can be found. */
 const forever = ['/bin/sh', '-c', 'while :; do sleep 0.05; done', 'forever'];
 const endless = `/bin/sh -c 'while :; do sleep 0.05; done' forever`;
 
@@ -22,7 +22,7 @@ interface Beside {
   readonly driver: RawExecDriver;
   readonly taskId: string;
   readonly taskDir: string;
-  /** unique words in the arguments of this test's processes */
+  /** A unique string in the arguments of this test's processes. */
   readonly marker: string;
   exec(command: readonly string[], more?: Partial<TaskExec>): Promise<ExecSession>;
   sh(script: string, more?: Partial<TaskExec>): Promise<ExecSession>;
@@ -64,7 +64,7 @@ async function outcome(session: ExecSession) {
   return { stdout, stderr, exitCode: end.exitCode, signal: end.signal, error: end.error };
 }
 
-/** What a terminal shows, up to and with a text. */
+/** Returns the terminal's output up to and including a string. */
 async function shown(session: ExecSession, wanted: string): Promise<string> {
   let text = '';
   const { promise, resolve, reject } = Promise.withResolvers<string>();
@@ -188,7 +188,7 @@ test("a command's background processes do not outlive the session", async (t) =>
 
 test('output that a background process writes just after the command exits is captured', async (t) => {
   const { sh } = await besideTask(t);
-  // It waits for the end of the program, which is the end of the pipe between them.
+  // The background process waits for the command to exit, which closes the pipe between them.
   const script = 'mkfifo gone; (read x < gone; echo late) & exec 3> gone; exit 0';
   assert.equal((await outcome(await sh(script))).stdout, 'late\n');
 });
@@ -270,7 +270,7 @@ test('an interactive shell has a prompt, job control and its own foreground proc
   const { exec } = await besideTask(t);
   const session = await exec(['/bin/sh', '-i'], { terminal, env: { PS1: '> ', PATH: '/usr/bin:/bin' } });
   await shown(session, '> ');
-  // What it prints itself shows that it has the terminal; the shell has shown its line before.
+  // The command's own output shows that it has the terminal. The shell has already echoed the command line.
   session.stdin.write(`/bin/sh -c 'echo wor""king; exec sleep 1000'\n`);
   await shown(session, 'working');
   session.stdin.write('\x03');

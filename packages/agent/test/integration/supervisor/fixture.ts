@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// raw_exec in a sandbox, for the tests of this folder.
+// Runs raw_exec in a sandbox, for the tests in this directory.
 
 import type { TestContext } from 'node:test';
 import { nullLogger, systemClock } from '#base';
@@ -12,9 +12,9 @@ export const isRoot = process.getuid?.() === 0;
 export interface RawExecFixture {
   readonly sandbox: TaskSandbox;
   readonly driver: RawExecDriver;
-  /** Starts a command and gives its id. */
+  /** Starts a command and returns its task ID. */
   run(command: readonly string[], overrides?: RunOverrides): Promise<string>;
-  /** Starts a script of the shell; further words are its arguments. */
+  /** Starts a shell script. Additional arguments are passed to the script. */
   sh(script: string, overrides?: RunOverrides): Promise<string>;
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The process that starts helpers for the agent: small, closed to others, and never longer there than the agent.
+// Tests the process that launches helpers for the agent: it is small, is inaccessible to others and never outlives the
+// agent.
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -39,7 +40,7 @@ function launchersOf(agent: number): Process[] {
 
 test('one launcher starts all helpers and leaves no file through which others could reach it', async (t) => {
   const { driver, sh, sandbox } = rawExec(t);
-  // Earlier test files in this process may have left theirs.
+  // Earlier test files in this process may have left launchers running.
   const before = new Set(launchersOf(process.pid).map(({ pid }) => pid));
   const ids = await Promise.all([1, 2, 3].map(() => sh('exit 3')));
   for (const id of ids) assert.equal((await driver.wait(id, never)).exitCode, 3);

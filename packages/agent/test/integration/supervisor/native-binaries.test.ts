@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The committed native programs match their source and are hardened. Covers every line of native/programs.txt.
+// The committed native binaries match their source and are hardened. Covers every line of native/programs.txt.
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';

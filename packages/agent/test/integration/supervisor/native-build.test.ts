@@ -72,7 +72,7 @@ test('an invalid specification starts nothing and causes no crash', () => {
   };
   const withLength = (body: Buffer): Buffer =>
     Buffer.concat([Buffer.from(String(body.length).padStart(8, '0')), body]);
-  // letters that need a value are given, so that the checks after the fields are reached as well
+  // Uses the field letters that require a value, so that the checks after field parsing are reached too.
   const field = fc.tuple(fc.constantFrom(...'LlNmncdCbugGaexRWzwIOKrB'), fc.string({ maxLength: 10 }));
   const body = fc
     .array(field)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a task prints, in rotated files of bounded size, in a directory that other tasks may tamper with.
+// Tests that task output goes to rotated files of bounded size, in a directory that other tasks may tamper with.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -153,7 +153,7 @@ test('a log directory that was replaced with a symlink is rejected at startup', 
   rmSync(sandbox.logDir, { recursive: true, maxRetries: 10 });
   symlinkSync(outside, sandbox.logDir);
   await assert.rejects(sh('echo x'), /can't use the log directory "alloc\/logs"/);
-  // one level up as well
+  // The same applies one directory level up.
   rmSync(sandbox.logDir);
   renameSync(join(sandbox.allocDir, 'alloc'), join(sandbox.base, 'moved'));
   mkdirSync(join(outside, 'logs'));
@@ -205,7 +205,8 @@ test('a full disk drops output without stopping the task, and logging resumes wh
     await eventually('the start is written', () => sandbox.output().toString() === 'begin\n');
     fillUp(join(base, 'filler'));
     writeFileSync(join(base, 'go'), 'now\n');
-    // opening a FIFO waits for its reader: then the task has printed all of it, and a pipe holds only 64 KiB
+    // Opening a FIFO blocks until it has a reader. By then the task has printed everything, and a pipe holds only 64
+    // KiB.
     const second = openSync(join(base, 'go.2'), 'w');
     rmSync(join(base, 'filler'));
     writeSync(second, 'now\n');
@@ -230,7 +231,7 @@ test('the exit code survives a disk that is full when the task ends', {
   try {
     const sandbox = new TaskSandbox({ after: () => {} } as unknown as typeof t, { base });
     const { driver, sh } = rawExec(t, { sandbox });
-    // Not before the start is written down: a task that can not be started is another matter.
+    // Fills the disk only after the start is recorded, because a task that can't start is a different case.
     const fill = `head -c 1000000 /dev/zero > ${base}/filler; head -c 1000000 /dev/zero; exit 17`;
     const id = await sh(`until [ -e ${base}/go ]; do sleep 0.02; done; ${fill}`);
     writeFileSync(join(base, 'go'), '');
@@ -243,12 +244,12 @@ test('the exit code survives a disk that is full when the task ends', {
   }
 });
 
-/** FIFOs `go` and `go.2` in the sandbox, by which a test holds its task back until it is ready. */
+/** Creates the FIFOs `go` and `go.2` in the sandbox, with which a test blocks its task until the test is ready. */
 function makeGo(sandbox: TaskSandbox): void {
   execFileSync('mkfifo', [join(sandbox.base, 'go'), join(sandbox.base, 'go.2')]);
 }
 
-/** Writes until the file system takes no more. */
+/** Writes until the file system is full. */
 function fillUp(path: string): void {
   assert.throws(() => {
     for (;;) writeFileSync(path, Buffer.alloc(4096, 1), { flag: 'a' });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whatever a task starts goes when the task goes.
+// All processes that a task starts are killed when the task stops.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -11,10 +11,13 @@ import { systemClock } from '#base';
 import { eventually, processesWith } from '../../conformance/drivers/task-sandbox.ts';
 import { isRoot, never, openDriver, rawExec } from './fixture.ts';
 
-/** A process that is found by the marker, since `sleep` takes no other words: a shell that waits in a read. */
+/**
+ * Returns a command that waits forever and can be found by the marker. It is a shell loop, because `sleep` accepts no
+ * extra arguments.
+ */
 const waiting = (marker: string): string => `/bin/sh -c "while :; do sleep 0.05; done" ${marker}`;
 
-/** Children, grandchildren that left the session, daemons whose parents are gone. */
+/** Returns a script that starts children, grandchildren that leave the session, and orphaned daemons. */
 function treeScript(marker: string): string {
   return [
     `${waiting(marker)} &`,
@@ -48,7 +51,7 @@ for (const noCgroups of [false, true]) {
   test(`killing the supervisor kills the task, and the result reports it (${way})`, async (t) => {
     const { driver, sh, sandbox } = rawExec(t, { noCgroups });
     const marker = randomUUID();
-    // without cgroups only the task's session can be found again
+    // Without cgroups, only processes in the task's session can be found again.
     const sessionOnly = noCgroups || !isRoot;
     const script = sessionOnly ? `${waiting(marker)} &` : treeScript(marker);
     const id = await sh(`${script}\nexec ${waiting(marker)}`);
@@ -108,7 +111,7 @@ test('memory and CPU usage cover all processes of the task', async (t) => {
   const id = await sh('/bin/sh -c "while :; do :; done" & wait');
   const usage = await (async () => {
     for (;;) {
-      // the kernel counts in steps of some milliseconds
+      // The kernel counts in ticks of a few milliseconds.
       await systemClock.sleep(50);
       const next = await driver.stats(id);
       const busy = Object.values(next.Pids ?? {}).some((one) => (one.CpuStats?.Percent ?? 0) > 0);

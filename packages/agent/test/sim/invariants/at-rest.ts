@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What must be true once nothing fails any more and everybody had time. Each function says what is still wrong.
+// Invariants that must hold after faults have ended and the cluster has had time to settle. Each function reports the
+// remaining violations.
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Allocation, Job, Node, TaskGroup, TaskGroupSummary } from '@serai/api';
@@ -23,7 +24,7 @@ export interface Finding {
   readonly detail: string;
 }
 
-/** All rules; empty: the cluster is at rest and right. */
+/** Checks all invariants. An empty result means that the cluster is settled and correct. */
 export function findingsAtRest(input: RestInput): Finding[] {
   const findings: Finding[] = [];
   for (const [rule, check] of rules) for (const detail of check(input)) findings.push({ rule, detail });
@@ -53,7 +54,7 @@ function* nodesReady({ state, machines }: RestInput): Generator<string> {
   }
 }
 
-/** What the tables say runs is what runs. */
+/** Checks that the running tasks match the state tables. */
 function* tasksAlive({ state, machines }: RestInput): Generator<string> {
   const running = new Map<string, string>();
   for (const machine of machines) {
@@ -91,7 +92,7 @@ function usableNodes(state: StateSnapshot): Node[] {
   );
 }
 
-/** Could one more of this group run there? Ports are dynamic and plenty. */
+/** Returns whether one more allocation of this group fits on the node. Ports are dynamic and plentiful. */
 function fits(state: StateSnapshot, node: Node, group: TaskGroup): boolean {
   const free = freeOf(node, state.allocsByNode(node.ID));
   const ask = { cpu: 0, memory: 0, disk: group.EphemeralDisk?.SizeMB ?? 0 };
@@ -118,7 +119,7 @@ function* serviceCount(state: StateSnapshot, job: Job, group: TaskGroup): Genera
   const what = `${job.ID} v${job.Version} group ${group.Name}`;
   if (live.length > group.Count) yield `${what}: ${live.length} run, count is ${group.Count}`;
   const old = live.filter((alloc) => alloc.Job?.Version !== job.Version);
-  // Without room an update can't go on: it waits.
+  // Without free capacity, an update is blocked.
   const waits = state.evalsByJob(job.Namespace, job.ID).some((evaluation) => evaluation.Status === 'blocked');
   if (old.length > 0 && !waits)
     yield `${what}: alloc ${short(old[0]?.ID ?? '')} is of v${old[0]?.Job?.Version}`;
@@ -139,13 +140,13 @@ function* systemCount(state: StateSnapshot, job: Job, group: TaskGroup): Generat
       .some(
         (alloc) => alloc.JobID === job.ID && alloc.ClientStatus === 'failed' && alloc.DesiredStatus === 'run',
       );
-    // A system allocation that failed is not placed again.
+    // A failed system allocation is not rescheduled.
     if (!failedHere)
       yield `${job.ID} v${job.Version}: none on ${node.Name} ${short(node.ID)} although there is room`;
   }
 }
 
-/** Each name of a batch job ran to its end, or runs. */
+/** Checks that each allocation name of a batch job has completed or is running. */
 function* batchCount(state: StateSnapshot, job: Job, group: TaskGroup): Generator<string> {
   if (job.Status === 'dead') return;
   const own = state
@@ -184,7 +185,7 @@ function* stoppedJobs({ state }: RestInput): Generator<string> {
   }
 }
 
-/** What users were told is what is stored. */
+/** Checks that the stored state matches what was acknowledged to users. */
 function* acknowledged({ state, jobs }: RestInput): Generator<string> {
   for (const record of jobs.values()) {
     const { id } = record.plan;
@@ -201,8 +202,9 @@ function* acknowledged({ state, jobs }: RestInput): Generator<string> {
 }
 
 /**
- * The clock of a group's deadline starts with its first allocation; until then it waits for room, as its job does. Where
- * a periodic job evicts some of it again and again, each that becomes healthy in its place sets the clock back.
+ * Reports deployments that should have finished. A group's deadline starts with its first allocation; until then it
+ * waits for capacity, like its job. If a periodic job repeatedly evicts its allocations, each healthy replacement
+ * resets the deadline.
  */
 function* deploymentsOpen({ state, context }: RestInput): Generator<string> {
   const nowMs = context.clock.nowMs();
@@ -244,14 +246,14 @@ function* drained({ state }: RestInput): Generator<string> {
     for (const alloc of state.allocsByNode(node.ID)) {
       const type = alloc.Job?.Type;
       if (hasEnded(alloc) || type === 'system' || type === 'sysbatch') continue;
-      // It may have been eligible again for a while.
+      // The node may have been eligible again for a while.
       if (alloc.CreateTime / 1e6 > Date.parse(LastDrain.UpdatedAt)) continue;
       yield `${node.Name} ${short(node.ID)} is drained, alloc ${short(alloc.ID)} ${alloc.Name} is ${alloc.ClientStatus}`;
     }
   }
 }
 
-/** Of what can be collected, a summary may count more than there is. */
+/** Checks job summaries. For allocations that can be garbage collected, a summary may count more than exist. */
 function* summaries({ state }: RestInput): Generator<string> {
   for (const job of state.jobs()) {
     const summary = state.jobSummary(job.Namespace, job.ID);
@@ -313,7 +315,7 @@ function* jobStatuses({ state }: RestInput): Generator<string> {
   }
 }
 
-/** Launches of a periodic job: each time once, and one at a time where that is wanted. */
+/** Checks that a periodic job launches once per scheduled time, and without overlap where that is prohibited. */
 function* periodic({ state }: RestInput): Generator<string> {
   for (const job of state.jobs()) {
     if (!job.Periodic || job.Stop) continue;

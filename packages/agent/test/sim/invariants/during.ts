@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What must hold at every commit, also in the middle of faults.
+// Invariants that must hold at every commit, even during faults.
 
 import type { Allocation, Deployment, Evaluation, Node } from '@serai/api';
 import type { CommitListener, RowChange, StateSnapshot } from '#state';
@@ -68,7 +68,7 @@ export class DuringChecks {
     }
   }
 
-  /** Steps that no object may take. */
+  /** Checks a row change for illegal state transitions. */
   #step({ table, before, after }: RowChange): void {
     const { violation } = this.#deps;
     if (!before || !after) return;
@@ -95,7 +95,10 @@ export class DuringChecks {
     }
   }
 
-  /** No two allocations of one name should run, but canaries, and where a silent client may hold the other. */
+  /**
+   * Checks that no two running allocations share a name, except for canaries and where a disconnected client may have
+   * the other.
+   */
   #checkNames(state: StateSnapshot, key: string): void {
     const [namespace = '', jobId = ''] = key.split('\n');
     const job = state.job(namespace, jobId);
@@ -107,7 +110,7 @@ export class DuringChecks {
       const other = seen.get(alloc.Name);
       seen.set(alloc.Name, alloc);
       if (!other || isReconnecting(alloc) || isReconnecting(other)) continue;
-      // The evaluation that follows a promotion stops the older one of the name.
+      // The evaluation that follows a promotion stops the older allocation with that name.
       const isUpdate = alloc.Job?.Version !== other.Job?.Version;
       if (isUpdate && [alloc, other].some((one) => wasCanary(state, one))) continue;
       const pair = [other, alloc].map(({ ID, Job }) => `alloc ${short(ID)} v${Job?.Version}`).join(', ');
@@ -116,13 +119,15 @@ export class DuringChecks {
   }
 }
 
-/** Promoted: it ran beside the one that it replaces. */
+/** Returns whether an allocation was a canary, which ran next to the one that it replaces. */
 function wasCanary(state: StateSnapshot, alloc: Allocation): boolean {
   const groups = state.deployment(alloc.DeploymentID)?.TaskGroups;
   return groups?.[alloc.TaskGroup]?.PlacedCanaries?.includes(alloc.ID) ?? false;
 }
 
-/** It was unknown and came back: a reconcile decides which of two stays. */
+/**
+ * Returns whether an allocation reconnected after being unknown. The reconciler then decides which of the two to keep.
+ */
 function isReconnecting(alloc: Allocation): boolean {
   return (alloc.AllocStates ?? []).some(({ Value }) => Value === 'unknown');
 }

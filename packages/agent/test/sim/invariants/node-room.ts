@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What runs on a node fits on it. Counted here anew, without the scheduler's own arithmetic.
+// Checks that a node's allocations fit on it. Usage is computed independently of the scheduler's arithmetic.
 
 import type { Allocation, Node } from '@serai/api';
 import type { StateReader } from '#state';
@@ -33,12 +33,15 @@ export function hasEnded(alloc: Pick<Allocation, 'ClientStatus'>): boolean {
   return ['complete', 'failed', 'lost'].includes(alloc.ClientStatus);
 }
 
-/** What was told to stop makes room for what replaces it: a plan may stop one and place another at once. */
+/**
+ * Returns whether an allocation uses capacity. One that was told to stop doesn't, because a plan may stop it and place
+ * its replacement at once.
+ */
 function takesRoom(alloc: Allocation): boolean {
   return alloc.DesiredStatus === 'run' && !hasEnded(alloc);
 }
 
-/** What is wrong on a node; undefined: nothing. */
+/** Describes how a node is overcommitted, or returns undefined if it is not. */
 export function overload(state: StateReader, nodeId: string): string | undefined {
   const node = state.node(nodeId);
   if (!node) return undefined;

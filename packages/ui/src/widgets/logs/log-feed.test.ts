@@ -6,7 +6,7 @@ import type { ApiClient } from '@serai/api';
 import { LogBuffer } from './log-buffer.ts';
 import { LogFeed } from './log-feed.ts';
 
-/** Lines that arrive together: many times more than fit into one turn. */
+/** Chunks that arrive together, with many times more lines than fit into one event loop turn. */
 const chunks = 2_000;
 const chunk = `${JSON.stringify({ Alloc: 'a', Task: 't', Stream: 'stdout', Text: 'GET / 200' })}\n`.repeat(
   50,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The commands against a whole server, as people write them.
+// Tests the ACL commands, as users type them, against a full server.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';

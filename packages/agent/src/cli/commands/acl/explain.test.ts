@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// From a refusal to the policy that a token needs: the command line against a server with ACLs and an audit log.
+// Tests the CLI workflow from a denied request to the policy that the token needs, against a server with ACLs and an
+// audit log.
 
 import assert from 'node:assert/strict';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
@@ -17,7 +18,7 @@ interface Stage {
   readonly root: string;
   readonly reader: ACLTokenResponse;
   run(line: string): Promise<{ readonly code: number; readonly out: string; readonly err: string }>;
-  /** writes out what the audit log has */
+  /** Flushes the audit log. */
   closeLog(): Promise<string>;
 }
 

@@ -45,7 +45,7 @@ test("without a file argument, the audit log in the context's data directory is 
   const ui = await verify();
   assert.ok(ui.out.startsWith(`==> ${log}\n`), ui.out + ui.err);
 
-  // The end of the agent's own log is known, also when it is named; that of a copy is not.
+  // The last entry of the agent's own log is known, even if the log is given by path. That of a copy is not.
   writeFileSync(join(dataDir, 'audit', 'head.json'), '{"seq":9,"hash":"x"}');
   assert.match((await verify(log)).out, /lines 1 to 9 are missing/);
   const copy = join(directory, 'copy.log');

@@ -17,7 +17,7 @@ interface Stage {
   run(line: string): Promise<{ readonly code: number; readonly out: string; readonly err: string }>;
 }
 
-/** The command line against a server with a CA, over HTTP. */
+/** Sets up the CLI to talk over HTTP to a server with a CA. */
 async function stage(t: TestContext): Promise<Stage> {
   const server = await PkiServer.start(t);
   const directory = await mkdtemp(join(tmpdir(), 'serai-ca-commands-'));
@@ -142,7 +142,7 @@ test('certificates are listed, and revoked by serial or holder', async (t) => {
   assert.match((await run('cert revoke admin/x')).err, /invalid holder/);
   assert.match((await run('cert revoke client/x')).err, /is not the holder of a certificate/);
 
-  // As after the restore of a snapshot that is older than the machine.
+  // Simulates restoring a snapshot that was taken before the machine joined.
   const unlisted = 'client/11111111-2222-4333-8444-555555555555';
   const { code, err } = await run(`cert revoke ${unlisted}`);
   assert.deepEqual([code, /No valid certificate of this holder is on record/.test(err)], [0, true]);

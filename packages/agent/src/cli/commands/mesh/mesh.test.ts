@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The mesh commands and the submission of mesh jobs, against a server.
+// Tests the mesh commands and the submission of mesh jobs against a server.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -6,7 +6,10 @@ import { mockAlloc, mockJob, mockTaskGroup, mockUpdate } from '#testing';
 import type { AllocHookContext } from '../alloc-hook.ts';
 import { healthHook } from './health.ts';
 
-/** Judges a task whose state stays `running`. The first timer is `stallMs` late, and the exit is seen at `exitSeenMs`. */
+/**
+ * Evaluates the health of a task whose state stays `running`. The first timer is `stallMs` late, and the exit is seen
+ * at `exitSeenMs`.
+ */
 async function judge({ stallMs, exitSeenMs }: { stallMs: number; exitSeenMs: number }): Promise<boolean[]> {
   let nowMs = 0;
   const verdicts: boolean[] = [];

@@ -26,7 +26,9 @@ import { artifactsHook } from './artifacts.ts';
 
 type Get = TaskDownloads['downloader']['get'];
 
-/** What comes is one file that holds the source's address; a link if the source says so. */
+/**
+ * A fake download that creates one file containing the source URL, or a symbolic link if the source contains `link=`.
+ */
 const pretend: Get = async ({ source, fileName }, { directory }) => {
   if (source.includes('missing')) throw new AppError('unavailable', 'there is no such file');
   const path = join(directory, 'content', fileName || 'file');
@@ -74,7 +76,7 @@ async function scene(t: TestContext, get: Get = pretend, inspect = true, contain
         Artifacts: artifacts.map((artifact) => decode(TaskArtifact, { ...defaults, ...artifact })),
       }),
     };
-    // The hook uses nothing else.
+    // The hook uses no other context fields.
     await hook.prestart?.(context as unknown as TaskContext, {
       ...emptyTaskSetup,
       env: { VERSION: '7' },
@@ -187,7 +189,7 @@ test('neither a destination nor a symlink can escape the allocation', async (t) 
   assert.ok(lstatSync(join(trusting.allocDir.path, 'web/local/file')).isSymbolicLink());
 });
 
-/** A download that `fill` writes into the given directory. */
+/** Returns a fake download whose content `fill` writes into the given directory. */
 const made =
   (fill: (content: string) => void): Get =>
   async (_, { directory }) => {

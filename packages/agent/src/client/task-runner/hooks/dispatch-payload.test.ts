@@ -14,7 +14,7 @@ import { dispatchPayloadHook } from './dispatch-payload.ts';
 interface Scene {
   readonly local: string;
   readonly outside: string;
-  /** Runs the hook for a task that wants its payload in this file. */
+  /** Runs the hook for a task that has its payload written to this file. */
   start(file: string, payload: string | null, dispatched?: boolean): Promise<void>;
 }
 
@@ -40,7 +40,7 @@ async function scene(t: TestContext): Promise<Scene> {
         job: mockBatchJob({ Payload: payload, Dispatched: dispatched }),
         task: mockTask({ Name: 'web', DispatchPayload: { File: file } }),
       };
-      // The hook uses nothing else.
+      // The hook uses no other context fields.
       await dispatchPayloadHook.prestart?.(context as unknown as TaskContext, emptyTaskSetup);
     },
   };

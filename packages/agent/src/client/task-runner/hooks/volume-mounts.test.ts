@@ -22,7 +22,7 @@ interface Scene {
   readonly running?: readonly Mount[];
 }
 
-/** What a task gets that mounts the volume `v` of its group: the node's `data`, which is /srv/data. */
+/** Returns the mounts of a task that mounts its group's volume `v`, which is the host volume `data` at /srv/data. */
 async function mounted(scene: Scene): Promise<readonly Mount[] | undefined> {
   const driver = new FakeDriver();
   driver.capabilities = { ...driver.capabilities, mounts: scene.mounts ?? true };
@@ -55,7 +55,7 @@ async function mounted(scene: Scene): Promise<readonly Mount[] | undefined> {
   const csi = {
     mounts: { mounted: (_: string, name: string) => ({ path: `/csi/${name}`, readOnly: false }) },
   };
-  // The hook uses nothing else.
+  // The hook uses no other context fields.
   const partial = context as unknown as TaskContext;
   const hook = volumeMountsHook({ host, csi });
   if (scene.running) {

@@ -44,7 +44,7 @@ test('an invalid line is rejected with its line number, but without its content'
 test('any string round-trips through toJSON', () => {
   fc.assert(
     fc.property(fc.string({ unit: anyUnicodeCharacter(fc) }), (value) => {
-      // as the function of templates writes it
+      // Encode the value as the template function does.
       const json = JSON.stringify(value).replace(/[<>&]/g, (c) => `\\u00${c.charCodeAt(0).toString(16)}`);
       assert.deepEqual(read(`A=${json}`), { A: value });
     }),

@@ -11,7 +11,10 @@ import { maxTaskQueriesAtAgent, maxTaskQueryRate, ProxyQueries } from './proxy-q
 const taskOf = (id: string, namespace: string): DnsProxyTask => ({ id, namespace, udp: id, tcp: id });
 const [red, otherRed, blue] = [taskOf('a', 'red'), taskOf('b', 'red'), taskOf('c', 'blue')];
 
-/** `agent.code` is the response code that it sends. A `stalled` agent sends nothing, and one that is `down` takes nothing. */
+/**
+ * Sets up a proxy with a fake agent that responds with `agent.code`. A `stalled` agent never responds, and one that is
+ * `down` accepts no queries.
+ */
 function setUp(maxStaleMs = 60_000) {
   const clock = new VirtualClock();
   const agent = { code: responseCode.noError as number, state: 'up', queries: 0 };

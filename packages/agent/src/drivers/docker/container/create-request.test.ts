@@ -150,7 +150,7 @@ test("host paths cannot be mounted by default, but the task's own paths can", ()
     assert.throws(() => requestOf(config), /volumes are not enabled; .* volumes \{ enabled = true \}/);
     assert.ok(requestOf(config, open));
   }
-  // what several tasks write to may be another thing when the daemon looks
+  // A path that several tasks can write to may have been replaced by the time the daemon resolves it.
   const shared = { volumes: ['../alloc/data:/data'] };
   assert.throws(
     () => requestOf(shared, {}, { siblings: 1 }),

@@ -10,7 +10,7 @@ import { parseImage } from './image-reference.ts';
 
 const minuteMs = 60_000;
 
-/** A pull that has begun, on virtual time. */
+/** Starts an image pull in virtual time. */
 function begin(timeoutMs: number) {
   const clock = new VirtualClock();
   const lines = new PassThrough();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// However often reading is interrupted, each piece of output arrives once.
+// Each piece of output arrives exactly once, no matter how often reading is interrupted.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -20,7 +20,7 @@ test('any number of interruptions at any point neither duplicates nor loses outp
       let position = startPosition;
       for (const cut of [...cuts, Number.POSITIVE_INFINITY]) {
         const tracker = new ReadPositionTracker(position);
-        // as the daemon answers: everything from that time on
+        // Like the daemon, send everything from that timestamp on.
         const sent = lines.filter(({ time }) => time >= position.since).slice(0, cut);
         for (const { time, index } of sent) if (tracker.take(time)) got.push(index);
         position = tracker.position;

@@ -9,7 +9,7 @@ import { type TestContext, test } from 'node:test';
 import { systemClock } from '#base';
 import { pauseImage, readPauseBinary } from './pause-image.ts';
 
-/** Runs it until it sleeps in a call to the kernel, then ends it. */
+/** Runs the binary until it sleeps in a system call, then stops it. */
 async function sleeps(t: TestContext, arch: string, emulator: readonly string[]): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'serai-pause-'));
   t.after(() => rmSync(directory, { recursive: true }));
@@ -20,7 +20,7 @@ async function sleeps(t: TestContext, arch: string, emulator: readonly string[])
   const ended = new Promise((resolve) => child.once('exit', (code, signal) => resolve(signal ?? code)));
   const state = (): string => readFileSync(`/proc/${child.pid}/stat`, 'latin1').split(') ')[1]?.[0] ?? '';
   const isPause = (): boolean => readFileSync(`/proc/${child.pid}/cmdline`, 'latin1').includes(path);
-  // a wrong instruction would have ended it, and a wrong call would keep it running
+  // A wrong instruction would crash the process, and a wrong system call would keep it from sleeping.
   for (
     let calm = 0;
     calm < 5;

@@ -13,7 +13,7 @@ const answers = new Map([
   [0x50026, 'ENOSYS'],
 ]);
 
-/** What the kernel does with such a program. */
+/** Runs a seccomp filter as the kernel would, and returns its verdict. */
 function ask(filter: string, data: { number: number; machine: number; argument?: number }): string {
   const bytes = Buffer.from(filter, 'hex');
   const words: Record<number, number> = { 0: data.number, 4: data.machine, 16: data.argument ?? 0 };
@@ -81,11 +81,11 @@ test('some system calls are filtered by their first argument', () => {
 test('unknown newer system calls return ENOSYS, and foreign architectures and ABIs are denied', () => {
   const filter = compileSeccompFilter([], 'x64') ?? '';
   assert.equal(ask(filter, { number: 999, machine: machines.x86_64 }), 'ENOSYS');
-  // the numbers of x32 programs
+  // System call numbers of the x32 ABI.
   assert.equal(ask(filter, { number: 0x40000000, machine: machines.x86_64 }), 'ENOSYS');
   assert.equal(ask(filter, { number: 0, machine: machines.arm64 }), 'EPERM');
   assert.equal(compileSeccompFilter([], 'mips'), undefined);
-  // the kernel takes 4,096 instructions
+  // The kernel accepts at most 4,096 instructions.
   assert.ok(filter.length / 16 < 1000);
 });
 

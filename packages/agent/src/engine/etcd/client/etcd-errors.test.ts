@@ -5,7 +5,7 @@ import { GrpcError, grpcStatus } from '#grpc';
 import { isOutOfSpace, isTooLong, isTransientEtcdError } from './etcd-errors.ts';
 
 test('a request to a member that is still catching up is retried, whichever version it runs', () => {
-  // As etcd 3.4 and 3.5 answer, and as 3.6 and 3.7 do.
+  // The first code is returned by etcd 3.4 and 3.5, and the second by 3.6 and 3.7.
   for (const code of [grpcStatus.unavailable, grpcStatus.failedPrecondition]) {
     assert.ok(isTransientEtcdError(new GrpcError(code, 'etcdserver: rpc not supported for learner')));
   }

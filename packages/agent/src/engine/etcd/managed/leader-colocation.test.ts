@@ -6,7 +6,7 @@ import { VirtualClock } from '#testing';
 import type { EtcdStatus } from '../wire/cluster.ts';
 import { colocateLeaders } from './leader-colocation.ts';
 
-/** Server a, whose etcd is member 1, beside b and a learner c. */
+/** Sets up server a, whose etcd is member 1, with a peer b and a learner c. */
 function stage(t: TestContext, leads: bigint) {
   const clock = new VirtualClock();
   const moved: bigint[] = [];
@@ -61,7 +61,7 @@ test("etcd leadership moves to the region's leader once that has led for a few s
   assert.deepEqual(moved, [], 'it may be lost at once');
   await pass(4);
   assert.deepEqual(moved, [2n]);
-  // etcd has elected this one again.
+  // etcd has elected this member again.
   state.leaderId = 1n;
   await pass(3);
   assert.deepEqual(moved, [2n, 2n]);

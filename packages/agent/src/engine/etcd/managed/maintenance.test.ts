@@ -11,10 +11,10 @@ const mebibyte = 1024 * 1024;
 interface Database {
   bytes: number;
   used: number;
-  /** of these, old versions */
+  /** The part of `used` that old versions take up. */
   old?: number;
   full: boolean;
-  /** member that raised the alarm; this one is 1 */
+  /** The member that raised the alarm. The local member is 1. */
   by?: bigint;
 }
 

@@ -42,7 +42,7 @@ test('the last known members get tunnels before etcd responds', async (t) => {
     { listenUrl, others: ['10.0.0.3:8302'] },
     { listenUrl, others: ['10.0.0.3:8302'] },
   ]);
-  // Made the only one by hand, it begins anew.
+  // A member that is manually made the only one starts over without its old peers.
   await routes().open(lonePeerUrl, [lonePeerUrl]);
   await routes().open(a ?? '', [a ?? '']);
   assert.deepEqual(asked.at(-1), { listenUrl, others: [] });

@@ -48,7 +48,7 @@ test('messages are encoded as protoc encodes them', () => {
 });
 
 test('negative numbers are decoded as etcd encodes them', () => {
-  // a lease that is gone has the time to live -1
+  // An expired or revoked lease has a TTL of -1.
   const writer = new ProtoWriter();
   writer.number(3, -1);
   assert.equal(decodeTtl(writer.finish()), -1);

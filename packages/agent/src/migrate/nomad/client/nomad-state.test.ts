@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The notes of a client of Nomad 1.6.3, as it left them when its agent was stopped.
+// Tests reading the state that a Nomad 1.6.3 client left when its agent was stopped.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

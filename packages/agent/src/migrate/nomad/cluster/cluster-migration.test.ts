@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The command is killed before and after each thing that it does to one of the clusters, and run again.
+// Kills the migration command before and after each change that it makes to either cluster, and runs it again.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -35,7 +35,7 @@ const nodes = ['a', 'b'].map(
 const oldServers = ['old:4647'];
 const newServers = ['new:4647'];
 
-/** Two clusters as far as the steps see them. */
+/** Fakes of both clusters, with only what the migration steps use. */
 class Clusters {
   scheduler: Readonly<Record<string, unknown>> = { SchedulerAlgorithm: 'spread' };
   servers = new Map(nodes.map(({ id }) => [id, oldServers as readonly string[]]));
@@ -60,7 +60,7 @@ class Clusters {
   back = { isReady: true, heartbeatAgeMs: 0 };
   /** The clients that the old servers consider ready only after an allocation update. */
   initializing = new Set<string>();
-  /** the change that it does not live through, and whether that is done by then */
+  /** The change at which the command is killed, and whether that change has been applied by then. */
   killedAt = { change: 0, isDone: false };
 
   get facts(): NomadInventory {
@@ -165,7 +165,7 @@ interface Options {
   readonly method?: 'run' | 'runOrRollBack';
 }
 
-/** Of a whole move: schedule, save, import, and each client. */
+/** Number of changes in a full migration: schedule, save, import, and one for each client. */
 const changesOfAll = 5;
 const kills = Array.from({ length: changesOfAll }, (_, i) => i + 1).flatMap((change) =>
   [false, true].map((isDone) => ({ change, isDone })),
@@ -270,7 +270,7 @@ const variable = (ModifyIndex: number) =>
   ['variable', { Namespace: 'dev', Path: 'app', ModifyIndex }] as const;
 
 test('a migration is not resumed if the old cluster has changed since it was copied', async (t) => {
-  // Killed as the import completes, and at the first client.
+  // Kill the command as the import completes, and at the first client.
   for (const change of [3, 4]) {
     const { clusters, run, back } = scene(t);
     clusters.objects = [variable(1), ['token', { AccessorID: 'leaked', ModifyIndex: 2 }]];

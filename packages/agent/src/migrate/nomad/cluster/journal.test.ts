@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a resumed migration learns from its journal.
+// Tests what a resumed migration reads from its journal.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Why somebody may do something or not, over HTTP.
+// Tests the HTTP API that explains why an action is allowed or denied.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Logging in with a token that somebody else signed: what must fit, and what it gives.
+// Tests login with a token that a third party signed: what must match, and what the login grants.
 
 import assert from 'node:assert/strict';
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';

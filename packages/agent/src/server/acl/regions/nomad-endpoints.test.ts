@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What agents of Nomad ask of our servers.
+// Tests the requests that Nomad agents send to Serai servers.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -97,7 +97,7 @@ test('a Nomad client gets the migrate token for a disk that migrates to it', asy
     call(SecretID, Node_GetClientAllocs, { NodeID, SecretID });
   assert.deepEqual((await list('n1', nodeSecret)).MigrateTokens, { new: migrateToken('old', otherSecret) });
   assert.deepEqual((await list('n2', otherSecret)).MigrateTokens, {});
-  // As Go's blake2b.New512 with this key makes it.
+  // Matches the output of Go's blake2b.New512 with this key.
   assert.match(migrateToken('old', otherSecret), /^[\w-]{86}==$/);
 });
 

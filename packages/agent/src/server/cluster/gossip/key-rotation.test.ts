@@ -9,16 +9,16 @@ import { TestCluster } from '#testing';
 import type { ServerGossip } from '../gossip-view.ts';
 import { GossipKeyRotator } from './key-rotation.ts';
 
-/** Age at which a key is replaced. Between two looks of the leader itself, which come each minute. */
+/** Age at which a key is rotated. It falls between two of the leader's own checks, which run once a minute. */
 const ageMs = 90_000;
 const version = { min: 1, max: 5, current: 2 };
 const first = new GossipKey(Buffer.alloc(32, 1));
 
-/** Five servers with a ring each, as they would answer. */
+/** Simulates five servers, each with its own keyring. */
 class Pool {
   readonly rings = Array.from({ length: 5 }, () => new Keyring([first]));
   readonly away = new Set<number>();
-  /** operations until the leader dies in the middle of one: some members have done it, others not */
+  /** Number of operations until the leader dies partway through one, so that only some members have applied it. */
   left = Number.POSITIVE_INFINITY;
 
   readonly gossip: ServerGossip = {
@@ -35,7 +35,7 @@ class Pool {
     changeKeys: async (operation, key) => this.#run(operation, key && GossipKey.fromText(key.reveal())),
   };
 
-  /** How many have each key. */
+  /** Returns how many servers have each key. */
   get counts(): number[] {
     const texts = this.rings.flatMap(({ keys }) => keys.map((key) => key.text.reveal()));
     return [...new Set(texts)].map((text) => texts.filter((each) => each === text).length);
@@ -81,7 +81,7 @@ async function region(t: TestContext, gossipKeyRotationMs: number) {
     options: { gossipKeyRotationMs },
     dependencies: { gossip: pool.gossip },
   });
-  /** As the leader does each minute. */
+  /** Runs the rotator once, as the leader does every minute. */
   const tick = () => new GossipKeyRotator(cluster.server.context).run(t.signal);
   return { pool, cluster, tick };
 }
@@ -96,7 +96,7 @@ test('the gossip key is rotated when it is old, but only if rotation is enabled'
   await tick();
   assert.deepEqual(pool.counts, [5]);
   assert.ok(pool.rings.every((ring) => !ring.has(first)));
-  // The state says which one it was, and can't say what it is.
+  // The state stores the key's ID, but not the key itself.
   const { keys } = pool.rings[0] as Keyring;
   const row = JSON.stringify(gossipRotation(cluster.state));
   assert.ok(!row.includes(String(keys[0]?.text.reveal())) && /"KeyID":"[0-9a-f]{16}"/.test(row));

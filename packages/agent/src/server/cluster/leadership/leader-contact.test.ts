@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// One of three servers on virtual time: what it hears from the leader, from the third one and from the state.
+// Tests, in virtual time, how one of three servers reacts to responses from the leader, the third server and the state
+// store.
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
 import { formatDuration, make, Status_RaftStats } from '@serai/api';
@@ -16,7 +17,7 @@ const peer = (id: string): Peer => ({
   ...{ address: id, status: 'alive', build: '' },
 });
 
-/** Of a machine that has too much to do. */
+/** A clock whose timers fire late, as on an overloaded machine. */
 class LateClock extends VirtualClock {
   lateMs = 0;
 
@@ -29,7 +30,10 @@ class Stage {
   readonly clock = new LateClock();
   readonly state = new TestState(this.clock);
   readonly replaced: number[] = [];
-  /** milliseconds since the leader was at work, as the server says; undefined: it is silent */
+  /**
+   * Milliseconds since the leader was last active, as the server reports it, or undefined if the server does not
+   * respond.
+   */
   leaderSays: () => number | undefined = () => 0;
   otherSays: () => number | undefined = () => 0;
   stateAnswers = true;
@@ -63,7 +67,7 @@ class Stage {
     assert.deepEqual(this.replaced, []);
   }
 
-  /** … until the leader's place is taken. */
+  /** Returns the milliseconds until the leader is replaced, or undefined if that does not happen within `limitMs`. */
   async replacedWithin(limitMs: number): Promise<number | undefined> {
     const sinceMs = this.clock.monotonicMs();
     await this.clock.advance(limitMs);
@@ -80,7 +84,7 @@ class Stage {
   }
 }
 
-/** Says how long ago this moment was. */
+/** Returns a function that gives the milliseconds elapsed since this call. */
 const since = ({ clock }: Stage): (() => number) => {
   const startMs = clock.monotonicMs();
   return () => clock.monotonicMs() - startMs;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A leader of three servers on virtual time, as its own troubles and those of the others come and go.
+// Tests, in virtual time, the leader of three servers as its own and the other servers' health conditions change.
 
 import assert from 'node:assert/strict';
 import test from 'node:test';
@@ -21,7 +21,7 @@ class Stage {
   readonly clock = new VirtualClock();
   readonly given: string[] = [];
   own: readonly HealthCondition[] = [];
-  /** undefined: it does not answer */
+  /** The health conditions of each other server, or undefined if it does not respond. */
   others: Record<string, readonly HealthCondition[] | undefined> = { b: [], c: [] };
   recentChanges = 0;
   readonly handOver = new LeadershipTransfer({

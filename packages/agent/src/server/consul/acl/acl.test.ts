@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Consul's access control on a server: who gets in, who does not, and the words of the refusals.
+// Tests Consul ACLs on a server: which requests are allowed, which are denied, and the error messages.
 
 import assert from 'node:assert/strict';
 import { generateKeyPairSync } from 'node:crypto';
@@ -81,7 +81,7 @@ class Bench {
     return await this.call(CatalogACL_Apply, { ...noObject, ...given, Op: op }, token);
   }
 
-  /** A token with these rules. */
+  /** Creates a token with these rules. */
   async tokenWith(name: string, Rules: string): Promise<CatalogToken> {
     await this.set({ Policy: make(CatalogPolicy, { Name: name, Rules }) });
     const made = await this.set({ Token: make(CatalogToken, { Policies: [{ ID: '', Name: name }] }) });

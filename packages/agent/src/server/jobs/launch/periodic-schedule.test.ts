@@ -166,7 +166,7 @@ describe('the launch decision for a periodic job', () => {
         if (decision.kind !== 'launch') continue;
         assert.ok(decision.atMs > handledUntilMs && decision.atMs <= nowMs);
         handledUntilMs = decision.atMs;
-        // Nothing is left over: what comes next lies in the future.
+        // No launch is left pending: the next one is in the future.
         assert.ok((nextLaunchMs(job, handledUntilMs) ?? Number.POSITIVE_INFINITY) > nowMs);
       }
     });

@@ -22,7 +22,10 @@ const hour = 60 * minute;
 /** midnight */
 const start = Date.UTC(2026, 0, 1);
 
-/** The part of a server that launches periodic jobs. Nothing schedules: a child stays pending until a test ends it. */
+/**
+ * The part of a server that launches periodic jobs. There is no scheduler, so a child job stays pending until a test
+ * ends it.
+ */
 class Harness {
   readonly clock = new VirtualClock(start);
   readonly engine = new GatedEngine();
@@ -67,7 +70,7 @@ class Harness {
     this.dispatcher.restore(this.snapshot);
   }
 
-  /** This server leads no more; time passes; it leads again. */
+  /** Gives up leadership, advances the clock, and regains leadership. */
   async awayFor(timeMs: number, meanwhile: () => Promise<unknown> = async () => {}): Promise<void> {
     this.#leads = false;
     this.dispatcher.stop();
@@ -97,7 +100,7 @@ class Harness {
     await this.writes.write('register', (tx) => upsertJob(tx, { job }));
   }
 
-  /** Ends every evaluation of the job, which then is dead: it has no allocations. */
+  /** Ends every evaluation of the job. The job is then dead, because it has no allocations. */
   async end(jobId: string): Promise<void> {
     await this.writes.write('end', (tx) => {
       const open = tx.evalsByJob('default', jobId);
@@ -108,7 +111,7 @@ class Harness {
     });
   }
 
-  /** Time of each launch of the job, as far into the test as it came. */
+  /** Returns the time of each launch of the job so far, as HH:MM:SS. */
   launches(parent = 'backup'): string[] {
     return this.snapshot
       .jobsByParent('default', parent)

@@ -76,7 +76,7 @@ class World {
     return this.state.write((tx) => applyPlan(tx, plan, { stamp, at: 0, count: 1, ...place }));
   }
 
-  /** Somebody else's, committed before. */
+  /** Occupies the node with an already committed allocation of another job. */
   occupy(nodeId: string, id: string): void {
     const other = mockJob({ ID: 'other', TaskGroups: job.TaskGroups });
     this.place(mockAlloc({ ID: id, Job: other, NodeID: nodeId, ClientStatus: 'running' }));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Two agents with the id and the secret of one node, as after a copy of a data directory.
+// Tests two agents with the same node ID and secret, as after a data directory is copied.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -15,7 +15,7 @@ import { advanceUntil, FakeRpc, mockNode, TestCluster } from '#testing';
 
 const node = mockNode();
 
-/** As a machine without power: no answer until the caller gives up. */
+/** Never responds until the caller aborts, like a machine that has lost power. */
 function silence(signal: AbortSignal | undefined): Promise<never> {
   return new Promise((_, reject) => signal?.addEventListener('abort', () => reject(signal.reason)));
 }

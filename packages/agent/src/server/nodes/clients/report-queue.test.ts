@@ -7,7 +7,7 @@ import type { Operation, Tx } from '#state';
 import { mockAlloc, mockJob, mockNode, TestState, VirtualClock } from '#testing';
 import { ReportQueue, reportRowsMax } from './report-queue.ts';
 
-/** Writes that are run when the test says so. */
+/** Queues writes until the test runs them. */
 class HeldWrites {
   readonly maxAllocs = 2_500;
   readonly state = new TestState();
@@ -21,7 +21,7 @@ class HeldWrites {
     return new Promise((resolve, reject) => {
       this.#waiting.push(() => {
         try {
-          // As the write loop may: once for a batch that is lost, and again.
+          // Run the operation and then `check` in one transaction.
           const result = this.state.write((tx) => {
             const value = operation(tx);
             this.check(tx);

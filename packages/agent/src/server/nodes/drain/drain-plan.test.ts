@@ -40,7 +40,7 @@ function web(count: number, maxParallel = 1): Job {
   return mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Count: count, Migrate: migrate })] });
 }
 
-/** Node a drains. */
+/** Returns a state in which node a is draining. */
 function stateWith(
   of: { jobs?: readonly Job[]; allocs?: readonly Allocation[]; a?: Partial<Node>; b?: Partial<Node> } = {},
 ): TestState {
@@ -77,7 +77,7 @@ const health = (Healthy: boolean | null): Pick<Allocation, 'DeploymentStatus'> =
 const moving = {
   DesiredTransition: { Migrate: true, Reschedule: null, ForceReschedule: null, NoShutdownDelay: null },
 };
-/** Running and healthy, named by its index. */
+/** Returns a running, healthy allocation that is named after its index. */
 function on(node: 'a' | 'b', Job: Job, index: number, fields: Partial<Allocation> = {}): Allocation {
   const ID = `${node}${index}-${Job.ID}`;
   return mockAlloc({

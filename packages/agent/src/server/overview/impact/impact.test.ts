@@ -27,7 +27,7 @@ test('a drain preview shows where allocations would move, and which ones cannot 
   const impact = async (
     args: Partial<Parameters<typeof cluster.call<typeof Overview_Impact>>[1]>,
   ): Promise<Impact> => must((await cluster.call(Overview_Impact, args)).Impact, 'impact');
-  // Takes most of the other node: one of the large ones has no place left.
+  // Fills most of the other node, so that one of the large allocations no longer fits.
   await cluster.run(job('filler', 4_000, 1));
   const drained = await impact({ Action: 'drain', NodeID: full?.id ?? '' });
   const fates = (drained.Allocations ?? []).map(({ JobID, Fate, To }) => `${JobID} ${Fate} ${To}`).sort();

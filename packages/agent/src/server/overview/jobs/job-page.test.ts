@@ -17,7 +17,7 @@ const all: JobPageRequest = {
 const job = (ID: string, of: Partial<JobOverview> = {}): JobOverview =>
   make(JobOverview, { ID, Name: ID, Namespace: 'default', State: 'healthy', Type: 'service', ...of });
 
-/** Many of them share what they are sorted by. */
+/** Many of these jobs have equal sort keys. */
 const many = Array.from({ length: 57 }, (_, i) =>
   job(`job-${(i * 7) % 57}`, {
     Namespace: i % 5 === 0 ? 'prod' : 'default',

@@ -25,7 +25,7 @@ function withAlloc(alloc: Allocation, state = new TestState()): TestState {
   return state;
 }
 
-/** The status after the client reported these, one after the other. */
+/** Returns the allocation's status after the client has reported these statuses in order. */
 function statusAfter(...reports: readonly string[]): string | undefined {
   const alloc = mockAlloc();
   const state = withAlloc(alloc);

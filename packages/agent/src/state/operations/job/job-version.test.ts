@@ -11,7 +11,7 @@ import { maxTaggedVersions, setStable, tagVersion, untagVersion } from './job-ve
 
 const of = { namespace: 'default', jobId: 'web' };
 const tag = (Name: string, Description = ''): JobVersionTag => ({ Name, Description, TaggedTime: 5 });
-/** Registers so many versions of one job, two of which are kept. */
+/** Registers `count` versions of one job, of which two are retained. */
 function versions(state: TestState, count: number): void {
   for (let i = 0; i < count; i++) {
     state.write((tx) => upsertJob(tx, { job: mockJob({ ID: 'web', Priority: 1 + i }), trackedVersions: 2 }));

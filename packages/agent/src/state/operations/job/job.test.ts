@@ -17,7 +17,7 @@ const put = (state: TestState, fields: Partial<Job> = {}, options: Partial<Upser
 const versions = (state: TestState): number[] =>
   state.snapshot.jobVersions('default', 'web').map(({ Version }) => Version);
 
-/** Places one allocation of the job as it is registered. */
+/** Places one allocation of the currently registered job. */
 function place(state: TestState, fields: Parameters<typeof mockAlloc>[0] = {}): string {
   const job = state.snapshot.job('default', fields.Job?.ID ?? 'web') ?? web;
   const alloc = mockAlloc({ Job: job, ...fields });

@@ -8,7 +8,7 @@ import { undocumentedDifferences } from './compare.ts';
 import { type Answer, sendScenario } from './send.ts';
 import type { Scenario } from './table.ts';
 
-/** The same as the real Consul's. */
+/** The same token that the real Consul uses. */
 const managementToken = 'aaaaaaaa-0000-0000-0000-000000000001';
 
 /** Sends a scenario to a new Serai agent, and fails on any undocumented difference from Consul's responses. */

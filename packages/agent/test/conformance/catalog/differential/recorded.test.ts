@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The Consul differential suite against the recorded responses of Consul 1.7.3. run.ts uses the real program.
+// Runs the Consul differential suite against the recorded responses of Consul 1.7.3. run.ts uses the real binary.
 
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';

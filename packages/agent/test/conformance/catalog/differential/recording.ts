@@ -10,7 +10,7 @@ const fileOf = ({ name }: Scenario): URL =>
   new URL(`../../../fixtures/catalog/${name}.jsonl`, import.meta.url);
 /** Objects whose JSON is shorter than this are repeated. */
 const minSharedLength = 30;
-/** Enough of a request to recognize it. */
+/** Shortens a request to a prefix that identifies it. */
 const titleOf = (text: string): string => text.slice(0, 90);
 
 function mapChildren(value: unknown, change: (child: unknown) => unknown): unknown {

@@ -45,7 +45,7 @@ async function overHttp(agent: AgentUnderTest, request: TableRequest, saved: Sav
     'Content-Length': Buffer.byteLength(body),
   };
   const path = expand(request.target, saved).replace(/`([^`]*)`/g, (_, text) => encodeURIComponent(text));
-  // Not fetch, which would clean up the path.
+  // Avoids fetch, which would normalize the path.
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const options = { method: request.method, path, headers, signal: AbortSignal.timeout(waitMs) };
     httpRequest(agent.url, options, resolve).on('error', reject).end(body);

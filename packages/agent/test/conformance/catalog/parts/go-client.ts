@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The tests that Consul's Go client has of its own.
+// Runs the test suite of Consul's Go client.
 
 import { root } from '../../../e2e/stage/program.ts';
 import { Stage } from '../../../e2e/stage/stage.ts';

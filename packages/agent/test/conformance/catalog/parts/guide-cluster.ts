@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A cluster made by `serai up` in a network namespace without a way out, on which the parts run the commands of
+// A cluster created by `serai up` in an isolated network namespace, on which the parts run the commands of
 // docs/guides/catalog-clients.md.
 
 import assert from 'node:assert/strict';
@@ -79,7 +79,7 @@ export class GuideCluster {
     writeFileSync(this.path(name), text);
   }
 
-  /** Starts shell commands in a PID namespace, so that `stop('SIGKILL')` ends all that they started at once. */
+  /** Starts shell commands in a PID namespace, so that `stop('SIGKILL')` kills all of their child processes at once. */
   start(text = '', { cwd = '', env = {}, through = [] }: ShellOptions = {}): Running {
     assert.notEqual(text, '', `${guide} lacks a code block`);
     // The first process stays a root shell: a change of user would clear its parent-death signal.
@@ -116,7 +116,7 @@ export class GuideCluster {
     return JSON.parse(await this.run(`curl -sSf -H ${header} '127.0.0.1:8500/v1/${path}'`)) as T;
   }
 
-  /** Asserts that the token in a file is refused each of these requests, such as `PUT kv/other`. */
+  /** Asserts that each of these requests, such as `PUT kv/other`, is denied for the token in a file. */
   async assertDenied(tokenFile: string, ...requests: readonly string[]): Promise<void> {
     for (const request of requests) {
       const [method, path] = request.split(' ');

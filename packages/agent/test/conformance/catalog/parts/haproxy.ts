@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// HAProxy finds the tasks of a job by SRV records. While a new version of the job takes the place of the old one, no request fails.
+// HAProxy discovers a job's tasks through SRV records. No request fails during a rolling update of the job.
 
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -9,7 +9,7 @@ import { eventually, waitTimeoutMs } from '../../../e2e/stage/program.ts';
 import { Stage } from '../../../e2e/stage/stage.ts';
 import { mustHave, type Part } from './part.ts';
 
-/** Who asks all the time, and between two questions of one of them. Milliseconds. */
+/** The number of concurrent clients, and the delay between each client's requests in milliseconds. */
 const users = 4;
 const pauseMs = 5;
 
@@ -44,7 +44,7 @@ const { createServer } = require('node:http');
 createServer((_, response) => response.end(process.env.VERSION)).listen(process.env.NOMAD_PORT_http);
 `;
 
-/** A task leaves the catalog first, and ends when everybody has heard of it. */
+/** A task is deregistered from the catalog first, and stops only after the change has propagated. */
 const job = (script: string, version: string): string => `
 job "shop" {
   group "web" {
@@ -85,7 +85,7 @@ job "shop" {
 }
 `;
 
-/** Ended before the stage looks for processes that are left. */
+/** Runs `work` with HAProxy, and kills HAProxy before the stage checks for leftover processes. */
 async function withProxy(file: string, work: (proxy: ChildProcess) => Promise<void>): Promise<void> {
   const proxy = spawn('haproxy', ['-db', '-f', file], { stdio: 'inherit' });
   const ended = new Promise((resolve) => proxy.once('close', resolve));
@@ -97,7 +97,7 @@ async function withProxy(file: string, work: (proxy: ChildProcess) => Promise<vo
   }
 }
 
-/** Asks until it is told to end; what was answered, and how often. */
+/** Sends requests until aborted, and counts how often each response occurs. */
 async function ask(url: string, signal: AbortSignal, answers: Map<string, number>): Promise<void> {
   while (!signal.aborted) {
     const said = await fetch(url).then(
@@ -134,7 +134,7 @@ export const haproxy: Part = {
       const asking = Array.from({ length: users }, () => ask(url, over.signal, answers));
       try {
         await agent.ok(`job run ${stage.file('two.nomad.hcl', job(script, 'two'))}`);
-        // Nothing of the old version answers once its last task is gone.
+        // The old version stops responding once its last task is gone.
         await eventually('the new version answers alone', waitTimeoutMs, async () => {
           const before = answers.get('one');
           await sleep(1_000);

@@ -16,7 +16,7 @@ resource "terraform_data" "large" {
   }
 }`;
 
-/** A session that is not renewed ends within twice its TTL of 15 seconds. */
+/** A session that is not renewed expires within twice its TTL of 15 seconds. */
 const sessionLifeMs = 31_000;
 
 export const openTofu: Part = {

@@ -1,35 +1,35 @@
 // SPDX-License-Identifier: MPL-2.0
-// A part of the conformance run: a program of other people against the catalog.
+// Defines a part of the conformance run, which tests one third-party program against the catalog.
 
 import { execFile } from 'node:child_process';
 import type { TestContext } from 'node:test';
 import { promisify } from 'node:util';
 
 export interface PartContext {
-  /** for what has to be ended afterwards */
+  /** Used to register cleanup. */
   readonly t: Pick<TestContext, 'after'> & TestContext;
-  /** fires when the part has taken too long */
+  /** Aborted when the part exceeds its time limit. */
   readonly signal: AbortSignal;
-  /** a line at once, for who waits */
+  /** Prints a progress line immediately. */
   readonly tell: (line: string) => void;
 }
 
 export interface Part {
   readonly name: string;
-  /** one word, for `--only` */
+  /** A single word that selects the part with `--only`. */
   readonly id: string;
-  /** with all that it fetches and builds, in milliseconds */
+  /** The time limit in milliseconds, including downloads and builds. */
   readonly limitMs: number;
   readonly run: (context: PartContext) => Promise<void>;
 }
 
-/** What the part needs can't be had here. */
+/** Thrown to skip a part whose prerequisites are unavailable on this machine. */
 export class LeftOut extends Error {}
 
-/** Milliseconds for a program to say its version. */
+/** Timeout for a program to print its version, in milliseconds. */
 const versionMs = 30_000;
 
-/** @throws LeftOut with how to get it */
+/** Checks that a program is installed. @throws LeftOut with installation instructions */
 export async function mustHave(program: string, flag: string, remedy: string): Promise<void> {
   try {
     await promisify(execFile)(program, [flag], { timeout: versionMs });
@@ -39,14 +39,14 @@ export async function mustHave(program: string, flag: string, remedy: string): P
   }
 }
 
-/** Something that Go fetches and builds. @throws LeftOut where Go or the network is missing */
+/** Runs a Go download or build. @throws LeftOut if Go or the network is unavailable */
 export async function fetched<T>(work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
     const { code, stderr = '' } = error as { code?: unknown; stderr?: string };
     if (code === 'ENOENT') throw new LeftOut('Go is not installed');
-    // What is there and does not build is no matter of the network.
+    // A build failure after a successful download is not a network problem, so it is not skipped.
     if (!/dial tcp|no such host|timeout|connection refused|40[34] |50\d /i.test(stderr)) throw error;
     throw new LeftOut(stderr.trim().split('\n').at(-1) ?? '');
   }

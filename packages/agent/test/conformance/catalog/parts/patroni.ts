@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Patroni, which keeps PostgreSQL available, elects its primary through the catalog's sessions, locks and blocking queries.
+// Patroni, a high availability manager for PostgreSQL, elects its primary through the catalog's sessions, locks and
+// blocking queries.
 
 import assert from 'node:assert/strict';
 import { globSync } from 'node:fs';
@@ -11,7 +12,7 @@ const password = 'secret-of-the-test';
 /** PostgreSQL refuses to run as root. */
 const asPostgres = ['setpriv', '--reuid=postgres', '--regid=postgres', '--clear-groups'];
 
-/** A member's own configuration. The guide's file has the rest. */
+/** Returns the member-specific configuration. The rest comes from the guide's file. */
 function memberConfig(ip: string, directory: string, binaries: string): object {
   return {
     name: ip,

@@ -138,7 +138,7 @@ export async function until<T>(what: string, look: () => Promise<T | undefined> 
   }
 }
 
-/** Starts a server that ends with the machine. Its output goes to `<name>.log`. */
+/** Starts a server that runs until the machine shuts down. Its output goes to `<name>.log`. */
 export function daemon(name: string, command: string, args: readonly string[]): void {
   const log = openSync(`${root}/${name}.log`, 'w');
   const env = {

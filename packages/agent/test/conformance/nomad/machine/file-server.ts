@@ -7,7 +7,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 
-/** Answers S3's list requests for the bucket "bucket", which is the served directory's `bucket`. */
+/** Responds to S3 list requests for the bucket "bucket", which is the `bucket` subdirectory of the served directory. */
 function listBucket(directory: string, prefix: string): string {
   const bucket = join(directory, 'bucket');
   const keys = readdirSync(bucket, { recursive: true, encoding: 'utf8' })

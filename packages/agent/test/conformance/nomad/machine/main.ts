@@ -26,5 +26,5 @@ if (parts.includes('tasks') || parts.includes('validation')) await startDocker()
 await serveFiles(`${root}/www`, 8080);
 await startAgent(product, program);
 for (const part of parts) writeFileSync(`${root}/${part}.json`, JSON.stringify(await observers[part]()));
-// The servers end with the machine.
+// The servers are killed when the machine shuts down.
 process.exit(0);

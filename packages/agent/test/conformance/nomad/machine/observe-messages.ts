@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Collects what the user is told: validation verdicts and task events.
+// Collects user-facing messages: validation results and task events.
 
 import { type EventCase, eventCases } from '../cases/events.ts';
 import { validationCases } from '../cases/validation.ts';

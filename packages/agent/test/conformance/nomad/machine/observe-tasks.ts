@@ -158,7 +158,7 @@ async function observe(of: TaskCase): Promise<Facts> {
   const printed = output(alloc)
     .split('\n')
     .map((line) => line.split('\t'));
-  // The order of a resolver's different settings has no meaning.
+  // The order of different resolver settings is not significant.
   for (const line of printed)
     if (line[0] === 'resolv.conf') line[1] = line[1]?.split('|').sort().join('|') ?? '';
   const facts = [

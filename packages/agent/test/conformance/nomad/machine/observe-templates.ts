@@ -10,7 +10,7 @@ import { allocOf, allocRoot, api, batchJob, eachLimited, parseJob, until } from 
 const casesPerTask = 40;
 const separator = '<<end>>\n';
 
-/** The facts of a template that was rendered. */
+/** Returns the facts of a rendered template. */
 export const renderedFacts = (bytes: Buffer): Facts => ({
   result: isUtf8(bytes) ? `=${bytes.toString()}` : `hex ${bytes.toString('hex')}`,
 });

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A client loses the one server that it talks to, with the connections' timings as they are by default and less grace for
-// its heartbeats: others must take over before anybody notices.
+// A client loses the server that it is connected to, with default connection timeouts and a shorter heartbeat grace
+// period. It must fail over to another server before it misses a heartbeat.
 
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,9 +12,12 @@ import { jobText } from '../stage/job-text.ts';
 import { type Fault, lead, newWork, type Scene, writableMs } from './fault.ts';
 import { serverOf } from './restarts.ts';
 
-/** Longer than a heartbeat's time and the grace after it. Milliseconds. */
+/** Longer than the heartbeat TTL plus the grace period. In milliseconds. */
 const awayMs = 8_000;
-/** Until the leader of etcd has followed the region's: before, writes would wait for the next one. Milliseconds. */
+/**
+ * The time for etcd's leadership to follow the region's, in milliseconds. Any earlier, writes would wait for a new etcd
+ * leader.
+ */
 const followsMs = 6_000;
 
 interface Node {
@@ -22,7 +25,7 @@ interface Node {
   readonly Events: readonly { readonly Message: string }[];
 }
 
-/** A follower, and another server that goes on answering. */
+/** Ensures that the client's server is a follower. Returns it, and the API of another server that stays available. */
 async function followerOf(client: Host, { cluster, leader }: Scene): Promise<{ lost: Host; api: Api }> {
   const lost = await eventually('the client talks to a server', writableMs, () =>
     serverOf(client, cluster.servers),
@@ -30,7 +33,7 @@ async function followerOf(client: Host, { cluster, leader }: Scene): Promise<{ l
   const other = cluster.servers.find((each) => each !== lost && each !== leader);
   if (lost === leader && other) {
     await eventually('another server leads', writableMs, async () => {
-      // One that has just come back can't yet.
+      // A server that has just restarted can't become the leader yet.
       await lead(other, cluster);
       return true;
     });
@@ -41,7 +44,7 @@ async function followerOf(client: Host, { cluster, leader }: Scene): Promise<{ l
   return { lost, api };
 }
 
-/** Milliseconds until a job that is registered now runs. */
+/** Registers a job, and returns the milliseconds until it runs. */
 async function newWorkMs(cluster: Cluster, api: Api): Promise<number> {
   const sinceMs = performance.now();
   const JobHCL = jobText('late');
@@ -57,7 +60,7 @@ async function newWorkMs(cluster: Cluster, api: Api): Promise<number> {
   return tookMs;
 }
 
-/** Nobody may have thought that the client is gone. */
+/** Asserts that the client was never considered down. */
 async function neverMissed(cluster: Cluster, api: Api): Promise<void> {
   const { ID } = await cluster.node(cluster.client(1)).catch(async () => {
     const [node] = await api.get<readonly { readonly ID: string }[]>('/v1/nodes');

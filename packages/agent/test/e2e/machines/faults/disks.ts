@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Disks that are full, that fail to make anything durable, and that are lost.
+// Disk faults: full disks, failing flushes and lost disks.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../stage/program.ts';
@@ -30,7 +30,7 @@ export const diskFaults: readonly Fault[] = [
       await leader.flushes?.begin(leader.machine);
       return async () => {
         await sleep(20_000);
-        // Whoever looks into the log must find the disk there.
+        // The log must name the disk as the cause.
         await eventually('the server says what is wrong with its disk', writableMs, () =>
           /input\/output error/.test(leader.output) ? true : undefined,
         );

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a fault is, and where it happens.
+// Defines a fault and the environment that it is injected into.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../stage/program.ts';
@@ -8,37 +8,37 @@ import type { Host } from '../stage/host.ts';
 import type { RegisterUsers } from '../stage/registers.ts';
 import type { Truth } from '../stage/truth.ts';
 
-/** Bound for a region to be writable again, in milliseconds. */
+/** The maximum time for a region to accept writes again, in milliseconds. */
 export const writableMs = 90_000;
 
-/** For a leadership that was given to a server to be taken up. Milliseconds. */
+/** The time to wait for a leadership transfer to complete, in milliseconds. */
 const transferMs = 5_000;
 
 export interface Scene {
-  /** at the moment */
+  /** The current leader. */
   readonly leader: Host;
   readonly cluster: Cluster;
   readonly truth: Truth;
   readonly users: RegisterUsers;
-  /** What the table shows instead of the longest time without an answered write, in milliseconds. */
+  /** Reports a time in milliseconds for the table to show instead of the longest time without an acknowledged write. */
   readonly took: (ms: number) => void;
 }
 
-/** Heads of the columns with times. */
+/** Headings of the timing columns. */
 export const silence = 'no write answered for';
 export const newWork = 'new task runs after';
 
 export interface Fault {
-  /** for `--only` */
+  /** The name that selects the fault with `--only`. */
   readonly name: string;
   readonly what: string;
-  /** of `--rounds` */
+  /** The fraction of `--rounds` to run. */
   readonly part: number;
-  /** What has to be so before; it is no part of what is measured. */
+  /** Establishes the fault's preconditions. This is not part of the measured time. */
   readonly prepare?: (on: Pick<Scene, 'cluster'>) => Promise<void>;
-  /** default: `silence` */
+  /** The metric that the table shows. Defaults to `silence`. */
   readonly shows?: typeof newWork;
-  /** Does it, and says how to mend it. */
+  /** Injects the fault, and returns a function that reverts it. */
   readonly run: (on: Scene) => Promise<() => unknown>;
 }
 
@@ -48,7 +48,7 @@ export async function lead(server: Host, cluster: Cluster): Promise<void> {
     readonly Servers: readonly { readonly ID: string; readonly Address: string }[];
   }>('/v1/operator/raft/configuration');
   const id = Servers.find(({ Address }) => Address.startsWith(`${server.address}:`))?.ID ?? '';
-  // After a fault its etcd may just be coming back, and the others don't wait for it.
+  // After a fault, the server's etcd may still be starting, and the other members don't wait for it.
   await eventually(`${server.name} leads`, writableMs, async () => {
     if ((await cluster.leader(writableMs)) === server) return true;
     await cluster.api.put(`/v1/operator/raft/transfer-leadership?id=${id}`);
@@ -57,11 +57,11 @@ export async function lead(server: Host, cluster: Cluster): Promise<void> {
   });
 }
 
-/** Each server answers for itself, and knows all others. */
+/** Waits until every server responds and knows all of its peers. */
 export async function allServe(cluster: Cluster): Promise<void> {
   for (const [i, api] of cluster.apis.entries())
     await eventually(`server ${i + 1} is there again`, writableMs, async () => {
-      // Each asks its own etcd.
+      // Each server queries its own etcd.
       const peers = await api.get<readonly string[]>('/v1/status/peers');
       await api.get('/v1/jobs');
       return peers.length === cluster.servers.length ? true : undefined;

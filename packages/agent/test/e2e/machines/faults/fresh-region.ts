@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What was saved in one region goes on in another one that has never seen it: other servers, other clients.
+// Restores a snapshot of one region into a new region with different servers and clients.
 
 import assert from 'node:assert/strict';
 import { appendFileSync, readFileSync } from 'node:fs';
@@ -10,13 +10,13 @@ import { Cluster } from '../stage/cluster.ts';
 import { allRegisters, readRegister, writeRegister } from '../stage/registers.ts';
 import { Truth } from '../stage/truth.ts';
 
-/** For allocations of clients that are gone to be replaced, in milliseconds. */
+/** Timeout for replacing the allocations of lost clients, in milliseconds. */
 const replacedMs = 90_000;
 
 /**
- * Saves the state of `old`, and restores it on three new servers. Every register must have its value there, every server must take
- * writes, and the jobs must run on the new client. Returns milliseconds from the start of the restore to the first write, and
- * to the last task.
+ * Saves the state of `old`, and restores it on three new servers. Every register must keep its value, every server must
+ * accept writes, and the jobs must run on the new client. Returns the milliseconds from the start of the restore to the
+ * first write, and until the last task runs.
  */
 export async function restoreFresh(
   old: Cluster,
@@ -27,7 +27,7 @@ export async function restoreFresh(
   await old.server.ok(`operator snapshot save ${file}`);
   const fresh = await Cluster.start(1, old.servers.length);
   try {
-    // The snapshot does not hold it: it is kept apart.
+    // The sealing key is stored separately, and is not in the snapshot.
     const sealingKey = readFileSync(old.server.sealingKeyFile, 'utf8').trimEnd();
     for (const { sealingKeyFile } of fresh.servers) appendFileSync(sealingKeyFile, `\n${sealingKey}\n`);
     const sinceMs = performance.now();
@@ -57,10 +57,16 @@ export async function restoreFresh(
   }
 }
 
-/** Longer than a server that left keeps its place in the state, and the leader looks for such. Milliseconds. */
+/**
+ * Longer than a departed server stays in the state, plus the interval at which the leader checks for one. In
+ * milliseconds.
+ */
 const placeMs = 45_000;
 
-/** With the state they have got the name of another cluster: nobody may take the others for strangers meanwhile. */
+/**
+ * Restarts each server in turn. The restored state has another cluster's name, and the servers must still recognize
+ * each other throughout.
+ */
 async function restartEach(cluster: Cluster): Promise<void> {
   for (const [i, server] of cluster.servers.entries()) {
     await server.stopAgent();

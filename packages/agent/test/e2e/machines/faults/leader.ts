@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Leaders and networks that fail.
+// Leader and network faults.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Fault } from './fault.ts';
@@ -31,7 +31,7 @@ export const leaderFaults: readonly Fault[] = [
     what: "leader's machine switched off, its etcd with it",
     part: 0.2,
     run: async ({ leader }) => {
-      // Without a word: processes that end close their connections, and machines without power don't.
+      // Cut the network first: a killed process closes its connections, but a machine that loses power does not.
       leader.cut();
       await leader.powerOff();
       return () => leader.start();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What operators do on purpose while everybody works: restarts, new keys.
+// Planned operations under load: restarts and key rotations.
 
 import assert from 'node:assert/strict';
 import { eventually } from '../../stage/program.ts';
@@ -21,7 +21,7 @@ async function restartEach(cluster: Cluster): Promise<void> {
   }
 }
 
-/** The server that this client talks to: the first of those it knows. It may have connections to others as well. */
+/** Returns the server that this client uses, which is the first in its list. It may also have connections to others. */
 export async function serverOf(client: Host, servers: readonly Host[]): Promise<Host | undefined> {
   const { stdout } = await client.serai(['agent-info']);
   const first = /known_servers = ([^,\s]+)/.exec(stdout)?.[1];
@@ -45,7 +45,7 @@ export const restarts: readonly Fault[] = [
     run: async ({ cluster }) => {
       const over = new AbortController();
       const restarted = restartEach(cluster).finally(() => over.abort());
-      // A rotation that meets a server which is away stops half-way; the next one goes on.
+      // A rotation stops partway if a server is down, and the next rotation continues it.
       while (!over.signal.aborted)
         await cluster.server.serai('operator gossip keyring rotate').catch(() => {});
       await restarted;
@@ -71,7 +71,7 @@ export const restarts: readonly Fault[] = [
       before.cut();
       const others = cluster.servers.filter((each) => each !== before);
       await eventually('it talks to another one', writableMs, () => serverOf(client, others));
-      // What it hears and what it says must get through.
+      // The client must both receive new allocations and report their status.
       const api = cluster.apis[cluster.servers.indexOf(others[0] ?? before)] ?? cluster.api;
       await others[0]?.ok(['job', 'run', '-detach', cluster.write('moved', jobText('moved'))]);
       await eventually('it starts what is new', writableMs, async () => {

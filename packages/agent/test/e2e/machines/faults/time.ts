@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// Clocks that jump, and certificates that end while their server is away.
+// Time faults: clock jumps, and certificates that expire while their server is down.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Host } from '../stage/host.ts';
 import type { Fault, Scene } from './fault.ts';
 
-/** Life of the certificates of the region that this is done to. Seconds. */
+/** The certificate lifetime in the region under test, in seconds. */
 export const leafSeconds = 40;
 const twoYears = 730 * 86_400;
-/** Long enough for heartbeats to fail, and for garbage to be collected more than once. Milliseconds. */
+/** Long enough for heartbeats to fail and for garbage collection to run more than once. In milliseconds. */
 const wrongMs = 15_000;
 
-/** Two years ahead, then two years behind, then right again. */
+/** Sets the clocks two years ahead, then two years behind, and then back to the correct time. */
 async function jump(hosts: readonly Host[]): Promise<() => unknown> {
   for (const seconds of [twoYears, -twoYears]) {
     for (const { clock } of hosts) clock?.set(seconds);

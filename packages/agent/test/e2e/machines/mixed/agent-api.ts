@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// The HTTP API of an agent on loopback, asked with a token.
+// A client for the HTTP API of an agent on loopback, which authenticates with a token.
 
 export class AgentApi {
   readonly #port: number;
   readonly #token: string;
 
-  /** @param token '' : nobody's */
+  /** @param token the token's secret, or '' for anonymous requests */
   constructor(port: number, token: string) {
     this.#port = port;
     this.#token = token;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// A server of one kind with a client of each, and ACLs. The client of the other kind is asked for what clients and servers of Nomad
-// agree on by the allocation itself: identities, payloads, the tokens of disks that move.
+// Runs a Nomad or Serai server with one client of each kind, and ACLs. The client of the other kind is tested on what
+// Nomad's clients and servers exchange through the allocation itself: workload identities, payloads and disk migration
+// tokens.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -20,11 +21,11 @@ import { AgentApi } from './agent-api.ts';
 export interface Scene {
   readonly nomad: string;
   readonly directory: string;
-  /** of the server; of the region that decides */
+  /** The product that runs the server, or the authoritative region. */
   readonly kind: 'nomad' | 'serai';
 }
 
-/** Of the first management token. */
+/** The secret of the bootstrap management token. */
 export const managementSecret = 'b0000000-0000-4000-8000-00000000000b';
 const acls = 'acl {\n  enabled = true\n}\n';
 const slots = { server: 0, serai: 1, nomad: 2 } as const;
@@ -32,9 +33,9 @@ const slots = { server: 0, serai: 1, nomad: 2 } as const;
 interface Cluster {
   readonly agents: NomadCluster;
   readonly api: AgentApi;
-  /** name of the client that is of another kind than the server */
+  /** The name of the client whose product differs from the server's. */
   readonly guest: 'nomad' | 'serai';
-  /** ids by name */
+  /** Node IDs by name. */
   readonly nodes: ReadonlyMap<string, string>;
 }
 
@@ -45,7 +46,8 @@ export async function bothClients(t: TestContext, { nomad, directory, kind }: Sc
     agents.start(name, program, ['agent', `-config=${agents.configure(name, slots[name], acls + blocks)}`]);
   start('server', kind, serverBlock);
   const api = await managed(portOf(slots.server, 'http'));
-  // Nomad's client asks a server that was not there yet again after half a minute
+  // Start the clients after the server, because Nomad's client waits 30 seconds before it retries an unavailable
+  // server.
   for (const name of ['serai', 'nomad'] as const)
     start(name, name, clientBlocks(portOf(slots.server, 'rpc')));
   const nodes = await eventually('both clients are ready', waitTimeoutMs, async () => {
@@ -60,7 +62,7 @@ export async function bothClients(t: TestContext, { nomad, directory, kind }: Sc
   await t.test('an ephemeral disk migrates between the clients in both directions', () => disk(cluster));
 }
 
-/** With a management token, as soon as there is a leader who takes it. */
+/** Returns an API client with a management token, once there is a leader that accepts the token. */
 export async function managed(port: number): Promise<AgentApi> {
   const api = new AgentApi(port, managementSecret);
   await eventually('a leader', waitTimeoutMs, async () => {
@@ -73,7 +75,7 @@ export async function managed(port: number): Promise<AgentApi> {
 interface JobOptions {
   readonly id: string;
   readonly script: string;
-  /** name of the only node that may run it */
+  /** The name of the only node that may run the job. */
   readonly node?: string;
   readonly job?: object;
   readonly group?: object;
@@ -108,7 +110,7 @@ async function register({ api }: Cluster, { id, script, node, job, group, task }
   await api.put('/v1/jobs', { Job });
 }
 
-/** Its newest allocation, once it has that status. */
+/** Waits for an allocation of the job with this status and an ID other than `not`, and returns it. */
 async function allocOf({ api }: Cluster, job: string, status = 'running', not = ''): Promise<Alloc> {
   return await eventually(`job ${job} is ${status}`, waitTimeoutMs, async () => {
     const allocs = await api.get<readonly Alloc[]>(`/v1/job/${encodeURIComponent(job)}/allocations`);
@@ -116,7 +118,7 @@ async function allocOf({ api }: Cluster, job: string, status = 'running', not = 
   });
 }
 
-/** What a task has written. */
+/** Waits for a task to write a file, and returns its contents. */
 async function written({ agents }: Cluster, { NodeName, ID }: Alloc, path: string): Promise<string> {
   const file = join(agents.directory, NodeName, 'alloc', ID, path);
   return await eventually(`${path} is written`, waitTimeoutMs, () => readFileSync(file, 'utf8') || undefined);
@@ -155,7 +157,7 @@ async function identity(cluster: Cluster): Promise<void> {
   assert.equal(await api.text(log), 'hello\n');
 }
 
-/** Of the agent itself, by what its servers tell it. */
+/** Checks that the client agent enforces ACLs on its own API, with the policies that it gets from its servers. */
 async function rights({ api, guest }: Cluster): Promise<void> {
   const port = portOf(slots[guest], 'http');
   const statusFor = (token: string): Promise<number> => new AgentApi(port, token).statusOf('/v1/agent/self');
@@ -179,7 +181,7 @@ async function payload(cluster: Cluster): Promise<void> {
     job: { Type: 'batch', ParameterizedJob: { Payload: 'required' } },
     task: { DispatchPayload: { File: 'letter' } },
   });
-  // packed it is much shorter
+  // A payload that compresses well.
   const letter = `Grüße aus Köln, ${'und noch einmal, '.repeat(500)}Ende\n`;
   const { DispatchedJobID } = await api.put<{ readonly DispatchedJobID: string }>('/v1/job/mail/dispatch', {
     Payload: Buffer.from(letter).toString('base64'),

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Two regions of one server each, of Nomad and of ours. The first decides about policies, global tokens and namespaces.
+// Tests a Nomad region and a Serai region with one server each. The first region is authoritative for policies, global
+// tokens and namespaces.
 
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
@@ -31,7 +32,7 @@ export async function sharedAcls(t: TestContext, { nomad, directory, kind }: Sce
   t.after(() => agents.end());
   const start = (name: keyof typeof slots, program: Scene['kind'], text: string): void =>
     agents.start(name, program, ['agent', `-config=${agents.configure(name, slots[name], text)}`]);
-  // Nomad's servers know tokens by their secrets
+  // Nomad's servers look up tokens by their secrets.
   start('first', kind, blocks('first', kind === 'serai' ? { acl: 'token_secrets_readable = true' } : {}));
   const first = await managed(portOf(slots.first, 'http'));
   await first.put('/v1/namespace/shared', { Name: 'shared', Description: 'of all regions' });

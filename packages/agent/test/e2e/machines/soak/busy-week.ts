@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// A busy week in minutes: one agent with ACLs and an audit log, thousands of short jobs, dispatches, updates and watchers.
-// Prints how the agent does meanwhile; at the end the same agent is started again, and what it costs then is held against
-// what it cost after the week. Runs in the network of a machine of its own: `soak.ts` brings it there.
+// Simulates a busy week in minutes: one agent with ACLs and an audit log handles thousands of short jobs, dispatches,
+// updates and watchers. Prints the agent's resource usage and latency as it runs. At the end, restarts the agent and
+// compares the fresh figures with those after the week. `soak.ts` runs this script in its own machine's network.
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,15 +11,15 @@ import { endProcessesOf } from '../../stage/processes.ts';
 import { eventually, Running, waitTimeoutMs } from '../../stage/program.ts';
 import { childrenOf } from '../stage/machine.ts';
 
-/** Between two lines of the table, in milliseconds. */
+/** Interval between two rows of the table, in milliseconds. */
 const sampleMs = 15_000;
-/** Counters of allocations are told for two minutes after their end. Seconds. */
+/** Idle time after the load, in seconds. An allocation's metrics are reported for two minutes after it stops. */
 const restingS = 135;
-/** Jobs that users send at one time. */
+/** Number of users who submit jobs concurrently. */
 const users = 4;
-/** Blocking queries that wait all the time. */
+/** Paths that always have a blocking query open. */
 const watched = ['/v1/jobs', '/v1/allocations', '/v1/evaluations', '/v1/nodes'];
-/** How much more the agent may cost after the week than when it is fresh. */
+/** How far the agent's figures after the week may exceed those of a fresh agent. */
 const allowed = { memoryMb: 50, series: 400, factor: 3 };
 
 const base = 'http://127.0.0.1:4646';
@@ -116,7 +116,7 @@ interface Alloc {
   readonly CreateTime: number;
 }
 
-/** Milliseconds from the decision that it runs here to its process; the middle one of several. */
+/** Returns the median time from an allocation's creation to the start of its task, in milliseconds. */
 async function processStartMs(): Promise<number> {
   const times: number[] = [];
   for (let i = 0; i < 9; i++) {
@@ -145,13 +145,13 @@ async function listMs(): Promise<number> {
 const middle = (values: readonly number[]): number =>
   values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? 0;
 
-/** What it holds, which can be seen while it is busy. */
+/** Resource usage that can be measured while the agent is busy. */
 interface Held {
   readonly memoryMb: number;
   readonly heapMb: number;
   readonly buffersMb: number;
   readonly series: number;
-  /** of allocations, on the disk */
+  /** Number of allocation directories on disk. */
   readonly directories: number;
 }
 interface Sample extends Held {
@@ -197,14 +197,17 @@ function row(name: string, of: Held & Partial<Sample>): void {
   console.log(`| ${name} | ${started} | ${columns.join(' | ')} |`);
 }
 
-/** As `job run` waits for it: on a slow machine users come as fast as it serves them. */
+/**
+ * Waits for an evaluation as `job run` does, so that on a slow machine users submit only as fast as the agent can serve
+ * them.
+ */
 async function placed(id: string): Promise<void> {
   let seen = { Status: 'pending', ModifyIndex: 1 };
   while (seen.Status === 'pending')
     seen = await call('GET', `/v1/evaluation/${id}?index=${seen.ModifyIndex}&wait=10s`);
 }
 
-/** Users of all kinds, until the signal. */
+/** Simulates all kinds of users until the signal is aborted. */
 function work(signal: AbortSignal): Promise<unknown> {
   const forever = async (round: (i: number) => Promise<unknown>): Promise<void> => {
     for (let i = 0; !signal.aborted; i++)

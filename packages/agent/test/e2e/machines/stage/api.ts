@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The HTTP API of the server, through the relay. Also a witness: the index must never go back.
+// A client for the server's HTTP API, through the relay. It also asserts that the index never decreases.
 
 import assert from 'node:assert/strict';
 import { Agent, request } from 'node:http';
@@ -9,7 +9,7 @@ export interface Answer<T> {
   readonly index: number;
 }
 
-/** Milliseconds for an answer; a server that was killed gives none. */
+/** Response timeout in milliseconds. A killed server never responds. */
 const defaultAnswerMs = 15_000;
 
 export class Api {
@@ -24,7 +24,7 @@ export class Api {
     this.#connections = options.connections ?? false;
   }
 
-  /** The same server, asked again and again by somebody with less patience. */
+  /** Returns a client for the same server with a shorter timeout and keep-alive connections, for frequent requests. */
   hasty(answerMs: number): Api {
     return new Api(this.#socket, { answerMs, connections: new Agent({ keepAlive: true }) });
   }
@@ -48,7 +48,7 @@ export class Api {
     const asked = this.#index;
     const { status, text, index } = await this.#exchange(method, path, body);
     assert.ok(status < 300, `${method} ${path}: ${status} ${text}`);
-    // Answers of one moment may overtake each other; an answer to a later question may not be older.
+    // Concurrent responses may arrive out of order, but the response to a later request must not have a lower index.
     if (index > 0 && path.startsWith('/v1/allocations')) {
       assert.ok(index >= Math.min(asked, this.#allocationsIndex), `index went back: ${asked} → ${index}`);
       this.#allocationsIndex = index;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Records every packet that passes a machine, by a raw socket: Node has none, so a few lines of Python hold it.
+// Captures all of a machine's packets with a raw socket. Node has no raw sockets, so a short Python script opens it.
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
@@ -16,7 +16,7 @@ with open(sys.argv[1], 'wb', buffering=0) as out:
         out.write(tap.recv(262144))
 `;
 
-/** undefined: it can be done here. Where tests must run, a missing tool is a failure. */
+/** Returns why packets can't be captured here, or undefined if they can. In CI, a missing tool throws. */
 export function whyNoCapture(): string | undefined {
   try {
     execFileSync('python3', ['-c', 'import socket; socket.AF_PACKET'], { stdio: 'ignore' });

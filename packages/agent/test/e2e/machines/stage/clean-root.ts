@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A machine with a root directory of its own: what is written there is gone with the machine. Below lies another root, for
-// example that of this machine, or nothing but a few files.
+// A machine with its own overlay root directory, whose writes are discarded with the machine. The lower layer is
+// another root, such as the host's, or just a few files.
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -9,7 +9,7 @@ import { basename, join } from 'node:path';
 import { type Result, waitTimeoutMs } from '../../stage/program.ts';
 import { Machine } from './machine.ts';
 
-/** Tmpfs, since the layers of an overlay must not lie in each other. */
+/** Uses tmpfs, because the layers of an overlay must not be nested in each other. */
 const mounts = `set -e
 mount -t tmpfs -o mode=0755 tmpfs /mnt
 mkdir /mnt/new /mnt/work /mnt/root
@@ -28,7 +28,7 @@ export class CleanRoot {
     this.#machine = machine;
   }
 
-  /** @param lower the directory below */
+  /** @param lower the overlay's lower directory */
   static async boot(lower: string): Promise<CleanRoot> {
     const clean = new CleanRoot(await Machine.boot('clean'));
     const { code, stderr } = clean.#enter(['/bin/sh', '-c', mounts, 'sh', lower]);
@@ -36,7 +36,7 @@ export class CleanRoot {
     return clean;
   }
 
-  /** Lines of its shell, in /root. */
+  /** Runs a shell script in the machine's /root. */
   shell(text: string): Result {
     return this.#enter(['chroot', '/mnt/root', '/bin/sh', '-c', `cd /root && ${text}`]);
   }
@@ -47,13 +47,13 @@ export class CleanRoot {
     return stdout;
   }
 
-  /** A program of this machine, on the root directory at /mnt/root. */
+  /** Runs one of the host's commands outside the chroot, where the machine's root directory is at /mnt/root. */
   outside(words: readonly string[]): void {
     const { code, stdout, stderr } = this.#enter(words);
     assert.equal(code, 0, `${words.join(' ')}:\n${stdout}${stderr}`);
   }
 
-  /** Into /root. */
+  /** Copies a file into the machine's /root. */
   copy(path: string): void {
     copyFileSync(path, join('/proc', String(this.#machine.pid), 'root/mnt/root/root', basename(path)));
   }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One server and some clients, each agent a process of its own on a machine of its own.
+// A test cluster of servers and clients. Each agent is a separate process on its own machine.
 
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -34,22 +34,24 @@ export interface NodeFacts {
   readonly Drain: boolean;
 }
 
-export interface HealthCondition extends Heartbeats {
-  /** the last server's disk can be filled */
+export interface FaultSetup extends Heartbeats {
+  /** Whether the last server has a small disk that can be filled. */
   readonly hasSmallDisk?: boolean;
-  /** clocks of agents can be set */
+  /** Whether the agents' clocks can be set. */
   readonly clocksJump?: boolean;
-  /** disks below etcd can refuse to make anything durable */
+  /** Whether etcd's disk flushes can be made to fail. */
   readonly flushesFail?: boolean;
-  /** connections have the timings that they have by default */
+  /** Whether RPC connections use the default timeouts. */
   readonly isPatient?: boolean;
-  /** certificates come from the region's own CA, and live so long; '' : they come from files, and last */
+  /**
+   * Lifetime of the certificates that the built-in CA issues. With '', long-lived certificates are loaded from files.
+   */
   readonly leafTtl?: string;
-  /** another `serai` than that of this checkout, on all machines */
+  /** A `serai` binary to use on all machines instead of this checkout's. */
   readonly program?: string;
 }
 
-interface Size extends HealthCondition {
+interface Size extends FaultSetup {
   readonly clients: number;
   readonly servers: number;
 }
@@ -60,7 +62,7 @@ async function command(directory: string, line: string): Promise<string> {
   return stdout.trim();
 }
 
-/** Certificates for all. */
+/** Creates certificates for all agents. */
 async function makeCertificates(directory: string, servers: number): Promise<void> {
   const addresses = Array.from({ length: servers }, (_, i) => `-additional-ipaddress=${addressOf(i + 1)}`);
   await command(directory, 'tls ca create');
@@ -68,19 +70,19 @@ async function makeCertificates(directory: string, servers: number): Promise<voi
   await command(directory, 'tls cert create -client');
 }
 
-/** Where agents with certificates of the region's own CA keep them, below their data. */
+/** Where agents keep certificates from the built-in CA, relative to their data directory. */
 const pkiOf = { server: 'server/pki', client: 'client/pki' } as const;
 
 export class Cluster {
   readonly directory: string;
   readonly net: Switch;
-  /** the first one */
+  /** The first server. */
   readonly server: Host;
   readonly servers: readonly Host[];
   readonly clients: readonly Host[];
-  /** of the first server */
+  /** The first server's API. */
   readonly api: Api;
-  /** in the order of the servers */
+  /** The API of each server, in the order of the servers. */
   readonly apis: readonly Api[];
   readonly #of: Size & { readonly directory: string; readonly key: string };
   readonly #relays: readonly ChildProcess[];
@@ -149,7 +151,7 @@ export class Cluster {
     });
   }
 
-  static async start(clients: number, servers = 1, trouble: HealthCondition = {}): Promise<Cluster> {
+  static async start(clients: number, servers = 1, trouble: FaultSetup = {}): Promise<Cluster> {
     const directory = mkdtempSync(join(tmpdir(), 'serai-machines-'));
     const ownCa = (trouble.leafTtl ?? '') !== '';
     if (servers > 1 && !ownCa) await makeCertificates(directory, servers);
@@ -169,7 +171,7 @@ export class Cluster {
     return cluster;
   }
 
-  /** The first server makes the region; each of the others has a token for it. */
+  /** The first server creates the region, and each other agent gets a join token. */
   async #inviteAll(): Promise<void> {
     await this.server.start();
     for (const { name } of this.hosts.filter((host) => host !== this.server)) {
@@ -187,13 +189,16 @@ export class Cluster {
     return [...this.servers, ...this.clients];
   }
 
-  /** The client of that number, from 1. */
+  /** Returns the client with this number, starting at 1. */
   client(number: number): Host {
     const client = this.clients[number - 1];
     assert.ok(client, `there is no client ${number}`);
     return client;
   }
-  /** Of several servers: the one that leads, as another one sees it. Waits for it; `before` does not count any more. */
+  /**
+   * Waits until a server reports a leader, and returns the leader. `before` is neither queried nor accepted as the
+   * leader.
+   */
   leader(timeoutMs: number, before?: Host): Promise<Host> {
     return eventually('there is a leader', timeoutMs, async () => {
       for (const [i, server] of this.servers.entries()) {
@@ -228,13 +233,13 @@ export class Cluster {
     return running;
   }
 
-  /** A job file. Returns its path. */
+  /** Writes a job file and returns its path. */
   write(job: string, text: string): string {
     const path = join(this.directory, `${job}.nomad.hcl`);
     writeFileSync(path, text);
     return path;
   }
-  /** Registers a job file and waits for nothing. */
+  /** Registers a job file without waiting for the job to run. */
   async run(job: string, text: string): Promise<void> {
     await this.server.ok(`job run -detach ${this.write(job, text)}`);
   }
@@ -244,7 +249,7 @@ export class Cluster {
     for (const relay of this.#relays) relay.kill('SIGKILL');
     for (const host of this.hosts) await host.powerOff();
     await this.net.machine.off();
-    // Nothing survives its machine.
+    // No process may outlive its machine.
     const left = await endProcessesOf(this.directory);
     this.#cgroup?.remove();
     unmountBelow(this.directory);

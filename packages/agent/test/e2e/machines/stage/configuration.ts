@@ -1,24 +1,27 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the agents of a cluster on machines are told.
+// Configuration of the agents in a multi-machine test cluster.
 
-/** Servers have the first addresses, clients those from 11 on. */
+/** Returns a host's address. Servers have the lowest numbers, and clients start at 11. */
 export const addressOf = (number: number): string => `10.77.0.${number}`;
 
-/** What would take minutes takes seconds. */
+/** Shortens RPC timeouts so that failures are detected in seconds instead of minutes. */
 export const rpc = `rpc {
   keep_alive_interval      = "1s"
   connection_write_timeout = "2s"
   dial_timeout             = "2s"
 }`;
 
-/** Of a server that is alone. Short by default, so that losses are noticed soon; a busy machine is silent for seconds. */
+/**
+ * Heartbeat timeouts of a server. The defaults are short so that lost nodes are detected quickly, but a busy machine
+ * can stall for seconds.
+ */
 export interface Heartbeats {
   readonly heartbeatGrace?: string;
-  /** for all clients when a new leader takes over */
+  /** Heartbeat TTL of all clients after a leader change. */
   readonly failoverMs?: number;
 }
 
-/** The only server. */
+/** Returns the configuration of a single server. */
 export const serverConfig = ({ heartbeatGrace = '4s', failoverMs = 6_000 }: Heartbeats): string => `server {
   enabled              = true
   bootstrap_expect     = 1
@@ -28,8 +31,8 @@ export const serverConfig = ({ heartbeatGrace = '4s', failoverMs = 6_000 }: Hear
 }`;
 
 /**
- * What is the same for one of several, however it comes to the others. Clients have time to notice that their server is silent,
- * and garbage is collected all the time.
+ * Returns the settings that all servers of a multi-server cluster share, however they join. Clients have time to notice
+ * an unresponsive server, and garbage collection runs frequently.
  */
 const memberLines = ({
   heartbeatGrace = '8s',
@@ -43,16 +46,19 @@ const memberLines = ({
 export interface MemberPlace extends Heartbeats {
   readonly directory: string;
   readonly name: string;
-  /** from 1 */
+  /** Starts at 1. */
   readonly number: number;
   readonly servers: number;
-  /** of the gossip */
+  /** The gossip key. */
   readonly key: string;
-  /** program that runs as etcd */
+  /** The binary to run as etcd. */
   readonly etcd: string;
 }
 
-/** One of several: they find each other, and share their state over TLS. What they can't record they refuse. */
+/**
+ * Returns the configuration of one of several servers, which discover each other and replicate their state over TLS.
+ * They reject requests that they can't write to the audit log.
+ */
 export const memberConfig = ({ directory, servers, key, etcd, ...beats }: MemberPlace): string => `server {
   ${memberLines(beats)}
   bootstrap_expect     = ${servers}
@@ -70,7 +76,7 @@ audit {
 }
 ${filesTls(directory, 'server')}`;
 
-/** Certificates that somebody made and that last. */
+/** Returns a `tls` block for long-lived, pre-generated certificates. */
 export const filesTls = (directory: string, role: 'server' | 'client'): string => `tls {
   rpc                    = true
   verify_server_hostname = true
@@ -79,7 +85,10 @@ export const filesTls = (directory: string, role: 'server' | 'client'): string =
   key_file               = "${directory}/global-${role}-nomad-key.pem"
 }`;
 
-/** The first one makes the CA of the region, the others join it by token. */
+/**
+ * Returns the configuration of a server that uses the built-in CA. The first server creates the CA, and the others join
+ * with a token.
+ */
 export const ownCaMember = (of: MemberPlace, leafTtl: string): string => `server {
   ${memberLines(of)}
   ${of.number === 1 ? `bootstrap_expect = 1\n  encrypt = "${of.key}"` : ''}

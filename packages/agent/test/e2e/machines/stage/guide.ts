@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// One machine on which everything of a guide happens: its commands in a shell, in one directory, with `nomad` being this
-// program; and its agents, with the ports that the guide uses.
+// A machine for following a guide. It runs the guide's commands in a shell, in one directory and with Serai as `nomad`,
+// and its agents on the guide's ports.
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -13,7 +13,7 @@ import { endProcessesOf } from '../../stage/processes.ts';
 import { type Result, Running, root, runProgram, waitTimeoutMs } from '../../stage/program.ts';
 import { childrenOf, Machine } from './machine.ts';
 
-/** Milliseconds for a line of a guide; RSA keys take long. */
+/** Timeout for one of a guide's commands, in milliseconds. Generating RSA keys is slow. */
 const lineMs = waitTimeoutMs;
 
 export class GuideMachine {
@@ -31,7 +31,7 @@ export class GuideMachine {
     const directory = mkdtempSync(join(tmpdir(), 'serai-guide-'));
     const guide = new GuideMachine(machine, directory);
     t.after(() => guide.#off());
-    // An address that others could reach, as agents need one to advertise.
+    // Agents need a non-loopback address to advertise.
     machine.ip('link add eth0 type bridge');
     machine.ip('addr add 10.77.1.1/24 dev eth0');
     machine.ip('link set eth0 up');
@@ -51,13 +51,13 @@ export class GuideMachine {
     return readFileSync(this.path(name), 'utf8');
   }
 
-  /** Configuration as it is in the examples; only where its data lies is another place. */
+  /** Writes an example configuration with a different data directory. */
   config(name: string, from: string, change: (text: string) => string = (text) => text): void {
     const text = readFileSync(join(root, 'examples/tls', from), 'utf8');
     this.file(name, change(text.replaceAll('"/tmp/', `"${this.directory}/`)));
   }
 
-  /** Lines of a shell, with the variables that lines before have exported given again by `env`. */
+  /** Runs a shell script. Pass variables that earlier commands exported in `env`. */
   shell(text: string, env: Readonly<Record<string, string>> = {}): Result {
     const [command = '', ...args] = [...this.#machine.enter('network'), '/bin/sh', '-c', text];
     const PATH = `${this.path('bin')}:${process.env['PATH'] ?? ''}`;
@@ -84,7 +84,9 @@ export class GuideMachine {
     return runProgram(words, { cwd: this.directory, env, enter: this.#machine.enter('network') });
   }
 
-  /** Networks of groups leave their names in these directories: here they end with the machine. */
+  /**
+   * Mounts tmpfs on the directories where group networks keep their state, so that it is discarded with the machine.
+   */
   keepNetworks(): void {
     for (const path of ['/run/netns', '/var/lib/cni']) {
       mkdirSync(path, { recursive: true });
@@ -93,12 +95,12 @@ export class GuideMachine {
     }
   }
 
-  /** `nomad agent -config <file>`, in a terminal of its own. */
+  /** Runs `nomad agent -config <file>` in the background, as if in a separate terminal. */
   async agent(...files: readonly string[]): Promise<Running> {
     const running = new Running(['agent', ...files.flatMap((file) => ['-config', file])], {
       env: {},
       cwd: this.directory,
-      // Entering the machine's mounts leads to its root directory.
+      // Entering the machine's mount namespace changes the working directory to its root.
       enter: [...this.#machine.enter(), 'sh', '-c', 'cd "$0" && exec "$@"', this.directory],
     });
     this.#agents.push(running);

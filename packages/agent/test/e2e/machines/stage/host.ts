@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A machine that can be switched off and on, and the agent on it.
+// A machine that can be powered off and on, and its agent.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -11,12 +11,12 @@ import { childrenOf, loseTowards, Machine, type Switch } from './machine.ts';
 import { SmallDisk } from './small-disk.ts';
 import type { FailingFlushes, WrongClock } from './spoiled.ts';
 
-/** What the machines of a cluster have in common. */
+/** What the machines of a cluster share. */
 export interface Surroundings {
   readonly directory: string;
   readonly net: Switch;
   readonly cgroup: string;
-  /** Ends it with the cluster. */
+  /** Registers a process to be stopped with the cluster. */
   own(running: Running): Running;
 }
 
@@ -25,25 +25,25 @@ export interface HostSetup {
   readonly address: string;
   readonly config: string;
   readonly hasSmallDisk?: boolean;
-  /** connections have the timings that they have by default */
+  /** Whether RPC connections use the default timeouts. */
   readonly isPatient?: boolean;
-  /** its certificates are those of the region's own CA, in this directory below its data */
+  /** Directory of the agent's certificates from the built-in CA, relative to its data directory. */
   readonly pki?: string | undefined;
   readonly clock?: WrongClock | undefined;
   readonly flushes?: FailingFlushes | undefined;
   readonly program?: string | undefined;
 }
 
-/** The disk stays. */
+/** A machine with an agent. Its disk persists across reboots. */
 export class Host {
   readonly name: string;
   readonly address: string;
-  /** where its data is, when that is to be filled */
+  /** The disk that holds the data directory, if the test needs to fill it. */
   readonly disk: SmallDisk | undefined;
-  /** where they can be spoiled */
+  /** Fault injection for the clock and for disk flushes, if enabled. */
   readonly clock: WrongClock | undefined;
   readonly flushes: FailingFlushes | undefined;
-  /** the `serai` of its next start, and of its commands; undefined: that of this checkout */
+  /** The `serai` binary for the next start and for commands. Undefined means this checkout's. */
   program: string | undefined;
   readonly #cluster: Surroundings;
   readonly #config: string;
@@ -67,7 +67,7 @@ export class Host {
     writeFileSync(this.#config, `${[...lines, of.isPatient ? '' : rpc, of.config].join('\n')}\n`);
   }
 
-  /** Further configuration; it counts from the next start or reload. */
+  /** Appends additional configuration, which takes effect at the next start or reload. */
   configure(hcl: string): void {
     appendFileSync(this.#config, `${hcl}\n`);
   }
@@ -75,7 +75,7 @@ export class Host {
   get #data(): string {
     return join(this.#cluster.directory, this.name);
   }
-  /** Sealing keys of this server, which has no small disk. */
+  /** Path of this server's sealing key file. Only valid without a small disk. */
   get sealingKeyFile(): string {
     return join(this.#data, 'server', 'pki', 'sealing.key');
   }
@@ -94,14 +94,14 @@ export class Host {
     return `${this.#agent?.stdout ?? ''}${this.#agent?.stderr ?? ''}`;
   }
 
-  /** Switches the machine on, if it is off, and starts the agent. Resolves when its API answers. */
+  /** Powers the machine on, if it is off, and starts the agent. Resolves when its API responds. */
   async start(): Promise<void> {
     if (!this.isOn) {
       this.#machine = await Machine.boot(this.name, this.#cluster.cgroup);
       this.#cluster.net.connect(this.#machine, this.address);
       await this.disk?.mount(this.#machine);
     }
-    // Certificates may live shorter than is wise.
+    // Allow shorter certificate lifetimes than are safe in production.
     const env = { SERAI_TEST_MIN_LEAF_TTL: '10s', ...this.clock?.env };
     this.#agent = new Running(['agent', '-config', this.#config], {
       ...{ env, program: this.program },
@@ -110,24 +110,24 @@ export class Host {
     await this.#agent.until(/agent started!/);
   }
 
-  /** SIGKILL for the agent alone: its tasks go on. */
+  /** Sends SIGKILL to the agent only. Its tasks keep running. */
   async killAgent(): Promise<void> {
     this.#signal('SIGKILL');
     await this.#agent?.ended;
   }
-  /** Its agent starts it again. */
+  /** Kills etcd, which the agent then restarts. */
   killEtcd(): void {
     const [command = '', ...words] = this.machine.enter();
     execFileSync(command, [...words, '/bin/sh', '-c', 'pids=$(pidof etcd) && kill -KILL $pids || true']);
   }
-  /** To every process of the machine. */
+  /** Sends a signal to every process on the machine. */
   signalAll(signal: 'STOP' | 'CONT'): void {
     const [command = '', ...words] = this.machine.enter();
     execFileSync(command, [...words, '/bin/sh', '-c', `kill -${signal} -1`]);
-    // The process that brought the agent onto the machine has stopped with it, and must reap it one day.
+    // The wrapper process that launched the agent on the machine stopped with it, and must resume to reap it later.
     if (signal === 'CONT') process.kill(this.#agent?.pid ?? 0, 'SIGCONT');
   }
-  /** As a service manager stops it. */
+  /** Stops the agent gracefully, as a service manager would. */
   async stopAgent(): Promise<Result | undefined> {
     this.#signal('SIGTERM');
     return await this.#agent?.ended;
@@ -136,13 +136,16 @@ export class Host {
     await this.#machine?.off();
     await this.#agent?.ended;
   }
-  /** All that a machine that is off had on its disk, which is not the small one. */
+  /** Deletes all data of a machine that is off and has no small disk. */
   loseData(): void {
     assert.ok(!this.isOn && !this.disk, `${this.name} is on, or has a disk of its own`);
     for (const name of readdirSync(this.#data)) rmSync(join(this.#data, name), { recursive: true });
   }
 
-  /** A disk image of another machine, which may run, in the place of its own. Returns what puts its own back. */
+  /**
+   * Replaces this machine's data with a copy of another machine's, which may be running. Returns a function that
+   * restores the original.
+   */
   takeDiskOf(other: Host): () => void {
     assert.ok(!this.isOn && !this.disk, `${this.name} is on, or has a disk of its own`);
     const own = `${this.#data}.own`;
@@ -152,7 +155,7 @@ export class Host {
         execFileSync('cp', ['-a', other.#data, this.#data], { stdio: 'pipe' });
         break;
       } catch (error) {
-        // A file of the one that runs was renamed between being listed and being read.
+        // The running machine renamed a file after it was listed and before it was read.
         if (triesLeft === 0) throw error;
         rmSync(this.#data, { recursive: true, force: true });
       }
@@ -163,14 +166,14 @@ export class Host {
     };
   }
 
-  /** Packets are lost, both ways. */
+  /** Drops all packets in both directions. */
   cut(): void {
     this.#cluster.net.pull(this.address);
   }
   heal(): void {
     this.#cluster.net.plug(this.address);
   }
-  /** Only what this host sends to the other is lost. */
+  /** Drops only the packets that this host sends to the other. */
   loseTowards(other: Host): () => void {
     return loseTowards(this.machine, other.address);
   }
@@ -197,7 +200,7 @@ export class Host {
     };
   }
 
-  /** For commands: with the agent's own certificate, where it has one. */
+  /** The environment for CLI commands, with the agent's own certificate if it has one. */
   get #access(): Record<string, string> {
     const pki = this.#pki;
     if (pki === undefined) return { NOMAD_ADDR: `http://${this.address}:4646` };
@@ -209,7 +212,7 @@ export class Host {
     };
   }
 
-  /** The agent is the child of the program that brought it onto the machine. */
+  /** Signals the agent, which is a child of the wrapper process that launched it on the machine. */
   #signal(signal: NodeJS.Signals): void {
     for (const pid of childrenOf(this.#agent?.pid ?? 0)) process.kill(pid, signal);
   }

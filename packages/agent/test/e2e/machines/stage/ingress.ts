@@ -11,7 +11,7 @@ import type { Newcomer } from './newcomer.ts';
 
 const tools = { clock: systemClock, random: systemRandom };
 
-/** Starts a program on a machine. It ends with the machine. */
+/** Starts a process on a machine. It is killed when the machine stops. */
 export function startOn({ machine }: Newcomer, words: readonly string[]): void {
   const [command = '', ...enter] = machine.enter();
   spawn(command, [...enter, ...words], { stdio: 'ignore' }).unref();

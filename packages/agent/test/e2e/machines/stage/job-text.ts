@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
-// Job files whose tasks do nothing but live, under an argument by which the tests find them.
+// Job files whose tasks just sleep, with an argument by which the tests find their processes.
 
 import { mark } from './truth.ts';
 
 export interface JobText {
   readonly type?: string;
   readonly count?: number;
-  /** further blocks of the job */
+  /** Additional blocks for the job. */
   readonly job?: string;
-  /** further blocks of the group */
+  /** Additional blocks for the group. */
   readonly group?: string;
-  /** environment of the task: another value is another version */
+  /** A value in the task's environment. Changing it creates a new job version. */
   readonly version?: string;
   readonly update?: string;
-  /** that its tasks take; default: for ever */
+  /** How long the tasks run. Default: forever. */
   readonly seconds?: string;
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// A machine is a set of Linux namespaces (network, processes, mounts) that live exactly as long as one process of ours.
-// When that process ends, also because the test was killed, the kernel ends every process of the machine and removes
-// its interfaces and mounts: nothing has a name that could be left behind.
+// A machine is a set of Linux namespaces (network, PID, mount) that lives exactly as long as one holder process. When
+// that process exits, even because the test was killed, the kernel kills all of the machine's processes and removes its
+// interfaces and mounts. The namespaces are unnamed, so nothing is left behind.
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmdirSync } from 'node:fs';
@@ -10,13 +10,13 @@ import { eventually, waitTimeoutMs } from '../../stage/program.ts';
 
 const tools = ['setpriv', 'unshare', 'nsenter', 'ip', 'sleep'];
 
-/** Why machines can't be made here; undefined: they can. */
+/** Returns why machines can't be created here, or undefined if they can. */
 export function whyNoMachines(): string | undefined {
   if (process.platform !== 'linux' || process.getuid?.() !== 0) return 'needs Linux and root';
   try {
     for (const tool of tools) execFileSync(tool, ['--version'], { stdio: 'ignore' });
   } catch (error) {
-    // `ip` knows only -V, and says so with a failure; what does not exist can't be started.
+    // `ip` accepts only -V and fails on --version, so only ENOENT means that a tool is missing.
     const { code, path } = error as { code?: string; path?: string };
     if (code === 'ENOENT') return `needs the program ${path}`;
   }
@@ -31,7 +31,7 @@ export function whyNoMachines(): string | undefined {
   return undefined;
 }
 
-/** Whether a missing machine is a reason to skip: where tests must run it is a failure. */
+/** Returns the reason to skip a test if machines can't be created, or false. In CI, it throws instead of skipping. */
 export function skipWithoutMachines(): string | false {
   const reason = whyNoMachines();
   if (reason === undefined) return false;
@@ -41,12 +41,12 @@ export function skipWithoutMachines(): string | false {
 
 const script = [
   'ip link set lo up',
-  // Tasks that outlive a killed test must be found: their cgroups are made below one of ours.
+  // Create task cgroups below the test's own, so that tasks that outlive a killed test can be found.
   'for d in /sys/fs/cgroup/unified /sys/fs/cgroup; do',
   '  if [ -e "$d/cgroup.controllers" ] && [ -n "$1" ]; then mount --bind "$1" "$d"; break; fi',
   'done',
   'echo up',
-  // Adopts what loses its parent, as the first process of a machine must.
+  // Reap orphaned processes, as PID 1 must.
   'while :; do sleep 3600 & wait; done',
 ].join('\n');
 
@@ -61,7 +61,7 @@ export class Machine {
     this.#pid = pid;
   }
 
-  /** `cgroup`: directory that stands for the root of the machine's cgroups; '': the real one. */
+  /** Boots a machine. `cgroup` is the directory to use as its cgroup root, or '' for the real root. */
   static async boot(name: string, cgroup = ''): Promise<Machine> {
     const holder = spawn(
       'setpriv',
@@ -88,7 +88,10 @@ export class Machine {
     return this.#holder.exitCode === null && this.#holder.signalCode === null;
   }
 
-  /** Words before a command that let it run in here; `only` the network: its process stays one of the test's. */
+  /**
+   * Returns the prefix that runs a command on this machine. With `only`, it enters just the network namespace and
+   * remains one of the test's processes.
+   */
   enter(only?: 'network'): readonly string[] {
     const spaces = only === 'network' ? ['--net'] : ['--net', '--pid', '--mount'];
     return ['setpriv', '--pdeathsig', 'KILL', 'nsenter', '--target', String(this.#pid), ...spaces, '--'];
@@ -99,7 +102,7 @@ export class Machine {
     return execFileSync(command, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
   }
 
-  /** Power off: every process ends in the same moment, without a word to anybody. */
+  /** Powers the machine off: all of its processes are killed at once, without warning. */
   async off(): Promise<void> {
     if (!this.alive) return;
     const ended = new Promise((resolve) => this.#holder.once('exit', resolve));
@@ -111,7 +114,7 @@ export class Machine {
   }
 }
 
-/** Connects machines. A cable can be pulled so that nobody is told: interfaces stay up, packets are lost. */
+/** A network switch that connects machines. A link can be cut silently: interfaces stay up, but packets are dropped. */
 export class Switch {
   readonly machine: Machine;
 
@@ -129,14 +132,14 @@ export class Switch {
 
   connect(machine: Machine, address: string): void {
     const port = this.#port(address);
-    // The kernel takes its time to remove the interfaces of a machine that is off.
+    // The kernel removes the interfaces of a powered-off machine with a delay.
     try {
       this.machine.ip(`link del ${port}`);
     } catch (error) {
       if (this.machine.ip('-br link').includes(`${port}@`)) throw error;
     }
     this.machine.ip(`link add ${port} type veth peer name eth0 netns ${machine.pid}`);
-    // The same after a reboot, so that nobody has to learn another.
+    // Keep the MAC address across reboots, so that the other machines' ARP caches stay valid.
     machine.ip(`link set eth0 address 02:00:00:00:00:${String(address.split('.').at(-1)).padStart(2, '0')}`);
     this.machine.ip(`link set ${port} master br0 up`);
     machine.ip(`addr add ${address}/24 dev eth0`);
@@ -156,7 +159,10 @@ export class Switch {
   }
 }
 
-/** What `from` sends to `to` is lost from now on; the other way works. Returns what makes it well again. */
+/**
+ * Drops the packets that `from` sends to `to`. The other direction keeps working. Returns a function that restores the
+ * link.
+ */
 export function loseTowards(from: Machine, to: string): () => void {
   from.ip(`neigh replace ${to} lladdr 02:00:00:00:00:99 nud permanent dev eth0`);
   return () => void from.ip(`neigh del ${to} dev eth0`);
@@ -182,7 +188,7 @@ export function isAlive(pid: number): boolean {
   }
 }
 
-/** A cgroup of our own, to be removed with all below it; undefined where there are none of version 2. */
+/** Creates a cgroup that can be removed with all its descendants. Returns undefined without cgroup v2. */
 export function makeCgroup(name: string): { path: string; remove: () => void } | undefined {
   const root = ['/sys/fs/cgroup/unified', '/sys/fs/cgroup'].find((path) => has(path, 'cgroup.controllers'));
   if (root === undefined) return undefined;

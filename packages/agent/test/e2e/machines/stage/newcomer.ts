@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A machine and its user, who knows nothing but the commands: up, join, and what they print.
+// A machine and its new user, who relies only on `serai up`, `serai join` and their output.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { type Result, runProgram } from '../../stage/program.ts';
 import type { Machine } from './machine.ts';
 
-/** For one command on a busy machine, in milliseconds. */
+/** Timeout for one command on a busy machine, in milliseconds. */
 const commandMs = 120_000;
 
 export class Newcomer {
@@ -38,7 +38,7 @@ export class Newcomer {
     return result.stdout;
   }
 
-  /** Its agent gets SIGKILL; etcd and tasks go on. */
+  /** Sends SIGKILL to the agent. etcd and the tasks keep running. */
   killAgent(): void {
     const [command = '', ...words] = this.machine.enter();
     execFileSync(command, [

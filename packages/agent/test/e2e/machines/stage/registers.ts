@@ -1,25 +1,26 @@
 // SPDX-License-Identifier: MPL-2.0
-// Users who read and write registers through all servers and write down what they saw, for the check of their history.
-// Half of the registers are variables, the others are jobs that want no task: their value is in their meta block.
+// Simulated users who read and write registers through all servers and record the history for a linearizability check.
+// Half of the registers are variables. The others are jobs without allocations, which hold the value in their meta
+// block.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '#base';
 import { findLinearizabilityViolation, type RegisterOperation } from '#testing';
 import type { Api } from './api.ts';
 
-/** Operations on one register before the next one is taken: its history stays quick to check. */
+/** Number of operations on a register before the next one is used, which keeps each history quick to check. */
 const operationsPerRegister = 150;
-/** More at the same time on one register are hard to check. */
+/** Concurrent users per register. More would make the history expensive to check. */
 const usersPerRegister = 3;
-/** A server that left somebody without an answer is asked by one of so many, until it answers again. */
+/** After a server fails to respond, only one in this many operations may pick it, until it responds again. */
 const patientUsers = 16;
-/** Who waits longer does not know what became of it. Milliseconds. */
+/** Response timeout in milliseconds. After it, the operation's outcome is unknown. */
 const defaultAnswerMs = 2_500;
 
 export interface RegisterFigures {
   readonly operations: number;
   readonly unanswered: number;
-  /** on registers with too many at the same time */
+  /** Operations that were not checked because their register had too many concurrent ones. */
   readonly unchecked: number;
   readonly perSecond: number;
 }
@@ -33,7 +34,7 @@ export class RegisterUsers {
   readonly #registersAtOnce: number;
   readonly #pauseMs: number;
   #begun = 0;
-  /** numbers of servers whose last call had no answer */
+  /** Numbers of the servers whose last request got no response. */
   readonly #silent = new Set<number>();
   readonly #written: { readonly startMs: number; readonly endMs: number }[] = [];
 
@@ -42,7 +43,7 @@ export class RegisterUsers {
     options: {
       readonly users: number;
       readonly random: (user: number) => Random;
-      /** longest pause of a user between two operations: servers that start need some of the machine, too */
+      /** A user's longest pause between two operations. It leaves CPU time for servers that are starting. */
       readonly pauseMs?: number;
       readonly answerMs?: number;
     },
@@ -54,20 +55,20 @@ export class RegisterUsers {
     this.#work = Array.from({ length: options.users }, (_, user) => this.#use(user, options.random(user)));
   }
 
-  /** When the first write was answered that began after this time; undefined: none yet. */
+  /** Returns when a write that began after this time was first acknowledged, or undefined if none has been. */
   firstBegunAfter(sinceMs: number): number | undefined {
     const later = this.#written.filter(({ startMs }) => startMs > sinceMs);
     return later.length === 0 ? undefined : Math.min(...later.map(({ endMs }) => endMs));
   }
 
-  /** Longest time in which no write was answered, from then until now, in milliseconds. */
+  /** Returns the longest period since `sinceMs` in which no write was acknowledged, in milliseconds. */
   longestSilence(sinceMs: number): number {
     const ends = this.#written.map(({ endMs }) => endMs).filter((endMs) => endMs > sinceMs);
     const times = [sinceMs, ...ends.toSorted((a, b) => a - b), performance.now()];
     return Math.max(...times.slice(1).map((time, i) => time - (times[i] ?? time)));
   }
 
-  /** Ends all and checks what they saw. */
+  /** Stops all users and checks the recorded history. */
   async stop(): Promise<{
     readonly figures: RegisterFigures;
     readonly violations: readonly RegisterOperation[];
@@ -97,7 +98,10 @@ export class RegisterUsers {
     };
   }
 
-  /** Most turn to servers that answer, as people do; the others find out what a server says that is cut off. */
+  /**
+   * Picks a server. Most operations go to responsive servers, as real users' would. The rest test what a partitioned
+   * server returns.
+   */
   #choose(random: Random): number {
     const all = [...this.#apis.keys()];
     const answering = all.filter((server) => !this.#silent.has(server));
@@ -125,7 +129,7 @@ export class RegisterUsers {
         this.#silent.delete(server);
         if (kind === 'write') this.#written.push({ startMs, endMs });
       } catch {
-        // Nobody knows whether it was done.
+        // The operation's outcome is unknown.
         this.#silent.add(server);
       }
       const history = this.#histories.get(register) ?? [];
@@ -136,7 +140,7 @@ export class RegisterUsers {
   }
 }
 
-/** By its name; jobs begin with `job-`. */
+/** Writes a register by name. Names that start with `job-` are jobs. */
 export async function writeRegister(api: Api, name: string, value: string): Promise<void> {
   if (!name.startsWith('job-')) {
     await api.put(`/v1/var/${name}`, { Path: name, Items: { value } });
@@ -158,7 +162,7 @@ export async function writeRegister(api: Api, name: string, value: string): Prom
   await api.put('/v1/jobs', { Job: job });
 }
 
-/** '' : nobody has written it yet. */
+/** Returns a register's value, or '' if it has never been written. */
 export async function readRegister(api: Api, name: string): Promise<string> {
   try {
     if (name.startsWith('job-'))
@@ -170,7 +174,7 @@ export async function readRegister(api: Api, name: string): Promise<string> {
   }
 }
 
-/** Names of all that were written. */
+/** Returns the names of all registers that have been written. */
 export async function allRegisters(api: Api): Promise<readonly string[]> {
   const variables = await api.get<readonly { readonly Path: string }[]>('/v1/vars');
   const jobs = await api.get<readonly { readonly ID: string }[]>('/v1/jobs?prefix=job-');

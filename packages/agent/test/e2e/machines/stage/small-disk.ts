@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A disk of a machine that is small enough to be filled: a file with a file system, mounted where only the machine sees it.
+// A disk that is small enough to fill: a file system image that is mounted only on one machine.
 
 import { execFileSync } from 'node:child_process';
 import { closeSync, openSync, truncateSync } from 'node:fs';
@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { eventually, waitTimeoutMs } from '../../stage/program.ts';
 import type { Machine } from './machine.ts';
 
-/** Room for an hour of writes: etcd keeps logs of 64 MiB, and the audit log grows. The file has no more than was written. */
+/** Enough for an hour of writes: etcd keeps 64 MiB log files, and the audit log grows. The image file is sparse. */
 const diskBytes = 3 * 1024 * 1024 * 1024;
-/** What is left for single bytes to fill, after most of the room was claimed at once. */
+/** Space that is left to fill with writes after most of the disk has been allocated at once. */
 const restBytes = 16 * 1024 * 1024;
-/** Bound for the kernel to let go of the disk of a machine that is off, in milliseconds. */
+/** Timeout for the kernel to release the disk of a powered-off machine, in milliseconds. */
 const releasedMs = waitTimeoutMs;
 
 export class SmallDisk {
@@ -27,7 +27,7 @@ export class SmallDisk {
     execFileSync('mkfs.ext4', ['-q', '-m', '0', this.#image]);
   }
 
-  /** After each start of its machine. */
+  /** Mounts the disk. Call it after each boot of the machine. */
   async mount(machine: Machine): Promise<void> {
     await eventually('the disk is free', releasedMs, () =>
       execFileSync('losetup', ['-j', this.#image], { encoding: 'utf8' }) === '' ? true : undefined,
@@ -36,10 +36,10 @@ export class SmallDisk {
     this.#run(`mount -o loop "${this.#image}" "${this.#place}"`);
   }
 
-  /** Not one byte is left. */
+  /** Fills the disk to the last byte. */
   fill(): void {
     const room = `$(($(df -B1 --output=avail "${this.#place}" | tail -n 1) - ${restBytes}))`;
-    // `cat` ends with a failure: there is no space left.
+    // `cat` is expected to fail when the disk is full.
     this.#run(
       `fallocate -l "${room}" "${this.#filler}"; cat /dev/zero >> "${this.#filler}" 2>/dev/null; sync -f "${this.#filler}"; true`,
     );

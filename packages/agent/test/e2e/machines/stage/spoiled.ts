@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What of a machine can be spoiled while it runs: its clock, and the disk below its etcd. Debian's faketime and strace do it.
+// Fault injection for a running machine: its clock and etcd's disk. Uses Debian's faketime and strace.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { chmodSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -7,10 +7,12 @@ import { join } from 'node:path';
 import { eventually } from '../../stage/program.ts';
 import { childrenOf, type Machine } from './machine.ts';
 
-/** For strace to hold etcd, in milliseconds. */
+/** Timeout for strace to attach to etcd, in milliseconds. */
 const heldMs = 20_000;
 
-/** The library through which programs ask for the time; undefined: the package faketime is not installed. */
+/**
+ * Returns the path of the library that intercepts time calls, or undefined if the faketime package is not installed.
+ */
 export function faketimeLibrary(): string | undefined {
   const root = '/usr/lib';
   return readdirSync(root)
@@ -32,7 +34,8 @@ function listed(path: string): string[] {
 }
 
 /**
- * The wall clock of an agent; time goes on for it as ever. etcd is not reached: Go asks the kernel, past all libraries.
+ * Skews an agent's wall clock, which keeps running at normal speed. etcd is unaffected, because Go bypasses libraries
+ * and calls the kernel directly.
  */
 export class WrongClock {
   readonly #file: string;
@@ -42,7 +45,7 @@ export class WrongClock {
     this.set(0);
   }
 
-  /** Seconds ahead of the true time. The agent sees it within a second. */
+  /** Sets the clock this many seconds ahead of the real time. The agent sees the change within a second. */
   set(seconds: number): void {
     writeFileSync(this.#file, `${seconds < 0 ? '' : '+'}${seconds}\n`);
   }
@@ -55,7 +58,7 @@ export class WrongClock {
       FAKETIME_DONT_FAKE_MONOTONIC: '1',
       DONT_FAKE_MONOTONIC: '1',
       NO_FAKE_STAT: '1',
-      // Machines have the same process ids, and one /dev/shm.
+      // Machines reuse the same PIDs and share one /dev/shm.
       FAKETIME_DISABLE_SHM: '1',
     };
   }
@@ -63,9 +66,9 @@ export class WrongClock {
 
 const failFlushes = ['-e', 'trace=fsync,fdatasync', '-e', 'inject=fsync,fdatasync:error=EIO'];
 
-/** An etcd whose disk says that nothing can be made durable, for as long as it must. */
+/** Makes etcd's disk flushes fail for as long as a test needs. */
 export class FailingFlushes {
-  /** to be started in place of etcd */
+  /** The wrapper to start instead of etcd. */
   readonly program: string;
   readonly #mark: string;
   #strace: ChildProcess | undefined;
@@ -82,7 +85,7 @@ export class FailingFlushes {
     chmodSync(this.program, 0o755);
   }
 
-  /** For the etcd that runs there, and those that follow it. */
+  /** Makes flushes fail for the etcd that is running on the machine, and for any that starts later. */
   async begin(machine: Machine): Promise<void> {
     writeFileSync(this.#mark, '');
     const [command = '', ...words] = machine.enter();
@@ -103,7 +106,7 @@ export class FailingFlushes {
 
   end(): void {
     rmSync(this.#mark, { force: true });
-    // It ended with the etcd that it held, or lets it go now.
+    // strace either exited with the etcd that it traced, or detaches now.
     for (const pid of childrenOf(this.#strace?.pid ?? 0)) process.kill(pid, 'SIGTERM');
   }
 }

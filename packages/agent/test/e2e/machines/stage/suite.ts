@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The frame of a test file: one cluster for all its tests. Each test leaves it with every host on, connected and ready,
-// and no job.
+// A fixture that shares one cluster among all tests of a file. After each test, every host is on, connected and ready,
+// and no job remains.
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
@@ -19,14 +19,14 @@ interface JobRow {
   readonly Status: string;
 }
 
-/** Milliseconds for one scenario. */
+/** Timeout for one scenario, in milliseconds. */
 const scenarioMs = 400_000;
 
 export interface MachineSuite {
   scenario(name: string, run: (on: OnMachines) => Promise<void>): void;
 }
 
-/** Once in a file. */
+/** Sets up the shared cluster. Call it once per file. */
 export function machineSuite(options: Heartbeats = {}): MachineSuite {
   const skip = skipWithoutMachines();
   let on: OnMachines | undefined;
@@ -53,7 +53,7 @@ export function machineSuite(options: Heartbeats = {}): MachineSuite {
   };
 }
 
-/** Ends all jobs; then no task may live. */
+/** Stops all jobs and checks that no task is still running. */
 async function cleanUp({ cluster, truth }: OnMachines): Promise<void> {
   const jobs = await cluster.api.get<readonly JobRow[]>('/v1/jobs');
   for (const { ID } of jobs) await cluster.api.delete(`/v1/job/${encodeURIComponent(ID)}?purge=true`);

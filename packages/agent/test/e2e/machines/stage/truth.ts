@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the tables say, and what the processes do: both are read, and every difference is named.
+// Compares the cluster state with the processes that are actually running, and reports every difference.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { eventually, waitTimeoutMs } from '../../stage/program.ts';
 import type { Cluster } from './cluster.ts';
 
-/** The argument by which a task of these tests is known. */
+/** The argument that identifies the task processes of these tests. */
 export const mark = '86413';
 
 export interface AllocRow {
@@ -29,7 +29,10 @@ export interface TaskProcess {
   readonly ports: readonly string[];
 }
 
-/** Processes of tasks whose allocation directory is below the cluster's; children of such a process are left out. */
+/**
+ * Returns the processes of tasks whose allocation directory is in the cluster's directory, excluding their child
+ * processes.
+ */
 export function taskProcesses(directory: string): readonly TaskProcess[] {
   const found = readdirSync('/proc').flatMap((pid) => (/^\d+$/.test(pid) ? taskProcess(pid, directory) : []));
   const pids = new Set(found.map(({ pid }) => pid));
@@ -67,7 +70,7 @@ function read(path: string): string {
   }
 }
 
-/** Running allocations that each job must have; a job that is not named may have any number. */
+/** The number of running allocations that each job must have. Unlisted jobs may have any number. */
 export type Counts = Readonly<Record<string, number>>;
 
 export class Truth {
@@ -91,12 +94,15 @@ export class Truth {
   async running(job: string): Promise<readonly AllocRow[]> {
     return (await this.allocsOf(job)).filter(({ ClientStatus }) => ClientStatus === 'running');
   }
-  /** alloc → pid, of all tasks that live */
+  /** Returns the PID of each running task by allocation. */
   pids(): ReadonlyMap<string, number> {
     return new Map(this.processes().map(({ alloc, pid }) => [alloc, pid]));
   }
 
-  /** Until tables and processes agree and every job has what it must; fails with the last differences. */
+  /**
+   * Waits until the state matches the processes and every job has its expected count. On timeout, fails with the last
+   * differences.
+   */
   async settled(counts: Counts, timeoutMs = waitTimeoutMs): Promise<void> {
     let last: readonly string[] = [];
     await eventually('tables and processes agree', timeoutMs, async () => {
@@ -160,7 +166,7 @@ function doubledNames(allocs: readonly AllocRow[]): string[] {
   const running = allocs.filter(
     ({ ClientStatus, DesiredStatus }) => ClientStatus === 'running' && DesiredStatus === 'run',
   );
-  // A canary has the name of what it will replace; a system job gives each node the same name.
+  // A canary has the same name as the allocation that it replaces, and a system job uses the same name on every node.
   const key = (alloc: AllocRow): string =>
     `${alloc.Name} ${alloc.JobVersion} ${alloc.JobType.startsWith('sys') ? alloc.NodeName : ''}`;
   return doubled(running.map((alloc) => ({ key: key(alloc), alloc })));

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A test file that starts agents of a real Nomad runs once more inside of namespaces of its own, without a way out: when it ends, the
-// kernel ends all that it has started.
+// Reruns a test file that starts real Nomad agents inside its own Linux namespaces, without outside network access.
+// When it exits, the kernel kills everything that it started.
 
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -10,13 +10,13 @@ import { test } from 'node:test';
 import { removeCgroups } from '../../../integration/docker/docker-box.ts';
 import { peerProgram } from '../../stage/peers.ts';
 
-/** Its directory; set inside of the namespaces. */
+/** The environment variable that holds the test's directory. It is set only inside the namespaces. */
 const boxVariable = 'SERAI_TAKEOVER_BOX';
 
-/** Parent of the cgroups that its clients make. */
+/** Parent of the cgroups that the test's clients create. */
 export const cgroupParent = `${basename(process.env[boxVariable] ?? '')}.slice`;
 
-/** @param name of the test that says why nothing was run */
+/** @param name the name of the skipped test that reports why nothing ran */
 export async function apart(
   { file, name }: { readonly file: string; readonly name: string },
   run: (nomad: string, directory: string) => Promise<void>,
@@ -38,7 +38,7 @@ function runAgain(file: string): void {
     stdio: 'inherit',
     env: { ...process.env, [boxVariable]: directory },
   });
-  // Nomad's executors make theirs below a fixed name
+  // Nomad's executors create their cgroups under a fixed name.
   for (const name of [`${basename(directory)}.slice`, 'nomad']) removeCgroups(name);
   if (status === 0) rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
   else console.error(`what the agents said is in ${directory}`);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Runs inside of the namespaces of takeover.test.ts.
+// Runs inside the namespaces of takeover.test.ts.
 
 import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { makeRoot } from '../../../integration/docker/docker-box.ts';
 import { eventually, Stop } from '../../stage/program.ts';
 import { clientBlocks, NomadCluster, serverBlock, taskPids, waitTimeoutMs } from './nomad-cluster.ts';
 
-/** Old server, its clients, and ours. */
+/** HTTP ports of the Nomad server and of the Serai server. */
 const ports = { old: 4646, own: 34646 };
 
 const jobText = (of: {
@@ -68,7 +68,10 @@ const sleeps = (seconds: number): string => `config {
         args    = ["${seconds}"]
       }`;
 
-/** What tasks of the driver `exec` see as their root: without this, a copy of all programs of the machine. */
+/**
+ * Creates a minimal chroot for `exec` tasks and returns its `chroot_env` block. By default, all of the machine's
+ * binaries would be copied.
+ */
 function smallRoot(path: string): string {
   makeRoot(path);
   writeFileSync(join(path, 'etc/passwd'), 'nobody:x:65534:65534::/:/bin/sh\n');

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Three agents of a real Nomad, a server and two clients, with their jobs, beside agents of ours. All on loopback in namespaces that
-// end with the test.
+// Three real Nomad agents (a server and two clients) with their jobs, next to Serai agents. All listen on loopback, in
+// namespaces that are destroyed with the test.
 
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { appendFileSync, openSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -9,14 +9,14 @@ import { eventually } from '../../stage/program.ts';
 import { cgroupParent } from './apart.ts';
 
 export const seraiProgram = join(import.meta.dirname, '../../../../../../serai');
-/** Milliseconds for anything that one waits for. */
+/** Timeout for any wait, in milliseconds. */
 export const waitTimeoutMs = 60_000;
-/** Nothing of the host's: it would be in the environment of raw_exec tasks. */
+/** Don't inherit the host's environment, which would leak into raw_exec tasks. */
 const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/root' };
 
 export const serverBlock = 'server {\n  enabled = true\n  bootstrap_expect = 1\n}\n';
 
-/** @param port of the server's RPC */
+/** @param port the server's RPC port */
 export const clientBlocks = (port: number, more = ''): string => `client {
   enabled           = true
   network_interface = "lo"
@@ -33,7 +33,7 @@ plugin "raw_exec" {
 
 const usualPorts = { http: 4646, rpc: 4647, serf: 4648 } as const;
 
-/** Each agent has a tenth thousand of ports. */
+/** Returns an agent's port: the standard port plus 10,000 per slot. */
 export const portOf = (slot: number, protocol: keyof typeof usualPorts): number =>
   slot * 10_000 + usualPorts[protocol];
 
@@ -54,11 +54,11 @@ export class NomadCluster {
     this.directory = directory;
     this.#nomad = nomad;
     execFileSync('ip', ['link', 'set', 'lo', 'up']);
-    // as systemd leaves it
+    // Make mounts shared, as systemd does.
     execFileSync('mount', ['--make-rshared', '/']);
   }
 
-  /** Its configuration file. */
+  /** Writes an agent's configuration file and returns its path. */
   configure(name: string, slot: number, rest: string): string {
     const own = '"127.0.0.1"';
     const path = join(this.directory, `${name}.hcl`);
@@ -91,7 +91,7 @@ ${rest}`,
     this.#agents.set(name, agent);
   }
 
-  /** Its tasks run on. */
+  /** Stops an agent. Its tasks keep running. */
   async stop(name: string, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
     const agent = this.#agents.get(name);
     const ended = new Promise((resolve) => agent?.once('exit', resolve));
@@ -99,7 +99,7 @@ ${rest}`,
     await ended;
   }
 
-  /** Of the agents; tasks run on. */
+  /** Kills all agents. Their tasks keep running. */
   async end(): Promise<void> {
     const running = [...this.#agents.keys()].filter((name) => !this.hasEnded(name));
     await Promise.all(running.map((name) => this.stop(name, 'SIGKILL')));
@@ -137,7 +137,7 @@ ${rest}`,
   }
 }
 
-/** Processes of tasks, by what they were started with. */
+/** Returns the task processes, identified by their command line. */
 export function taskPids(): string[] {
   return readdirSync('/proc').flatMap((pid) => {
     if (!/^\d+$/.test(pid)) return [];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What happens to clients in a year. Commands are those of docs/guides/clients.md.
+// A year's maintenance and failures of clients. The commands are from docs/guides/clients.md.
 
 import assert from 'node:assert/strict';
 import { root } from '../../stage/program.ts';

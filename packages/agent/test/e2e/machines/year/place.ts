@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A machine and who looks after it: lines of a shell as the guides have them, with `serai` in the path, and the data where it
-// lies by default. The disk outlives the machine, until it is lost.
+// A machine that runs shell commands as written in the guides, with `serai` in the PATH and the default data directory.
+// Its disk persists across reboots until a step wipes it.
 
 import { spawn } from 'node:child_process';
 import { mkdirSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { Machine, type Switch } from '../stage/machine.ts';
 import { SmallDisk } from '../stage/small-disk.ts';
 import { type TaskProcess, taskProcesses } from '../stage/truth.ts';
 
-/** What the machines have in common. */
+/** What the machines share. */
 export interface Room {
   readonly directory: string;
   readonly net: Switch;
@@ -19,7 +19,7 @@ export interface Room {
 
 export interface Said {
   readonly code: number | null;
-  /** of both outputs */
+  /** Combined stdout and stderr. */
   readonly text: string;
 }
 
@@ -30,7 +30,7 @@ export class Place {
   readonly #room: Room;
   #machine: Machine | undefined;
 
-  /** @param of.number last part of its address */
+  /** @param of.number the last octet of the machine's address */
   constructor(
     room: Room,
     of: { readonly name: string; readonly number: number; readonly isSmall?: boolean },
@@ -56,7 +56,7 @@ export class Place {
     else await this.sh(`mount --bind '${join(this.#own, 'lib')}' /var/lib`);
   }
 
-  /** Without a word to anybody. */
+  /** Powers the machine off without warning. */
   async switchOff(): Promise<void> {
     await this.#machine?.off();
   }
@@ -68,14 +68,14 @@ export class Place {
     this.#room.net.plug(this.address);
   }
 
-  /** Of a machine that is off, and has no small disk. */
+  /** Wipes the disk. The machine must be off and must not have a small disk. */
   loseDisk(): void {
     for (const each of ['home', 'lib'])
       for (const name of readdirSync(join(this.#own, each)))
         rmSync(join(this.#own, each, name), { recursive: true });
   }
 
-  /** Lines of its shell. `SHARE` is a directory that all machines see. */
+  /** Runs a shell script on the machine. `SHARE` is a directory that all machines can access. */
   sh(line: string): Promise<Said> {
     const home = join(this.#own, 'home');
     const PATH = `${join(this.#room.directory, 'bin')}:${process.env['PATH'] ?? ''}`;
@@ -84,7 +84,7 @@ export class Place {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: {
         ...{ PATH, HOME: home, TZ: 'UTC', SHARE: join(this.#room.directory, 'share') },
-        // Certificates may live shorter than is wise.
+        // Allow shorter certificate lifetimes than are safe in production.
         SERAI_TEST_MIN_LEAF_TTL: '10s',
       },
       timeout: 2 * waitTimeoutMs,
@@ -101,14 +101,14 @@ export class Place {
     });
   }
 
-  /** Tasks that live on it, whoever knows of them. */
+  /** Returns the task processes on this machine, whether or not an agent tracks them. */
   tasks(): readonly TaskProcess[] {
     const own = this.#machine ? namespaceOf(this.#machine.pid) : '';
     return own === '' ? [] : taskProcesses('/var/lib').filter(({ pid }) => namespaceOf(pid) === own);
   }
 }
 
-/** '' when the process ended meanwhile. */
+/** Returns a process's PID namespace, or '' if the process has exited. */
 function namespaceOf(pid: number): string {
   try {
     return readlinkSync(`/proc/${pid}/ns/pid`);

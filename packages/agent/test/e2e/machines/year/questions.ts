@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// What commands say, against what is so. Each function names every difference.
+// Compares command output with the actual state. Each function returns all differences.
 
 import type { AllocRow } from '../stage/truth.ts';
 import type { Place } from './place.ts';
 
-/** Names of the rows of a table that say this. */
+/** Returns the names in the table rows that match a pattern. */
 function named(table: string, row: RegExp): readonly string[] {
   return table
     .split('\n')
@@ -17,17 +17,17 @@ function differ(what: string, told: readonly string[], is: readonly string[]): r
   return one === other ? [] : [`${what}: told "${one}", are "${other}"`];
 }
 
-/** Of `server members` or `operator raft list-peers`. */
+/** Checks the output of `server members` or `operator raft list-peers`. */
 export function membersDiffer(table: string, servers: readonly string[]): readonly string[] {
   return differ('servers', named(table, / (alive|leader|follower) /), servers);
 }
 
-/** Of `node status`. */
+/** Checks the output of `node status`. */
 export function nodesDiffer(table: string, clients: readonly string[]): readonly string[] {
   return differ('ready clients', named(table, / ready\s*$/), clients);
 }
 
-/** Rows of `/v1/allocations` against the processes on all machines. */
+/** Compares the rows of `/v1/allocations` with the processes on all machines. */
 export function tasksDiffer(
   text: string,
   jobs: ReadonlyMap<string, number>,

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Three servers and three clients that joined by tokens, what is done to them, and the questions that are asked after each step.
+// A region of three servers and three clients that joined with tokens, the operations on it, and the checks that run
+// after each step.
 
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -18,12 +19,12 @@ import { membersDiffer, nodesDiffer, tasksDiffer } from './questions.ts';
  */
 export const soonMs = 360_000;
 
-/** Lines of an answer that are printed. */
+/** Number of output lines to print for each command. */
 const shownLines = 3;
 
 export interface RegionSetup {
   readonly say: (line: string) => void;
-  /** how long certificates live; '' : as by default */
+  /** Certificate lifetime, or '' for the default. */
   readonly leafTtl: string;
 }
 
@@ -34,10 +35,10 @@ export class Region {
   readonly #net: Switch;
   readonly #cgroup: { path: string; remove: () => void } | undefined;
   readonly #places = new Map<string, Place>();
-  /** names of those that belong to it now */
+  /** Names of the region's current servers. */
   servers: readonly string[] = ['s1', 's2', 's3'];
   clients: readonly string[] = ['c1', 'c2', 'c3'];
-  /** running tasks that each job must have */
+  /** The number of running tasks that each job must have. */
   readonly jobs = new Map<string, number>();
 
   private constructor(net: Switch, of: RegionSetup) {
@@ -53,7 +54,7 @@ export class Region {
     return new Region(await Switch.boot(), of);
   }
 
-  /** Switched on when it is asked for the first time. */
+  /** Returns a machine by name, and powers it on at first use. */
   async place(name: string): Promise<Place> {
     const known = this.#places.get(name);
     if (known) return known;
@@ -69,7 +70,7 @@ export class Region {
     this.#say(`   ${text}`);
   }
 
-  /** What somebody types on a machine, and sees. */
+  /** Runs a command on a machine, and prints the command and its output. */
   async try(name: string, line: string): Promise<Said> {
     const place = await this.place(name);
     const said = await place.sh(line);
@@ -80,14 +81,14 @@ export class Region {
     return said;
   }
 
-  /** The same; it has to work. */
+  /** Runs and prints a command that must succeed, and returns its output. */
   async type(name: string, line: string): Promise<string> {
     const { code, text } = await this.try(name, line);
     assert.equal(code, 0, `${name}$ ${line}\n${text}`);
     return text;
   }
 
-  /** Asked again and again, so nobody is told. */
+  /** Runs a command without printing it, for polling. */
   async look(name: string, line: string): Promise<string> {
     return (await (await this.place(name)).sh(line)).text;
   }
@@ -96,7 +97,7 @@ export class Region {
     await eventually(what, soonMs, async () => ((await look()) ? true : undefined));
   }
 
-  /** Whether a message says what to do. */
+  /** Asserts that a message tells the user what to do. */
   says(text: string, what: RegExp): void {
     assert.match(text, what, 'the message does not say what to do');
     this.#answer('does the message say what to do?', `yes: ${(what.exec(text)?.[0] ?? '').trim()}`);
@@ -113,7 +114,7 @@ export class Region {
       .replaceAll(/NOMAD_TOKEN=[0-9a-f-]{36}/g, 'NOMAD_TOKEN=<token>');
   }
 
-  /** By a token of its own. `flags`: before the token. */
+  /** Joins a machine with a new join token. `flags` go before the token. */
   async join(name: string, { from = 's1', flags = '' } = {}): Promise<string> {
     const isServer = name.startsWith('s');
     const role = isServer ? 'server' : 'client';
@@ -125,7 +126,7 @@ export class Region {
     return this.type(name, `serai join ${words}-name=${name} ${token}@${host}`);
   }
 
-  /** Three servers, three clients, and a job with three tasks. */
+  /** Starts three servers, three clients and a job with three tasks. */
   async begin(): Promise<void> {
     await this.type('s1', 'serai up -no-client -name=s1');
     await this.#shorten('s1');
@@ -138,7 +139,7 @@ export class Region {
     await this.run('web', { count: 3 });
   }
 
-  /** The certificates that a server gives out, and its own, live shorter than by default. */
+  /** Shortens the lifetime of a server's own certificate and of those that it issues. */
   async #shorten(name: string): Promise<void> {
     if (this.#leafTtl === '') return;
     const file = '/var/lib/serai/serai.hcl';
@@ -149,7 +150,7 @@ export class Region {
     );
   }
 
-  /** A job whose tasks only live, on as many clients as there are. */
+  /** Runs a job whose tasks just sleep, spread across all clients. */
   async run(job: string, of: { readonly count: number; readonly attempts?: number }): Promise<void> {
     const text = jobText(job, {
       count: of.count,
@@ -170,7 +171,7 @@ export class Region {
     });
   }
 
-  /** Process ids of all tasks: the same afterwards means that none was touched. */
+  /** Returns the PIDs of all tasks. If they are unchanged later, no task was restarted. */
   pids(): readonly number[] {
     return [...this.#places.values()].flatMap((place) => place.tasks().map(({ pid }) => pid)).toSorted();
   }
@@ -180,7 +181,7 @@ export class Region {
     this.#answer('were tasks touched?', 'no');
   }
 
-  /** After each step. The answers are read on the machine of the commands. */
+  /** Runs the checks that follow each step. The commands run on s1. */
   async ask(): Promise<void> {
     await this.#settled('does each task run once?', async () => {
       const rows = await this.look('s1', "serai operator api '/v1/allocations?namespace=*'");
@@ -195,7 +196,7 @@ export class Region {
     ]);
   }
 
-  /** Of a command that ends with 0 when it finds nothing wrong. */
+  /** Runs a diagnostic command, and returns its output as a finding unless it exits with 0. */
   async #findings(line: string): Promise<readonly string[]> {
     const { code, text } = await (await this.place('s1')).sh(line);
     return code === 0 ? [] : [`${line}: ${text}`];
@@ -214,7 +215,7 @@ export class Region {
     this.#answer(question, 'yes');
   }
 
-  /** The ends of the agents' logs, for who looks into a fault. */
+  /** Returns the last lines of the agents' logs, for debugging a failure. */
   async logs(): Promise<string> {
     const parts: string[] = [];
     for (const [name, place] of this.#places)

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// What happens to servers in a year. Commands are those of docs/guides/high-availability.md, recovery.md, gossip.md and operating.md.
+// A year's maintenance and failures of servers. The commands are from docs/guides/high-availability.md, recovery.md,
+// gossip.md and operating.md.
 
 import assert from 'node:assert/strict';
 import type { Region } from './region.ts';
 import { leader, outlast, type Step } from './step.ts';
 
-/** Of a server that is gone: its machine, and all that was on it. */
+/** Simulates the permanent loss of a server's machine and all of its data. */
 async function lose(region: Region, name: string): Promise<void> {
   const place = await region.place(name);
   await place.switchOff();
@@ -120,7 +121,7 @@ async function loseQuorum(region: Region): Promise<void> {
   const { text } = await region.try('s1', 'serai namespace apply nobody-leads');
   region.says(text, /.*recover-state.*/);
   await region.type('s1', 'serai down');
-  // Only asks, and ends with 1.
+  // Without -alone, the command only asks for confirmation and exits with 1.
   region.says((await region.try('s1', 'serai server recover-state')).text, /Pass -alone .*/);
   await region.type('s1', 'serai server recover-state -alone');
   await region.type('s1', 'serai up');

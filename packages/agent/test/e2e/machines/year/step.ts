@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// A step of the year: what happens to a region that was well before, and has to be well afterwards.
+// One step of the simulated year. The region is healthy before it and must be healthy after it.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Region } from './region.ts';
 
 export interface Step {
-  /** for `--only` */
+  /** The name to pass to `--only`. */
   readonly name: string;
   readonly what: string;
-  /** part of the short year */
+  /** Whether the short version includes this step. */
   readonly isShort?: true;
-  /** how long the region's certificates live; default: as ever */
+  /** Lifetime of the region's certificates, if not the default. */
   readonly leafTtl?: string;
-  /** the region is gone, or has another state: the next step begins anew */
+  /** Whether the step destroys the region or replaces its state, so that the next step needs a new one. */
   readonly isLast?: true;
   readonly run: (region: Region) => Promise<void>;
 }
 
-/** The name of the server that leads. */
+/** Returns the name of the leader. */
 export async function leader(region: Region, from = 's1'): Promise<string> {
   let found = '';
   await region.until('there is a leader', async () => {
@@ -28,16 +28,16 @@ export async function leader(region: Region, from = 's1'): Promise<string> {
   return found;
 }
 
-/** Of a client that is ready, as it is listed. */
+/** Returns the listed ID of a ready client. */
 export async function idOf(region: Region, name: string): Promise<string> {
   const rows = await region.look('s1', 'serai node status');
   return new RegExp(`^([0-9a-f]{8}) .* ${name} .* ready\\s*$`, 'm').exec(rows)?.[1] ?? '';
 }
 
-/** A client that is not heard of for 30 s is given up. */
+/** Long enough for a client to be marked down, which happens after 30 s without a heartbeat. */
 export const givenUpMs = 40_000;
 
-/** In this time nobody may be taken for lost. */
+/** Waits longer than the heartbeat timeout. No node may be marked down during this time. */
 export async function outlast(region: Region): Promise<void> {
   region.note(`${givenUpMs / 1_000} s pass`);
   await sleep(givenUpMs);

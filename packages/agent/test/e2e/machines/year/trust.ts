@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// What happens to certificates in a year. Commands are those of docs/guides/trust.md. Certificates live minutes instead of days.
+// A year's certificate operations. The commands are from docs/guides/trust.md. Certificates are valid for minutes
+// instead of days.
 
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Region } from './region.ts';
 import type { Step } from './step.ts';
 
-/** Agents move to a new root within a twentieth of this, and nobody's certificate ends meanwhile. */
+/** Agents switch to a new root within a twentieth of this lifetime, and no certificate expires in the meantime. */
 const moveTtl = '5m';
 const leafTtl = '60s';
-/** Longer than that. Milliseconds. */
+/** Longer than `leafTtl`, in milliseconds. */
 const pastExpiryMs = 70_000;
 
 async function rotate(region: Region): Promise<void> {

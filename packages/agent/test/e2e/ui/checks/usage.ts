@@ -93,7 +93,7 @@ export const usageChecks: readonly UiCheck[] = [
       await sees(page, 'No node runs the ingress');
       await sees(page, 'ingress.host=shop.example.com');
       await assertAccessible(page, 'the app form');
-      // If this machine has Docker, the image is looked for on loopback.
+      // If this machine has Docker, it tries to pull the image from loopback.
       await fill(page, 'Image', '127.0.0.1:1/shop:1');
       await press(page, 'Deploy');
       await sees(page, 'Job billing in namespace prod already exists');

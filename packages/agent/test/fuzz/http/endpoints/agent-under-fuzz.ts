@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A whole agent, server and client, that is asked damaged things. Only the mock driver runs: a fuzzer must start no programs.
+// A full agent (server and client) that receives malformed requests. Only the mock driver is enabled, because a fuzzer
+// must not start processes.
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { Agent as HttpAgent, request as httpRequest } from 'node:http';
@@ -10,22 +11,22 @@ import { testAgentOptions } from '../../../../src/testing/agent-options.ts';
 import type { FuzzRequest, KnownIds } from './request.ts';
 
 export interface FuzzAnswer {
-  /** 0: no answer within the time */
+  /** 0 if the request timed out. */
   readonly status: number;
   readonly text: string;
 }
 
-/** A blocking query or a stream has no end of its own. Milliseconds. */
+/** Timeout for blocking queries and streams, which don't finish on their own, in milliseconds. */
 const waitTimeoutMs = 150;
-/** What must answer has this long, on a machine that does other things. Milliseconds. */
+/** Timeout for requests that must get a response, in milliseconds. Allows for a busy machine. */
 const longWaitTimeoutMs = 30_000;
-/** Bytes read of an answer. */
+/** Maximum number of bytes to read from a response. */
 const maxAnswerBytes = 256 * 1024;
 
 const endlessRates: ReadonlySet<string> = new Set(['stream', 'expensive']);
 
 export class AgentUnderFuzz {
-  /** lines of the agent's log that tell of a bug */
+  /** Lines in the agent's log that indicate a bug. */
   readonly bugs: string[] = [];
   readonly #agent: Agent;
   readonly #directory: string;
@@ -70,9 +71,9 @@ export class AgentUnderFuzz {
     return answer.text === '' ? undefined : JSON.parse(answer.text);
   }
 
-  /** Registers a job and looks at what is there. */
+  /** Registers a job and returns the IDs of existing objects. */
   async known(): Promise<KnownIds> {
-    // Somebody may have turned off the registration of jobs, or forbidden the driver.
+    // An earlier request may have disabled job registration or disallowed the driver.
     await this.json('PUT', '/v1/operator/scheduler/configuration', {});
     await this.json('PUT', '/v1/namespace/default', { Name: 'default' });
     const task = mockTask({ Config: { run_for: '1h' } });
@@ -94,7 +95,7 @@ export class AgentUnderFuzz {
     return { jobs: ['web', ...jobs.slice(0, 20)], ids: ids.slice(0, 40), job: plain };
   }
 
-  /** Heap in use once everything that was asked for is gone again. Bytes. */
+  /** Purges all jobs, runs garbage collection and returns the heap in use, in bytes. */
   async restingHeap(): Promise<number> {
     const jobs = (await this.json('GET', '/v1/jobs?namespace=*')) as { ID: string; Namespace: string }[];
     for (const { ID, Namespace } of jobs) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Values that nobody should send: objects of a schema with damage, parameters and headers with damage. All from one seed.
+// Generates invalid input from one seed: corrupted schema objects, parameters and headers.
 
 import type { QueryParam, Schema } from '@serai/api';
 import type { Random } from '#base';
@@ -77,7 +77,7 @@ const junk: readonly (() => unknown)[] = [
   () => Array.from({ length: 1_200 }, () => 'x'),
 ];
 
-/** A plausible object of the schema: what a client could send. */
+/** Returns a plausible object for the schema, such as a client could send. */
 export function plausible(schema: Schema, random: Random, depth = 0): unknown {
   switch (schema.kind) {
     case 'string':
@@ -114,7 +114,7 @@ function inner(schema: Schema, random: Random, depth: number): unknown {
   return plausible(schema.of?.() ?? schema, random, depth + 1);
 }
 
-/** The deeper, the fewer fields: bodies stay small. */
+/** Returns a plausible struct. Deeper levels get fewer fields, which keeps bodies small. */
 function plausibleStruct(schema: Schema, random: Random, depth: number): unknown {
   const fields: [string, unknown][] = [];
   for (const [name, field] of Object.entries(schema.fields ?? {})) {
@@ -123,7 +123,7 @@ function plausibleStruct(schema: Schema, random: Random, depth: number): unknown
   return Object.fromEntries(fields);
 }
 
-/** The value with one place of it damaged: another type, gone, or under a key that should not be there. */
+/** Returns the value with one part corrupted: given another type, removed, or put under an unexpected key. */
 export function damaged(value: unknown, random: Random): unknown {
   if (random.int(4) === 0 || typeof value !== 'object' || value === null) {
     return random.int(3) === 0 ? oneOf(random, oddTexts) : oneOf(random, junk)();
@@ -143,7 +143,10 @@ export function damaged(value: unknown, random: Random): unknown {
   return Object.fromEntries(entries.map(([key, item], i) => [key, i === at ? damaged(item, random) : item]));
 }
 
-/** The text of a body, now and then cut, with bytes in between, or with numbers that JSON.stringify never writes. */
+/**
+ * Serializes a body. Sometimes it is truncated, has extra bytes inserted, or has numbers that JSON.stringify never
+ * writes.
+ */
 export function bodyText(value: unknown, random: Random): Buffer {
   const text = JSON.stringify(value) ?? '';
   const at = random.int(text.length + 1);

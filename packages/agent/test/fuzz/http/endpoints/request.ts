@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Requests for the routes of the table: each route in turn, so that a route somebody adds tomorrow is asked as well.
+// Generates requests for each route in the route table in turn, so that new routes are covered automatically.
 
 import { allRoutes, type Route } from '@serai/api';
 import type { Random } from '#base';
@@ -8,18 +8,18 @@ import { bodyText, damaged, oneOf, parameterValue, plausible } from './mutation.
 export interface FuzzRequest {
   readonly route: Route;
   readonly method: string;
-  /** as it goes into the request line */
+  /** The path as it appears in the request line. */
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Buffer | undefined;
 }
 
-/** Things that exist, so that a request gets further than "not found". */
+/** Existing objects, so that requests get past "not found". */
 export interface KnownIds {
   readonly jobs: readonly string[];
-  /** allocations, nodes, evaluations, deployments, policies, prefixes of them */
+  /** IDs of allocations, nodes, evaluations, deployments and policies, and prefixes of them. */
   readonly ids: readonly string[];
-  /** a job that the server takes */
+  /** A job that the server accepts. */
   readonly job: Readonly<Record<string, unknown>>;
 }
 
@@ -67,7 +67,7 @@ export function requestFor(route: Route, known: KnownIds, random: Random): FuzzR
     method,
     path: pathOf(route, known, random) + queryOf(route, random),
     headers: random.int(4) === 0 ? Object.fromEntries([oneOf(random, oddHeaders)]) : {},
-    // A body of GET is not read by anybody.
+    // The body of a GET request is never read.
     body: method === 'GET' || method === 'HEAD' ? undefined : body,
   };
 }
@@ -100,7 +100,7 @@ function pathOf(route: Route, known: KnownIds, random: Random): string {
 function queryOf(route: Route, random: Random): string {
   const pairs: string[] = [];
   const own = Object.keys(route.query);
-  // A blocking query without a limit would hold its place for minutes.
+  // A blocking query without a wait limit would hold its slot for minutes.
   if (route.blocking && random.int(2) === 0) pairs.push('wait=20ms');
   for (let i = random.int(4); i > 0; i--) {
     const name = oneOf(random, random.int(2) === 0 && own.length > 0 ? own : commonParameters);
@@ -110,7 +110,7 @@ function queryOf(route: Route, random: Random): string {
   return pairs.length === 0 ? '' : `?${pairs.join('&')}`;
 }
 
-/** Keeps what is damaged on purpose, like a lone '%', and escapes what no client can put into a request line. */
+/** Escapes characters that no client can put in a request line, but keeps deliberate errors such as a lone '%'. */
 function escaped(text: string): string {
   return text.toWellFormed().replace(/[^!-~]|[#?&/]/gu, (char) => encodeURIComponent(char));
 }

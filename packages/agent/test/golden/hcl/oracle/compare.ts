@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One input of the golden data through our implementation, and what differs from the recorded answer.
+// Runs one golden input through our implementation, and reports how the result differs from the recorded one.
 
 import { isDeepStrictEqual } from 'node:util';
 import { AppError, seededRandom } from '#base';
@@ -54,12 +54,12 @@ interface Answer {
 
 const functions = standardFunctions({ random: seededRandom(1) });
 
-/** What differs: the result, the words of the refusal, or the line that it points at. */
+/** What differs: the result, the wording of the error, or the line that the error points to. */
 export type Difference =
   | { readonly kind: 'result'; readonly text: string }
   | { readonly kind: 'words' | 'line'; readonly ours: string; readonly theirs: string };
 
-/** Undefined when ours answers as recorded. */
+/** Returns the difference, or undefined if our result matches the recording. */
 export function difference(recording: Recording, each: RecordedCase): Difference | undefined {
   const ours = recording.kind === 'format' ? format(each.input) : read(recording, each.input);
   const [theirs] = each.errors ?? [];
@@ -74,7 +74,8 @@ export function difference(recording: Recording, each: RecordedCase): Difference
   if (refusal.summary !== theirs.summary) {
     return { kind: 'words', ours: refusal.summary, theirs: theirs.summary };
   }
-  // The columns may differ: ours underline the whole expression or name, the reference often a part of it.
+  // Columns may differ: we underline the whole expression or name, while the reference often underlines only part of
+  // it.
   const lines = [lineOf(refusal.at), lineOf(theirs.at)];
   return lines[0] === lines[1] ? undefined : { kind: 'line', ours: refusal.summary, theirs: theirs.at };
 }
@@ -113,7 +114,10 @@ function read(recording: Recording, input: string): Answer {
   return { value: plain(value ?? null), errors };
 }
 
-/** Without classes, prototypes and the sign of zero. Long numbers are doubles, as the recordings are read. */
+/**
+ * Returns a value without classes, prototypes or the sign of zero. Long numbers become doubles, as they do when the
+ * recordings are read.
+ */
 function plain(value: unknown): unknown {
   const replace = function (this: Readonly<Record<string, unknown>>, key: string, item: unknown): unknown {
     return this[key] instanceof LongNumber ? Number(this[key]) : item;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where our answers differ from the recorded ones on purpose.
+// Intentional differences between our results and the recorded ones.
 
-/** Reason, then the inputs whose result (value, or whether there is one) differs. */
+/** Inputs whose result (the value, or whether there is one) differs, by reason. */
 export const differentResults: Readonly<Record<string, readonly string[]>> = {
   'layout that leaves no doubt is accepted: an argument on the line of a brace, a heredoc that ends the file':
     [
@@ -46,7 +46,7 @@ export const differentResults: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** Both refuse, and say so in other words: ours, theirs. */
+/** Inputs that both implementations reject with different messages: ours, then theirs. */
 export const differentWords: Readonly<Record<string, readonly (readonly [ours: string, theirs: string])[]>> =
   {
     'ours names what was expected, the reference the character or token that it did not know': [
@@ -132,7 +132,10 @@ export const differentWords: Readonly<Record<string, readonly (readonly [ours: s
     ],
   };
 
-/** Same words on another line: ours points at the start of what is open, or at the brace where something was due. */
+/**
+ * Errors with the same message on a different line. Ours points at the start of the unclosed construct, or at the brace
+ * where something was expected.
+ */
 export const otherLines: readonly string[] = [
   'Missing close bracket on index',
   'Missing required argument',

@@ -10,7 +10,7 @@ import { dispatch } from '../../../run.ts';
 
 const cwd = fileURLToPath(new URL('../../../../../../../examples/acl/', import.meta.url));
 
-/** `files` stand beside those of the examples. */
+/** Runs a command line. `files` are available in addition to the example files. */
 async function run(
   line: string,
   files: Readonly<Record<string, string>> = {},

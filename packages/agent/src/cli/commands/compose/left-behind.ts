@@ -66,13 +66,39 @@ export function sameServiceOnSameData(
   return undefined;
 }
 
+/** A Docker volume or host path that a service writes to, and the host that the service is constrained to. */
+interface DataMount {
+  readonly service: string;
+  readonly source: string;
+  readonly host: string;
+}
+
+/**
+ * Returns the first mount that would be used on another host than the one with its data. That host is the one in the
+ * previous job's mounts, `before`, or else the one that `hostOf` knows.
+ */
+export function movedFromData(
+  mounts: readonly DataMount[],
+  {
+    before,
+    hostOf,
+  }: { readonly before: readonly DataMount[]; readonly hostOf: (source: string) => string | undefined },
+): (DataMount & { readonly dataHost: string }) | undefined {
+  for (const mount of mounts) {
+    const earlier = before.filter(({ source }) => source === mount.source).map(({ host }) => host);
+    const dataHost = earlier.includes(mount.host) ? mount.host : (earlier[0] ?? hostOf(mount.source));
+    if (dataHost !== undefined && dataHost !== mount.host) return { ...mount, dataHost };
+  }
+  return undefined;
+}
+
 /** Lists the Docker volumes and host paths that the tasks of groups write to, if the group is constrained to one host. */
 export function dataHosts(
   groups: readonly {
     readonly Constraints?: readonly Pick<Constraint, 'LTarget' | 'Operand' | 'RTarget'>[] | null;
     readonly Tasks?: readonly Pick<Task, 'Name' | 'Config'>[] | null;
   }[],
-): { readonly service: string; readonly source: string; readonly host: string }[] {
+): DataMount[] {
   return groups.flatMap(({ Constraints, Tasks }) => {
     const host = Constraints?.find(
       ({ LTarget, Operand }) => LTarget === '${attr.unique.hostname}' && Operand === '=',

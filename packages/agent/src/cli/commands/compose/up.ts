@@ -18,6 +18,7 @@ import { imageVolumeNotes } from './image-volumes.ts';
 import {
   dataHosts,
   leftBehindByMigration,
+  movedFromData,
   sameServiceOnSameData,
   scaledDownByMigration,
 } from './left-behind.ts';
@@ -231,19 +232,20 @@ function checkDataHost(job: Job, { job: previous, local }: Existing, isMigration
       ...anonymousVolumes.map(({ name }) => name),
     ]),
   ]);
-  for (const { service, source, host } of dataHosts(job.TaskGroups ?? [])) {
-    const earlier = before.filter((each) => each.source === source).map((each) => each.host);
-    const known = earlier.length === 0 && here.has(canonical(source)) ? [hostname()] : earlier;
-    if (known.length === 0 || known.includes(host)) continue;
-    const keep =
-      host === hostname()
-        ? `pass -hostname=${known[0]}, and check any node.hostname in "deploy.placement"`
-        : 'change the node.hostname in "deploy.placement" of its group';
-    throw new AppError(
-      'conflict',
-      `${service} would run on ${host}, but its data (${source}) is on ${known[0]}. To keep the data, ${keep}. To use what ${host} has instead, pass -hostname=${host}${isMigration ? ' without -migrate' : ''}`,
-    );
-  }
+  const moved = movedFromData(dataHosts(job.TaskGroups ?? []), {
+    before,
+    hostOf: (source) => (here.has(canonical(source)) ? hostname() : undefined),
+  });
+  if (!moved) return;
+  const { service, source, host, dataHost } = moved;
+  const keep =
+    host === hostname()
+      ? `pass -hostname=${dataHost}, and check any node.hostname in "deploy.placement"`
+      : 'change the node.hostname in "deploy.placement" of its group';
+  throw new AppError(
+    'conflict',
+    `${service} would run on ${host}, but its data (${source}) is on ${dataHost}. To keep the data, ${keep}. To use what ${host} has instead, pass -hostname=${host}${isMigration ? ' without -migrate' : ''}`,
+  );
 }
 
 /** Throws if the containers were started from other files, variables or profiles than the job was converted from. */

@@ -138,7 +138,7 @@ services:
 
 test('passwords in the short options of clients, in DSNs and under terse names stay out of the job', () => {
   for (const service of [
-    'environment: [PGPASS=hunter1, NEO4J_AUTH=neo4j/hunter2]',
+    'environment: [PGPASS=hunter1, DBPWD=hunter3, PASSCODE=hunter4, NEO4J_AUTH=neo4j/hunter2]',
     'environment: ["DSN=app:hunter1@tcp(db:3306)/app", "SQL=Server=db;Uid=sa;Pwd=hunter2"]',
     'healthcheck: { test: [CMD, mysqladmin, ping, -uroot, -phunter1] }',
     'healthcheck: { test: [CMD, redis-cli, -a, hunter1, ping] }',
@@ -328,4 +328,9 @@ test('Swarm templates are reported, and pre-shared keys and Erlang cookies stay 
   );
   assert.deepEqual(notes.match(/^\w+(?=: Swarm templates)/gm), ['a', 'data']);
   assert.doesNotMatch(hcl, /hunter2/);
+});
+
+test('a placement rule without a value is rejected', () => {
+  const text = 'services: { a: { image: a, deploy: { placement: { constraints: ["node.hostname == "] } } } }';
+  assert.throws(() => convert(text), /"node.hostname == " has no value/);
 });

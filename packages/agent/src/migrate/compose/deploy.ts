@@ -71,6 +71,8 @@ function placementOf(service: YamlMapping, remark: (text: string) => void): HclN
   const required = stringList(constraints).flatMap((text) => {
     const [, name = '', operator, value = ''] = /^([^\s=!]+)\s*(==|!=)(.*)$/.exec(text.trim()) ?? [];
     const left = attributeOf(name, text);
+    if (left.length > 0 && value.trim() === '')
+      throw new AppError('invalid', `the placement rule "${text}" has no value: is a variable unset?`);
     const right =
       name === 'node.platform.arch' ? value.replace('x86_64', 'amd64').replace('aarch64', 'arm64') : value;
     const test = [

@@ -7,6 +7,7 @@
 import type { Allocation } from '@serai/api';
 import { AppError, type Clock, type Logger, type Metrics, type Random } from '#base';
 import type { ExitResult } from '#drivers';
+import { retryWhileDaemonIsDown } from '../task/daemon-wait.ts';
 import {
   decideRestart,
   noRestarts,
@@ -103,7 +104,7 @@ export class TaskLoop {
 
   /** Recovers the process that a previous agent started. Returns true if it or its exit code was found. */
   async #recover(): Promise<boolean> {
-    const { machine, process, launch, log, requests } = this.#deps;
+    const { machine, process, launch, log, requests, clock } = this.#deps;
     const known = process.record;
     if (!known) {
       // The agent may have been killed between starting a process and recording it.
@@ -111,7 +112,12 @@ export class TaskLoop {
       return false;
     }
     try {
-      requests.isConfirmed = await launch.recover(known.driver, known.setup);
+      requests.isConfirmed = await retryWhileDaemonIsDown(() => launch.recover(known.driver, known.setup), {
+        clock,
+        signal: requests.signal,
+        onWait: (message) =>
+          machine.publish(taskEvents.driver(`Waiting to reattach to the task: ${message}`)),
+      });
       machine.run({ event: undefined });
       this.#startRunningHooks({ recovered: true });
       await machine.changed({ urgent: true });
@@ -119,6 +125,8 @@ export class TaskLoop {
       if (requests.kill) this.#stopProcess();
       return true;
     } catch (error) {
+      // The next agent needs the record.
+      if (requests.detached) return false;
       const { message } = AppError.from(error);
       log.warn('task could not be recovered', { error });
       process.drop();

@@ -583,6 +583,36 @@ test('a restored task that is not running waits for confirmation from the server
   await copy.until(copy.isOver);
 });
 
+test('a restored task waits for its container daemon, also across another agent restart', async (t) => {
+  const dir = await tempDir(t);
+  const first = await setUp({ dir });
+  first.runner.release();
+  await first.until(() => first.runner.isRunning);
+  let { record } = first.runner;
+  first.runner.detach();
+  await first.running;
+  for (const comesBack of [false, true]) {
+    const driver = new FakeDriver('fake', first.driver.tasks);
+    const recover = t.mock.method(driver, 'recover', async () => {
+      throw new AppError('unavailable', 'no connection', { context: { daemonUnreachable: true } });
+    });
+    const waits = () => next.events().filter((type) => type === 'Driver').length;
+    const next = await setUp({ dir, record, driver });
+    await next.until(() => waits() === (comesBack ? 2 : 1));
+    await next.clock.advance(60_000);
+    if (comesBack) {
+      recover.mock.restore();
+      await next.clock.advance(5_000);
+      await next.until(() => next.runner.isRunning);
+    }
+    next.runner.detach();
+    await next.running;
+    assert.ok(!next.events().includes('Failed Restoring Task'));
+    record = next.runner.record;
+  }
+  assert.equal(first.driver.tasks.started.length, 1);
+});
+
 test('a task can be killed while it waits for confirmation from the servers', async (t) => {
   const dir = await tempDir(t);
   const first = await setUp({ dir });

@@ -6,13 +6,9 @@ import { AppError } from '#base';
 import type { AllocNetworks, GroupNetwork } from '#network';
 import { networkRequest } from '../../networks/group-network.ts';
 import type { TaskDrivers } from '../../options.ts';
+import { retryWhileDaemonIsDown } from '../../task/daemon-wait.ts';
 import { taskEvents } from '../../task/task-events.ts';
-import type { AllocHook, AllocHookContext } from '../alloc-hook.ts';
-
-/** Maximum time in milliseconds that a restored allocation's network waits for Docker or Podman. Then the allocation fails. */
-const maxDaemonWaitMs = 120_000;
-/** Pause in milliseconds between two attempts to set up a network while its daemon is unreachable. */
-const daemonRetryMs = 5_000;
+import type { AllocHook } from '../alloc-hook.ts';
 
 /** The node, task drivers and network manager used by the allocation hook that sets up a group's network. */
 export interface NetworkHookDependencies {
@@ -32,29 +28,14 @@ export const networkHook = ({ region, node, drivers, networks }: NetworkHookDepe
     if (!request) return { networkStatus: null };
     if (!networks)
       throw new AppError('unsupported', `this client does not support the network mode "${request.mode}"`);
-    const { status } = await awaitingDaemon(context, () => networks.setUp(request));
+    const setUp = (): Promise<GroupNetwork> => networks.setUp(request);
+    const onWait = (message: string): void =>
+      context.emit(taskEvents.driver(`Waiting to set up the network: ${message}`));
+    const { clock, signal, restored } = context;
+    const { status } = await (restored ? retryWhileDaemonIsDown(setUp, { clock, signal, onWait }) : setUp());
     return { networkStatus: status };
   },
   async postrun({ alloc }) {
     await networks?.takeDown(alloc.ID);
   },
 });
-
-/** Retries a restored allocation's network setup, because after a reboot the agent may start before Docker or Podman. */
-async function awaitingDaemon(
-  context: AllocHookContext,
-  setUp: () => Promise<GroupNetwork>,
-): Promise<GroupNetwork> {
-  const { clock, restored, signal } = context;
-  const endMs = clock.monotonicMs() + maxDaemonWaitMs;
-  for (let attempt = 0; ; attempt++) {
-    try {
-      return await setUp();
-    } catch (error) {
-      const failure = AppError.from(error);
-      if (!restored || !failure.context?.['daemonUnreachable'] || clock.monotonicMs() >= endMs) throw error;
-      if (attempt === 0) context.emit(taskEvents.driver(`Waiting to set up the network: ${failure.message}`));
-    }
-    await clock.sleep(daemonRetryMs, signal);
-  }
-}

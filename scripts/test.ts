@@ -18,7 +18,7 @@ import { type Job, runJobs } from './test/pool.ts';
 const usage = `Usage: npm test -- [options] [file | directory | glob]...
 
   --test-name-pattern REGEX  run only the tests whose names match
-  --phase NAME               run only this phase: ${phaseNames.join(', ')}
+  --phase NAME               run only this phase: ${phaseNames.map((name) => `'${name}'`).join(', ')}
   --coverage                 print line coverage per module and write .cache/coverage/PHASE.lcov
   --no-install               don't install missing system packages and peers (or SERAI_TEST_INSTALL=0)`;
 
@@ -31,8 +31,8 @@ const maxListedDurations = 15;
 
 const root = dirname(import.meta.dirname);
 // `npm test --no-install`, without `--`, passes the option to npm, which exports it as an empty variable.
-const installsByDefault =
-  process.env['SERAI_TEST_INSTALL'] !== '0' && process.env['npm_config_install'] !== '';
+const installSetting = process.env['SERAI_TEST_INSTALL'] || '1';
+const installsByDefault = installSetting === '1' && process.env['npm_config_install'] !== '';
 const argumentSpec = {
   allowPositionals: true,
   allowNegative: true,
@@ -58,6 +58,9 @@ if (options.help) {
   console.log(usage);
   process.exit(0);
 }
+if (!['0', '1'].includes(installSetting)) fail(`SERAI_TEST_INSTALL=${installSetting}: expected 0 or 1`);
+const seedSetting = process.env['SERAI_SEED'] ?? 'random';
+if (!/^(random|-?\d+)$/.test(seedSetting)) fail(`SERAI_SEED=${seedSetting}: expected an integer or "random"`);
 const namePatterns = options['test-name-pattern'];
 // npm runs scripts in the repository's root; paths are relative to where the user typed the command.
 const paths = positionals.map((path) => relative(root, resolve(process.env['INIT_CWD'] ?? '.', path)) || '.');

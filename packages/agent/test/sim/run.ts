@@ -50,6 +50,14 @@ function chosen<T extends string>(text: string | undefined, known: readonly T[])
   return names as T[];
 }
 
+for (const name of ['seed', 'seeds', 'from'] as const) {
+  const minimum = name === 'seeds' ? 1 : 0;
+  const text = values[name];
+  if (text === undefined || (/^\d+$/.test(text) && Number(text) >= minimum)) continue;
+  console.error(`--${name} ${text}: expected an integer of at least ${minimum}`);
+  process.exit(1);
+}
+
 const faults = chosen<FaultKind>(values.faults, faultKinds);
 const work = chosen<Workload>(values.workloads, workloads);
 const overrides: SimOverrides = {

@@ -219,6 +219,10 @@ async function main(): Promise<number> {
   const text = { type: 'string' } as const;
   const { values } = parseArgs({ options: { minutes: text, seed: text, clients: text, only: text } });
   const minutes = Number(values.minutes ?? 5);
+  if (!(minutes > 0) || ![undefined, 'faults', 'week'].includes(values.only)) {
+    console.error('soak: --minutes takes a positive number, and --only takes faults or week');
+    return 1;
+  }
   const missing = whyNoMachines();
   if (missing !== undefined) {
     console.error(`soak: ${missing}`);

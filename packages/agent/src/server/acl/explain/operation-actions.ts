@@ -46,7 +46,7 @@ export function actionsForOperation(
   if (!/^(?:on|of|\s)*$/.test(left))
     throw new AppError(
       'invalid',
-      `${JSON.stringify(left.trim())} after ${operation} is no object of a policy`,
+      `${JSON.stringify(left.trim())} after ${operation} is not an object that a policy can name`,
     );
   const objects = {
     namespace: of.get('namespace') ?? defaultNamespace,
@@ -83,7 +83,7 @@ function actionFor(
   if (right === 'by_kind')
     throw new AppError(
       'invalid',
-      `${operation} needs what each kind of object needs to be listed: ask for that`,
+      `${operation} requires the permission to list each object type that it returns: explain a list operation instead, such as job.list`,
     );
   return actionForPermission(right, namespace);
 }

@@ -4,7 +4,7 @@
 import { readFile } from 'node:fs/promises';
 import { decode, list, type Static, str, struct } from '@serai/api';
 import type { DnsProxyConfig, DnsSettings } from '#consul';
-import { type KeptSetup, type SocketGrant, socketGrantName } from '#supervisor';
+import { type SocketGrant, socketGrantName, type WorkerSetup } from '#supervisor';
 
 const StoredResolver = struct('resolver', {
   id: str,
@@ -48,7 +48,7 @@ export function resolverSocket({ address, netns }: ResolverRecord, kind: 'udp' |
 export function dnsProxySetup(
   records: readonly ResolverRecord[],
   { domains, allowStale, maxStaleMs }: DnsSettings,
-): KeptSetup<DnsProxyConfig> {
+): WorkerSetup<DnsProxyConfig> {
   const tasks = records.map((record) => ({
     id: record.id,
     namespace: record.namespace,

@@ -55,6 +55,9 @@ export function unmapIp(address: Uint8Array): Uint8Array {
   return isMapped ? address.subarray(12) : address;
 }
 
+/** Returns "1.2.3.4" for "::ffff:1.2.3.4", as dual-stack sockets report IPv4 peers, and any other address unchanged. */
+export const unmapIpText = (address: string): string => address.replace(/^::ffff:(?=\d+\.)/i, '');
+
 /** Parses `address/prefix`. With `prefixOptional`, a bare address is a network of one host. */
 export function parseCidr(text: string, { prefixOptional = false } = {}): Cidr | undefined {
   const [, host = '', length] = /^([^/]+)(?:\/(\d{1,3}))?$/.exec(text) ?? [];

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The networks from which the catalog accepts DNS queries or HTTP writes.
 
-import { type Cidr, cidrContains, parseCidr, parseIp } from '#base';
+import { type Cidr, cidrContains, parseCidr, parseIp, unmapIpText } from '#base';
 
 /** A set of CIDR networks. A bare address is a network of one host. */
 export class Networks {
@@ -18,7 +18,7 @@ export class Networks {
 
   has(address: string): boolean {
     // A dual-stack socket reports IPv4 sources in mapped form.
-    const bytes = parseIp(address.replace(/^::ffff:(?=\d+\.)/i, ''));
+    const bytes = parseIp(unmapIpText(address));
     return bytes !== undefined && this.#networks.some((network) => cidrContains(network, bytes));
   }
 }

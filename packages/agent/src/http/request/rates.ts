@@ -10,6 +10,7 @@ import {
   RateLimiter,
   rateCosts,
   tooManyRequestsError,
+  unmapIpText,
 } from '#base';
 import type { Identity } from '../dependencies.ts';
 
@@ -75,7 +76,7 @@ export class HttpRateLimiter {
 
 /** Returns the rate limit key of an address: itself for IPv4, its /64 for IPv6, and undefined for loopback. */
 function networkOf(address: string): string | undefined {
-  const plain = address.startsWith('::ffff:') ? address.slice('::ffff:'.length) : address;
+  const plain = unmapIpText(address);
   if (plain === '' || plain === '::1' || plain.startsWith('127.')) return undefined;
   const bytes = plain.includes(':') ? parseIp(plain) : undefined;
   return bytes ? formatIp(bytes, { expanded: true }).split(':', 4).join(':') : plain;

@@ -6,6 +6,7 @@ import { createServer as createHttp2Server, type ServerHttp2Session } from 'node
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { createServer as createTlsServer, type SecureContext, type TLSSocket } from 'node:tls';
+import { unmapIpText } from '#base';
 import { maxIngressHeaderBytes, maxIngressHeaderFields } from './backend.ts';
 import { type Exchange, http1Exchange, http2Exchange, responseHead, upgradeExchange } from './exchange.ts';
 import { clientLimitKey, type RequestOrigin } from './headers.ts';
@@ -54,8 +55,7 @@ interface FrontHandlers {
 }
 
 /** Returns the address of a connection's peer, with IPv4 in its plain form. */
-export const peerAddress = (socket: Socket): string =>
-  (socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '');
+export const peerAddress = (socket: Socket): string => unmapIpText(socket.remoteAddress ?? '');
 
 /** Opens a connection's flow-control window, and shrinks its streams' windows once it has many uploads. */
 function manageWindows(session: ServerHttp2Session): void {

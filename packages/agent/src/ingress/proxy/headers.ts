@@ -2,7 +2,7 @@
 // The headers that the ingress passes on, and who it takes a request's client to be. Pure.
 
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http';
-import { type Cidr, cidrContains, parseIp, splitHostPort, unmapIp } from '#base';
+import { type Cidr, cidrContains, parseIp, splitHostPort, unmapIp, unmapIpText } from '#base';
 
 /** Headers that describe one connection (RFC 9110 7.6.1). */
 const hopByHop: ReadonlySet<string> = new Set([
@@ -101,7 +101,7 @@ export function forwardedOrigin(
 /** Some proxies append a port. An entry without an address is in no network, so that it doesn't get the proxy's access. */
 function addressOfHop(hop: string): string {
   const host = splitHostPort(hop)?.host ?? '';
-  return parseIp(host) ? host.replace(/^::ffff:(?=\d+\.)/i, '') : 'unknown';
+  return parseIp(host) ? unmapIpText(host) : 'unknown';
 }
 
 /** Returns the key under which the ingress limits a client: its IPv4 address, or its IPv6 /64 network. */

@@ -3,7 +3,7 @@
 // only gain optional fields. Pure.
 
 import type { MeshEndpoint, MeshNodeView } from '@serai/api';
-import { type KeptSetup, type SocketGrant, socketGrantName } from '#supervisor';
+import { type SocketGrant, socketGrantName, type WorkerSetup } from '#supervisor';
 import type { MeshCredential } from '../certificates/leaf-cache.ts';
 import type { MeshSources } from '../intentions.ts';
 import type { MeshAddress, SidecarPlan } from '../job/alloc-plan.ts';
@@ -67,7 +67,7 @@ export function meshProxySetup(
   allocs: ReadonlyMap<string, MeshAlloc>,
   view: MeshNodeView,
   credentials: ReadonlyMap<string, MeshCredential>,
-): KeptSetup<MeshProxyConfig> {
+): WorkerSetup<MeshProxyConfig> {
   const planned = [...allocs].map(([allocId, alloc]) => listenersOf(allocId, alloc));
   // The keys of native services are of no use to the proxy.
   const served = new Set(

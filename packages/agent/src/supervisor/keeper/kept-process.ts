@@ -47,7 +47,7 @@ export interface KeptProcessDependencies<Report> {
  * The configuration (which must be JSON-serializable) and permitted sockets that the agent gives a network worker
  * process that outlives it, such as the mesh proxy.
  */
-export interface KeptSetup<Config> {
+export interface WorkerSetup<Config> {
   readonly config: Config;
   readonly sockets: readonly SocketGrant[];
 }
@@ -70,7 +70,7 @@ export class KeptProcess<Config, Report> {
   readonly #work: TaskSet;
   readonly #workers = new Set<Worker>();
   readonly #progress = new Notifier();
-  #wanted: KeptSetup<Config> | null = null;
+  #wanted: WorkerSetup<Config> | null = null;
   #revision = 0;
   /** The last revision that was handled, and the message that sends its configuration. */
   #sent = { revision: 0, line: '' };
@@ -99,7 +99,7 @@ export class KeptProcess<Config, Report> {
   }
 
   /** Sets what the worker serves, starting it if needed. Null ends it and its connections. Calls are coalesced. */
-  set(setup: KeptSetup<Config> | null): void {
+  set(setup: WorkerSetup<Config> | null): void {
     this.#wanted = setup;
     this.#revision += 1;
     this.#startSync();
@@ -168,7 +168,7 @@ export class KeptProcess<Config, Report> {
     });
   }
 
-  async #sync(wanted: KeptSetup<Config> | null, revision: number): Promise<void> {
+  async #sync(wanted: WorkerSetup<Config> | null, revision: number): Promise<void> {
     const directory = this.#directory;
     if (!wanted) {
       this.#closeListener();

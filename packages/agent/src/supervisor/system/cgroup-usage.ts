@@ -3,7 +3,7 @@
 
 import { ticksPerSecond } from './proc.ts';
 
-/** CPU time spent in user and kernel mode. */
+/** The CPU time that a cgroup has spent in user and kernel mode, in milliseconds. */
 export interface CpuTimes {
   readonly userMs: number;
   readonly systemMs: number;

@@ -19,7 +19,7 @@ import {
   parseIngressTags,
   routesOfPublication,
 } from '#ingress';
-import { KeptProcess, type KeptSetup, socketGrantName } from '#supervisor';
+import { KeptProcess, socketGrantName, type WorkerSetup } from '#supervisor';
 import { freePorts, VirtualClock } from '#testing';
 import { IngressProxy } from '../../../src/ingress/proxy/proxy.ts';
 
@@ -95,7 +95,7 @@ export function httpsSetup(
   port: number,
   Routes: readonly IngressRoute[],
   pairs = keyPairs,
-): KeptSetup<IngressProxyConfig> {
+): WorkerSetup<IngressProxyConfig> {
   const grant = { kind: 'listen', address: '127.0.0.1', port } as const;
   const listeners = [{ kind: 'https', port, sockets: [socketGrantName(grant)] }] as const;
   return {

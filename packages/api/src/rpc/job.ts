@@ -303,6 +303,8 @@ export const JobStatusesJob = struct('JobStatusesJob', {
   SubmitTime: int,
   ModifyIndex: uint,
   ParentID: str,
+  Status: str,
+  IsPack: bool,
   GroupCountSum: int,
   ChildStatuses: list(str),
   Allocs: list(JobStatusesAlloc),

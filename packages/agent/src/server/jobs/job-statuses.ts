@@ -95,6 +95,8 @@ function statusOfJob(snapshot: StateSnapshot, job: Job): JobStatusesJob {
     SubmitTime: job.SubmitTime,
     ModifyIndex: job.ModifyIndex,
     ParentID: job.ParentID,
+    Status: job.Status,
+    IsPack: job.Meta?.['pack.name'] !== undefined,
     GroupCountSum: (job.TaskGroups ?? []).reduce((sum, group) => sum + group.Count, 0),
     ChildStatuses: hasChildren ? children.map(({ Status }) => Status) : null,
     Allocs: own.map(allocStatus),

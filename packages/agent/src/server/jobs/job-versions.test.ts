@@ -131,6 +131,17 @@ describe('job statuses', () => {
     assert.equal(typeof status.LatestDeployment?.IsActive, 'boolean');
   });
 
+  test("include the job's status and whether Nomad Pack deployed it", async (t) => {
+    const cluster = await TestCluster.start(t);
+    await cluster.addNode();
+    await cluster.run(web(50, { ID: 'plain', Meta: { 'pack.path': 'web' } }));
+    await cluster.run(web(50, { ID: 'pack', Meta: { 'pack.name': '' } }));
+    assert.deepEqual((await ask(cluster)).map((job) => [job.ID, job.Status, job.IsPack]).sort(), [
+      ['pack', 'running', true],
+      ['plain', 'running', false],
+    ]);
+  });
+
   test('are sorted by most recent change, paginated, and filtered by job and namespace', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.call(Namespace_UpsertNamespaces, { Namespaces: [make(Namespace, { Name: 'dev' })] });

@@ -33,10 +33,13 @@ export async function undoClientImport(context: CommandContext, options: UndoOpt
     ui.output(
       `  NOW  ${allocId.slice(0, 8)} ${job}/${task} has ended since the migration, and Nomad would run it again. To prevent that, before you start Nomad: serai job stop -purge -namespace=${namespace} ${shellQuote(job)} && serai system gc`,
     );
+  const replacements = rollback.toReplace.map(
+    ({ allocId, namespace, job }) => `  serai alloc stop -namespace=${namespace} ${allocId}   # ${job}`,
+  );
   const own = rollback.running.filter(({ isNomads }) => !isNomads).length;
   if (own > 0 && !restart) {
     ui.output(
-      `\nNothing was changed: ${own} of ${rollback.running.length} tasks were started after the migration. With -restart they are stopped, and Nomad restarts them.`,
+      `\nNothing was changed: ${own} of ${rollback.running.length} tasks were started after the migration. With -restart they are stopped. Nomad starts them again, except in allocations that were placed after the migration, which you must then replace.`,
     );
     return 1;
   }
@@ -55,6 +58,10 @@ export async function undoClientImport(context: CommandContext, options: UndoOpt
   ui.output(
     '\nThe tasks were returned to Nomad. Start Nomad now, before the servers mark this node down and replace them.',
   );
+  if (replacements.length > 0)
+    ui.output(
+      `\nThese allocations were placed after the migration. Nomad does not start their tasks, although they are listed as running. Once Nomad runs, replace them:\n${replacements.join('\n')}`,
+    );
   return 0;
 }
 

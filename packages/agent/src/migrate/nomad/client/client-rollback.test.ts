@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { finishedBatchTasks } from './client-rollback.ts';
+import type { AllocRecord } from '#client';
+import { allocsToReplace, finishedBatchTasks } from './client-rollback.ts';
 import type { NomadAlloc } from './nomad-state.ts';
 
 const alloc = (ID: string, Type: string, driver: object | null = {}): NomadAlloc =>
@@ -20,5 +21,25 @@ test('batch tasks that Nomad would run a second time are listed', () => {
   ];
   assert.deepEqual(finishedBatchTasks(allocs, [{ allocId: 'running', task: 't' }]), [
     { allocId: 'ended', namespace: 'dev', job: 'pay', task: 't' },
+  ]);
+});
+
+const record = (ID: string, DesiredStatus: string, ...states: string[]): AllocRecord =>
+  ({
+    alloc: { ID, Namespace: 'dev', JobID: 'pay', DesiredStatus },
+    tasks: Object.fromEntries(states.map((State, index) => [`t${index}`, { state: { State } }])),
+  }) as unknown as AllocRecord;
+
+test('allocations that were placed after the migration and should still run are listed for replacement', () => {
+  const records = [
+    record('adopted', 'run', 'running'),
+    record('new', 'run', 'running'),
+    record('restarting after its prestart task', 'run', 'dead', 'pending'),
+    record('finished', 'run', 'dead'),
+    record('stopping', 'stop', 'running'),
+  ];
+  assert.deepEqual(allocsToReplace(records, [alloc('adopted', 'service')]), [
+    { allocId: 'new', namespace: 'dev', job: 'pay' },
+    { allocId: 'restarting after its prestart task', namespace: 'dev', job: 'pay' },
   ]);
 });

@@ -47,6 +47,13 @@ interface FinishedTask {
   readonly task: string;
 }
 
+/** An allocation that was placed after the migration, so that Nomad's database does not have it. */
+interface NewAlloc {
+  readonly allocId: string;
+  readonly namespace: string;
+  readonly job: string;
+}
+
 /** What a rollback needs to stop the tasks that Nomad does not know. */
 interface RollbackDependencies {
   readonly drivers: DriverRegistry;
@@ -63,6 +70,8 @@ export class NomadClientRollback implements Disposable {
   readonly running: readonly RollbackTask[];
   /** Nomad runs these again, unless the servers have forgotten their allocations. */
   readonly finished: readonly FinishedTask[];
+  /** Nomad does not start an allocation that it receives with tasks already started, so these must be replaced. */
+  readonly toReplace: readonly NewAlloc[];
   readonly #directories: ClientDirectories;
   readonly #lock: DirectoryLock;
 
@@ -74,6 +83,7 @@ export class NomadClientRollback implements Disposable {
   ) {
     this.running = rollbackTasks(records, allocs);
     this.finished = finishedBatchTasks(allocs, this.running);
+    this.toReplace = allocsToReplace(records, allocs);
     this.#directories = directories;
     this.#lock = lock;
   }
@@ -165,6 +175,18 @@ export function finishedBatchTasks(
           .map(({ name }) => ({ allocId: ID, namespace: Namespace, job: JobID, task: name }))
       : [],
   );
+}
+
+/** Lists the allocations that were placed after the migration and should still run. */
+export function allocsToReplace(
+  records: readonly AllocRecord[],
+  allocs: readonly NomadAlloc[],
+): readonly NewAlloc[] {
+  const known = new Set(allocs.map(({ alloc }) => alloc.ID));
+  return records
+    .filter(({ alloc }) => !known.has(alloc.ID) && alloc.DesiredStatus === 'run')
+    .filter(({ tasks }) => Object.values(tasks).some(({ state }) => state.State !== 'dead'))
+    .map(({ alloc }) => ({ allocId: alloc.ID, namespace: alloc.Namespace, job: alloc.JobID }));
 }
 
 const ProcessHandle = struct('TaskHandle', { pid: int, containerId: str });

@@ -183,6 +183,21 @@ test('a stop during the restart delay ends the task without another start', asyn
   assert.equal(bench.tasks.started.length, 1);
 });
 
+test('after a reboot, a stopped allocation runs only its poststop task despite a group shutdown delay', async (t) => {
+  const bench = await ClientHarness.create(t);
+  const alloc = fakeAlloc([fakeTask('web'), fakeTask('cleanup', hook('poststop'))], {
+    group: { ShutdownDelay: 5 * second },
+  });
+  bench.server.put(alloc);
+  await bench.untilStatus(alloc.ID, 'running');
+  await bench.restart(() => {
+    bench.tasks.byId.clear();
+    bench.server.stop(alloc.ID);
+  });
+  await bench.until(() => bench.events(alloc.ID, 'cleanup').includes('Started'));
+  assert.equal(bench.events(alloc.ID, 'web').filter((type) => type === 'Started').length, 1);
+});
+
 for (const where of ['group', 'task'])
   test(`-no-shutdown-delay ends a ${where}'s delay that has begun`, async (t) => {
     const bench = await ClientHarness.create(t);

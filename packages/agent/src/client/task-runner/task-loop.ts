@@ -7,6 +7,7 @@
 import type { Allocation } from '@serai/api';
 import { AppError, type Clock, type Logger, type Metrics, type Random } from '#base';
 import type { ExitResult } from '#drivers';
+import { isServerTerminal } from '#model';
 import { retryWhileDaemonIsDown } from '../task/daemon-wait.ts';
 import {
   decideRestart,
@@ -95,11 +96,18 @@ export class TaskLoop {
     }
   }
 
-  /** Waits until the servers confirm that the task still belongs on this node. A long wait is reported in an event. */
+  /**
+   * Waits until the servers confirm that the task still belongs on this node. A long wait is reported in an event. If
+   * they have stopped its allocation, it waits for the kill, which follows the group's shutdown delay and ingress drain.
+   */
   async #untilConfirmed(): Promise<void> {
-    const { machine, requests, confirmed, clock } = this.#deps;
+    const { machine, requests, confirmed, clock, alloc, taskName } = this.#deps;
     const timer = clock.after(confirmationNoticeMs, () => machine.publish(taskEvents.waitingForServers()));
     requests.isConfirmed = await requests.finish(confirmed).finally(() => timer.cancel());
+    const isPoststop = taskDefinition(alloc(), taskName).task?.Lifecycle?.Hook === 'poststop';
+    if (isPoststop || !isServerTerminal(alloc())) return;
+    requests.holdBack();
+    await requests.untilReleased();
   }
 
   /** Recovers the process that a previous agent started. Returns true if it or its exit code was found. */

@@ -80,11 +80,26 @@ export async function upsertHostVolume(
       Warnings: formatWarnings(hostVolumeWarnings(given)),
     };
   } catch (error) {
+    await undoWrite(context, volume, before);
+    const { code, message } = AppError.from(error);
+    throw new AppError(code, `node ${node.Name} could not provide the volume: ${message}`, { cause: error });
+  }
+}
+
+/** Removes the row of a volume that could not be provided, or restores the row that an update replaced. */
+async function undoWrite(context: VolumeContext, volume: HostVolume, before?: HostVolume): Promise<void> {
+  try {
     await context.writes.write('give up host volume', (tx) =>
       before ? void putHostVolume(tx, before) : deleteHostVolume(tx, volume.ID),
     );
-    const { code, message } = AppError.from(error);
-    throw new AppError(code, `node ${node.Name} could not provide the volume: ${message}`, { cause: error });
+  } catch (error) {
+    if (before) throw error;
+    // The write's own error says that nothing was written. The call would then be repeated on the next leader, which
+    // would create a second volume with this name on another node.
+    throw new AppError(
+      'unavailable',
+      `volume ${volume.Name} was recorded but may be incomplete (${AppError.from(error).message}): to finish it, repeat the request with the ID ${volume.ID}`,
+    );
   }
 }
 

@@ -28,6 +28,7 @@ import {
   TaskGroupHostVolumeClaim_List,
 } from '@serai/api';
 import { AppError } from '#base';
+import { wasNotWritten } from '#state';
 import { type FakeNode, FakeRpc, mockJob, mockTaskGroup, TestCluster } from '#testing';
 
 /** Sets up nodes that create volumes and advertise the ones that they have created. */
@@ -102,6 +103,24 @@ test('a volume is created on a feasible node, and is ready once the node reports
     Volumes?.map(({ ID }) => ID),
     [first.ID],
   );
+});
+
+test('a creation that a leader change interrupts is not repeated, and can be finished by ID', async (t) => {
+  const { create, cluster, client } = await scene(t);
+  let resume = (): void => {};
+  client.on(ClientHostVolume_Create, () => {
+    const lost = new AppError('unavailable', 'not the leader', { context: { written: false } });
+    const { mock } = t.mock.method(cluster.server.context.writes, 'write', () => Promise.reject(lost));
+    resume = () => mock.restore();
+    return { HostPath: '/v/data', CapacityBytes: 7 };
+  });
+  const error = await create({}).catch((failure: unknown) => failure);
+  resume();
+  assert.ok(!wasNotWritten(error), 'a repeated call would create a second volume');
+  const ID = /repeat the request with the ID (\S+)$/.exec(AppError.from(error).message)?.[1];
+  client.on(ClientHostVolume_Create, () => ({ HostPath: '/v/data', CapacityBytes: 7 }));
+  assert.equal((await create({ ID })).HostPath, '/v/data');
+  assert.equal((await cluster.call(HostVolume_List, {})).Volumes?.length, 1);
 });
 
 test("a volume stays within its namespace's node pools", async (t) => {

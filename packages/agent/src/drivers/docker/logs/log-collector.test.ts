@@ -20,6 +20,7 @@ function frame(line: string): Buffer {
 
 const first = frame('2026-01-02T03:04:05.000000001Z first\n');
 const last = frame('2026-01-02T03:04:05.000000002Z last');
+const docker = async (): Promise<unknown> => ({ isPodman: false });
 
 for (const [name, sent] of Object.entries({ nothing: [], 'a part': [first], all: [first, last] }))
   test(`output is logged exactly once when a followed container exits after ${name} of it was streamed`, async (t) => {
@@ -36,7 +37,11 @@ for (const [name, sent] of Object.entries({ nothing: [], 'a part': [first], all:
     const logs = make(LogConfig, { MaxFiles: 1, MaxFileSizeMB: 1 });
     const collector = new LogCollector(
       { containerId: 'c', tty: false, task: { taskName: 'web', paths, logs } },
-      { engine: { open } as unknown as EngineClient, clock: new VirtualClock(), log: nullLogger },
+      {
+        engine: { open, info: docker } as unknown as EngineClient,
+        clock: new VirtualClock(),
+        log: nullLogger,
+      },
     );
     await collector.prepare();
     collector.start();
@@ -47,6 +52,35 @@ for (const [name, sent] of Object.entries({ nothing: [], 'a part': [first], all:
     assert.equal(readFileSync(join(directory, 'web.stdout.0'), 'utf8'), 'first\nlast');
   });
 
+test('no output is lost when Podman drops lines from the followed stream of a container that has exited', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'serai-output-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const followed = new PassThrough();
+  const opened = Promise.withResolvers<void>();
+  const open = async (
+    _method: string,
+    _path: string,
+    call: { query: { follow: number } },
+  ): Promise<unknown> => {
+    opened.resolve();
+    return call.query.follow ? followed : Readable.from([first, last]);
+  };
+  const engine = { open, info: async () => ({ isPodman: true }) } as unknown as EngineClient;
+  const paths = { logDir: directory, stateDir: directory } as TaskPaths;
+  const logs = make(LogConfig, { MaxFiles: 1, MaxFileSizeMB: 1 });
+  const collector = new LogCollector(
+    { containerId: 'c', tty: false, task: { taskName: 'web', paths, logs } },
+    { engine, clock: new VirtualClock(), log: nullLogger },
+  );
+  await collector.prepare();
+  collector.start();
+  await opened.promise;
+  const finished = collector.finish();
+  followed.end(last);
+  assert.equal(await finished, undefined);
+  assert.equal(readFileSync(join(directory, 'web.stdout.0'), 'utf8'), 'first\nlast');
+});
+
 for (const when of ['while it is collected', 'while no agent runs'])
   test(`a task that replaces its log directory ${when} still ends, with the reason`, async (t) => {
     const directory = mkdtempSync(join(tmpdir(), 'serai-output-'));
@@ -55,7 +89,7 @@ for (const when of ['while it is collected', 'while no agent runs'])
     mkdirSync(logDir, { recursive: true });
     const paths = { logDir, stateDir: directory } as TaskPaths;
     const logs = make(LogConfig, { MaxFiles: 1, MaxFileSizeMB: 1 });
-    const engine = { open: async () => Readable.from([first]) } as unknown as EngineClient;
+    const engine = { open: async () => Readable.from([first]), info: docker } as unknown as EngineClient;
     const after = (_ms: number, run: () => void) => {
       const immediate = setImmediate(run);
       return { cancel: () => clearImmediate(immediate) };

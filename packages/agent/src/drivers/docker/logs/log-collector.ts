@@ -78,6 +78,8 @@ export class LogCollector {
   /** Resolved when the container has exited. */
   readonly #last = Promise.withResolvers<void>();
   #isLast = false;
+  /** Aborted when the container has exited. */
+  readonly #exited = new AbortController();
   /** Why output was lost, if any was. */
   #failure: string | undefined;
 
@@ -132,6 +134,7 @@ export class LogCollector {
   async finish(): Promise<string | undefined> {
     this.#isLast = true;
     this.#last.resolve();
+    this.#exited.abort();
     // A short-lived container may exit before its start request returns.
     await this.#begun.promise;
     await this.#running;
@@ -199,14 +202,27 @@ export class LogCollector {
     this.#repeats = new RepeatFilter(this.#doneTimes);
     for (const kind of ['stdout', 'stderr'] as const)
       this.#written[kind] = await this.#files[kind].bytesSince(done[kind]);
-    const stream = await this.#engine.open('GET', `/containers/${containerId}/logs`, {
-      what: 'reading the output of the container',
-      query: { follow: 1, stdout: 1, stderr: 1, timestamps: 1, since: position.since || undefined },
-      signal: this.#stop.signal,
-      isBackground: true,
-    });
+    // From 250 ms after a container's exit, Podman drops random lines from a followed stream that is still behind.
+    // So that stream is closed at the exit, and the rest is read without following.
+    const { isPodman } = await this.#engine.info();
+    const follow = isPodman && this.#isLast ? 0 : 1;
+    const cut = isPodman && follow ? this.#exited.signal : undefined;
     const reader = tty ? new TerminalLines() : new FrameReader();
-    for await (const chunk of stream) await this.#take(reader.push(chunk as Buffer));
+    try {
+      const stream = await this.#engine.open('GET', `/containers/${containerId}/logs`, {
+        what: 'reading the output of the container',
+        query: { follow, stdout: 1, stderr: 1, timestamps: 1, since: position.since || undefined },
+        signal: cut ? AbortSignal.any([this.#stop.signal, cut]) : this.#stop.signal,
+        isBackground: true,
+      });
+      for await (const chunk of stream) {
+        if (cut?.aborted) return;
+        await this.#take(reader.push(chunk as Buffer));
+      }
+    } catch (error) {
+      if (cut?.aborted) return;
+      throw error;
+    }
     await this.#take(reader.end());
   }
 

@@ -47,6 +47,7 @@ class Clusters {
   outcomes: Readonly<Record<string, AllocOutcome>> = { 1: 'running' };
   /** The job version of allocation 1 on the new servers. */
   jobVersion = 0;
+  isBatch = false;
   replaced: string[] = [];
   /** The clients whose agent is Serai. */
   seraiClients = new Set<string>();
@@ -93,6 +94,7 @@ class Clusters {
       },
       bundle: async () => this.objects.map((each) => Buffer.from(JSON.stringify(each))),
       replaceAlloc: async (node, id) => void this.replaced.push(`${node.id}/${id}`),
+      replaceCollectedAlloc: async (id) => !this.isBatch && this.replaced.push(id) > 0,
       jobVersions: async () => new Map([['1', 0]]),
       runsSerai: async ({ id }) => this.seraiClients.has(id),
       servers: async ({ id }) => this.servers.get(id) ?? [],
@@ -346,10 +348,14 @@ test('a rollback changes nothing until the replaced clients run Nomad again', as
   assert.match(clusters.output, /accepts changes again/);
 });
 
-test('a rollback reports the allocations that the new servers have garbage collected', async (t) => {
-  const { clusters, run, back } = scene(t);
-  await run();
-  clusters.outcomes = {};
-  await back();
-  assert.match(clusters.output, /NOW {2}allocation 1 on a was garbage collected/);
+test('a rollback replaces garbage-collected allocations, except batch ones, which it reports', async (t) => {
+  for (const isBatch of [false, true]) {
+    const { clusters, run, back } = scene(t);
+    await run();
+    clusters.outcomes = {};
+    clusters.isBatch = isBatch;
+    await back();
+    assert.equal(clusters.replaced.includes('1'), !isBatch);
+    assert.equal(/NOW {2}allocation 1 on a was garbage collected/.test(clusters.output), isBatch);
+  }
 });

@@ -116,13 +116,13 @@ async function reconcileAllocs({ old, own, say }: ClusterMigrationDependencies):
     const what = `allocation ${id.slice(0, 8)} on ${node.name}`;
     if (outcome === 'finished')
       say(`  NOW  ${what} has finished, but Nomad lists it as running: stop its job, or it may run again`);
-    if (outcome === undefined)
-      say(
-        `  NOW  ${what} was garbage collected after the import, but Nomad lists it as running: stop its job if it has finished, or it may run again`,
-      );
-    if (outcome !== 'stopped') return;
+    if (outcome !== 'stopped' && outcome !== undefined) return;
     try {
-      await old.replaceAlloc(node, id);
+      if (outcome === 'stopped') await old.replaceAlloc(node, id);
+      else if (!(await old.replaceCollectedAlloc(id)))
+        return say(
+          `  NOW  ${what} was garbage collected after the import, but Nomad lists it as running: stop its job if it has finished, or else run "nomad alloc stop ${id.slice(0, 8)}"`,
+        );
       say(`  note ${what} stopped after the import, and is replaced once the clients have restarted`);
     } catch (error) {
       say(
@@ -158,7 +158,7 @@ async function untilClientsAreBack(dependencies: ClusterMigrationDependencies, f
             `  note sent SIGCONT to a task on ${node.name}, so that the old servers see its allocations again`,
           );
         }
-        return 'the old servers do not consider it ready';
+        return 'the old servers do not consider it ready. If that lasts, restart its agent with the old servers in its configuration';
       }
       // That heartbeat was under way to the new servers, and its response pointed the client at them again.
       await old.setServers(node, before);

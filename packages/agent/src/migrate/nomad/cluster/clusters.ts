@@ -53,6 +53,12 @@ export async function openMigrationSource(
       const isBatch = memberOf(alloc?.['Job'], 'Type') === 'batch';
       await api.put(`allocation/${id}/stop?${query}${isBatch ? '&reschedule=true' : ''}`);
     },
+    replaceCollectedAlloc: async (id) => {
+      const alloc = await api.find<Json>(`allocation/${id}`);
+      if (stringOf(memberOf(alloc?.['Job'], 'Type')).endsWith('batch')) return false;
+      await api.put(`allocation/${id}/stop?namespace=${urlSegment(stringOf(alloc?.['Namespace']))}`);
+      return true;
+    },
     jobVersions: async () => {
       const stubs = await api.list('allocations?namespace=*&task_states=false');
       return new Map(stubs.map((stub) => [stringOf(stub['ID']), Number(stub['JobVersion'])]));

@@ -28,6 +28,11 @@ export interface MigrationSource {
   runsSerai(node: NomadNode): Promise<boolean>;
   /** Replaces an allocation that its client has stopped under the new servers. Rejects if it is still running there. */
   replaceAlloc(node: NomadNode, allocId: string): Promise<void>;
+  /**
+   * Replaces an allocation that the new servers, and so its client, have garbage collected. Returns false and does
+   * nothing for a batch allocation, which may have finished.
+   */
+  replaceCollectedAlloc(allocId: string): Promise<boolean>;
   /** Returns the job version of each allocation, by ID. */
   jobVersions(): Promise<ReadonlyMap<string, number>>;
 }

@@ -109,6 +109,20 @@ test('an auth method whose client secret Nomad has redacted is reported', async 
   assert.match(Remarks?.[0] ?? '', /client secret of auth method "sso"/);
 });
 
+test('policies that grant less than in Nomad 1.11 are reported', async (t) => {
+  const own = await TestCluster.start(t);
+  const policies = Object.entries({
+    scaler: 'namespace "a" {\n policy = "scale"\n}',
+    admin: '{"operator": {"policy": "write"}}',
+    other: 'operator {\n policy = "read"\n}\nnode {\n policy = "write"\n}',
+  }).map(([Name, Rules]): Line => ['policy', { Name, Rules }]);
+  const { Remarks } = await send(own, [['cluster', { Region: 'global', Index: 5_000 }], ...policies], true);
+  assert.deepEqual(
+    Remarks?.map((text) => /"(\w+)" grants less/.exec(text)?.[1]),
+    ['scaler', 'admin'],
+  );
+});
+
 test("an imported node's first secret is recorded, and any other secret is then rejected", async (t) => {
   const { lines } = await oldCluster(t);
   const own = await TestCluster.start(t);

@@ -118,13 +118,26 @@ async function jobRemarks(context: ImportContext, tx: Tx, jobs: readonly Job[]):
     const name = `job ${job.Namespace}/${job.ID}`;
     remarks.push(
       ...errors.map(
-        (text) => `${name} keeps running, but must be fixed before it is submitted again: ${text}`,
+        (text) =>
+          `${name} keeps running, but must be fixed before it is submitted again, and may be unable to restart on a Serai client until then: ${text}`,
       ),
       ...warnings.map((text) => `${name}: ${text}`),
     );
   }
   return remarks;
 }
+
+/** Policy rules, in HCL or JSON, that grant more in Nomad 1.11, each with what is missing here. */
+const narrowerRules: readonly (readonly [RegExp, string])[] = [
+  [
+    /policy"?\s*[=:]\s*"scale"/,
+    '"scale" does not include read-job and submit-recommendation; add them as capabilities',
+  ],
+  [
+    /operator"?[\s:=]*\{[^}]{0,200}policy"?\s*[=:]\s*"write"/,
+    'operator "write" does not include snapshot-save and the keyring capabilities; add those that it needs',
+  ],
+];
 
 /** Returns warnings about policies, tokens, auth methods and locks that will not work after the import. */
 function remarksOn({ policy, token, authMethod, variable }: ImportedObjects): string[] {
@@ -137,6 +150,11 @@ function remarksOn({ policy, token, authMethod, variable }: ImportedObjects): st
       return [`ACL policy "${Name}" is not understood, so tokens with it are denied everything: ${reason}`];
     }
   });
+  const narrower = policy.flatMap(({ Name, Rules }) =>
+    narrowerRules.flatMap(([pattern, difference]) =>
+      pattern.test(Rules) ? [`ACL policy "${Name}" grants less than in Nomad 1.11: ${difference}`] : [],
+    ),
+  );
   const secretless = token.filter(({ SecretID }) => SecretID === '').length;
   const tokens =
     secretless === 0 ? [] : [`${secretless} ACL tokens came without their secrets and cannot be used`];
@@ -150,5 +168,5 @@ function remarksOn({ policy, token, authMethod, variable }: ImportedObjects): st
         ]
       : [],
   );
-  return [...unreadable, ...tokens, ...logins, ...locks];
+  return [...unreadable, ...narrower, ...tokens, ...logins, ...locks];
 }

@@ -99,6 +99,14 @@ test('an imported stack of five services runs, and the services discover each ot
   const listed = await machine.until('compose ps -p five', /^cache .*\(healthy\).*\ndb .*\(healthy\)/m);
   assert.match(listed, /^front .* 127\.0\.0\.1:18080->80$/m);
   await machine.until('compose logs -p five worker', /worker \| row$/m);
+  await machine.ok('namespace apply other');
+  const second = await machine.serai('compose up -f five.yaml -namespace=other -volumes=docker');
+  assert.deepEqual(
+    [second.code, /running db on the same data \(five_data\)/.test(second.stderr)],
+    [1, true],
+    second.stderr,
+  );
+  await machine.ok('compose up -f five.yaml -d');
   await machine.ok('compose down -p five');
 });
 

@@ -144,6 +144,7 @@ test('passwords in the short options of clients, in DSNs and under terse names s
     'healthcheck: { test: [CMD, redis-cli, -a, hunter1, ping] }',
     'healthcheck: { test: "mariadb-admin ping -p\'hunter1\' && redis-cli -h db -a hunter2 ping" }',
     'command: curl -fsu admin:hunter1 http://db/',
+    'environment: [NOTIFY=https://hooks.slack.com/services/T1/B1/hunter1]',
     'command: mongosh -u root -p hunter1',
   ])
     assert.doesNotMatch(convert(`services:\n  a:\n    image: a\n    ${service}\n`).hcl, /hunter/, service);
@@ -333,4 +334,18 @@ test('Swarm templates are reported, and pre-shared keys and Erlang cookies stay 
 test('a placement rule without a value is rejected', () => {
   const text = 'services: { a: { image: a, deploy: { placement: { constraints: ["node.hostname == "] } } } }';
   assert.throws(() => convert(text), /"node.hostname == " has no value/);
+});
+
+test('an image that would be pulled at each start is reported', () => {
+  const isReported = (image: string) =>
+    /pulled at each start/.test(convert(`services: { a: { image: "${image}" } }`).notes);
+  const images = [
+    'postgres',
+    'host:5000/app',
+    'app:latest',
+    'postgres:16',
+    'host:5000/app:1',
+    `app@sha256:${'0'.repeat(64)}`,
+  ];
+  assert.deepEqual(images.filter(isReported), images.slice(0, 3));
 });

@@ -82,7 +82,7 @@ export function composeLifecycles(
   );
   if (restarted.length > 0 && !isBatch)
     remarks.push(
-      `${restarted.map(({ name }) => name).join(', ')}: expected to keep running, so even a clean exit restarts the task or replaces its group. For work that ends, use a batch job or a poststart task`,
+      `${restarted.map(({ name }) => name).join(', ')}: expected to keep running, so even a clean exit restarts the task or replaces its group. A service that runs once needs restart: "no", and no port or health check`,
     );
   return found;
 }

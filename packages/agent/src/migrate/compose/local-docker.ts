@@ -2,12 +2,13 @@
 // The containers and volumes that Docker Compose has created for a project on this machine.
 
 import { AppError, type Clock } from '#base';
-import { EngineClient, localEndpoint, parseDockerEndpoint } from '#drivers';
+import { allocIdLabel, EngineClient, localEndpoint, parseDockerEndpoint } from '#drivers';
 import type { AnonymousVolume } from './service-context.ts';
 
 /** The fields of Docker's container list that are used here. */
 interface ListedContainer {
   readonly Id: string;
+  readonly Names?: readonly string[] | null;
   readonly State: string;
   readonly Labels: Readonly<Record<string, string>> | null;
   readonly Mounts:
@@ -117,6 +118,19 @@ export class LocalComposeProject {
     return listed.map((container) => {
       const project = container.Labels?.[stackLabel] ?? '';
       const service = container.Labels?.['com.docker.swarm.service.name']?.slice(project.length + 1) ?? '';
+      return { ...containerOf(container), project, service };
+    });
+  }
+
+  /** Returns the running containers of jobs. Their `project` is the allocation's ID, and their `service` the task's name. */
+  async jobContainers(): Promise<ComposeContainer[]> {
+    const listed = await this.#engine.call<readonly ListedContainer[]>('GET', '/containers/json', {
+      what: 'listing the containers of jobs',
+      query: { filters: JSON.stringify({ label: [allocIdLabel] }) },
+    });
+    return listed.map((container) => {
+      const project = container.Labels?.[allocIdLabel] ?? '';
+      const service = container.Names?.[0]?.slice(1).replace(`-${project}`, '') ?? '';
       return { ...containerOf(container), project, service };
     });
   }

@@ -118,8 +118,13 @@ function containerOf(
   const pull = scalarString(service['pull_policy']) ?? 'missing';
   if (!['always', 'missing', 'if_not_present'].includes(pull))
     conversion.remark(`"pull_policy" ${pull} is left out`);
+  const image = scalarString(service['image']);
+  if (pull !== 'always' && /(^|\/)[^/:@]+(:latest)?$/.test(image ?? ''))
+    conversion.remark(
+      `${image} is pulled at each start, which can upgrade it: give it a tag other than "latest"`,
+    );
   return [
-    ...attribute('image', scalarString(service['image'])),
+    ...attribute('image', image),
     ...attribute('force_pull', pull === 'always' ? true : undefined),
     ...commandOf(service, conversion, environment),
     ...text('working_dir', 'work_dir'),

@@ -57,7 +57,7 @@ export function podmanRequests(config: PodmanTaskConfig, memoryLimitMb: number):
     {
       description: `the Podman socket ${quoted(socket)}`,
       value: socket,
-      setting: `a working socket { name = ${quoted(socket)} }`,
+      setting: `socket { name = ${quoted(socket)} }`,
       isAllowed: lists('sockets', socket),
     },
     ...config.selinux_opts.map((option) => privileged('selinux_opts', option)),

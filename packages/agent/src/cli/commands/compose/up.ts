@@ -67,6 +67,10 @@ Exits with 2, before any secret or job is written, if no node can run the job, a
       kind: 'bool',
       help: "Stop the project's containers in Docker Compose, and take over their volumes.",
     },
+    'share-data': {
+      kind: 'bool',
+      help: 'Run a service although a task of the same name in another job writes to the same Docker volume or path.',
+    },
     detach: { kind: 'bool', alias: 'd', help: 'Return once the job is registered.' },
     ...verboseFlag,
   },
@@ -107,6 +111,7 @@ Exits with 2, before any secret or job is written, if no node can run the job, a
     if (!flags.has('hostname')) checkDataHost(converted.job, existing, flags.bool('migrate'));
     if (flags.bool('migrate')) checkMigration(converted.job, existing);
     if (stack.usesLocalData && !flags.has('project-name')) await checkOtherProjects(converted.job, existing);
+    if (stack.usesLocalData && !flags.bool('share-data')) await checkOtherJobs(api, converted.job, existing);
     const storeSecrets = await prepareComposeSecrets(api, context, stack);
     if (!(await prepareCluster(api, context, { stack, converted, existing })))
       return monitorExit.placementFailure;
@@ -209,6 +214,22 @@ async function checkOtherProjects(job: Job, { local }: Existing): Promise<void> 
     throw new AppError(
       'conflict',
       `Docker Compose is running ${found.service} on the same data (${found.source}) in the project "${found.project}": take it over with -project-name=${found.project} -migrate, or run both with -project-name=${job.ID}`,
+    );
+}
+
+/** Throws if another job, such as the same project in another namespace, runs one of the services on the same data. */
+async function checkOtherJobs({ client }: Api, job: Job, { job: previous, local }: Existing): Promise<void> {
+  // Listed first, so that an allocation that starts in between is known as this job's.
+  const containers = (await local?.jobContainers()) ?? [];
+  const own =
+    previous &&
+    (await client.value(routes.jobs.allocations, { params: { id: job.ID }, query: { all: true } }));
+  const others = containers.filter(({ project }) => !own?.some(({ ID }) => ID === project));
+  const found = sameServiceOnSameData(others, tasksOf(job), canonical);
+  if (found)
+    throw new AppError(
+      'conflict',
+      `allocation ${found.project.slice(0, 8)} of another job or namespace is running ${found.service} on the same data (${found.source}). To update that project, pass its -namespace and -project-name. If both can safely write there, pass -share-data`,
     );
 }
 

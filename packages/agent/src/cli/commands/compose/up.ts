@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { existsSync, realpathSync } from 'node:fs';
-import { hostname } from 'node:os';
-import { type HostVolumeStub, type Job, routes } from '@serai/api';
+import { type Job, routes } from '@serai/api';
 import { AppError, counted, UsageError } from '#base';
 import type { AnonymousVolume, ConvertedStack, LocalComposeProject } from '#migrate';
 import type { Command, CommandContext } from '../../command.ts';
@@ -14,14 +12,9 @@ import { monitorExit } from '../../monitor/evaluation-monitor.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 import { failedGroups } from '../../sections/placement-failures.ts';
 import { type ComposeJob, composeJobOf, tasksOf } from './converted-job.ts';
+import { checkProjectData, type ExistingProject } from './data-checks.ts';
 import { imageVolumeNotes } from './image-volumes.ts';
-import {
-  dataHosts,
-  leftBehindByMigration,
-  movedFromData,
-  sameServiceOnSameData,
-  scaledDownByMigration,
-} from './left-behind.ts';
+import { scaledDownByMigration } from './left-behind.ts';
 import {
   checkComposeOwner,
   composeConversionFlags,
@@ -34,15 +27,6 @@ import { prepareComposeSecrets } from './secrets.ts';
 import { awaitComposeStart } from './start.ts';
 import { stopComposeJob } from './stop.ts';
 import { composeHostVolumes, createComposeVolumes } from './volumes.ts';
-
-/** What exists of a Compose project before `compose up`. */
-interface Existing {
-  readonly job: Job | undefined;
-  /** Undefined if the token may not list them. */
-  readonly hostVolumes: readonly HostVolumeStub[] | undefined;
-  /** Undefined without access to a Docker daemon on this machine. */
-  readonly local: LocalComposeProject | undefined;
-}
 
 /** The `serai compose up` command. */
 export const command: Command = {
@@ -84,7 +68,7 @@ Exits with 2, before any secret or job is written, if no node can run the job, a
     const source = await readComposeProject(context, flags, flags.list('file'));
     const names = composeNames(source);
     const api = connect(context, flags);
-    const existing: Existing = {
+    const existing: ExistingProject = {
       job: await findComposeJob(api, names.job),
       hostVolumes: await composeHostVolumes(api, names.job),
       local: flags.has('hostname') ? undefined : await LocalComposeProject.find(names.project, context),
@@ -106,12 +90,7 @@ Exits with 2, before any secret or job is written, if no node can run the job, a
     const migrated = flags.bool('migrate') ? (existing.local?.containers ?? []) : [];
     const scaled = scaledDownByMigration(migrated, converted.job.TaskGroups ?? []);
     for (const remark of [...stack.remarks, ...lost, ...scaled]) context.ui.output(`note  ${remark}`);
-    if (stack.usesLocalData) await checkSwarmStacks(converted.job, existing);
-    checkExisting(stack, { context, flags, existing });
-    if (!flags.has('hostname')) checkDataHost(converted.job, existing, flags.bool('migrate'));
-    if (flags.bool('migrate')) checkMigration(converted.job, existing);
-    if (stack.usesLocalData && !flags.has('project-name')) await checkOtherProjects(converted.job, existing);
-    if (stack.usesLocalData && !flags.bool('share-data')) await checkOtherJobs(api, converted.job, existing);
+    await checkProjectData(api, context, { flags, stack, job: converted.job, existing });
     const storeSecrets = await prepareComposeSecrets(api, context, stack);
     if (!(await prepareCluster(api, context, { stack, converted, existing })))
       return monitorExit.placementFailure;
@@ -136,7 +115,7 @@ function dockerVolumesOf(job: Job | undefined): AnonymousVolume[] {
 function volumeMode(
   flags: Flags,
   namespace: string,
-  { job, hostVolumes, local }: Existing,
+  { job, hostVolumes, local }: ExistingProject,
 ): 'docker' | 'host' {
   const given = flags.text('volumes');
   if (given === 'host' && flags.bool('migrate'))
@@ -157,133 +136,18 @@ function volumeMode(
 }
 
 /** Returns the anonymous volumes of Compose's containers, and those that the job took over from them earlier. */
-function anonymousVolumesOf({ job, local }: Existing): AnonymousVolume[] {
+function anonymousVolumesOf({ job, local }: ExistingProject): AnonymousVolume[] {
   return [
     ...dockerVolumesOf(job).filter(({ name }) => /^[0-9a-f]{64}$/.test(name)),
     ...(local?.containers ?? []).flatMap(({ anonymousVolumes }) => anonymousVolumes),
   ];
 }
 
-/** Throws if the job would start on volumes that are missing or in use. */
-function checkExisting(
-  stack: ConvertedStack,
-  {
-    context,
-    flags,
-    existing,
-  }: { readonly context: CommandContext; readonly flags: Flags; readonly existing: Existing },
-): void {
-  const { local, hostVolumes } = existing;
-  if (stack.hostVolumes.length > 0 && !hostVolumes)
-    throw new AppError(
-      'denied',
-      'the project has volumes: the token needs host-volume-read and host-volume-create in its namespace',
-    );
-  if (flags.bool('migrate') && !local?.containers.length)
-    throw new AppError(
-      'not-found',
-      'Docker on this machine has no containers of this project, or this user has no access to it. If you ran "docker compose -p", pass -project-name',
-    );
-  if (!local) {
-    if (stack.usesLocalData)
-      context.ui.warn(
-        'Docker was not checked: make sure that Compose does not run on the same data, and that external volumes exist.',
-      );
-    return;
-  }
-  const missing = stack.requiredVolumes.filter((name) => !local.allVolumes.has(name));
-  if (missing.length > 0)
-    throw new AppError(
-      'not-found',
-      `Docker has no volume ${missing.join(', ')}: create it, or correct its name`,
-    );
-  if (stack.usesLocalData && !flags.bool('migrate') && local.containers.some(({ isRunning }) => isRunning))
-    throw new AppError(
-      'conflict',
-      'Docker Compose is running this project on the same data: take it over with -migrate, or run "docker compose stop"',
-    );
-}
-
-const canonical = (source: string): string =>
-  source.startsWith('/') && existsSync(source) ? realpathSync(source) : source;
-
-/** Throws if Docker Compose runs the stack under another project name, on data that the job would use too. */
-async function checkOtherProjects(job: Job, { local }: Existing): Promise<void> {
-  const found = sameServiceOnSameData((await local?.otherProjects()) ?? [], tasksOf(job), canonical);
-  if (found)
-    throw new AppError(
-      'conflict',
-      `Docker Compose is running ${found.service} on the same data (${found.source}) in the project "${found.project}": take it over with -project-name=${found.project} -migrate, or run both with -project-name=${job.ID}`,
-    );
-}
-
-/** Throws if another job, such as the same project in another namespace, runs one of the services on the same data. */
-async function checkOtherJobs({ client }: Api, job: Job, { job: previous, local }: Existing): Promise<void> {
-  // Listed first, so that an allocation that starts in between is known as this job's.
-  const containers = (await local?.jobContainers()) ?? [];
-  const own =
-    previous &&
-    (await client.value(routes.jobs.allocations, { params: { id: job.ID }, query: { all: true } }));
-  const others = containers.filter(({ project }) => !own?.some(({ ID }) => ID === project));
-  const found = sameServiceOnSameData(others, tasksOf(job), canonical);
-  if (found)
-    throw new AppError(
-      'conflict',
-      `allocation ${found.project.slice(0, 8)} of another job or namespace is running ${found.service} on the same data (${found.source}). To update that project, pass its -namespace and -project-name. If both can safely write there, pass -share-data`,
-    );
-}
-
-/** Throws if Docker Swarm runs one of the job's services on the same data. */
-async function checkSwarmStacks(job: Job, { local }: Existing): Promise<void> {
-  const found = sameServiceOnSameData((await local?.swarmStacks()) ?? [], tasksOf(job), canonical);
-  if (found)
-    throw new AppError(
-      'conflict',
-      `Docker Swarm is running ${found.service} on the same data (${found.source}): run "docker stack rm ${found.project}", which keeps the volumes, wait until its containers have stopped, and run "serai compose up" without -migrate`,
-    );
-}
-
-/** Throws if the job would run a service on another node than the one with its data, where Docker creates empty volumes. */
-function checkDataHost(job: Job, { job: previous, local }: Existing, isMigration: boolean): void {
-  const before = isMigration ? [] : dataHosts(previous?.TaskGroups ?? []);
-  const here = new Set([
-    ...(local?.ownVolumes ?? []),
-    ...(local?.containers ?? []).flatMap(({ writableMounts, anonymousVolumes }) => [
-      ...writableMounts.map(({ source }) => canonical(source)),
-      ...anonymousVolumes.map(({ name }) => name),
-    ]),
-  ]);
-  const moved = movedFromData(dataHosts(job.TaskGroups ?? []), {
-    before,
-    hostOf: (source) => (here.has(canonical(source)) ? hostname() : undefined),
-  });
-  if (!moved) return;
-  const { service, source, host, dataHost } = moved;
-  const keep =
-    host === hostname()
-      ? `pass -hostname=${dataHost}, and check any node.hostname in "deploy.placement"`
-      : 'change the node.hostname in "deploy.placement" of its group';
-  throw new AppError(
-    'conflict',
-    `${service} would run on ${host}, but its data (${source}) is on ${dataHost}. To keep the data, ${keep}. To use what ${host} has instead, pass -hostname=${host}${isMigration ? ' without -migrate' : ''}`,
-  );
-}
-
-/** Throws if the containers were started from other files, variables or profiles than the job was converted from. */
-function checkMigration(job: Job, { local }: Existing): void {
-  const leftBehind = leftBehindByMigration(local?.containers ?? [], tasksOf(job), canonical);
-  if (leftBehind.length > 0)
-    throw new AppError(
-      'conflict',
-      `the containers differ from the Compose file, so nothing was changed:\n  ${leftBehind.join('\n  ')}\nUse the same -f files, -profile flags and variables as for "docker compose up". If the file is right, apply it with "docker compose up -d --remove-orphans" first`,
-    );
-}
-
 /** Plans the job and creates its volumes. Returns false, after printing why, if it cannot be placed. */
 async function prepareCluster(
   api: Api,
   context: CommandContext,
-  of: { readonly stack: ConvertedStack; readonly converted: ComposeJob; readonly existing: Existing },
+  of: { readonly stack: ConvertedStack; readonly converted: ComposeJob; readonly existing: ExistingProject },
 ): Promise<boolean> {
   const { stack, converted } = of;
   const existing = of.existing.hostVolumes ?? [];

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: MPL-2.0
+// The checks that keep `compose up` from starting a service without its data, or beside another writer of that data.
+
+import { existsSync, realpathSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { type HostVolumeStub, type Job, routes } from '@serai/api';
+import { AppError } from '#base';
+import type { ConvertedStack, LocalComposeProject } from '#migrate';
+import type { CommandContext } from '../../command.ts';
+import type { Api } from '../../connection/api.ts';
+import type { Flags } from '../../flags.ts';
+import { tasksOf } from './converted-job.ts';
+import { dataHosts, leftBehindByMigration, movedFromData, sameServiceOnSameData } from './left-behind.ts';
+
+/** What exists of a Compose project before `compose up`. */
+export interface ExistingProject {
+  readonly job: Job | undefined;
+  /** Undefined if the token may not list them. */
+  readonly hostVolumes: readonly HostVolumeStub[] | undefined;
+  /** Undefined without access to a Docker daemon on this machine. */
+  readonly local: LocalComposeProject | undefined;
+}
+
+/** Throws if running a Compose project's job would leave data behind, or share it with a service that is running. */
+export async function checkProjectData(
+  api: Api,
+  context: CommandContext,
+  of: {
+    readonly flags: Flags;
+    readonly stack: ConvertedStack;
+    readonly job: Job;
+    readonly existing: ExistingProject;
+  },
+): Promise<void> {
+  const { flags, stack, job, existing } = of;
+  if (stack.usesLocalData) await checkSwarmStacks(job, existing);
+  checkExisting(stack, { context, flags, existing });
+  if (!flags.has('hostname')) checkDataHost(job, existing, flags.bool('migrate'));
+  if (flags.bool('migrate')) checkMigration(job, existing);
+  if (stack.usesLocalData && !flags.has('project-name')) await checkOtherProjects(job, existing);
+  if (stack.usesLocalData && !flags.bool('share-data')) await checkOtherJobs(api, job, existing);
+}
+
+/** Throws if the job would start on volumes that are missing or in use. */
+function checkExisting(
+  stack: ConvertedStack,
+  {
+    context,
+    flags,
+    existing,
+  }: { readonly context: CommandContext; readonly flags: Flags; readonly existing: ExistingProject },
+): void {
+  const { local, hostVolumes } = existing;
+  if (stack.hostVolumes.length > 0 && !hostVolumes)
+    throw new AppError(
+      'denied',
+      'the project has volumes: the token needs host-volume-read and host-volume-create in its namespace',
+    );
+  if (flags.bool('migrate') && !local?.containers.length)
+    throw new AppError(
+      'not-found',
+      'Docker on this machine has no containers of this project, or this user has no access to it. If you ran "docker compose -p", pass -project-name',
+    );
+  if (!local) {
+    if (stack.usesLocalData)
+      context.ui.warn(
+        'Docker was not checked: make sure that Compose does not run on the same data, and that external volumes exist.',
+      );
+    return;
+  }
+  const missing = stack.requiredVolumes.filter((name) => !local.allVolumes.has(name));
+  if (missing.length > 0)
+    throw new AppError(
+      'not-found',
+      `Docker has no volume ${missing.join(', ')}: create it, or correct its name`,
+    );
+  if (stack.usesLocalData && !flags.bool('migrate') && local.containers.some(({ isRunning }) => isRunning))
+    throw new AppError(
+      'conflict',
+      'Docker Compose is running this project on the same data: take it over with -migrate, or run "docker compose stop"',
+    );
+}
+
+const canonical = (source: string): string =>
+  source.startsWith('/') && existsSync(source) ? realpathSync(source) : source;
+
+/** Throws if Docker Compose runs the stack under another project name, on data that the job would use too. */
+async function checkOtherProjects(job: Job, { local }: ExistingProject): Promise<void> {
+  const found = sameServiceOnSameData((await local?.otherProjects()) ?? [], tasksOf(job), canonical);
+  if (found)
+    throw new AppError(
+      'conflict',
+      `Docker Compose is running ${found.service} on the same data (${found.source}) in the project "${found.project}": take it over with -project-name=${found.project} -migrate, or run both with -project-name=${job.ID}`,
+    );
+}
+
+/** Throws if another job, such as the same project in another namespace, runs one of the services on the same data. */
+async function checkOtherJobs(
+  { client }: Api,
+  job: Job,
+  { job: previous, local }: ExistingProject,
+): Promise<void> {
+  // Listed first, so that an allocation that starts in between is known as this job's.
+  const containers = (await local?.jobContainers()) ?? [];
+  const own =
+    previous &&
+    (await client.value(routes.jobs.allocations, { params: { id: job.ID }, query: { all: true } }));
+  const others = containers.filter(({ project }) => !own?.some(({ ID }) => ID === project));
+  const found = sameServiceOnSameData(others, tasksOf(job), canonical);
+  if (found)
+    throw new AppError(
+      'conflict',
+      `allocation ${found.project.slice(0, 8)} of another job or namespace is running ${found.service} on the same data (${found.source}). To update that project, pass its -namespace and -project-name. If both can safely write there, pass -share-data`,
+    );
+}
+
+/** Throws if Docker Swarm runs one of the job's services on the same data. */
+async function checkSwarmStacks(job: Job, { local }: ExistingProject): Promise<void> {
+  const found = sameServiceOnSameData((await local?.swarmStacks()) ?? [], tasksOf(job), canonical);
+  if (found)
+    throw new AppError(
+      'conflict',
+      `Docker Swarm is running ${found.service} on the same data (${found.source}): run "docker stack rm ${found.project}", which keeps the volumes, wait until its containers have stopped, and run "serai compose up" without -migrate`,
+    );
+}
+
+/** Throws if the job would run a service on another node than the one with its data, where Docker creates empty volumes. */
+function checkDataHost(job: Job, { job: previous, local }: ExistingProject, isMigration: boolean): void {
+  const before = isMigration ? [] : dataHosts(previous?.TaskGroups ?? []);
+  const here = new Set([
+    ...(local?.ownVolumes ?? []),
+    ...(local?.containers ?? []).flatMap(({ writableMounts, anonymousVolumes }) => [
+      ...writableMounts.map(({ source }) => canonical(source)),
+      ...anonymousVolumes.map(({ name }) => name),
+    ]),
+  ]);
+  const moved = movedFromData(dataHosts(job.TaskGroups ?? []), {
+    before,
+    hostOf: (source) => (here.has(canonical(source)) ? hostname() : undefined),
+  });
+  if (!moved) return;
+  const { service, source, host, dataHost } = moved;
+  const keep =
+    host === hostname()
+      ? `pass -hostname=${dataHost}, and check any node.hostname in "deploy.placement"`
+      : 'change the node.hostname in "deploy.placement" of its group';
+  throw new AppError(
+    'conflict',
+    `${service} would run on ${host}, but its data (${source}) is on ${dataHost}. To keep the data, ${keep}. To use what ${host} has instead, pass -hostname=${host}${isMigration ? ' without -migrate' : ''}`,
+  );
+}
+
+/** Throws if the containers were started from other files, variables or profiles than the job was converted from. */
+function checkMigration(job: Job, { local }: ExistingProject): void {
+  const leftBehind = leftBehindByMigration(local?.containers ?? [], tasksOf(job), canonical);
+  if (leftBehind.length > 0)
+    throw new AppError(
+      'conflict',
+      `the containers differ from the Compose file, so nothing was changed:\n  ${leftBehind.join('\n  ')}\nUse the same -f files, -profile flags and variables as for "docker compose up". If the file is right, apply it with "docker compose up -d --remove-orphans" first`,
+    );
+}

@@ -112,3 +112,14 @@ test('the policy that a token needs is generated from its audit log', async (t) 
   assert.deepEqual([nobody.code, nobody.out], [1, '']);
   assert.match(nobody.err, /no allowed request by xyz/);
 });
+
+test('a request for all namespaces is reported, and grants nothing in a generated policy', async (t) => {
+  const { reader, run, closeLog } = await stage(t);
+  await run(`job status -token=${reader.SecretID} -namespace=*`);
+  await run(`namespace list -token=${reader.SecretID}`);
+  const path = await closeLog();
+  const { code, out, err } = await run(`acl policy generate -token=${reader.AccessorID} ${path}`);
+  assert.equal(code, 0);
+  assert.doesNotMatch(out, /namespace/);
+  assert.match(err, /Not covered.*job\.list.*\n.*Not covered.*namespace\.list/);
+});

@@ -40,8 +40,10 @@ the policy before you use it: it allows everything that the token did, intended 
       accessors.add(call.accessorId);
       const permissions = permissionsOfAuditLine(call);
       if (permissions?.some((each) => each.on === 'management')) managing.add(call.operation);
-      if (permissions) used.push(...permissions);
-      else unclear.add(`${call.operation} (needs ${call.capability})`);
+      const known = permissions?.filter((each) => !spansNamespaces(each, call));
+      used.push(...(known ?? []));
+      if (!known || known.length !== permissions?.length)
+        unclear.add(`${call.operation} (needs ${call.capability})`);
     }
     if (accessors.size > 1)
       throw new UsageError(`${accessor} matches multiple tokens: ${[...accessors].join(', ')}`);
@@ -49,7 +51,11 @@ the policy before you use it: it allows everything that the token did, intended 
       context.ui.error(`The log contains no allowed request by ${accessor}.`);
       return 1;
     }
-    context.ui.output(generatePolicy(used).trimEnd() || '# The logged requests require no permissions.');
+    const empty =
+      unclear.size > 0
+        ? 'No rule can be derived from the log.'
+        : 'The logged requests require no permissions.';
+    context.ui.output(generatePolicy(used).trimEnd() || `# ${empty}`);
     if (managing.size > 0)
       context.ui.warn(`These operations require a management token: ${[...managing].sort().join(', ')}`);
     for (const each of unclear)
@@ -57,6 +63,13 @@ the policy before you use it: it allows everything that the token did, intended 
     return 0;
   },
 };
+
+/** The log doesn't say which namespaces such a request returned, and a guess could grant access that the token never had. */
+function spansNamespaces(permission: UsedPermission, call: LoggedCall): boolean {
+  // A list of namespaces or quotas is logged under the request's namespace, which it ignores.
+  if (permission.on === 'any-of-namespace' && call.rights.length === 0) return true;
+  return 'namespace' in permission && permission.namespace === '*';
+}
 
 function isAllowedCallOf(call: LoggedCall, accessor: string): boolean {
   return (

@@ -75,6 +75,19 @@ test('the sealing key can be rotated: the new key on the first line wraps, then 
   assert.equal(third.context.keyring.open(sealed, 'note'), 'hush');
 });
 
+test('a root key rotation rewraps all root keys with a new sealing key, without a restart', async (t) => {
+  const path = join(await directory(t), 'sealing.key');
+  const wrapping = { kind: 'file', path } as const;
+  const first = await started(t, { wrapping });
+  const sealed = first.context.keyring.seal('hush', 'note');
+  const fresh = `${Buffer.from(systemRandom.bytes(32)).toString('base64')}\n`;
+  await writeFile(path, fresh + (await readFile(path, 'utf8')));
+  await first.context.keyring.rotate({ full: false });
+  await writeFile(path, fresh);
+  const second = await started(t, { wrapping }, { engine: await copyOf(first) });
+  assert.equal(second.context.keyring.open(sealed, 'note'), 'hush');
+});
+
 test('a rotation creates a new active key, and the old one still decrypts its data until it is unused', async (t) => {
   const server = await started(t, { gcThresholdMs: 0 });
   const { keyring } = server.context;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Helpers that derive status and naming information from an allocation.
 
-import type { Allocation, Job, TaskGroup } from '@serai/api';
+import type { Allocation, Job, TaskGroup, TaskState } from '@serai/api';
 
 /** The statuses that the servers can request for an allocation. */
 export const desiredStatus = { run: 'run', stop: 'stop', evict: 'evict' } as const;
@@ -32,6 +32,14 @@ export function isClientTerminal(alloc: Pick<Allocation, 'ClientStatus'>): boole
 /** Whether an allocation is finished or has been told to stop, by either its desired or its client status. */
 export function isTerminal(alloc: Pick<Allocation, 'DesiredStatus' | 'ClientStatus'>): boolean {
   return isServerTerminal(alloc) || isClientTerminal(alloc);
+}
+
+/** The type of the task event that reports an exceeded `max_run_duration`. */
+export const runLimitEventType = 'Max Run Duration Exceeded';
+
+/** Whether an allocation's tasks were stopped because it exceeded its group's `max_run_duration`. */
+export function exceededRunLimit(tasks: readonly (TaskState | null)[]): boolean {
+  return tasks.some((task) => task?.Events?.some(({ Type }) => Type === runLimitEventType));
 }
 
 /** Builds an allocation's name, such as `web.frontend[3]`. */

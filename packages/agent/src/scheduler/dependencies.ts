@@ -2,7 +2,7 @@
 // Job dependencies (`depends_on`): a service or system job must be healthy, and a batch job complete.
 
 import type { Allocation, Job, TaskGroup, UnmetDependency } from '@serai/api';
-import { isParameterized, isPeriodic, isTerminal, tasksUpdated } from '#model';
+import { exceededRunLimit, isParameterized, isPeriodic, isTerminal, tasksUpdated } from '#model';
 import type { StateView } from './contract.ts';
 
 type DependencyState = Pick<
@@ -54,12 +54,21 @@ export function dependencyWaitMessage(
     return groups.length > 0 ? `${waiting} to be healthy` : `${waiting}, which is scaled to zero`;
   }
   if (job.Status !== 'dead') return `${waiting} to complete`;
-  return hasBatchJobFailed(state, job) ? `${waiting}, which failed` : undefined;
+  if (hasBatchJobFailed(state, job)) return `${waiting}, which failed`;
+  // An allocation that timed out has the status `complete`, but has not done its work.
+  const timedOut = lastAttempts(ownAllocs(state, job)).some(({ TaskStates }) =>
+    exceededRunLimit(Object.values(TaskStates ?? {})),
+  );
+  return timedOut ? `${waiting}, which exceeded its max_run_duration` : undefined;
 }
 
 /** Whether a job is a batch job that has ended without completing all of its allocations. */
 export function hasBatchJobFailed(state: DependencyState, job: Job): boolean {
-  return isBatch(job) && job.Status === 'dead' && !hasSucceeded(ownAllocs(state, job));
+  return (
+    isBatch(job) &&
+    job.Status === 'dead' &&
+    lastAttempts(ownAllocs(state, job)).some(({ ClientStatus }) => ClientStatus !== 'complete')
+  );
 }
 
 /** Whether a job waits for one that is starting or running, as opposed to one that failed, is stopped or is missing. */
@@ -98,14 +107,14 @@ function ownAllocs(state: DependencyState, job: Job): Allocation[] {
   return state.allocsByJob(job.Namespace, job.ID).filter(({ Job }) => Job?.CreateIndex === job.CreateIndex);
 }
 
-/** Whether the last attempt of every allocation of each group's newest version completed. */
-function hasSucceeded(allocs: readonly Allocation[]): boolean {
+/** Returns the last attempt of every allocation of each group's newest version. */
+function lastAttempts(allocs: readonly Allocation[]): Allocation[] {
   const newest = new Map<string, number>();
   for (const { TaskGroup, Job } of allocs)
     newest.set(TaskGroup, Math.max(newest.get(TaskGroup) ?? 0, Job?.Version ?? 0));
-  return allocs
-    .filter(({ TaskGroup, Job, NextAllocation }) => Job?.Version === newest.get(TaskGroup) && !NextAllocation)
-    .every(({ ClientStatus }) => ClientStatus === 'complete');
+  return allocs.filter(
+    ({ TaskGroup, Job, NextAllocation }) => Job?.Version === newest.get(TaskGroup) && !NextAllocation,
+  );
 }
 
 /** Whether the group has had an allocation with the tasks of this version. */

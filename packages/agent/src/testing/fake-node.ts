@@ -11,6 +11,7 @@ import {
   Node_Register,
   Node_UpdateAlloc,
   Node_UpdateStatus,
+  TaskEvent,
 } from '@serai/api';
 import type { Clock, Timer } from '#base';
 import type { RpcCaller } from '#rpc';
@@ -20,6 +21,8 @@ export interface FakeOutcome {
   readonly status: 'pending' | 'running' | 'complete' | 'failed';
   /** Deployment or migration health. Null means not yet known. */
   readonly healthy?: boolean | null;
+  /** The type of a task event to report. */
+  readonly event?: string;
 }
 
 /** The status that a fake client node in server tests reports for its allocations by default: running and healthy. */
@@ -159,7 +162,7 @@ export class FakeNode {
   }
 
   #reportOf(alloc: Allocation): Allocation {
-    const { status, healthy = null } = this.#outcomeOf(alloc);
+    const { status, healthy = null, event } = this.#outcomeOf(alloc);
     const finished = status === 'complete' || status === 'failed';
     const health: AllocDeploymentStatus | null =
       healthy === null
@@ -180,7 +183,7 @@ export class FakeNode {
           LastRestart: '0001-01-01T00:00:00Z',
           StartedAt: this.#clock.nowIso(),
           FinishedAt: finished ? this.#clock.nowIso() : '0001-01-01T00:00:00Z',
-          Events: null,
+          Events: event === undefined ? null : [make(TaskEvent, { Type: event })],
           TaskHandle: null,
         },
       },

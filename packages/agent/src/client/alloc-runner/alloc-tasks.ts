@@ -3,6 +3,7 @@
 
 import type { TaskState } from '@serai/api';
 import { AppError } from '#base';
+import { exceededRunLimit } from '#model';
 import type { TaskRecord } from '../store/alloc-record.ts';
 import type { TaskEventDraft } from '../task/task-events.ts';
 import type { TaskView } from '../task/task-view.ts';
@@ -10,7 +11,6 @@ import type { TaskRunner } from '../task-runner/task-runner.ts';
 import type { HookedTask } from './alloc-hook.ts';
 import { type AllocStep, isAllocFinished } from './alloc-plan.ts';
 import { type ClientStatus, clientStatusOf } from './client-status.ts';
-import { exceededRunLimit } from './run-limit.ts';
 
 /** The task runners of one allocation, with operations on all of them. */
 export class AllocTasks {
@@ -32,7 +32,7 @@ export class AllocTasks {
   }
   get status(): ClientStatus {
     const status = clientStatusOf(this.hooked);
-    const isLate = status.status === 'complete' && exceededRunLimit(this.all);
+    const isLate = status.status === 'complete' && exceededRunLimit(this.all.map(({ state }) => state));
     return isLate ? { ...status, description: 'allocation exceeded max_run_duration' } : status;
   }
   get states(): Record<string, TaskState> {

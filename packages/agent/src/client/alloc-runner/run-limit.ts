@@ -1,15 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Enforces a group's `max_run_duration`.
 
-import { type Allocation, formatDuration, type TaskState } from '@serai/api';
+import { type Allocation, formatDuration } from '@serai/api';
 import type { Clock, Timer } from '#base';
 import { findTaskGroup, isDeployedType } from '#model';
-import { runLimitEventType, type TaskEventDraft, taskEvents } from '../task/task-events.ts';
-
-/** Whether an allocation's tasks were stopped because it exceeded its group's `max_run_duration`. */
-export function exceededRunLimit(tasks: readonly { readonly state: TaskState }[]): boolean {
-  return tasks.some(({ state }) => state.Events?.some(({ Type }) => Type === runLimitEventType));
-}
+import { type TaskEventDraft, taskEvents } from '../task/task-events.ts';
 
 /** The timer that ends a batch allocation at its group's `max_run_duration`. */
 export class RunLimit {

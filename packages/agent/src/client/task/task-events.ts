@@ -3,6 +3,7 @@
 
 import type { TaskEvent, TaskState } from '@serai/api';
 import { formatDuration, make, TaskEvent as TaskEventSchema } from '@serai/api';
+import { runLimitEventType } from '#model';
 
 /** Maximum number of events kept per task. The oldest are dropped first. */
 export const maxTaskEvents = 10;
@@ -185,9 +186,6 @@ export const taskEvents = {
     ),
   deploymentUnhealthy: (reason: string) => draft('Alloc Unhealthy', reason, { Message: reason }),
 } as const;
-
-/** The type of the task event that reports an exceeded `max_run_duration`. */
-export const runLimitEventType = 'Max Run Duration Exceeded';
 
 /** The reasons shown in "Restarting" and "Not Restarting" task events. */
 export const restartReasons = {

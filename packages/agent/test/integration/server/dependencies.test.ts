@@ -81,6 +81,24 @@ test('a job waits for a service to be healthy and a batch job to complete, also 
   assert.deepEqual([waitingFor('web'), cluster.live('web').length], [[], 1]);
 });
 
+test('a batch job that exceeded its max_run_duration does not satisfy a dependency', async (t) => {
+  const { cluster, set, waitingFor } = await start(t);
+  await cluster.run(batch('migrate'));
+  await cluster.register(service('web', ['migrate']));
+  await set('migrate', { status: 'complete', event: 'Max Run Duration Exceeded' });
+  await cluster.call(System_GarbageCollect, {});
+  await cluster.advance(3_000, 1_000);
+  assert.deepEqual(
+    [waitingFor('web'), cluster.allocs('web')],
+    [['waiting for job "migrate", which exceeded its max_run_duration'], []],
+  );
+
+  await set('migrate', { status: 'complete' });
+  await cluster.run(batch('migrate', '2'));
+  await cluster.advance(3_000, 1_000);
+  assert.deepEqual([waitingFor('web'), cluster.live('web').length], [[], 1]);
+});
+
 for (const [type, web] of [
   ['service', (version: string) => service('web', ['migrate'], version)],
   ['system', (version: string) => single(mockSystemJob({ ID: 'web', DependsOn: ['migrate'] }), version)],

@@ -174,6 +174,29 @@ test('compose up fails if a node denies the project, and retries it after a fail
   await machine.until('job allocs once', / complete /);
 });
 
+test('a service starts only after its previous container has stopped, also in another group or after job stop', async () => {
+  const up = async (more: string): Promise<void> => {
+    const db = `
+  db: &db
+    image: serai/test:1
+    command: [sh, -c, "trap 'sleep 3; echo stop >>/data/log; exit' TERM; echo start >>/data/log; sleep 999 & wait"]
+    volumes: [data:/data]
+    deploy: { update_config: { monitor: 1s } }`;
+    const file = machine.file('turns.yaml', `name: turns\nvolumes: { data: }\nservices:${db}\n${more}`);
+    await machine.ok(`compose up -volumes=host -f ${file}`);
+  };
+  const reader = `  reader: { <<: *db, init: true, command: busybox tail -n 9 -F /data/log, volumes: ["data:/data:ro"] }\n`;
+  await up('');
+  await up(reader);
+  await machine.ok('job stop -detach turns');
+  await up(reader);
+  await machine.until(
+    'compose logs -p turns reader',
+    /(\w+) reader \| start\n(\1 reader \| stop\n\1 reader \| start\n){2}/,
+  );
+  await machine.ok('compose down -p turns -purge');
+});
+
 test('two tenants run the same project with their own secrets and data', async () => {
   const tenant = async (namespace: string): Promise<{ cwd: string; env: Record<string, string> }> => {
     const env = await machine.tenant(namespace, 'shop');

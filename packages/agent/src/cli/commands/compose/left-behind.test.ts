@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
+  dataChangingGroup,
   dataHosts,
   leftBehindByMigration,
   movedFromData,
@@ -75,4 +76,25 @@ test('a service must stay on the host of the previous job, or else on the host t
   assert.equal(dataHost('m2', undefined, 'm1'), 'm1');
   assert.equal(dataHost('m2', 'm2', 'm1'), undefined);
   assert.equal(dataHost('m2', undefined, undefined), undefined);
+});
+
+test('data changes its group if one group stops writing to it and another starts', () => {
+  const task = (Name: string, bind = '/srv/db:/data') => ({ Name, Config: { volumes: [bind] } });
+  const group = (Name: string, ...Tasks: ReturnType<typeof task>[]) => ({ Name, Tasks });
+  const [db, backup, reader] = [task('db'), task('backup'), task('web', '/srv/db:/data:ro')];
+  assert.equal(dataChangingGroup([group('db', db)], [group('stack', db, reader)]), '/srv/db');
+  assert.equal(dataChangingGroup([group('db', db)], [group('pg', task('pg'))]), '/srv/db');
+  assert.equal(
+    dataChangingGroup([group('stack', db, backup)], [group('stack', backup), group('db', db)]),
+    '/srv/db',
+  );
+  assert.equal(dataChangingGroup([group('stack', db)], [group('stack', task('pg'))]), undefined);
+  assert.equal(dataChangingGroup([group('db', db)], [group('db', db), group('backup', backup)]), undefined);
+  assert.equal(dataChangingGroup([group('web', reader)], [group('stack', reader)]), undefined);
+  const onHostVolume = (Name: string) => ({
+    Name,
+    Volumes: { data: { Source: 'dev--shop--data' } },
+    Tasks: [{ Name: 'db', Config: {}, VolumeMounts: [{ Volume: 'data', ReadOnly: false }] }],
+  });
+  assert.equal(dataChangingGroup([onHostVolume('db')], [onHostVolume('stack')]), 'dev--shop--data');
 });

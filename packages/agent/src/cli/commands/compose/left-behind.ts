@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Compares the containers of Docker Compose with the job that `compose up` submits. Pure.
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Constraint, Task } from '@serai/api';
 import type { ComposeContainer } from '#migrate';
 
@@ -104,14 +105,61 @@ export function dataHosts(
       ({ LTarget, Operand }) => LTarget === '${attr.unique.hostname}' && Operand === '=',
     )?.RTarget;
     if (host === undefined) return [];
-    return (Tasks ?? []).flatMap(({ Name: service, Config }) => {
-      const mounts = (Config?.['mount'] ?? []) as readonly { readonly readonly?: boolean }[];
-      const binds = (Config?.['volumes'] ?? []) as readonly string[];
-      const writable = {
-        mount: mounts.filter((each) => !each.readonly),
-        volumes: binds.filter((bind) => bind.startsWith('/') && !/[:,]ro(,|$)/.test(bind)),
-      };
-      return mountSources({ Config: writable }).map((source) => ({ service, source, host }));
-    });
+    return (Tasks ?? []).flatMap((task) =>
+      writableSources(task).map((source) => ({ service: task.Name, source, host })),
+    );
   });
+}
+
+/** Returns the Docker volumes and host paths that a task can write to. */
+function writableSources({ Config }: Pick<Task, 'Config'>): string[] {
+  const mounts = (Config?.['mount'] ?? []) as readonly { readonly readonly?: boolean }[];
+  const binds = (Config?.['volumes'] ?? []) as readonly string[];
+  const writable = {
+    mount: mounts.filter((each) => !each.readonly),
+    volumes: binds.filter((bind) => bind.startsWith('/') && !/[:,]ro(,|$)/.test(bind)),
+  };
+  return mountSources({ Config: writable });
+}
+
+/** The fields of a group that say what its tasks write to. */
+interface WritingGroup {
+  readonly Name: string;
+  readonly Volumes?: Readonly<Record<string, { readonly Source: string }>> | null;
+  readonly Tasks?:
+    | readonly (Pick<Task, 'Name' | 'Config'> & {
+        readonly VolumeMounts?: readonly { readonly Volume: string; readonly ReadOnly: boolean }[] | null;
+      })[]
+    | null;
+}
+
+function writersOf(groups: readonly WritingGroup[]): { group: string; service: string; source: string }[] {
+  return groups.flatMap(({ Name: group, Volumes, Tasks }) =>
+    (Tasks ?? []).flatMap((task) => {
+      const hostVolumes = (task.VolumeMounts ?? []).flatMap(({ Volume, ReadOnly }) =>
+        ReadOnly ? [] : (Volumes?.[Volume]?.Source ?? []),
+      );
+      return [...writableSources(task), ...hostVolumes].map((source) => ({
+        group,
+        service: task.Name,
+        source,
+      }));
+    }),
+  );
+}
+
+/**
+ * Returns a volume or path that an update hands over from a task of one group to a task of another. An allocation waits
+ * only for its predecessor in the same group, so both tasks would write to it while the old one shuts down.
+ */
+export function dataChangingGroup(
+  previous: readonly WritingGroup[],
+  next: readonly WritingGroup[],
+): string | undefined {
+  const [before, after] = [writersOf(previous), writersOf(next)];
+  const added = after.filter((writer) => !before.some((other) => isDeepStrictEqual(writer, other)));
+  const removed = before.filter((writer) => !after.some((other) => isDeepStrictEqual(writer, other)));
+  return added.find(({ group, source }) =>
+    removed.some((old) => old.source === source && old.group !== group),
+  )?.source;
 }

@@ -1,20 +1,36 @@
 // SPDX-License-Identifier: MPL-2.0
 // Stops the job of a Compose project.
 
-import { routes } from '@serai/api';
+import { type Job, routes } from '@serai/api';
 import { AppError } from '#base';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
+import { dataChangingGroup } from './left-behind.ts';
 
 /** Stops a Compose project's job and waits until none of its tasks runs, so that its volumes and ports are free. */
-export async function stopComposeJob(
-  { client }: Api,
-  { ui, signal }: CommandContext,
-  id: string,
+export async function stopComposeJob(api: Api, context: CommandContext, id: string): Promise<void> {
+  await attempting('Error stopping job', api.client.value(routes.jobs.deregister, { params: { id } }));
+  context.ui.output(`==> Stopping job "${id}"`);
+  await awaitStopped(api, context, id);
+}
+
+/** Ends the tasks of a project's previous job that the scheduler would let overlap with the next job's on the same data. */
+export async function releaseComposeData(
+  api: Api,
+  context: CommandContext,
+  { previous, next }: { readonly previous: Job; readonly next: Job },
 ): Promise<void> {
-  await attempting('Error stopping job', client.value(routes.jobs.deregister, { params: { id } }));
-  ui.output(`==> Stopping job "${id}"`);
+  if (previous.Stop) return await awaitStopped(api, context, previous.ID);
+  const source = dataChangingGroup(previous.TaskGroups ?? [], next.TaskGroups ?? []);
+  if (source === undefined) return;
+  context.ui.output(
+    `==> ${source} moves to another group, so the project stops first. If this command ends early, run it again.`,
+  );
+  await stopComposeJob(api, context, previous.ID);
+}
+
+async function awaitStopped({ client }: Api, { signal }: CommandContext, id: string): Promise<void> {
   for await (const { value } of client.follow(routes.jobs.allocations, { params: { id }, signal })) {
     const isActive = (value ?? []).some(
       ({ ClientStatus, TaskStates }) =>

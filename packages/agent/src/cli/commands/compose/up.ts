@@ -25,7 +25,7 @@ import {
 } from './project.ts';
 import { prepareComposeSecrets } from './secrets.ts';
 import { awaitComposeStart } from './start.ts';
-import { stopComposeJob } from './stop.ts';
+import { releaseComposeData, stopComposeJob } from './stop.ts';
 import { composeHostVolumes, createComposeVolumes } from './volumes.ts';
 
 /** The `serai compose up` command. */
@@ -95,6 +95,7 @@ Exits with 2, before any secret or job is written, if no node can run the job, a
     if (!(await prepareCluster(api, context, { stack, converted, existing })))
       return monitorExit.placementFailure;
     await storeSecrets();
+    if (existing.job) await releaseComposeData(api, context, { previous: existing.job, next: converted.job });
     const run = (): Promise<number> => runJob(api, context, { flags, converted });
     if (!flags.bool('migrate') || !existing.local) return await run();
     return await migrate(api, context, { local: existing.local, job: stack.job, run });

@@ -10,7 +10,13 @@ import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
 import { tasksOf } from './converted-job.ts';
-import { dataHosts, leftBehindByMigration, movedFromData, sameServiceOnSameData } from './left-behind.ts';
+import {
+  dataHosts,
+  leftBehindByMigration,
+  movedFromData,
+  replicasOnAnonymousVolume,
+  sameServiceOnSameData,
+} from './left-behind.ts';
 
 /** What exists of a Compose project before `compose up`. */
 export interface ExistingProject {
@@ -39,6 +45,17 @@ export async function checkProjectData(
   if (flags.bool('migrate')) checkMigration(job, existing);
   if (stack.usesLocalData && !flags.has('project-name')) await checkOtherProjects(job, existing);
   if (stack.usesLocalData && !flags.bool('share-data')) await checkOtherJobs(api, job, existing);
+  if (!flags.bool('share-data')) checkReplicas(job);
+}
+
+/** Throws if the replicas of a service would share the anonymous volume of one container. */
+function checkReplicas(job: Job): void {
+  const service = replicasOnAnonymousVolume(job.TaskGroups ?? []);
+  if (service !== undefined)
+    throw new AppError(
+      'conflict',
+      `the replicas of ${service} would all write to the anonymous volume of one container. To keep the data, make each replica a service with its volume declared as external. To start them with empty volumes, remove the containers with "docker compose rm -s ${service}", or rename the service if the job already has the volume. If they can safely share it, pass -share-data`,
+    );
 }
 
 /** Throws if the job would start on volumes that are missing or in use. */

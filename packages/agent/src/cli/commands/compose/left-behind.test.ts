@@ -7,6 +7,7 @@ import {
   dataHosts,
   leftBehindByMigration,
   movedFromData,
+  replicasOnAnonymousVolume,
   sameServiceOnSameData,
   scaledDownByMigration,
 } from './left-behind.ts';
@@ -97,4 +98,14 @@ test('data changes its group if one group stops writing to it and another starts
     Tasks: [{ Name: 'db', Config: {}, VolumeMounts: [{ Volume: 'data', ReadOnly: false }] }],
   });
   assert.equal(dataChangingGroup([onHostVolume('db')], [onHostVolume('stack')]), 'dev--shop--data');
+});
+
+test('replicas may share a named volume, but not an anonymous one', () => {
+  const find = (Count: number, source: string): unknown =>
+    replicasOnAnonymousVolume([
+      { Name: 'g', Count, Tasks: [{ Name: 'shard', Config: { mount: [{ source }] } }] },
+    ]);
+  assert.equal(find(2, 'a'.repeat(64)), 'shard');
+  assert.equal(find(1, 'a'.repeat(64)), undefined);
+  assert.equal(find(2, 'shop_uploads'), undefined);
 });

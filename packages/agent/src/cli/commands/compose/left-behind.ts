@@ -122,6 +122,17 @@ function writableSources({ Config }: Pick<Task, 'Config'>): string[] {
   return mountSources({ Config: writable });
 }
 
+/** Reports whether a Docker volume has a generated name. */
+export const isAnonymousVolume = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
+
+/** Returns a service whose replicas would all write to one anonymous volume. In Compose, each has its own. */
+export function replicasOnAnonymousVolume(
+  groups: readonly (WritingGroup & { readonly Count: number })[],
+): string | undefined {
+  return writersOf(groups.filter(({ Count }) => Count > 1)).find(({ source }) => isAnonymousVolume(source))
+    ?.service;
+}
+
 /** The fields of a group that say what its tasks write to. */
 interface WritingGroup {
   readonly Name: string;

@@ -14,7 +14,7 @@ import { failedGroups } from '../../sections/placement-failures.ts';
 import { type ComposeJob, composeJobOf, tasksOf } from './converted-job.ts';
 import { checkProjectData, type ExistingProject } from './data-checks.ts';
 import { imageVolumeNotes } from './image-volumes.ts';
-import { scaledDownByMigration } from './left-behind.ts';
+import { isAnonymousVolume, scaledDownByMigration } from './left-behind.ts';
 import {
   checkComposeOwner,
   composeConversionFlags,
@@ -53,7 +53,7 @@ Exits with 2, before any secret or job is written, if no node can run the job, a
     },
     'share-data': {
       kind: 'bool',
-      help: 'Run a service although a task of the same name in another job writes to the same Docker volume or path.',
+      help: 'Run a service although a task of the same name in another job writes to the same Docker volume or path, or its replicas share an anonymous volume.',
     },
     detach: { kind: 'bool', alias: 'd', help: 'Return once the job is registered.' },
     ...verboseFlag,
@@ -139,7 +139,7 @@ function volumeMode(
 /** Returns the anonymous volumes of Compose's containers, and those that the job took over from them earlier. */
 function anonymousVolumesOf({ job, local }: ExistingProject): AnonymousVolume[] {
   return [
-    ...dockerVolumesOf(job).filter(({ name }) => /^[0-9a-f]{64}$/.test(name)),
+    ...dockerVolumesOf(job).filter(({ name }) => isAnonymousVolume(name)),
     ...(local?.containers ?? []).flatMap(({ anonymousVolumes }) => anonymousVolumes),
   ];
 }

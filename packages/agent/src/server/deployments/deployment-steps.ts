@@ -52,7 +52,8 @@ export function advanceDeployment(tx: Tx, deploymentId: string, options: Deploym
   if (!job) return;
   const { stamp } = options;
   const unhealthy = unhealthyAllocs(tx, deployment);
-  if (unhealthy.some((alloc) => deadlineOf(deployment, alloc) === 0)) {
+  // A system job's unhealthy allocation is not replaced, so waiting for the deadline would only prolong the outage.
+  if (unhealthy.some((alloc) => job.Type === 'system' || deadlineOf(deployment, alloc) === 0)) {
     failDeployment(tx, { deployment, description: failedByAllocation }, options);
     return;
   }

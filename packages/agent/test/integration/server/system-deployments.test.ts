@@ -113,15 +113,14 @@ test('canaries are a percentage of the nodes, limited by max_parallel, and new n
   assert.deepEqual([versions(), latest().Status], ['3 3 3 3', 'successful']);
 });
 
-test('a bad version reaches one node, and auto_revert restores the stable version', async (t) => {
+test('a bad version reaches one node, and auto_revert restores the stable version at once', async (t) => {
   const { cluster, versions } = await start(t, 3);
   await cluster.run(proxy('a'));
   await cluster.run(proxy('bad', { AutoRevert: true }));
-  assert.deepEqual([versions(), cluster.allocs('proxy').length], ['0 0', 4]);
-  await cluster.advance(11 * minute, minute);
+  assert.equal(cluster.allocs('proxy').filter(({ ClientStatus }) => ClientStatus === 'failed').length, 1);
   assert.equal(
     cluster.deployments('proxy')[1]?.StatusDescription,
-    'Failed due to progress deadline - rolling back to job version 0',
+    'Failed due to unhealthy allocations - rolling back to job version 0',
   );
   assert.deepEqual([versions(), cluster.job('proxy').Stable], ['2 2 2', true]);
 });
@@ -129,7 +128,7 @@ test('a bad version reaches one node, and auto_revert restores the stable versio
 test('after a failed deployment the other nodes keep the old version', async (t) => {
   const { cluster, latest, versions } = await start(t, 3);
   await cluster.run(proxy('a'));
-  await cluster.run(proxy('bad', { ProgressDeadline: 0 }));
+  await cluster.run(proxy('bad'));
   await cluster.evaluate('proxy');
   await cluster.advance(30 * minute, minute);
   assert.deepEqual([versions(), latest().Status], ['0 0', 'failed']);

@@ -27,6 +27,7 @@ import {
   readNomadState,
   readNomadVolumes,
 } from './nomad-state.ts';
+import { withoutPluginVariables } from './plugin-variables.ts';
 import { adoptVaultCertificates } from './vault-certificates.ts';
 import { adoptVaultToken } from './vault-token.ts';
 
@@ -261,7 +262,7 @@ const isSidecarTask = (of: NomadAlloc, { name }: NomadTask): boolean =>
 /** Returns an allocation with its job as the servers have imported it, where the mesh replaces the sidecar tasks. */
 const withoutSidecars = (alloc: Allocation): Allocation => ({
   ...alloc,
-  Job: alloc.Job && withMeshDefaults(alloc.Job),
+  Job: alloc.Job && withMeshDefaults(withoutPluginVariables(alloc.Job)),
 });
 
 const hasExecutor = ({ driver }: NomadTask): boolean =>

@@ -64,6 +64,16 @@ test('jobs that use Vault need it on the new servers', () => {
   assert.equal(found('stop', {}, { vault: false }), '');
 });
 
+test('unsupported artifact sources and template functions are reported', () => {
+  const notesOn = (task: object): string =>
+    found('note', {
+      jobs: [{ ID: 'web', Namespace: 'default', TaskGroups: [{ Tasks: [{ Driver: 'exec', ...task }] }] }],
+    });
+  assert.match(notesOn({ Artifacts: [{ GetterSource: 'gcs::https://a.test/b' }] }), /cannot start again/);
+  assert.match(notesOn({ Templates: [{ EmbeddedTmpl: '{{ sprig_genCA "a" 1 }}' }] }), /cannot start again/);
+  assert.doesNotMatch(notesOn({ Artifacts: [{ GetterSource: 'git::https://a.test/b' }] }), /cannot start/);
+});
+
 test('clients that are moved by hand need a CA that they trust', () => {
   const reach = [{ node: { name: 'c1' } as NomadNode, problem: 'its agent is a server, too' }];
   const options = { byHand: true, hasRootKeys: true, withConsul: false };

@@ -4,10 +4,12 @@
 import { decodeInput, type Job, JobSpec } from '@serai/api';
 import { matchesAnyGlob } from '#base';
 import {
+  isSecretPlugin,
   type PrivilegeRequest,
   privilegeRequests,
   qemuArgsAttribute,
   safeLogDrivers,
+  secretPluginAttribute,
   userAttributes,
 } from '#model';
 import { noteOn, type PreflightFinding } from './finding.ts';
@@ -23,6 +25,14 @@ interface Need {
   readonly nodes: ReadonlySet<string>;
 }
 
+/** A `secret` block that a plugin's default policy denies, because of its job's namespace or its `env`. */
+interface PluginUse {
+  readonly job: string;
+  readonly plugin: string;
+  readonly namespace: string;
+  readonly env: readonly string[];
+}
+
 /** The configuration files for the clients of a migrated Nomad cluster, and the findings that explain them. */
 export interface ClientConfigs {
   /** By file name. A client that needs nothing has none. */
@@ -36,17 +46,19 @@ export function clientConfigs(
   { withConsul }: { readonly withConsul: boolean },
 ): ClientConfigs {
   const needs = activeJobs(old.jobs).flatMap((job) => needsOf(job, old));
+  const uses = activeJobs(old.jobs).flatMap(pluginUsesOf);
   const files = new Map<string, string>();
   for (const node of old.nodes) {
     const own = needs.filter(({ nodes }) => nodes.has(node.id));
     const catalog = withConsul && node.attributes['consul.version'] !== undefined;
-    if (own.length === 0 && !catalog) continue;
+    const plugins = uses.filter(({ plugin }) => node.attributes[secretPluginAttribute(plugin)] !== undefined);
+    if (own.length === 0 && plugins.length === 0 && !catalog) continue;
     const isShared = old.nodes.some(
       ({ id, name }) => id !== node.id && safeName(name) === safeName(node.name),
     );
     files.set(
       `${safeName(node.name)}${isShared ? `-${safeName(node.id)}` : ''}.hcl`,
-      configText(own, catalog),
+      configText(own, plugins, catalog),
     );
   }
   const findings = [
@@ -58,7 +70,28 @@ export function clientConfigs(
       adviceOn(same),
     ),
   );
-  return { files, findings };
+  const onPlugins = noteOn(
+    'jobs that use a secret plugin with env, or outside the default namespace',
+    uses.map(({ job }) => job),
+    'Serai clients need a secret_plugin block, which the written configuration has for the nodes with the plugin',
+  );
+  return { files, findings: [...findings, ...onPlugins] };
+}
+
+function pluginUsesOf(sent: Json): PluginUse[] {
+  const job = decodeInput(JobSpec, sent) as Job;
+  const namespace = job.Namespace || 'default';
+  return (job.TaskGroups ?? [])
+    .flatMap((group) => group.Tasks ?? [])
+    .flatMap((task) => task.Secrets ?? [])
+    .filter(({ Provider }) => isSecretPlugin(Provider))
+    .map(({ Provider, Env }) => ({
+      job: jobName(sent),
+      plugin: Provider,
+      namespace,
+      env: Object.keys(Env ?? {}),
+    }))
+    .filter(({ env }) => namespace !== 'default' || env.length > 0);
 }
 
 const safeName = (name: string): string => name.replace(/[^\w.-]|^\./g, '_');
@@ -70,9 +103,11 @@ function adviceOn(same: readonly Need[]): string {
   return `Serai clients need ${setting}${isWritten ? ', which the written configuration has' : '; add it yourself where these jobs may run'}`;
 }
 
-/** Whether a setting needs the operator's own values, unlike a flag, a list of one name or a client option. */
+/** Whether a setting needs the operator's own values, unlike a flag, a number, a list of one name or a client option. */
 const isManual = (setting: string): boolean =>
-  !/^(\w+ = (true$|\[")|volumes \{ enabled = true \}$|client \{ options = )/.test(setting);
+  !/^(\w+ = (true$|\[")|pids_limit = -?\d+$|volumes \{ enabled = true \}$|client \{ options = )/.test(
+    setting,
+  );
 /** Whether a setting lets tasks take over the host. Only the nodes that run such a job now get it. */
 const isBroad = (setting: string): boolean => /allow_privileged|^volumes |user\.denylist/.test(setting);
 
@@ -110,6 +145,7 @@ function attributesUnderSerai({ attributes }: NomadNode): Readonly<Record<string
       log_drivers: isPrivileged ? '*' : safeLogDrivers.join(','),
       allow_memory_hard_limit: 'false',
       allow_runtimes: 'runc',
+      'pids.limit': attributes[`driver.${driver}.pids.limit`] ?? '4096',
       sockets: 'default',
     }).map(([key, value]) => [`driver.${driver}.${key}`, value]);
   });
@@ -139,21 +175,37 @@ catalog {
 }
 `;
 
-function configText(needs: readonly Need[], catalog: boolean): string {
+function configText(needs: readonly Need[], plugins: readonly PluginUse[], catalog: boolean): string {
   const written = needs.filter(
     ({ request }) => !isManual(request.setting) && !request.advice?.includes('user:group'),
   );
-  const blocks = [
-    ...Map.groupBy(written, ({ request }) => (request.isAgentSetting ? '' : request.driver)),
-  ].map(([driver, own]) => {
-    const [outer, inner] =
-      driver === ''
-        ? ['client', 'options =']
-        : [`plugin "${driver === 'podman' ? 'nomad-driver-podman' : driver}"`, 'config'];
-    const lines = settingLines(own).map((line) => `    ${line}\n`);
-    return `${outer} {\n  ${inner} {\n${lines.join('')}  }\n}\n`;
-  });
+  const nested = (inner: string, own: readonly Need[]): string =>
+    `  ${inner} {\n${settingLines(own)
+      .map((line) => `    ${line}\n`)
+      .join('')}  }\n`;
+  const ofDrivers = written.filter(({ request }) => !request.isAgentSetting);
+  const blocks = [...Map.groupBy(ofDrivers, ({ request }) => request.driver)].map(
+    ([driver, own]) =>
+      `plugin "${driver === 'podman' ? 'nomad-driver-podman' : driver}" {\n${nested('config', own)}}\n`,
+  );
+  const options = written.filter(({ request }) => request.isAgentSetting);
+  const client = [
+    ...(options.length > 0 ? [nested('options =', options)] : []),
+    ...[...Map.groupBy(plugins, ({ plugin }) => plugin)].map(([name, uses]) => pluginBlock(name, uses)),
+  ];
+  if (client.length > 0) blocks.push(`client {\n${client.join('\n')}}\n`);
   return [header, ...blocks, ...(catalog ? [catalogBlock] : [])].join('\n');
+}
+
+function pluginBlock(name: string, uses: readonly PluginUse[]): string {
+  const list = (values: readonly string[]): string =>
+    JSON.stringify([...new Set(values)].filter((value) => plainValue.test(value)));
+  return `  # The plugin runs as the agent's user: remove variables that select code, files or endpoints, such as LD_PRELOAD.
+  secret_plugin "${name}" {
+    allowed_namespaces = ${list(['default', ...uses.map(({ namespace }) => namespace)])}
+    allowed_env        = ${list(uses.flatMap(({ env }) => env))}
+  }
+`;
 }
 
 /** Jobs choose the values, so each is checked before it goes into a file that root loads. */
@@ -167,6 +219,10 @@ function settingLines(needs: readonly Need[]): string[] {
     const reason = `# ${[...new Set(same.map(({ job }) => safeName(job.replace('/', '.'))))].join(', ')}`;
     const [first = ''] = same.map(bare);
     if (/^(\w+ = true|volumes \{ enabled = true \})$/.test(first)) return [reason, first];
+    if (key === 'pids_limit') {
+      const limits = same.map((need) => Number(bare(need).split(' = ')[1]));
+      return [reason, `pids_limit = ${limits.some((limit) => limit < 0) ? -1 : Math.max(...limits)}`];
+    }
     const given = same.map((need) => / = \[?"(.*)"\]?$/s.exec(bare(need))?.[1] ?? '');
     const values = [...new Set([...(key === 'allow_runtimes' ? ['runc'] : []), ...given])];
     const plain = values.filter((value) => plainValue.test(value));

@@ -40,6 +40,11 @@ const usesConsul = (job: Json): boolean =>
 const runsScripts = (job: Json): boolean =>
   servicesOf(job).some((service) => listOf(service, 'Checks').some(({ Type }) => Type === 'script')) ||
   tasksOf(job).some((task) => listOf(task, 'Templates').some(({ ChangeMode }) => ChangeMode === 'script'));
+const cannotStart = (job: Json): boolean =>
+  /\{\{[^}]*\bsprig_(gen[A-Z]\w+|buildCustomCert|derivePassword|getHostByName)\b/.test(templatesOf(job)) ||
+  tasksOf(job).some((task) =>
+    listOf(task, 'Artifacts').some(({ GetterSource }) => /^(hg|gcs)::/.test(stringOf(GetterSource))),
+  );
 const mayRestart = (job: Json): boolean =>
   tasksOf(job).some(
     ({ Driver }) =>
@@ -119,6 +124,11 @@ export function jobFindings(
       'that "serai import client" may have to restart',
       mayRestart,
       'it cannot adopt Podman and QEMU tasks, CSI mounts, Connect gateways, transparent proxies, or exec and java tasks with scripts',
+    ),
+    ...using(
+      'that cannot start again on a Serai client',
+      cannotStart,
+      'replace artifacts from hg:: or gcs::, and sprig functions that generate keys or resolve host names',
     ),
     ...using(
       'with raw_exec',

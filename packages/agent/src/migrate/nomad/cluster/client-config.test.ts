@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { clientConfigs } from './client-config.ts';
+import type { NomadInventory } from './inventory.ts';
+
+/** Returns the notes, and the file of the only node, for one job with each of these tasks. */
+function configFor(
+  attributes: object,
+  Namespace: string,
+  tasks: readonly object[],
+): { file: string; notes: string } {
+  const nodes = [{ id: 'n', name: 'n', datacenter: 'dc1', pool: 'default', attributes }];
+  const jobs = tasks.map((task, index) => ({
+    ID: `j${index}`,
+    Namespace,
+    Datacenters: ['*'],
+    TaskGroups: [{ Tasks: [task] }],
+  }));
+  const old = { nodes, jobs, placements: new Map() } as unknown as NomadInventory;
+  const { files, findings } = clientConfigs(old, { withConsul: false });
+  return { file: files.get('n.hcl') ?? '', notes: findings.map(({ text }) => text).join('\n') };
+}
+
+test('a secret plugin is allowed for the namespaces and variables that jobs use', () => {
+  const node = { 'plugins.secrets.files.version': '1.0.0' };
+  const using = (Env: object): object[] => [
+    { Driver: 'exec', Secrets: [{ Name: 's', Provider: 'files', Path: 'db', Env }] },
+  ];
+  const { file, notes } = configFor(node, 'prod', using({ REGION: 'x', 'A"}': 'y' }));
+  assert.match(
+    file,
+    /secret_plugin "files" \{\s+allowed_namespaces = \["default","prod"\]\s+allowed_env += \["REGION"\]/,
+  );
+  assert.match(notes, /secret plugin.+prod\/j0/);
+  assert.deepEqual(configFor(node, 'default', using({})), { file: '', notes: '' });
+  assert.equal(configFor({}, 'prod', using({})).file, '');
+});
+
+test('the highest pids_limit above the default is allowed', () => {
+  const node = { 'driver.docker': '1' };
+  const tasks = (...limits: number[]): object[] =>
+    limits.map((pids_limit) => ({ Driver: 'docker', Config: { image: 'a', pids_limit } }));
+  assert.match(configFor(node, 'default', tasks(5000, 9000)).file, /pids_limit = 9000\n/);
+  assert.match(configFor(node, 'default', tasks(-1, 9000)).file, /pids_limit = -1\n/);
+  assert.equal(configFor(node, 'default', tasks(4096)).file, '');
+  assert.equal(configFor({ ...node, 'driver.docker.pids.limit': '20000' }, 'default', tasks(9000)).file, '');
+});

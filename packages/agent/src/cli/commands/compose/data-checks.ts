@@ -10,13 +10,8 @@ import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
 import { tasksOf } from './converted-job.ts';
-import {
-  dataHosts,
-  leftBehindByMigration,
-  movedFromData,
-  replicasOnAnonymousVolume,
-  sameServiceOnSameData,
-} from './left-behind.ts';
+import { dataHosts, movedFromData, replicasOnAnonymousVolume } from './data-mounts.ts';
+import { leftBehindByMigration, sameServiceOnSameData } from './left-behind.ts';
 
 /** What exists of a Compose project before `compose up`. */
 export interface ExistingProject {

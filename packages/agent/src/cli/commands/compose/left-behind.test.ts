@@ -2,15 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  dataChangingGroup,
-  dataHosts,
-  leftBehindByMigration,
-  movedFromData,
-  replicasOnAnonymousVolume,
-  sameServiceOnSameData,
-  scaledDownByMigration,
-} from './left-behind.ts';
+import { leftBehindByMigration, sameServiceOnSameData, scaledDownByMigration } from './left-behind.ts';
 
 test('a migration names the volumes, paths and running services that the job lacks', () => {
   const tasks = [{ Name: 'db', Config: { mount: [{ source: 'app_dev' }], volumes: ['/srv/conf:/conf:z'] } }];
@@ -48,64 +40,4 @@ test('the same service on the same data in another project is found, but not oth
   assert.deepEqual(find('db', '/link/data'), { project: 'prod', service: 'db', source: '/link/data' });
   assert.equal(find('db', '/srv/other'), undefined);
   assert.equal(find('backup', '/srv/data'), undefined);
-});
-
-test('the data of a group that is constrained to a host is what its tasks can write to', () => {
-  const Config = {
-    mount: [{ source: 'app_data' }, { source: 'app_seed', readonly: true }],
-    volumes: ['/srv/data:/data:z', '/etc/localtime:/etc/localtime:ro', 'local/conf:/conf'],
-  };
-  const hosts = (Operand: string): unknown =>
-    dataHosts([
-      {
-        Constraints: [{ LTarget: '${attr.unique.hostname}', Operand, RTarget: 'b' }],
-        Tasks: [{ Name: 'db', Config }],
-      },
-    ]);
-  assert.deepEqual(hosts('='), [
-    { service: 'db', source: 'app_data', host: 'b' },
-    { service: 'db', source: '/srv/data', host: 'b' },
-  ]);
-  assert.deepEqual(hosts('!='), []);
-});
-
-test('a service must stay on the host of the previous job, or else on the host that has its volume', () => {
-  const on = (host: string) => [{ service: 'db', source: 'shop_data', host }];
-  const dataHost = (host: string, before: string | undefined, found: string | undefined) =>
-    movedFromData(on(host), { before: before ? on(before) : [], hostOf: () => found })?.dataHost;
-  assert.equal(dataHost('m1', 'm2', undefined), 'm2');
-  assert.equal(dataHost('m2', undefined, 'm1'), 'm1');
-  assert.equal(dataHost('m2', 'm2', 'm1'), undefined);
-  assert.equal(dataHost('m2', undefined, undefined), undefined);
-});
-
-test('data changes its group if one group stops writing to it and another starts', () => {
-  const task = (Name: string, bind = '/srv/db:/data') => ({ Name, Config: { volumes: [bind] } });
-  const group = (Name: string, ...Tasks: ReturnType<typeof task>[]) => ({ Name, Tasks });
-  const [db, backup, reader] = [task('db'), task('backup'), task('web', '/srv/db:/data:ro')];
-  assert.equal(dataChangingGroup([group('db', db)], [group('stack', db, reader)]), '/srv/db');
-  assert.equal(dataChangingGroup([group('db', db)], [group('pg', task('pg'))]), '/srv/db');
-  assert.equal(
-    dataChangingGroup([group('stack', db, backup)], [group('stack', backup), group('db', db)]),
-    '/srv/db',
-  );
-  assert.equal(dataChangingGroup([group('stack', db)], [group('stack', task('pg'))]), undefined);
-  assert.equal(dataChangingGroup([group('db', db)], [group('db', db), group('backup', backup)]), undefined);
-  assert.equal(dataChangingGroup([group('web', reader)], [group('stack', reader)]), undefined);
-  const onHostVolume = (Name: string) => ({
-    Name,
-    Volumes: { data: { Source: 'dev--shop--data' } },
-    Tasks: [{ Name: 'db', Config: {}, VolumeMounts: [{ Volume: 'data', ReadOnly: false }] }],
-  });
-  assert.equal(dataChangingGroup([onHostVolume('db')], [onHostVolume('stack')]), 'dev--shop--data');
-});
-
-test('replicas may share a named volume, but not an anonymous one', () => {
-  const find = (Count: number, source: string): unknown =>
-    replicasOnAnonymousVolume([
-      { Name: 'g', Count, Tasks: [{ Name: 'shard', Config: { mount: [{ source }] } }] },
-    ]);
-  assert.equal(find(2, 'a'.repeat(64)), 'shard');
-  assert.equal(find(1, 'a'.repeat(64)), undefined);
-  assert.equal(find(2, 'shop_uploads'), undefined);
 });

@@ -1,16 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Compares the containers of Docker Compose with the job that `compose up` submits. Pure.
 
-import { isDeepStrictEqual } from 'node:util';
-import type { Constraint, Task } from '@serai/api';
+import type { Task } from '@serai/api';
 import type { ComposeContainer } from '#migrate';
-
-/** Returns the Docker volumes and host paths that a task converted from a Compose service mounts. */
-function mountSources({ Config }: Pick<Task, 'Config'>): string[] {
-  const mounts = (Config?.['mount'] ?? []) as readonly { readonly source?: string }[];
-  const binds = (Config?.['volumes'] ?? []) as readonly string[];
-  return [...mounts.flatMap(({ source }) => source ?? []), ...binds.map((bind) => bind.split(':')[0] ?? '')];
-}
+import { mountSources } from './data-mounts.ts';
 
 /**
  * Describes the running services and the data of a Compose project's containers that its job would not take over.
@@ -65,112 +58,4 @@ export function sameServiceOnSameData(
     if (shared) return { project, service, source: shared.source };
   }
   return undefined;
-}
-
-/** A Docker volume or host path that a service writes to, and the host that the service is constrained to. */
-interface DataMount {
-  readonly service: string;
-  readonly source: string;
-  readonly host: string;
-}
-
-/**
- * Returns the first mount that would be used on another host than the one with its data. That host is the one in the
- * previous job's mounts, `before`, or else the one that `hostOf` knows.
- */
-export function movedFromData(
-  mounts: readonly DataMount[],
-  {
-    before,
-    hostOf,
-  }: { readonly before: readonly DataMount[]; readonly hostOf: (source: string) => string | undefined },
-): (DataMount & { readonly dataHost: string }) | undefined {
-  for (const mount of mounts) {
-    const earlier = before.filter(({ source }) => source === mount.source).map(({ host }) => host);
-    const dataHost = earlier.includes(mount.host) ? mount.host : (earlier[0] ?? hostOf(mount.source));
-    if (dataHost !== undefined && dataHost !== mount.host) return { ...mount, dataHost };
-  }
-  return undefined;
-}
-
-/** Lists the Docker volumes and host paths that the tasks of groups write to, if the group is constrained to one host. */
-export function dataHosts(
-  groups: readonly {
-    readonly Constraints?: readonly Pick<Constraint, 'LTarget' | 'Operand' | 'RTarget'>[] | null;
-    readonly Tasks?: readonly Pick<Task, 'Name' | 'Config'>[] | null;
-  }[],
-): DataMount[] {
-  return groups.flatMap(({ Constraints, Tasks }) => {
-    const host = Constraints?.find(
-      ({ LTarget, Operand }) => LTarget === '${attr.unique.hostname}' && Operand === '=',
-    )?.RTarget;
-    if (host === undefined) return [];
-    return (Tasks ?? []).flatMap((task) =>
-      writableSources(task).map((source) => ({ service: task.Name, source, host })),
-    );
-  });
-}
-
-/** Returns the Docker volumes and host paths that a task can write to. */
-function writableSources({ Config }: Pick<Task, 'Config'>): string[] {
-  const mounts = (Config?.['mount'] ?? []) as readonly { readonly readonly?: boolean }[];
-  const binds = (Config?.['volumes'] ?? []) as readonly string[];
-  const writable = {
-    mount: mounts.filter((each) => !each.readonly),
-    volumes: binds.filter((bind) => bind.startsWith('/') && !/[:,]ro(,|$)/.test(bind)),
-  };
-  return mountSources({ Config: writable });
-}
-
-/** Reports whether a Docker volume has a generated name. */
-export const isAnonymousVolume = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
-
-/** Returns a service whose replicas would all write to one anonymous volume. In Compose, each has its own. */
-export function replicasOnAnonymousVolume(
-  groups: readonly (WritingGroup & { readonly Count: number })[],
-): string | undefined {
-  return writersOf(groups.filter(({ Count }) => Count > 1)).find(({ source }) => isAnonymousVolume(source))
-    ?.service;
-}
-
-/** The fields of a group that say what its tasks write to. */
-interface WritingGroup {
-  readonly Name: string;
-  readonly Volumes?: Readonly<Record<string, { readonly Source: string }>> | null;
-  readonly Tasks?:
-    | readonly (Pick<Task, 'Name' | 'Config'> & {
-        readonly VolumeMounts?: readonly { readonly Volume: string; readonly ReadOnly: boolean }[] | null;
-      })[]
-    | null;
-}
-
-function writersOf(groups: readonly WritingGroup[]): { group: string; service: string; source: string }[] {
-  return groups.flatMap(({ Name: group, Volumes, Tasks }) =>
-    (Tasks ?? []).flatMap((task) => {
-      const hostVolumes = (task.VolumeMounts ?? []).flatMap(({ Volume, ReadOnly }) =>
-        ReadOnly ? [] : (Volumes?.[Volume]?.Source ?? []),
-      );
-      return [...writableSources(task), ...hostVolumes].map((source) => ({
-        group,
-        service: task.Name,
-        source,
-      }));
-    }),
-  );
-}
-
-/**
- * Returns a volume or path that an update hands over from a task of one group to a task of another. An allocation waits
- * only for its predecessor in the same group, so both tasks would write to it while the old one shuts down.
- */
-export function dataChangingGroup(
-  previous: readonly WritingGroup[],
-  next: readonly WritingGroup[],
-): string | undefined {
-  const [before, after] = [writersOf(previous), writersOf(next)];
-  const added = after.filter((writer) => !before.some((other) => isDeepStrictEqual(writer, other)));
-  const removed = before.filter((writer) => !after.some((other) => isDeepStrictEqual(writer, other)));
-  return added.find(({ group, source }) =>
-    removed.some((old) => old.source === source && old.group !== group),
-  )?.source;
 }

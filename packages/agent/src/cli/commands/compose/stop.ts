@@ -6,7 +6,7 @@ import { AppError } from '#base';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
-import { dataChangingGroup } from './left-behind.ts';
+import { dataChangingGroup } from './data-mounts.ts';
 
 /** Stops a Compose project's job and waits until none of its tasks runs, so that its volumes and ports are free. */
 export async function stopComposeJob(api: Api, context: CommandContext, id: string): Promise<void> {

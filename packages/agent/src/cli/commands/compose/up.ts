@@ -13,8 +13,9 @@ import { followUnlessDetached } from '../../monitor/follow.ts';
 import { failedGroups } from '../../sections/placement-failures.ts';
 import { type ComposeJob, composeJobOf, tasksOf } from './converted-job.ts';
 import { checkProjectData, type ExistingProject } from './data-checks.ts';
+import { isAnonymousVolume } from './data-mounts.ts';
 import { imageVolumeNotes } from './image-volumes.ts';
-import { isAnonymousVolume, scaledDownByMigration } from './left-behind.ts';
+import { scaledDownByMigration } from './left-behind.ts';
 import {
   checkComposeOwner,
   composeConversionFlags,

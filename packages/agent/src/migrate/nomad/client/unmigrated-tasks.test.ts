@@ -12,6 +12,8 @@ test('an agent does not start beside running tasks that only Nomad knows', async
   const stateDir = mkdtempSync(join(tmpdir(), 'serai-takeover-'));
   t.after(() => rmSync(stateDir, { recursive: true }));
   await requireMigratedTasks(stateDir);
+  writeFileSync(join(stateDir, 'state.db'), 'damaged');
+  await assert.rejects(requireMigratedTasks(stateDir), /can't be read .+may still be running/);
   const recorded = new URL('../../../../test/fixtures/nomad/client-state.db.gz', import.meta.url);
   writeFileSync(join(stateDir, 'state.db'), gunzipSync(readFileSync(recorded)));
   await assert.rejects(requireMigratedTasks(stateDir), /2 running tasks .+"serai import client"/);

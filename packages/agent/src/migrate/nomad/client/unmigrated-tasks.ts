@@ -15,7 +15,14 @@ export async function requireMigratedTasks(stateDir: string): Promise<void> {
   // A Serai agent has run here since, so Nomad's database is stale.
   if (existsSync(join(stateDir, 'allocs'))) return;
   const path = join(stateDir, nomadDatabaseName);
-  const allocs = await readNomadState(path, { mayBeInUse: true }).catch(() => []);
+  if (!existsSync(path)) return;
+  const allocs = await readNomadState(path, { mayBeInUse: true }).catch((error: unknown) => {
+    throw new AppError(
+      'conflict',
+      `a Nomad client's state in ${path} can't be read (${AppError.from(error).message}), so its tasks may still be running: drain the node with Nomad, and remove that file`,
+      { cause: error },
+    );
+  });
   const count = allocs.flatMap(({ tasks }) => tasks).filter(({ driver }) => driver).length;
   if (count === 0) return;
   throw new AppError(

@@ -29,6 +29,16 @@ test('an encoded error round-trips with its code, status and message', () => {
   }
 });
 
+test('a temporary failure stays temporary across hops, and keeps HTTP status 500', () => {
+  const hop = (error: AppError): AppError => fromWireText(toWireText(error), { hop: true });
+  const back = hop(hop(new AppError('unavailable', 'the volume is being released')));
+  assert.deepEqual(
+    [back.code, back.status, back.message],
+    ['unavailable', 500, 'the volume is being released'],
+  );
+  assert.equal(toWireText(connectionError('lost', 'EOF')), 'rpc error: EOF');
+});
+
 test('plain errors get the RPC hop prefix, and coded errors do not', () => {
   assert.equal(fromWireText('disk full', { hop: true }).message, 'rpc error: disk full');
   assert.equal(fromWireText('disk full').message, 'disk full');

@@ -100,9 +100,17 @@ export function withoutRequestId(text: string): {
   return { message: text.slice(found[0].length), context: { requestId: found[1] } };
 }
 
-/** Encodes an error for the RPC wire. Errors with status 500 are sent as plain strings, as in Nomad. */
+const codeForText = (text: string): ErrorCode | undefined =>
+  codeOfText.find(([pattern]) => pattern.test(text))?.[1];
+
+/**
+ * Encodes an error for the RPC wire. Errors with status 500 are sent as plain strings, as in Nomad. The exception is a
+ * temporary failure that its text does not identify: an explicit 500 tells the caller that it can be retried.
+ */
 export function toWireText(error: AppError): string {
-  return error.status === 500 ? error.message : `${codedPrefix}${error.status},${withRequestId(error)}`;
+  const { code, message, status } = error;
+  const needsMark = code === 'unavailable' && !connectionFailure(error) && !codeForText(message);
+  return status === 500 && !needsMark ? message : `${codedPrefix}${status},${withRequestId(error)}`;
 }
 
 /**
@@ -114,11 +122,10 @@ export function fromWireText(text: string, options: { hop?: boolean } = {}): App
   if (coded) {
     const status = Number(coded[1]);
     const { message, context } = withoutRequestId(text.slice(coded[0].length));
-    return new AppError(codeForStatus(status), message, { status, context });
+    return new AppError(status === 500 ? 'unavailable' : codeForStatus(status), message, { status, context });
   }
   const message = options.hop ? hopPrefix + text : text;
-  const known = codeOfText.find(([pattern]) => pattern.test(text));
-  return new AppError(known?.[1] ?? 'internal', message);
+  return new AppError(codeForText(text) ?? 'internal', message);
 }
 
 /** Creates the error for an RPC connection that failed before a call was sent (`dial`) or during it (`lost`). */

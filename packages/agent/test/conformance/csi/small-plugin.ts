@@ -16,6 +16,7 @@ import {
 } from 'node:fs';
 import { createServer, type ServerHttp2Stream } from 'node:http2';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { decodeMessage, encodeMessage, grpcStatus, type MessageSchema } from '#grpc';
 import { csiMethods } from '#volumes';
 
@@ -248,6 +249,8 @@ async function serve(stream: ServerHttp2Stream, path: string): Promise<void> {
   let trailers = { 'grpc-status': String(grpcStatus.unimplemented), 'grpc-message': path };
   stream.on('wantTrailers', () => stream.sendTrailers(trailers));
   if (!answer) return void stream.end();
+  // Real storage takes time to detach, so a replacement allocation has to wait for its volume.
+  if (found.key === 'controllerUnpublish') await sleep(500);
   try {
     const request = decodeMessage(found.method.request as MessageSchema, Buffer.concat(chunks).subarray(5));
     const message = encodeMessage(found.method.answer as MessageSchema, answer(request as unknown as Args));

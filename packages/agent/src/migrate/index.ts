@@ -5,7 +5,11 @@
 
 export { type ComposeProject, composeNames, convertCompose } from './compose/convert.ts';
 export { hostVolumePrefix } from './compose/files.ts';
-export { type ComposeContainer, LocalComposeProject } from './compose/local-docker.ts';
+export {
+  type ComposeContainer,
+  type ContainerEnvironment,
+  LocalComposeProject,
+} from './compose/local-docker.ts';
 export { convertPastedCompose } from './compose/pasted.ts';
 export {
   composeEnvFiles,

@@ -33,6 +33,18 @@ export interface ComposeContainer {
   readonly writableMounts: readonly { readonly source: string; readonly target: string }[];
 }
 
+/** A container's environment as `NAME=value` entries. */
+export interface ContainerEnvironment {
+  readonly all: readonly string[];
+  readonly fromImage: readonly string[];
+}
+
+/** The fields of an inspected container or image that are used here. */
+interface Inspected {
+  readonly Image?: string;
+  readonly Config?: { readonly Env?: readonly string[] | null } | null;
+}
+
 const projectLabel = 'com.docker.compose.project';
 const stackLabel = 'com.docker.stack.namespace';
 
@@ -145,6 +157,15 @@ export class LocalComposeProject {
       )
       .catch(() => undefined);
     return inspected && Object.keys(inspected.Config?.Volumes ?? {});
+  }
+
+  /** Returns the `NAME=value` entries of a container's environment, and those that its image sets. */
+  async environmentOf({ id, service }: ComposeContainer): Promise<ContainerEnvironment> {
+    const inspect = (path: string): Promise<Inspected> =>
+      this.#engine.call<Inspected>('GET', `${path}/json`, { what: `inspecting the container of ${service}` });
+    const container = await inspect(`/containers/${id}`);
+    const image = await inspect(`/images/${container.Image}`);
+    return { all: container.Config?.Env ?? [], fromImage: image.Config?.Env ?? [] };
   }
 
   /** Stops or starts containers, as `docker compose stop` and `start` do. Nothing is removed. */

@@ -73,6 +73,8 @@ export interface ConvertedStack {
   readonly requiredVolumes: readonly string[];
   /** Whether the job mounts Docker volumes or data directories of the machine. */
   readonly usesLocalData: boolean;
+  /** The environment that Compose gives each service, including the values of secrets. */
+  readonly environments: ReadonlyMap<string, ReadonlyMap<string, string>>;
 }
 
 interface StackContext extends StackOptions {
@@ -107,12 +109,18 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
   const services = servicesOf(source, context);
   const type = composeJobType(services, remarks);
   const groups = groupServices(services, remarks);
-  const settingsOf = ({ name, raw }: ComposeService): string => {
-    const variables = inService(name, () => serviceVariables(raw, { ...options.files, remark: () => {} }));
-    return [...variables.values(), ...stringList(raw['command']), ...stringList(raw['entrypoint'])].join(
-      '\n',
-    );
-  };
+  const environments = new Map(
+    services.map(({ name, raw }) => [
+      name,
+      inService(name, () => serviceVariables(raw, { ...options.files, remark: () => {} })),
+    ]),
+  );
+  const settingsOf = ({ name, raw }: ComposeService): string =>
+    [
+      ...(environments.get(name)?.values() ?? []),
+      ...stringList(raw['command']),
+      ...stringList(raw['entrypoint']),
+    ].join('\n');
   const links = new ComposeMeshLinks(groups, { job, remarks, settingsOf });
   const blocks = groups.map((group, at) => {
     const isShared = at === 0 && group.length > 1 && !Object.hasOwn(sections, 'stack');
@@ -145,6 +153,7 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
     hostVolumes: [...context.hostVolumes],
     requiredVolumes: [...context.requiredVolumes],
     usesLocalData: context.local.size > 0,
+    environments,
   };
 }
 

@@ -11,7 +11,7 @@ import type { Api } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
 import { tasksOf } from './converted-job.ts';
 import { dataHosts, movedFromData, replicasOnAnonymousVolume } from './data-mounts.ts';
-import { leftBehindByMigration, sameServiceOnSameData } from './left-behind.ts';
+import { changedVariables, leftBehindByMigration, sameServiceOnSameData } from './left-behind.ts';
 
 /** What exists of a Compose project before `compose up`. */
 export interface ExistingProject {
@@ -37,7 +37,7 @@ export async function checkProjectData(
   if (stack.usesLocalData) await checkSwarmStacks(job, existing);
   checkExisting(stack, { context, flags, existing });
   if (!flags.has('hostname')) checkDataHost(job, existing, flags.bool('migrate'));
-  if (flags.bool('migrate')) checkMigration(job, existing);
+  if (flags.bool('migrate')) await checkMigration(context, { stack, job, existing });
   if (stack.usesLocalData && !flags.has('project-name')) await checkOtherProjects(job, existing);
   if (stack.usesLocalData && !flags.bool('share-data')) await checkOtherJobs(api, job, existing);
   if (!flags.bool('share-data')) checkReplicas(job);
@@ -163,8 +163,23 @@ function checkDataHost(job: Job, { job: previous, local }: ExistingProject, isMi
 }
 
 /** Throws if the containers were started from other files, variables or profiles than the job was converted from. */
-function checkMigration(job: Job, { local }: ExistingProject): void {
-  const leftBehind = leftBehindByMigration(local?.containers ?? [], tasksOf(job), canonical);
+async function checkMigration(
+  { ui }: CommandContext,
+  of: { readonly stack: ConvertedStack; readonly job: Job; readonly existing: ExistingProject },
+): Promise<void> {
+  const { local } = of.existing;
+  if (!local) return;
+  const leftBehind = leftBehindByMigration(local.containers, tasksOf(of.job), canonical);
+  for (const [service, [container]] of Map.groupBy(local.containers, (each) => each.service)) {
+    const variables = of.stack.environments.get(service);
+    if (!container || !variables) continue;
+    const names = changedVariables(await local.environmentOf(container), variables);
+    if (names.length === 0) continue;
+    const text = `${service} was started with other values of ${names.join(', ')}`;
+    // A variable such as PGDATA decides which data a service uses.
+    if (container.writableMounts.length + container.anonymousVolumes.length > 0) leftBehind.push(text);
+    else ui.output(`note  ${text}`);
+  }
   if (leftBehind.length > 0)
     throw new AppError(
       'conflict',

@@ -2,7 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { leftBehindByMigration, sameServiceOnSameData, scaledDownByMigration } from './left-behind.ts';
+import {
+  changedVariables,
+  leftBehindByMigration,
+  sameServiceOnSameData,
+  scaledDownByMigration,
+} from './left-behind.ts';
 
 test('a migration names the volumes, paths and running services that the job lacks', () => {
   const tasks = [{ Name: 'db', Config: { mount: [{ source: 'app_dev' }], volumes: ['/srv/conf:/conf:z'] } }];
@@ -40,4 +45,19 @@ test('the same service on the same data in another project is found, but not oth
   assert.deepEqual(find('db', '/link/data'), { project: 'prod', service: 'db', source: '/link/data' });
   assert.equal(find('db', '/srv/other'), undefined);
   assert.equal(find('backup', '/srv/data'), undefined);
+});
+
+test("a migration names changed, new and dropped variables, but not the image's or Docker's own", () => {
+  const container = {
+    all: ['PATH=/bin', 'LANG=de', 'SAME=a=b', 'PGDATA=/data/b', 'EMPTY=', 'UNSET', 'http_proxy=http://proxy'],
+    fromImage: ['PATH=/bin', 'LANG=C'],
+  };
+  const changed = (variables: Record<string, string>): string[] =>
+    changedVariables(container, new Map(Object.entries(variables)));
+  assert.deepEqual(changed({ LANG: 'de', SAME: 'a=b', PGDATA: '/data/b', EMPTY: '' }), []);
+  assert.deepEqual(changed({ SAME: 'a=b', PGDATA: '/data/a', EMPTY: '', NEW: '' }), [
+    'LANG',
+    'NEW',
+    'PGDATA',
+  ]);
 });

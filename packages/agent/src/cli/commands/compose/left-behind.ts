@@ -2,7 +2,7 @@
 // Compares the containers of Docker Compose with the job that `compose up` submits. Pure.
 
 import type { Task } from '@serai/api';
-import type { ComposeContainer } from '#migrate';
+import type { ComposeContainer, ContainerEnvironment } from '#migrate';
 import { mountSources } from './data-mounts.ts';
 
 /**
@@ -23,6 +23,24 @@ export function leftBehindByMigration(
       .map(({ source, target }) => `${service} has ${source} at ${target}, which the job does not mount`);
   });
   return [...new Set(found)];
+}
+
+/** The variables that Compose adds from the `proxies` in Docker's client configuration. */
+const proxyVariable = /^(https?|ftp|no|all)_proxy=/i;
+
+/** Returns the names of the variables that a container has with other values than its service has now, or not at all. */
+export function changedVariables(
+  { all, fromImage }: ContainerEnvironment,
+  service: ReadonlyMap<string, string>,
+): string[] {
+  const has = new Set(all);
+  const implied = new Set(fromImage);
+  const changed = [...service].filter(([name, value]) => !has.has(`${name}=${value}`)).map(([name]) => name);
+  const dropped = all
+    .filter((entry) => entry.includes('=') && !implied.has(entry) && !proxyVariable.test(entry))
+    .map((entry) => entry.slice(0, entry.indexOf('=')))
+    .filter((name) => !service.has(name));
+  return [...changed, ...dropped].sort();
 }
 
 /** Describes the services that have more running containers than their job has instances, as after `--scale`. */

@@ -3,7 +3,7 @@
 
 import type { Task, Variable } from '@serai/api';
 import { AppError, type JitteredBackoff, jitteredBackoffMs } from '#base';
-import { secretReferences } from '#model';
+import { isSecretPlugin, secretReferences } from '#model';
 import type { Dependency, TemplateSource, VaultSecret } from '#template';
 import type { SecretPlugins } from '../../secrets/secret-plugins.ts';
 import { taskEnv } from '../../task/env-builder.ts';
@@ -32,8 +32,10 @@ export const secretsHook = (deps: Dependencies): TaskHook => ({
     if (!task.Secrets?.length) return {};
     const references = secretReferences(task);
     const secrets: Record<string, string> = {};
-    for (const given of task.Secrets) {
-      const block = taskEnv(setup.env, context).replace(given);
+    // Plugins come last, since their `env` can hold the other secrets.
+    const isLate = ({ Provider }: TaskSecret): number => Number(isSecretPlugin(Provider));
+    for (const given of task.Secrets.toSorted((a, b) => isLate(a) - isLate(b))) {
+      const block = taskEnv({ ...setup.env, ...secrets }, context).replace(given);
       const source =
         block.Provider === 'nomad' || block.Provider === 'vault' ? deps.sources[block.Provider] : undefined;
       const fields = source
@@ -41,8 +43,8 @@ export const secretsHook = (deps: Dependencies): TaskHook => ({
         : await fromPlugin(block, context, deps);
       for (const { name, key } of references)
         if (name === block.Name) secrets[`secret.${name}.${key}`] = valueAt(fields, key, block);
+      context.redact(Object.values(secrets));
     }
-    context.redact(Object.values(secrets));
     return { secrets };
   },
 });

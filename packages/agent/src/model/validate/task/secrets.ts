@@ -3,7 +3,7 @@
 
 import type { Task } from '@serai/api';
 import { isSecretPlugin, secretPluginProblems } from '../../secret-plugins.ts';
-import { secretReferences } from '../../secret-references.ts';
+import { secretReferences, secretReferencesIn } from '../../secret-references.ts';
 import { type ErrorList, quote } from '../error-list.ts';
 
 type TaskSecret = NonNullable<Task['Secrets']>[number];
@@ -34,19 +34,23 @@ export function validateSecrets(task: Task, errors: ErrorList): void {
   if (names.size === 0) return;
   for (const name of new Set(secretReferences(task).map((each) => each.name)))
     errors.addIf(!names.has(name), `The task refers to secret ${quote(name)}, which has no secret block`);
-  const elsewhere = {
-    Config: {
-      parts: [
-        task.Meta,
-        task.Services,
-        task.User,
-        task.Templates?.map((each) => [each.SourcePath, each.DestPath]),
-        task.Secrets,
-      ],
-    },
-  };
+  const secrets = task.Secrets ?? [];
+  const ofPlugins = new Set(
+    secrets.filter(({ Provider }) => isSecretPlugin(Provider)).map(({ Name }) => Name),
+  );
   errors.addIf(
-    secretReferences({ Env: null, Artifacts: null, ...elsewhere }).length > 0,
+    secretReferencesIn(secrets.map(({ Env }) => Env)).some(({ name }) => ofPlugins.has(name)),
+    'The env of a secret block can use only secrets of the providers "nomad" and "vault"',
+  );
+  const elsewhere = [
+    task.Meta,
+    task.Services,
+    task.User,
+    task.Templates?.map((each) => [each.SourcePath, each.DestPath]),
+    secrets.map((secret) => ({ ...secret, Env: null })),
+  ];
+  errors.addIf(
+    secretReferencesIn(elsewhere).length > 0,
     'Secrets can be used only in env, config and artifact blocks',
   );
 }

@@ -227,6 +227,11 @@ test('actions and secrets are validated', () => {
   check({ Secrets: [secret], Meta: reference('a') }, 'only in env, config and artifact blocks');
   const plugin = { ...secret, Provider: 'aws', Env: { AWS_REGION: 'x' } };
   assert.deepEqual(errorsOf({ Secrets: [plugin] }), []);
+  const chained = { ...plugin, Name: 'b', Env: reference('a') };
+  assert.deepEqual(errorsOf({ Secrets: [chained, secret] }), []);
+  check({ Secrets: [chained] }, 'secret "a", which has no secret block');
+  check({ Secrets: [chained, plugin] }, 'only secrets of the providers "nomad" and "vault"');
+  check({ Secrets: [{ ...chained, Path: reference('a')['A'] }, secret] }, 'only in env, config and artifact');
   check({ Secrets: [{ ...plugin, Provider: '../aws' }] }, 'provider "../aws" is invalid');
   check({ Secrets: [{ ...plugin, Config: { a: 1 } }] }, 'a plugin cannot use the config block');
   check({ Secrets: [{ ...plugin, Env: { NOMAD_NAMESPACE: 'x' } }] }, 'env cannot set NOMAD_NAMESPACE');

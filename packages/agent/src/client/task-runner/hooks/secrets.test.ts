@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { make, Node, TaskSecret } from '@serai/api';
+import { systemRandom } from '#base';
+import { emptyTaskSetup } from '#drivers';
+import { mockTask, VirtualClock } from '#testing';
+import type { TaskContext } from '../task-hook.ts';
+import { secretsHook } from './secrets.ts';
+
+test("a plugin's env holds a variable's item, which is redacted before the plugin runs", async (t) => {
+  const Secrets = [
+    make(TaskSecret, { Name: 'db', Provider: 'aws', Path: 'db', Env: { KEY: '${secret.login.key}' } }),
+    make(TaskSecret, { Name: 'login', Provider: 'nomad', Path: 'nomad/jobs/web' }),
+  ];
+  const redacted = new Set<string>();
+  const context = {
+    task: mockTask({ Secrets, Env: { PASSWORD: '${secret.db.password}' } }),
+    alloc: { Namespace: 'default' },
+    node: make(Node, {}),
+    signal: t.signal,
+    redact: (values: Iterable<string>) => {
+      for (const value of values) redacted.add(value);
+    },
+  } as unknown as TaskContext;
+  const variables = {
+    async *watch() {
+      yield { index: 1, value: { Items: { key: 'k1' } } };
+    },
+  };
+  const hook = secretsHook({
+    clock: new VirtualClock(),
+    random: systemRandom,
+    sources: { nomad: () => variables },
+    secretPlugins: {
+      read: async ({ Env }) => {
+        assert.ok(redacted.has('k1'));
+        return { password: `for ${Env?.['KEY']}` };
+      },
+    },
+  });
+  assert.deepEqual(await hook.prestart?.(context, emptyTaskSetup), {
+    secrets: { 'secret.login.key': 'k1', 'secret.db.password': 'for k1' },
+  });
+});

@@ -89,4 +89,5 @@ export * from './validate/service/size.ts';
 export * from './validate/variable.ts';
 export * from './validate/volumes/csi-volume.ts';
 export * from './validate/volumes/host-volume.ts';
+export { isUnsupportedArtifact, unsupportedTemplateFunction } from './validate/warnings/start-failures.ts';
 export * from './version.ts';

@@ -3,6 +3,7 @@
 
 import { decodeInput, JobSpec } from '@serai/api';
 import { counted } from '#base';
+import { isUnsupportedArtifact, unsupportedTemplateFunction } from '#model';
 import { note, noteOn, type PreflightFinding } from './finding.ts';
 import { isAtLeast, jobName, type NomadInventory } from './inventory.ts';
 import { type Json, listOf, memberOf, stringOf } from './nomad-api.ts';
@@ -41,9 +42,9 @@ const runsScripts = (job: Json): boolean =>
   servicesOf(job).some((service) => listOf(service, 'Checks').some(({ Type }) => Type === 'script')) ||
   tasksOf(job).some((task) => listOf(task, 'Templates').some(({ ChangeMode }) => ChangeMode === 'script'));
 const cannotStart = (job: Json): boolean =>
-  /\{\{[^}]*\bsprig_(gen[A-Z]\w+|buildCustomCert|derivePassword|getHostByName)\b/.test(templatesOf(job)) ||
+  unsupportedTemplateFunction(templatesOf(job)) !== undefined ||
   tasksOf(job).some((task) =>
-    listOf(task, 'Artifacts').some(({ GetterSource }) => /^(hg|gcs)::/.test(stringOf(GetterSource))),
+    listOf(task, 'Artifacts').some(({ GetterSource }) => isUnsupportedArtifact(stringOf(GetterSource))),
   );
 const mayRestart = (job: Json): boolean =>
   tasksOf(job).some(
@@ -128,7 +129,7 @@ export function jobFindings(
     ...using(
       'that cannot start again on a Serai client',
       cannotStart,
-      'replace artifacts from hg:: or gcs::, and sprig functions that generate keys or resolve host names',
+      'replace artifacts from hg:: or gcs::, and sprig functions that generate keys, resolve host names or read the environment',
     ),
     ...using(
       'with raw_exec',

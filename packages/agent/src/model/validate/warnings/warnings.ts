@@ -12,6 +12,7 @@ import { consulTokenWarnings } from './consul-token.ts';
 import { ignoredFieldWarnings } from './ignored-fields.ts';
 import { mountWarnings } from './mounts.ts';
 import { shortDurations } from './short-durations.ts';
+import { startFailureWarnings } from './start-failures.ts';
 
 /**
  * The cluster settings that decide which warnings a submitted job gets, such as whether memory oversubscription is
@@ -83,7 +84,7 @@ function groupWarnings(group: TaskGroup, job: Job, { catalog = false }: WarningO
   if ((group.Tasks?.length ?? 0) === 0 && isGatewayGroup(group))
     warnings.push('no task runs for it: Consul gateways are not supported');
   for (const task of group.Tasks ?? []) {
-    warnings.push(...unusedParts(task), ...mountWarnings(task));
+    warnings.push(...unusedParts(task), ...mountWarnings(task), ...startFailureWarnings(task));
     if ((task.Resources?.IOPS ?? 0) > 0)
       warnings.push(
         `Task ${quote(task.Name)}: IOPS has been deprecated as of Nomad 0.9.0. Please remove IOPS from resource block`,

@@ -58,6 +58,10 @@ const expectedPages = {
   'node pool': 'guides/namespaces',
   RBAC: 'guides/acl',
   'CI/CD': 'guides/acl',
+  'air-gapped': 'guides/installing',
+  kubectl: 'guides/coming-from-kubernetes',
+  'change IP address': 'guides/clients',
+  websocket: 'guides/ingress',
   'load balancer': 'guides/ingress',
 };
 

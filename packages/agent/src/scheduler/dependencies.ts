@@ -55,11 +55,18 @@ export function dependencyWaitMessage(
   }
   if (job.Status !== 'dead') return `${waiting} to complete`;
   if (hasBatchJobFailed(state, job)) return `${waiting}, which failed`;
-  // An allocation that timed out has the status `complete`, but has not done its work.
-  const timedOut = lastAttempts(ownAllocs(state, job)).some(({ TaskStates }) =>
-    exceededRunLimit(Object.values(TaskStates ?? {})),
+  return hasBatchJobTimedOut(state, job) ? `${waiting}, which exceeded its max_run_duration` : undefined;
+}
+
+/** Whether a batch job has ended with an allocation that is `complete` only because it exceeded `max_run_duration`. */
+export function hasBatchJobTimedOut(state: DependencyState, job: Job): boolean {
+  return (
+    isBatch(job) &&
+    job.Status === 'dead' &&
+    lastAttempts(ownAllocs(state, job)).some(({ TaskStates }) =>
+      exceededRunLimit(Object.values(TaskStates ?? {})),
+    )
   );
-  return timedOut ? `${waiting}, which exceeded its max_run_duration` : undefined;
 }
 
 /** Whether a job is a batch job that has ended without completing all of its allocations. */

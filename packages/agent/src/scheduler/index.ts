@@ -30,6 +30,7 @@ export { type YieldPoint, yieldPoint } from './contract.ts';
 export {
   dependencyWaitMessage,
   hasBatchJobFailed,
+  hasBatchJobTimedOut,
   healthyAllocsByGroup,
   isOrdinaryWait,
   longRunningDependencies,

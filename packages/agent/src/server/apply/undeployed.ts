@@ -2,7 +2,7 @@
 // Finds out whether a job that matches its file is also deployed, so that a repeated `serai apply` doesn't hide a failure.
 
 import type { Deployment, Job, UndeployedJob } from '@serai/api';
-import { dependencyWaitMessage, hasBatchJobFailed, isOrdinaryWait } from '#scheduler';
+import { dependencyWaitMessage, hasBatchJobFailed, hasBatchJobTimedOut, isOrdinaryWait } from '#scheduler';
 import type { StateReader } from '#state';
 import { jobCommand, jobView } from '../overview/attention/job-view.ts';
 import { unreplacedFailures } from '../overview/attention/jobs.ts';
@@ -37,6 +37,7 @@ export function whyUndeployed(
     return failed(
       `it failed; change it, or retry it with "${jobCommand('job eval -force-reschedule', job)}"`,
     );
+  if (hasBatchJobTimedOut(state, job)) return failed('it exceeded its max_run_duration');
   const deployment = deploymentOfCurrentVersion(state, job);
   if (job.Stable || deployment?.Status === 'successful') return undefined;
   if (deployment?.Status === 'failed') return failed(deployment.StatusDescription);

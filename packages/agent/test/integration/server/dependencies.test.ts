@@ -92,6 +92,10 @@ test('a batch job that exceeded its max_run_duration does not satisfy a dependen
     [waitingFor('web'), cluster.allocs('web')],
     [['waiting for job "migrate", which exceeded its max_run_duration'], []],
   );
+  assert.deepEqual(whyUndeployed(cluster.state, cluster.state.job('default', 'migrate') ?? assert.fail()), {
+    Failed: true,
+    Reason: 'it exceeded its max_run_duration',
+  });
 
   await set('migrate', { status: 'complete' });
   await cluster.run(batch('migrate', '2'));

@@ -325,6 +325,8 @@ export class AllocRunner {
       task.kill(taskEvents.setupFailure(message), { skipShutdownDelay: true });
       this.#runTask(task);
     }
+    // Health is not tracked yet, and a deployment reschedules or rolls back only what is unhealthy.
+    if (this.#alloc.DeploymentID !== '' && this.#deploymentStatus?.Healthy !== true) this.#setHealth(false);
   }
 
   #runTask(task: TaskRunner): void {

@@ -321,6 +321,11 @@ export class RegionServers {
     return this.#withLeaderContact(await local(), stale);
   }
 
+  /** Waits until this server has applied the latest commit, as before a consistent read. */
+  caughtUp(signal: AbortSignal): Promise<void> {
+    return this.#current(false, signal);
+  }
+
   /** Waits until the tables are current, unless a stale read is allowed. */
   async #current(stale: boolean, signal: AbortSignal): Promise<void> {
     if (stale) return;

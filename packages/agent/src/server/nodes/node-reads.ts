@@ -19,11 +19,12 @@ import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { checkIdPrefix, query, ReplyCache, totalOf } from '../core/query.ts';
 import { idOf, nodeOrders } from '../lists/orders.ts';
 import { ClientAllocIndex } from './clients/client-alloc-index.ts';
-import { claimMigratedNode, rejectForeignIndex } from './clients/foreign-node.ts';
+import { checkClientIndex, claimMigratedNode } from './clients/foreign-node.ts';
 import { AllocUpdateBatcher } from './clients/update-batcher.ts';
+import type { NodeContext } from './context.ts';
 
 /** Returns the RPC endpoints that read nodes and their allocations. */
-export function nodeReadEndpoints(context: CoreContext): readonly Endpoint[] {
+export function nodeReadEndpoints(context: NodeContext): readonly Endpoint[] {
   return [
     listEndpoint(context),
     endpoint(Node_GetNode, (args, rpc) =>
@@ -164,15 +165,22 @@ function recordFor<T>({ origin }: RpcContext, entries: ReadonlyMap<string, T>): 
 }
 
 /** Serves the IDs of the allocations that a client should run, each with the index of its last server-side change. */
-function clientAllocsEndpoint(context: CoreContext): Endpoint {
+function clientAllocsEndpoint(context: NodeContext): Endpoint {
   const assigned = new ClientAllocIndex(context);
   const batcher = new AllocUpdateBatcher(context);
   return endpoint(Node_GetClientAllocs, async (args, rpc) => {
     if (args.NodeID === '') throw new AppError('invalid', 'missing node ID', { status: 500 });
     await claimMigratedNode(context, args.NodeID, args.SecretID);
-    rejectForeignIndex(context.store.snapshot(), args.NodeID, args.MinQueryIndex);
-    await batcher.delay(args.NodeID, args.MinQueryIndex);
-    return query(context, { args, rpc }, (snapshot, watch) => {
+    // A follower that only lags must not be taken for a restored state: the client would stop its newest allocations.
+    if (args.MinQueryIndex > context.store.snapshot().index) await context.servers.caughtUp(rpc.signal);
+    const isRewound = checkClientIndex(context.store.snapshot(), {
+      nodeId: args.NodeID,
+      minIndex: args.MinQueryIndex,
+      clusterId: rpc.peer?.certified?.clusterId,
+    });
+    const MinQueryIndex = isRewound ? 0 : args.MinQueryIndex;
+    await batcher.delay(args.NodeID, MinQueryIndex);
+    return query(context, { args: { ...args, MinQueryIndex }, rpc }, (snapshot, watch) => {
       watch.assigned(args.NodeID).row('nodes', args.NodeID);
       const node = snapshot.node(args.NodeID);
       // An empty list would make the client stop its tasks, so it must register first.

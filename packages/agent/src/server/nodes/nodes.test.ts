@@ -39,6 +39,7 @@ import {
   VirtualClock,
 } from '#testing';
 import { stampNow } from '../core/stamp.ts';
+import { checkClientIndex } from './clients/foreign-node.ts';
 import { checkRegistration, nextNodeStatus, registerNode } from './node-registration.ts';
 
 const second = 1_000;
@@ -262,6 +263,35 @@ describe("a client's allocation list", () => {
     await assert.rejects(cluster.call(Node_GetClientAllocs, {}), /missing node ID/);
     // An empty list would make the client stop its tasks.
     await assert.rejects(cluster.call(Node_GetClientAllocs, { NodeID: 'nope' }), /node not found/);
+  });
+
+  const Attributes = { ...mockNode().Attributes, 'serai.version': '0.3.0' };
+
+  test('responds at once to a client that is ahead of a restored state', async (t) => {
+    const cluster = await TestCluster.start(t);
+    const node = await cluster.addNode({ Attributes });
+    await cluster.run(web(1));
+    const { Allocs, Index } = await list(cluster, node, 9_000);
+    assert.equal(Object.keys(Allocs ?? {}).length, 1);
+    assert.ok(Index <= cluster.state.index);
+  });
+
+  test("a client that is ahead and has no allocations needs this cluster's certificate", async (t) => {
+    const cluster = await TestCluster.start(t);
+    const node = await cluster.addNode({ Attributes });
+    await cluster.server.context.writes.write('cluster ID', (tx) =>
+      tx.put('clusterMetadata', {
+        ClusterID: 'own',
+        CreateTime: 0,
+        CreateIndex: tx.index,
+        ModifyIndex: tx.index,
+      }),
+    );
+    const check = (clusterId: string | undefined): boolean =>
+      checkClientIndex(cluster.state, { nodeId: node.id, minIndex: 9_000, clusterId });
+    assert.equal(check('own'), true);
+    assert.throws(() => check('other'), /another cluster/);
+    assert.throws(() => check(undefined), /another cluster/);
   });
 
   test('wakes the client on server changes, but not on its own updates', async (t) => {

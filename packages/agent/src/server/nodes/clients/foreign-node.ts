@@ -6,7 +6,7 @@ import type { Node } from '@serai/api';
 import { AppError } from '#base';
 import { isNomadNode } from '#model';
 import { peekJwt } from '#secrets';
-import type { StateReader, Tx } from '#state';
+import { clusterMetadata, type StateReader, type Tx } from '#state';
 import type { CoreContext } from '../../core/context.ts';
 import { findPublicKey } from '../../keyring/workload-identities.ts';
 
@@ -57,15 +57,22 @@ export function rejectForeignNode(state: StateReader, node: Node, token: string)
 }
 
 /**
- * Rejects the blocking query of a client that evidently belongs to another cluster: it has no allocations here and
- * waits for an index beyond this region's.
- * @throws AppError `conflict`
+ * Checks the index that a client's blocking query waits for. One beyond the region's means that the client belongs to
+ * another cluster, unless it has allocations here or a certificate from this cluster's CA. In that case an earlier state
+ * was restored on new servers.
+ * @returns whether the client must get the current list at once
+ * @throws AppError `conflict` for a client of another cluster
  */
-export function rejectForeignIndex(
+export function checkClientIndex(
   state: StateReader & { readonly index: number },
-  nodeId: string,
-  minIndex: number,
-): void {
-  if (minIndex <= state.index || state.allocsByNode(nodeId).length > 0) return;
-  throw foreignNodeError('this node comes from another cluster');
+  client: { readonly nodeId: string; readonly minIndex: number; readonly clusterId: string | undefined },
+): boolean {
+  const { nodeId, minIndex, clusterId } = client;
+  if (minIndex <= state.index) return false;
+  const isCertified = clusterId !== undefined && clusterId === clusterMetadata(state)?.ClusterID;
+  if (!isCertified && state.allocsByNode(nodeId).length === 0)
+    throw foreignNodeError('this node comes from another cluster');
+  const node = state.node(nodeId);
+  // Only Serai's clients start over when a response has a lower index.
+  return node !== undefined && !isNomadNode(node);
 }

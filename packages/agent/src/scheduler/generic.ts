@@ -190,6 +190,7 @@ class GenericAttempt {
       group,
       name: placement.name,
       penalty: placement.reschedule && previous ? avoidedNodes(previous) : [],
+      leavingNode: placement.surge?.NodeID,
       preferredNode: keepsFiles(group) ? previous?.NodeID : undefined,
       row: this.#rowOf(placement, deploymentId),
     });

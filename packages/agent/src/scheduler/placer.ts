@@ -44,6 +44,8 @@ export interface PlaceRequest {
   readonly name: string;
   /** nodes to avoid */
   readonly penalty?: readonly string[];
+  /** The node of the allocation that a surge replacement will stop. */
+  readonly leavingNode?: string | undefined;
   /** taken when it fits */
   readonly preferredNode?: string | undefined;
   /** other fields of the new row */
@@ -109,6 +111,7 @@ export class Placer {
     const rule = hasVolumes ? this.#volumeRule(request) : undefined;
     const select = {
       penalty: rows,
+      leaving: request.leavingNode === undefined ? undefined : this.fleet.rowOf(request.leavingNode),
       preferred: request.preferredNode === undefined ? undefined : this.fleet.rowOf(request.preferredNode),
       accept: rule?.accept,
     };

@@ -45,6 +45,8 @@ export interface RankingOptions {
 export interface SelectOptions {
   /** rows that should be avoided: an allocation failed there */
   readonly penalty?: readonly number[];
+  /** The row of an allocation that stops once this one is healthy, and so doesn't count for anti-affinity. */
+  readonly leaving?: number | undefined;
   /** taken when it fits, whatever its score (sticky disk) */
   readonly preferred?: number | undefined;
   /** further condition on the node */
@@ -103,6 +105,7 @@ export class Ranking implements ProposalListener {
   readonly #fitScores: Float64Array;
   readonly #affinity: Float64Array | undefined;
   readonly #desired: number;
+  #leaving: number | undefined;
   /** neighbouring nodes are often alike, and powers are slow */
   #lastFit = { cpu: Number.NaN, memory: Number.NaN, score: 0 };
   readonly #columns: ConstructorParameters<typeof RowHeap>[0];
@@ -143,6 +146,7 @@ export class Ranking implements ProposalListener {
       this.#penalised.add(row);
       this.#dirty.add(row);
     }
+    this.#setLeaving(options.leaving);
     this.#refreshDirty();
     const top = this.#top();
     const chosen = options.accept ? this.#bestAccepted(options.accept) : this.#chosen(top, options.preferred);
@@ -150,7 +154,14 @@ export class Ranking implements ProposalListener {
       chosen === undefined ? undefined : { row: chosen, scores: top.map((place) => this.#scoreMeta(place)) };
     for (const row of this.#penalised) this.#dirty.add(row);
     this.#penalised.clear();
+    this.#setLeaving(undefined);
     return selection;
+  }
+
+  #setLeaving(leaving: number | undefined): void {
+    const row = leaving ?? this.#leaving;
+    if (row !== undefined && this.#standing[row] !== out) this.#dirty.add(row);
+    this.#leaving = leaving;
   }
 
   /** Counts as they are now; with a failure also the nodes that distinct_property forbids. */
@@ -334,7 +345,7 @@ export class Ranking implements ProposalListener {
   }
 
   #antiAffinity(row: number): number {
-    const collisions = this.#counts.collisions[row] ?? 0;
+    const collisions = (this.#counts.collisions[row] ?? 0) - (row === this.#leaving ? 1 : 0);
     return collisions > 0 ? -(collisions + 1) / this.#desired : 0;
   }
 

@@ -421,7 +421,7 @@ class GroupReconciler {
     this.#from.collected.place({
       name: alloc.Name,
       group: this.#groupOf(job),
-      surge: true,
+      surge: alloc,
       ...(job && { job }),
     });
     this.#counts.surge++;

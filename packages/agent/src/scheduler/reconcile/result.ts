@@ -21,8 +21,8 @@ export interface Placement {
   /** Whether it replaces a failed allocation. That one's node is penalized and its reschedule history is carried over. */
   readonly reschedule?: boolean;
   readonly canary?: boolean;
-  /** Whether it starts beside the allocation that it replaces. */
-  readonly surge?: boolean;
+  /** The allocation that it replaces, if that keeps running until this one is healthy. */
+  readonly surge?: Allocation;
   /** stop the previous one when (and only when) a node was found, with this description */
   readonly stopPrevious?: string;
   /** place the job version that ran before: canaries of the new one are not promoted yet, or it waits for a dependency */

@@ -120,6 +120,15 @@ test('an old allocation stops only when its replacement is healthy', () => {
   assert.deepEqual([world.envs, world.status], [['1', '1', '1'], 'successful']);
 });
 
+test('a replacement does not join another instance when every node has one', () => {
+  const world = new World({ surge: 1, count: 3 });
+  for (let env = 1; env <= 10; env++) {
+    world.submit({ count: 3, env });
+    world.converge();
+    assert.equal(new Set(world.live.map(({ NodeID }) => NodeID)).size, 3);
+  }
+});
+
 test('a failed deployment stops the replacements, and a rollback keeps the old allocations', () => {
   const world = new World({ surge: 1, count: 2 });
   const ids = world.live.map(({ ID }) => ID);

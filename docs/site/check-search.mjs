@@ -63,6 +63,10 @@ const expectedPages = {
   'change IP address': 'guides/clients',
   websocket: 'guides/ingress',
   'load balancer': 'guides/ingress',
+  'scrape metrics': 'guides/operating',
+  grafana: 'guides/operating',
+  'node affinity': 'guides/jobs',
+  'rotate secret': 'guides/variables',
 };
 
 const chunks = new URL('dist/assets/chunks/', import.meta.url);

@@ -17,7 +17,8 @@ scrape_configs:
     # With ACLs: a token whose policy has agent { policy = "read" }.
     # authorization:
     #   credentials_file: /etc/prometheus/serai.token
-    # With TLS: scheme https, and files of "serai tls cert create -cli" or of the context that "serai up" saved.
+    # After "serai up": scrape the web UI's port, 4649, with scheme https and only ca_file (docs/guides/operating.md).
+    # With your own CA: scheme https, and the files of "serai tls cert create -cli".
     # scheme: https
     # tls_config:
     #   ca_file: /etc/prometheus/serai-ca.pem

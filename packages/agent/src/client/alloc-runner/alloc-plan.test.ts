@@ -136,6 +136,25 @@ test('a stop kills the leader first, then the others, then runs poststop', () =>
   assert.equal(steps([{ ...leader, ...ended }, { ...follower, ...ended }, clean], true), 'start clean');
 });
 
+test('sidecars are stopped after the other tasks have exited', () => {
+  const sidecars = [
+    { ...log, ...running },
+    { ...ping, ...running, sidecar: true },
+  ];
+  assert.equal(steps([...sidecars, { ...main, ...running }, clean], true), 'kill main');
+  assert.equal(steps([...sidecars, { ...main, ...running, killed: true }, clean], true), '');
+  assert.equal(steps([...sidecars, { ...main, ...ended }, clean], true), 'kill log, kill ping');
+  assert.equal(
+    steps([...sidecars, { ...main, ...ended, failed: true }, { ...other, ...running }]),
+    'kill other (Sibling Task Failed)',
+  );
+});
+
+test('a sidecar that has not started is stopped at once', () => {
+  const waiting = { ...ping, sidecar: true };
+  assert.equal(steps([{ ...main, ...running }, waiting], true), 'kill main, kill ping');
+});
+
 test('a stop before any task has run ends all tasks, including poststop', () => {
   assert.equal(steps([main, clean], true), 'kill main');
   assert.equal(steps([{ ...main, state: 'dead' }, clean], true), 'kill clean');

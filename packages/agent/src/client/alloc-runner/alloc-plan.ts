@@ -67,7 +67,7 @@ function endCause(tasks: readonly TaskView[]): { event: TaskEventDraft } | undef
   return undefined;
 }
 
-/** Stops the leader first, then the other tasks, and then starts the poststop tasks. */
+/** Stops the leader first, then the other tasks, then the sidecars, and then starts the poststop tasks. */
 function endSteps(tasks: readonly TaskView[], event: TaskEventDraft | undefined): AllocStep[] {
   const others = tasks.filter((task) => task.phase !== 'poststop');
   const leader = others.find((task) => task.leader);
@@ -75,6 +75,9 @@ function endSteps(tasks: readonly TaskView[], event: TaskEventDraft | undefined)
     task.state === 'dead' || task.killed ? [] : [{ kind: 'kill', task: task.name, event }];
   if (leader && leader.state !== 'dead' && leader.started) return kill(leader);
   const alive = others.filter((task) => task.state !== 'dead');
+  // A task may need its sidecars to shut down cleanly, for example to flush its writes.
+  const needsSidecars = alive.some((task) => !task.sidecar && task.started);
+  if (needsSidecars) return alive.filter((task) => !(task.sidecar && task.started)).flatMap(kill);
   if (alive.length > 0) return alive.flatMap(kill);
   const poststop = tasks.filter((task) => task.phase === 'poststop');
   // An allocation that never ran has nothing to clean up.

@@ -145,6 +145,19 @@ configs: { motd: { content: "%{ if }\\n" } }
   assert.match(remarks.join('\n'), /\.\/www stays on this machine/);
 });
 
+test('a read-only file that another service can write remains a bind mount', () => {
+  const notesWith = (mount: string): string =>
+    convert(`
+services:
+  web: { image: w:1, volumes: ["./site.conf:/etc/site.conf:ro"] }
+  writer: { image: a:1, volumes: ["${mount}"] }
+`).remarks.join('\n');
+  for (const mount of ['./site.conf:/out', './:/out'])
+    assert.match(notesWith(mount), /web: \.\/site\.conf stays on this machine/, mount);
+  for (const mount of ['./:/out:ro', './site:/out'])
+    assert.match(notesWith(mount), /web: \.\/site\.conf is copied into the job/, mount);
+});
+
 test('names in setup commands are shell-quoted, whatever characters they contain', () => {
   const { before } = convert(`
 services:

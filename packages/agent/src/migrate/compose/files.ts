@@ -148,7 +148,19 @@ function mountItem(key: string, { path, options }: FileTarget, mounts: Mounts): 
   mounts.templates.push(mounts.context.secrets.template(destination, `{{ .${key} }}`, ownership(options)));
 }
 
-/** Embeds a small read-only file that everyone may read and that holds no secret. Anything else remains a bind mount. */
+/** Whether a service of the project can write to a path, by mounting it or a directory above it. */
+function isWrittenByProject(path: string, { file, absolute }: ServiceContext): boolean {
+  const asDirectory = (each: string): string => absolute(each).replace(/\/?$/, '/');
+  return Object.values(file.services)
+    .flatMap((section) => volumeMounts(section['volumes']))
+    .filter(({ type, readOnly }) => type === 'bind' && !readOnly)
+    .some(({ source }) => asDirectory(path).startsWith(asDirectory(source)));
+}
+
+/**
+ * Embeds a small read-only file that everyone may read, that holds no secret and that no service can change. Anything
+ * else remains a bind mount.
+ */
 function addBind(
   mount: Pick<ComposeMount, 'source' | 'target' | 'readOnly' | 'options'>,
   mounts: Mounts,
@@ -158,7 +170,7 @@ function addBind(
   const { text, mode = 0 } = (readOnly ? context.localFile(source) : undefined) ?? {};
   const isPublic = (mode & 0o004) !== 0 && !/\.(key|env)$|htpasswd|secret|password|token/i.test(source);
   const isSystem = systemPath.test(source);
-  if (text && isPublic && !isSystem && !containsCredential(text)) {
+  if (text && isPublic && !isSystem && !containsCredential(text) && !isWrittenByProject(source, context)) {
     embed({ path: target, options: mode === 0o644 ? {} : { mode } }, text, mounts);
     context.remark(`${source} is copied into the job`);
     return;

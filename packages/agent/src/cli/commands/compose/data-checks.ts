@@ -28,16 +28,18 @@ export async function checkProjectData(
   context: CommandContext,
   of: {
     readonly flags: Flags;
+    readonly project: string;
     readonly stack: ConvertedStack;
     readonly job: Job;
     readonly existing: ExistingProject;
   },
 ): Promise<void> {
-  const { flags, stack, job, existing } = of;
+  const { flags, project, stack, job, existing } = of;
   if (stack.usesLocalData) await checkSwarmStacks(job, existing);
   checkExisting(stack, { context, flags, existing });
   if (!flags.has('hostname')) checkDataHost(job, existing, flags.bool('migrate'));
   if (flags.bool('migrate')) await checkMigration(context, { stack, job, existing });
+  if (stack.usesLocalData) await checkOneOffContainers(job, existing, project);
   if (stack.usesLocalData && !flags.has('project-name')) await checkOtherProjects(job, existing);
   if (stack.usesLocalData && !flags.bool('share-data')) await checkOtherJobs(api, job, existing);
   if (!flags.bool('share-data')) checkReplicas(job);
@@ -95,6 +97,17 @@ function checkExisting(
 
 const canonical = (source: string): string =>
   source.startsWith('/') && existsSync(source) ? realpathSync(source) : source;
+
+/** Throws if a container of `docker compose run`, which a migration does not stop, runs a service on the job's data. */
+async function checkOneOffContainers(job: Job, { local }: ExistingProject, project: string): Promise<void> {
+  const oneOffs = ((await local?.otherProjects()) ?? []).filter((each) => each.project === project);
+  const found = sameServiceOnSameData(oneOffs, tasksOf(job), canonical);
+  if (found)
+    throw new AppError(
+      'conflict',
+      `a container of "docker compose run" is running ${found.service} on the same data (${found.source}): wait until it exits, or stop it with "docker stop"`,
+    );
+}
 
 /** Throws if Docker Compose runs the stack under another project name, on data that the job would use too. */
 async function checkOtherProjects(job: Job, { local }: ExistingProject): Promise<void> {

@@ -14,6 +14,7 @@ import { failedGroups } from '../../sections/placement-failures.ts';
 import { type ComposeJob, composeJobOf, tasksOf } from './converted-job.ts';
 import { checkProjectData, type ExistingProject } from './data-checks.ts';
 import { isAnonymousVolume } from './data-mounts.ts';
+import { withHangupAsInterrupt } from './hangup.ts';
 import { imageVolumeNotes } from './image-volumes.ts';
 import { scaledDownByMigration } from './left-behind.ts';
 import {
@@ -91,15 +92,23 @@ Exits with 2, before any secret or job is written, if no node can run the job, a
     const migrated = flags.bool('migrate') ? (existing.local?.containers ?? []) : [];
     const scaled = scaledDownByMigration(migrated, converted.job.TaskGroups ?? []);
     for (const remark of [...stack.remarks, ...lost, ...scaled]) context.ui.output(`note  ${remark}`);
-    await checkProjectData(api, context, { flags, stack, job: converted.job, existing });
+    await checkProjectData(api, context, {
+      flags,
+      project: names.project,
+      stack,
+      job: converted.job,
+      existing,
+    });
     const storeSecrets = await prepareComposeSecrets(api, context, stack);
     if (!(await prepareCluster(api, context, { stack, converted, existing })))
       return monitorExit.placementFailure;
     await storeSecrets();
     if (existing.job) await releaseComposeData(api, context, { previous: existing.job, next: converted.job });
-    const run = (): Promise<number> => runJob(api, context, { flags, converted });
-    if (!flags.bool('migrate') || !existing.local) return await run();
-    return await migrate(api, context, { local: existing.local, job: stack.job, run });
+    const { local } = existing;
+    if (!flags.bool('migrate') || !local) return await runJob(api, context, { flags, converted });
+    return await withHangupAsInterrupt(context.signal, (signal) =>
+      migrate(api, { ...context, signal }, { local, flags, converted }),
+    );
   },
 };
 
@@ -207,9 +216,10 @@ async function runJob(
 async function migrate(
   api: Api,
   context: CommandContext,
-  of: { readonly local: LocalComposeProject; readonly job: string; readonly run: () => Promise<number> },
+  of: { readonly local: LocalComposeProject; readonly flags: Flags; readonly converted: ComposeJob },
 ): Promise<number> {
-  const { local, job, run } = of;
+  const { local, flags, converted } = of;
+  const job = converted.job.ID;
   const { ui } = context;
   const running = local.containers.filter(({ isRunning }) => isRunning);
   ui.output(
@@ -219,7 +229,7 @@ async function migrate(
   try {
     await local.change('stop', running);
     context.signal.throwIfAborted();
-    code = await run();
+    code = await runJob(api, context, { flags, converted });
   } finally {
     if (code !== monitorExit.ok) {
       // The user's interrupt must not cancel the wait for the tasks.

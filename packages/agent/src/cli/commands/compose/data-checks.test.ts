@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { checkProjectData } from './data-checks.ts';
+
+/** Checks `compose up -project-name=shop` while a container of `project` writes to the volume of its database. */
+function checkBeside(project: string): Promise<void> {
+  const writer = { project, service: 'db', writableMounts: [{ source: 'shop_data', target: '/data' }] };
+  const none = (): Promise<never[]> => Promise.resolve([]);
+  const local = {
+    containers: [],
+    ownVolumes: [],
+    otherProjects: () => Promise.resolve([writer]),
+    swarmStacks: none,
+    jobContainers: none,
+  };
+  const mount = [{ type: 'volume', source: 'shop_data', target: '/data' }];
+  return checkProjectData({} as never, {} as never, {
+    flags: { has: (name: string) => name === 'project-name', bool: () => false } as never,
+    project: 'shop',
+    stack: { usesLocalData: true, hostVolumes: [], requiredVolumes: [] } as never,
+    job: { ID: 'shop', TaskGroups: [{ Tasks: [{ Name: 'db', Config: { mount } }] }] } as never,
+    existing: { job: undefined, hostVolumes: [], local: local as never },
+  });
+}
+
+test('-project-name allows sharing data with another project, but not with a one-off container of its own', async () => {
+  await checkBeside('other');
+  await assert.rejects(checkBeside('shop'), /"docker compose run" is running db on the same data/);
+});

@@ -81,6 +81,12 @@ test('clients that are moved by hand need a CA that they trust', () => {
   assert.ok(findings.some(({ text }) => text.includes('the CA of the old cluster')));
 });
 
+test('new servers with their own CA are reported if the old clients use TLS', () => {
+  assert.match(found('note', { tls: true }, { rpcTls: 'required', ownCa: true }), /their own CA/);
+  assert.equal(found('note', { tls: true }, { rpcTls: 'required', ownCa: false }), '');
+  assert.equal(found('note', {}, { rpcTls: 'both', ownCa: true }), '');
+});
+
 test('clients that drain on shutdown are reported', () => {
   const reach = [true, false].map((drainsOnShutdown, index) => ({
     node: { name: `c${index}` } as NomadNode,

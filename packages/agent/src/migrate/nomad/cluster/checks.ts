@@ -17,6 +17,8 @@ export interface TargetSettings {
   /** The `iss` claim of workload identities, if the servers set one. */
   readonly oidcIssuer?: string;
   readonly rpcTls: 'off' | 'both' | 'required';
+  /** Whether the servers get their certificates from the region's own CA (`tls.auto`). */
+  readonly ownCa?: boolean;
   /** The servers' RPC addresses, as `host:port`. */
   readonly rpc: readonly string[];
 }
@@ -121,6 +123,13 @@ function ownFindings(old: NomadInventory, own: TargetSettings): PreflightFinding
   if (old.tls && own.rpcTls === 'off')
     found.push(
       stop('the old clients use TLS, the new servers do not: give them the tls block of the old servers'),
+    );
+  // Not a stop: with `tls.vault_pki`, both clusters can have the same root.
+  if (old.tls && own.ownCa)
+    found.push(
+      note(
+        'the new servers have their own CA (tls.auto, as with "serai up"): unless it shares a root with the old one, the clients cannot switch and the import rolls back. Give the new servers the tls block of the old ones',
+      ),
     );
   if (!old.tls && own.rpcTls === 'required')
     found.push(

@@ -13,6 +13,8 @@ import { inParallel, type Json, memberOf, NomadApi, stringOf, urlSegment } from 
 /** Timeout in milliseconds for a client agent's response during a migration from Nomad. After it, the request fails. */
 const agentTimeoutMs = 10_000;
 
+const advertiseAdvice = 'set advertise { http = "…" } in its configuration and restart its agent';
+
 /** How to reach the other agents of a Nomad cluster that is being migrated, and what is migrated with it. */
 interface SourceOptions extends Pick<ExportOptions, 'rootKeys'> {
   /** Connects to a client, expecting `serverName` in its certificate if that is given. */
@@ -135,12 +137,18 @@ export async function checkClientReachability({
   readonly ClientReachability[]
 > {
   const there = facts.nodes.filter(({ status }) => status !== 'down');
-  return await inParallel(there, async (node) => ({ node, ...(await inspectAgent(agentOf(node))) }));
+  return await inParallel(there, async (node) => ({ node, ...(await inspectAgent(node, agentOf(node))) }));
 }
 
-async function inspectAgent(agent: Promise<NomadApi>): Promise<Omit<ClientReachability, 'node'>> {
+async function inspectAgent(
+  node: NomadNode,
+  agent: Promise<NomadApi>,
+): Promise<Omit<ClientReachability, 'node'>> {
   try {
     const self = await (await agent).find<Json>('agent/self');
+    // Nomad often advertises Docker's bridge address, which is the same on every machine.
+    if (memberOf(memberOf(memberOf(self, 'stats'), 'client'), 'node_id') !== node.id)
+      return { problem: `another agent answers at its address ${node.address}; ${advertiseAdvice}` };
     const config = memberOf(self, 'config');
     const leaves = memberOf(config, 'LeaveOnInt') === true || memberOf(config, 'LeaveOnTerm') === true;
     const drainsOnShutdown = leaves && Boolean(memberOf(memberOf(config, 'Client'), 'Drain'));
@@ -149,7 +157,7 @@ async function inspectAgent(agent: Promise<NomadApi>): Promise<Omit<ClientReacha
     const problem = 'its agent is a server, too: after the import restart it without its server block';
     return { problem: isServer ? problem : undefined, drainsOnShutdown };
   } catch (error) {
-    return { problem: `its agent does not respond: ${AppError.from(error).message}` };
+    return { problem: `its agent does not respond at ${node.address}: ${AppError.from(error).message}` };
   }
 }
 
@@ -168,6 +176,7 @@ export async function openMigrationTarget(client: ApiClient): Promise<MigrationT
       catalog: memberOf(memberOf(config, 'Catalog'), 'Enabled') === true,
       vault: vaults.some((block) => memberOf(block, 'Enabled') === true),
       oidcIssuer: String(memberOf(memberOf(config, 'Server'), 'OidcIssuer') ?? ''),
+      ownCa: memberOf(memberOf(config, 'TLSConfig'), 'Auto') === true,
       rpcTls: RPC as 'off' | 'both' | 'required',
       rpc: (await client.value(routes.status.peers, {})) ?? [],
     },

@@ -33,6 +33,10 @@ export async function undoClientImport(context: CommandContext, options: UndoOpt
     ui.output(
       `  NOW  ${allocId.slice(0, 8)} ${job}/${task} has ended since the migration, and Nomad would run it again. To prevent that, before you start Nomad: serai job stop -purge -namespace=${namespace} ${shellQuote(job)} && serai system gc`,
     );
+  for (const { allocId, namespace, job } of rollback.withSecrets)
+    ui.output(
+      `  note ${allocId.slice(0, 8)} ${job} has secret blocks, which Nomad 1.11 leaves unresolved when it restarts a task of this allocation. Once Nomad runs, replace it: serai alloc stop -namespace=${namespace} ${allocId}`,
+    );
   const replacements = rollback.toReplace.map(
     ({ allocId, namespace, job }) => `  serai alloc stop -namespace=${namespace} ${allocId}   # ${job}`,
   );

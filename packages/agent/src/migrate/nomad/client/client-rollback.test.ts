@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { AllocRecord } from '#client';
-import { allocsToReplace, finishedBatchTasks } from './client-rollback.ts';
+import { allocsToReplace, allocsWithSecrets, finishedBatchTasks } from './client-rollback.ts';
 import type { NomadAlloc } from './nomad-state.ts';
 
 const alloc = (ID: string, Type: string, driver: object | null = {}): NomadAlloc =>
@@ -41,5 +41,24 @@ test('allocations that were placed after the migration and should still run are 
   assert.deepEqual(allocsToReplace(records, [alloc('adopted', 'service')]), [
     { allocId: 'new', namespace: 'dev', job: 'pay' },
     { allocId: 'restarting after its prestart task', namespace: 'dev', job: 'pay' },
+  ]);
+});
+
+test('adopted allocations with secret blocks are listed, since Nomad would not resolve them again', () => {
+  const TaskGroups = [
+    { Name: 'secret', Tasks: [{ Secrets: [{ Name: 'db' }] }] },
+    { Name: 'plain', Tasks: [{}] },
+  ];
+  const inGroup = (TaskGroup: string, { alloc, tasks }: AllocRecord): AllocRecord =>
+    ({ alloc: { ...alloc, TaskGroup, Job: { TaskGroups } }, tasks }) as unknown as AllocRecord;
+  const records = [
+    inGroup('secret', record('adopted', 'run', 'running')),
+    inGroup('secret', record('finished', 'run', 'dead')),
+    inGroup('secret', record('new', 'run', 'running')),
+    inGroup('plain', record('plain', 'run', 'running')),
+  ];
+  const allocs = ['adopted', 'finished', 'plain'].map((id) => alloc(id, 'service'));
+  assert.deepEqual(allocsWithSecrets(records, allocs), [
+    { allocId: 'adopted', namespace: 'dev', job: 'pay' },
   ]);
 });

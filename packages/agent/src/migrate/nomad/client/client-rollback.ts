@@ -47,8 +47,8 @@ interface FinishedTask {
   readonly task: string;
 }
 
-/** An allocation that was placed after the migration, so that Nomad's database does not have it. */
-interface NewAlloc {
+/** An allocation that the operator must replace after a rollback. */
+interface AllocRef {
   readonly allocId: string;
   readonly namespace: string;
   readonly job: string;
@@ -71,7 +71,9 @@ export class NomadClientRollback implements Disposable {
   /** Nomad runs these again, unless the servers have forgotten their allocations. */
   readonly finished: readonly FinishedTask[];
   /** Nomad does not start an allocation that it receives with tasks already started, so these must be replaced. */
-  readonly toReplace: readonly NewAlloc[];
+  readonly toReplace: readonly AllocRef[];
+  /** Nomad 1.11 starts a restored task without resolving its `secret` blocks, so these must be replaced, too. */
+  readonly withSecrets: readonly AllocRef[];
   readonly #directories: ClientDirectories;
   readonly #lock: DirectoryLock;
 
@@ -84,6 +86,7 @@ export class NomadClientRollback implements Disposable {
     this.running = rollbackTasks(records, allocs);
     this.finished = finishedBatchTasks(allocs, this.running);
     this.toReplace = allocsToReplace(records, allocs);
+    this.withSecrets = allocsWithSecrets(records, allocs);
     this.#directories = directories;
     this.#lock = lock;
   }
@@ -181,10 +184,27 @@ export function finishedBatchTasks(
 export function allocsToReplace(
   records: readonly AllocRecord[],
   allocs: readonly NomadAlloc[],
-): readonly NewAlloc[] {
+): readonly AllocRef[] {
   const known = new Set(allocs.map(({ alloc }) => alloc.ID));
+  return liveAllocs(records.filter(({ alloc }) => !known.has(alloc.ID)));
+}
+
+/** Lists the allocations from before the migration that should still run and have a task with a `secret` block. */
+export function allocsWithSecrets(
+  records: readonly AllocRecord[],
+  allocs: readonly NomadAlloc[],
+): readonly AllocRef[] {
+  const known = new Set(allocs.map(({ alloc }) => alloc.ID));
+  const hasSecrets = ({ alloc }: AllocRecord): boolean =>
+    (alloc.Job?.TaskGroups?.find(({ Name }) => Name === alloc.TaskGroup)?.Tasks ?? []).some(
+      ({ Secrets }) => (Secrets ?? []).length > 0,
+    );
+  return liveAllocs(records.filter((record) => known.has(record.alloc.ID) && hasSecrets(record)));
+}
+
+function liveAllocs(records: readonly AllocRecord[]): readonly AllocRef[] {
   return records
-    .filter(({ alloc }) => !known.has(alloc.ID) && alloc.DesiredStatus === 'run')
+    .filter(({ alloc }) => alloc.DesiredStatus === 'run')
     .filter(({ tasks }) => Object.values(tasks).some(({ state }) => state.State !== 'dead'))
     .map(({ alloc }) => ({ allocId: alloc.ID, namespace: alloc.Namespace, job: alloc.JobID }));
 }

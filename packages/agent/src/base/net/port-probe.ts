@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tests whether a TCP port can be opened, before a step that would be costly to undo.
+// Tests whether a TCP port can be opened or reached, before a step that would be costly to undo.
 
 import { once } from 'node:events';
-import { createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 
 /** Listens on a TCP port and closes it again. Returns the error, such as `EADDRINUSE`, or undefined if the port is free. */
 export async function probeListenError(
@@ -17,5 +17,18 @@ export async function probeListenError(
     return error as NodeJS.ErrnoException;
   } finally {
     server.close();
+  }
+}
+
+/** Whether a TCP port accepts a connection before the signal aborts. Nothing is sent. */
+export async function acceptsConnections(host: string, port: number, signal: AbortSignal): Promise<boolean> {
+  const socket = connect({ host, port });
+  try {
+    await once(socket, 'connect', { signal });
+    return true;
+  } catch {
+    return false;
+  } finally {
+    socket.destroy();
   }
 }

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer } from 'node:net';
+import { type AddressInfo, createServer } from 'node:net';
 import { test } from 'node:test';
-import { blockedTasksAdvice, requireFreeCatalogPorts } from './client.ts';
+import { blockedTasksAdvice, requireFreeCatalogPorts, unreachableServersWarning } from './client.ts';
 
 test('tasks that are not migrated are listed with the commands that move them', () => {
   const [a, b] = ['aaaaaaaa-1', 'bbbbbbbb-2'].map((allocId) => ({ allocId }));
@@ -33,4 +33,18 @@ test('a client is not migrated while Consul holds a port of the catalog', async 
     await once(consul.close(), 'close');
   }
   await requireFreeCatalogPorts(catalog);
+});
+
+test('there is a warning if none of the configured servers answers', async (t) => {
+  const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  const [live, stopped] = [`127.0.0.1:${port}`, `127.0.0.2:${port}`];
+  assert.equal(await unreachableServersWarning([stopped, live]), undefined);
+  assert.equal(await unreachableServersWarning([]), undefined);
+  assert.match(
+    (await unreachableServersWarning([stopped])) ?? '',
+    /^No configured server answers \(127\.0\.0\.2:/,
+  );
 });

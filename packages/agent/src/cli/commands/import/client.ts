@@ -2,13 +2,24 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { AppError, counted, probeListenError, systemClock, UsageError } from '#base';
+import {
+  AppError,
+  acceptsConnections,
+  counted,
+  probeListenError,
+  splitHostPort,
+  systemClock,
+  UsageError,
+} from '#base';
 import type { CatalogOptions } from '#consul';
 import type { MigratingTask } from '#migrate';
 import { agentBuildContext } from '../../agent/run-agent.ts';
 import type { Command } from '../../command.ts';
 import { command as agentCommand, agentFlags, loadAgentConfig } from '../agent.ts';
 import { undoClientImport } from './client-undo.ts';
+
+/** Time in milliseconds that `import client` waits for a server to accept a connection. */
+const serverProbeMs = 2_000;
 
 /** The `serai import client` command. */
 export const command: Command = {
@@ -75,6 +86,8 @@ Options are those of "serai agent".`,
       context.ui.output(`\n${blockedTasksAdvice(blocked, migration.running.length)}`);
       return 1;
     }
+    const unreachable = await unreachableServersWarning(options.servers);
+    if (unreachable !== undefined) context.ui.warn(unreachable);
     if (checkOnly) {
       context.ui.output(
         '\nNothing was changed. To migrate the tasks, stop Nomad and run this command without -check; -undo rolls that back.',
@@ -104,6 +117,20 @@ export async function requireFreeCatalogPorts(catalog: CatalogOptions | undefine
         'conflict',
         `port ${port} of ${host}, which the catalog needs, is in use, so nothing was changed: stop this machine's Consul agent, wait until it has exited, and repeat this command`,
       );
+}
+
+/** Returns a warning if none of the configured servers answers, as when they are still Nomad's stopped servers. */
+export async function unreachableServersWarning(servers: readonly string[]): Promise<string | undefined> {
+  const signal = AbortSignal.timeout(serverProbeMs);
+  const answers = await Promise.all(
+    servers.map((address) => {
+      const { host = '', port = 0 } = splitHostPort(address) ?? {};
+      return acceptsConnections(host, port, signal);
+    }),
+  );
+  return servers.length === 0 || answers.includes(true)
+    ? undefined
+    : `No configured server answers (${servers.join(', ')}). Put the new servers in client { servers = […] } before you start the agent, or they mark this node down and replace its tasks.`;
 }
 
 function lineOf(

@@ -101,8 +101,8 @@ class Reader {
     this.#guide = guide;
   }
 
-  /** Runs the page's commands, and returns the failures. */
-  async read(page: Page): Promise<string[]> {
+  /** Runs the page's commands, except those that match `except`, and returns the failures. */
+  async read(page: Page, except?: RegExp): Promise<string[]> {
     const example = this.#guide.read('examples/jobs/service.nomad.hcl');
     const jobs = new Map([['web', example], ...codeBlocks(page).flatMap(jobOf)]);
     for (const [name, text] of jobs) {
@@ -110,7 +110,7 @@ class Reader {
       this.#guide.ok(`./serai job run -detach ${name}.nomad.hcl`);
     }
     const wrong: string[] = [];
-    for (const command of commandsOf(page)) {
+    for (const command of commandsOf(page).filter((each) => !except?.test(each))) {
       // Detach, because other tests cover what these commands wait for.
       const line = (await this.#filled(command)).replace(
         /serai job run (?!-detach)/,
@@ -183,6 +183,7 @@ test('the documentation pages work as written with a custom configuration', { sk
   const guide = await machine(t);
   await guide.agent('serai.hcl');
   const reader = new Reader(guide);
+  // This configuration has no ACLs.
   for (const path of everywhere)
-    await t.test(path, async () => assert.deepEqual(await reader.read(pageOf(path)), []));
+    await t.test(path, async () => assert.deepEqual(await reader.read(pageOf(path), /serai acl /), []));
 });

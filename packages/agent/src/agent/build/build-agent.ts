@@ -47,6 +47,7 @@ import { type AgentTlsParts, type StartOptions, startTls } from './certificates.
 import { HttpPorts } from './http-ports.ts';
 import { nodeHttpRequester } from './node-request.ts';
 import { createReloader, type ReloadAgent } from './reload.ts';
+import { loadRememberedServers, type RememberedServers } from './remembered-servers.ts';
 import { startRemoteServers } from './remote-servers.ts';
 import { webUiPortOf } from './web-ui-port.ts';
 
@@ -90,6 +91,7 @@ interface Late {
   resolvers?: NodeResolvers | undefined;
   http?: HttpServer;
   ports?: HttpPorts;
+  remembered?: RememberedServers | undefined;
   leaves?: true;
 }
 
@@ -108,8 +110,9 @@ export async function buildAgent(
   await openDataDirectory(base);
   const audit = await startAudit(base);
   const autoJoin = await startAutoJoin(base);
-  const known = (): readonly string[] =>
-    late.remote?.servers.addresses ?? [...options.servers, ...autoJoin.servers];
+  late.remembered = await rememberServers(base);
+  const initial = new Set([...options.servers, ...autoJoin.servers, ...(late.remembered?.addresses ?? [])]);
+  const known = (): readonly string[] => late.remote?.servers.addresses ?? [...initial];
   const { tls, certificate } = await startTls(base, start, known);
   const { tlsStatus, facts } = selfReports(base, { tls, certificate }, late);
   const reverse = new Router();
@@ -387,7 +390,10 @@ async function startClient(
     askNode: nodeHttpRequester({ region: options.region, store: tls.store }),
     webUi: webUiPortOf(options, tls.store),
     templateEvaluator,
-    onServers: (addresses) => remote?.servers.replace(addresses),
+    onServers: (addresses) => {
+      remote?.servers.replace(addresses);
+      late.remembered?.save(addresses);
+    },
     ...(server ? { introduce: server.introduce.bind(server) } : {}),
     serveTask: (socket, api) => (late.ports ? late.ports.serveTask(socket, api) : socket.destroy()),
   });
@@ -420,4 +426,13 @@ function authenticatorOf(
   tasks.run('learn of ACLs', (signal) => authenticator.learn(signal));
   lifecycle.onStop('authenticator', () => tasks.stop());
   return authenticator;
+}
+
+/** Applies only with `tls.auto`, where another cluster at a stale address cannot pass for this one. */
+async function rememberServers(base: AgentBase): Promise<RememberedServers | undefined> {
+  const { server, client, tls, servers } = base.options;
+  if (server || !client || !tls.auto) return undefined;
+  const remembered = await loadRememberedServers(client.stateDir, servers, base.hub.logger('client'));
+  base.lifecycle.onStop('server addresses', () => remembered.flush());
+  return remembered;
 }

@@ -32,7 +32,7 @@ export function formatAgentSummary({ agent, layout, running, context, hasContext
     ...(config.ui.address === ''
       ? []
       : ([['Web UI', `https://${config.ui.address}: serai ui -authenticate`]] as [string, string][])),
-    ['RPC', `${config.advertised.rpc}, ${rpcSecurity(config.tls)}`],
+    ['RPC', `${config.server.enabled ? config.advertised.rpc : 'outbound only'}, ${rpcSecurity(config.tls)}`],
     ...catalogRows(config),
     ['Certificates', certificates(agent)],
     ...(config.client.enabled ? ([['raw_exec', rawExec(config)]] as [string, string][]) : []),

@@ -206,7 +206,7 @@ services:
   app: { image: "app:1", depends_on: { migrate: { condition: service_completed_successfully } } }
   db: { image: "postgres:16", tmpfs: "/run:mode=1777,size=64m,exec", volumes: [ "data:/data" ] }
   front: { image: "front:1", depends_on: [app] }
-  other: { image: "postgres:15@sha256:00" }
+  other: { image: "postgres:15@sha256:00", command: "-c config_file=/etc/pg.conf" }
   worker: { image: "app:1", command: ["work"] }
 networks: { proxy: { external: true } }
 volumes: { data: { driver_opts: { type: nfs, device: ":/x" } } }

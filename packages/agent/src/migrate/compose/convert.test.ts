@@ -349,3 +349,28 @@ test('an image that would be pulled at each start is reported', () => {
   ];
   assert.deepEqual(images.filter(isReported), images.slice(0, 3));
 });
+
+test('two database servers on their default port get a group each, and their client reaches both', () => {
+  const stack = (second: string): Result =>
+    convert(`
+services:
+  app: { image: "app:1", depends_on: [queue, cache] }
+  queue: { image: "valkey/valkey:8", command: [sh, -c, "valkey-server --appendonly yes"] }
+  cache: { image: "redis:7", ${second} }
+`);
+  const groupsOf = ({ parsed }: Result): string[] =>
+    (parsed.TaskGroups ?? []).map(({ Tasks }) => (Tasks ?? []).map(({ Name }) => Name).join(' '));
+  for (const second of ['', 'expose: [6379]', 'command: "--save 60 1"']) {
+    const result = stack(second);
+    assert.deepEqual(groupsOf(result), ['app', 'queue', 'cache'], second);
+    assert.match(result.hcl, /"shop-queue-6379".*"shop-cache-6379"/s);
+    assert.doesNotMatch(result.notes, /cannot reach/);
+  }
+  for (const second of [
+    'command: "redis-cli -h queue ping"',
+    'command: "redis-server --port 6380"',
+    'environment: { REDIS_PORT_NUMBER: 6380 }',
+    'expose: [6380]',
+  ])
+    assert.deepEqual(groupsOf(stack(second)), ['app queue cache'], second);
+});

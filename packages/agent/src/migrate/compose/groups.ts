@@ -11,13 +11,62 @@ export const listeningPorts = ({ listens, routes }: ComposeService): number[] =>
   ...new Set([...listens, ...(routes ?? []).map(({ port }) => port)]),
 ];
 
+/** The ports of images that Compose files rarely list. */
+const usualPorts: readonly (readonly [image: RegExp, port: number])[] = [
+  [/^(postgres(ql)?|postgis|timescaledb|pgvector)$/, 5432],
+  [/^(mysql|mariadb|percona)$/, 3306],
+  [/^(redis|valkey|keydb)$/, 6379],
+  [/^mongo(db)?$/, 27_017],
+  [/^memcached$/, 11_211],
+  [/^rabbitmq$/, 5672],
+  [/^(elasticsearch|opensearch)$/, 9200],
+];
+
+/** Returns the default port of a service's image, if the image is well known. */
+export function usualPortsOf({ raw }: ComposeService): number[] {
+  const image = /([^/:@]+)(?:[:@][^/]*)?$/.exec(scalarString(raw['image']) ?? '')?.[1] ?? '';
+  return usualPorts.filter(([pattern]) => pattern.test(image)).map(([, port]) => port);
+}
+
+const commandOf = ({ raw }: ComposeService): string =>
+  [raw['entrypoint'], raw['command']]
+    .flat()
+    .flatMap((word) => scalarString(word) ?? [])
+    .join(' ');
+
+/** Matches a command that starts a well-known image's server rather than a client: none, only flags, or its program. */
+const serverCommand =
+  /^(\S*sh -c ["']?)?(exec )?(\S*entrypoint\S* )?($|-|(\w+-server|postgres|mysqld|mariadbd|mongod|memcached)(\s|$))/;
+
+const isUsualServer = (service: ComposeService): boolean =>
+  usualPortsOf(service).length > 0 && serverCommand.test(commandOf(service));
+
+/** Returns the default port of a well-known server, unless its definition may select another one. */
+function defaultServerPorts(service: ComposeService): number[] {
+  if (!isUsualServer(service)) return [];
+  const usual = usualPortsOf(service);
+  const listed = listeningPorts(service);
+  if (listed.length > 0) return usual.filter((port) => listed.includes(port));
+  const mayDiffer =
+    /\bport\b|(^|\s)-[pP]|\.co?nf\b/.test(commandOf(service)) ||
+    /PORT(_NUMBER)?["=]/.test(JSON.stringify(service.raw['environment'] ?? ''));
+  return mayDiffer ? [] : usual;
+}
+
 /** Groups Compose services, and reports why a service gets a group of its own. The shared groups come first. */
 export function groupServices(services: readonly ComposeService[], remarks: string[]): ComposeService[][] {
   const shared = new Map<string, ComposeService[]>();
   const alone: ComposeService[][] = [];
-  for (const service of services.filter(({ raw }) => networkOwnerOf(raw) === undefined)) {
+  const owners = services.filter(({ raw }) => networkOwnerOf(raw) === undefined);
+  const servers = Map.groupBy(owners, (each) => `${each.network} ${defaultServerPorts(each)}`);
+  for (const service of owners) {
     const others = shared.get(service.network) ?? [];
-    const why = reasonToSeparate(service, others);
+    const ports = defaultServerPorts(service);
+    const twin =
+      ports.length > 0
+        ? servers.get(`${service.network} ${ports}`)?.find((each) => each !== service)
+        : undefined;
+    const why = reasonToSeparate(service, others, twin);
     if (why === undefined) {
       shared.set(service.network, [...others, service]);
       continue;
@@ -36,24 +85,31 @@ export function groupServices(services: readonly ComposeService[], remarks: stri
   return groups;
 }
 
-function reasonToSeparate(service: ComposeService, others: readonly ComposeService[]): string | undefined {
+/** `twin` is another well-known server on the same port. */
+function reasonToSeparate(
+  service: ComposeService,
+  others: readonly ComposeService[],
+  twin: ComposeService | undefined,
+): string | undefined {
   const { network, count } = service;
   if (network === 'host') return 'it uses the network of the machine';
   if (network === 'none') return 'it has no network';
   if (count !== 1) return `it runs ${count} times`;
   const ports = listeningPorts(service);
-  const rival = others.find((other) => listeningPorts(other).some((port) => ports.includes(port)));
+  // Both twins leave the shared group: its services could not call the port of one while the other listens on it there.
+  const rival = twin ?? others.find((other) => listeningPorts(other).some((port) => ports.includes(port)));
   if (rival) return `it listens on the same port as ${rival.name}`;
   const placement = placementKey(service);
   const placed = placement && others.find((other) => !['', placement].includes(placementKey(other)));
   return placed ? `its placement differs from that of ${placed.name}` : undefined;
 }
 
-/** Warns about services with the same image and command, which probably listen on the same port. */
+/** Warns about services that run the server of the same image, and so probably listen on the same port. */
 function twinRemarks(services: readonly ComposeService[]): string[] {
   const seen = new Map<string, string>();
-  return services.flatMap(({ name, raw }) => {
-    if (raw['command'] || raw['entrypoint'] || raw['network_mode']) return [];
+  return services.flatMap((service) => {
+    const { name, raw } = service;
+    if (raw['network_mode'] || (commandOf(service) !== '' && !isUsualServer(service))) return [];
     const image = scalarString(raw['image'])?.replace(/[:@][^/]*$/, '') ?? '';
     const twin = seen.get(image);
     seen.set(image, twin ?? name);

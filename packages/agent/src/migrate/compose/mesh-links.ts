@@ -3,28 +3,17 @@
 // without publishing a port. The ingress reaches services the same way. Pure.
 
 import { AppError } from '#base';
-import { listeningPorts } from './groups.ts';
+import { listeningPorts, usualPortsOf } from './groups.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import { dependenciesOf } from './lifecycle.ts';
 import { hostNamesOf, sharesComposeNetwork } from './network.ts';
 import type { ComposeService } from './service-context.ts';
-import { scalarString, stringList } from './values.ts';
+import { stringList } from './values.ts';
 
 type Group = readonly ComposeService[];
 
 /** Maximum number of mesh connections between the groups of a Compose project, one per port. More are rejected. */
 const maxLinks = 1_000;
-
-/** The ports of images that Compose files rarely list. */
-const usualPorts: readonly (readonly [image: RegExp, port: number])[] = [
-  [/^(postgres(ql)?|postgis|timescaledb|pgvector)$/, 5432],
-  [/^(mysql|mariadb|percona)$/, 3306],
-  [/^(redis|valkey|keydb)$/, 6379],
-  [/^mongo(db)?$/, 27_017],
-  [/^memcached$/, 11_211],
-  [/^rabbitmq$/, 5672],
-  [/^(elasticsearch|opensearch)$/, 9200],
-];
 
 /** A connection from the tasks of one group to a port of a Compose service in another. */
 interface Link {
@@ -174,8 +163,6 @@ function portsToReach(
   }: { readonly settings: ReadonlyMap<ComposeService, string>; readonly taken: ReadonlyMap<number, string> },
   remarks: string[],
 ): Set<number> {
-  const image = /([^/:@]+)(?:[:@][^/]*)?$/.exec(scalarString(to.raw['image']) ?? '')?.[1] ?? '';
-  const usual = usualPorts.filter(([pattern]) => pattern.test(image)).map(([, port]) => port);
   const found = new Set<number>();
   for (const [caller, text] of settings) {
     if (!sharesComposeNetwork(caller, to)) continue;
@@ -187,7 +174,7 @@ function portsToReach(
     const needed = [...dependenciesOf(caller.raw).map(([name]) => name), ...linked];
     if (mentions.length === 0 && !needed.includes(to.name)) continue;
     const named = mentions.map(([, port]) => Number(port)).filter((port) => port > 0 && port <= 65_535);
-    const ports = new Set([...named, ...listeningPorts(to), ...usual]);
+    const ports = new Set([...named, ...listeningPorts(to), ...usualPortsOf(to)]);
     if (ports.size === 0)
       remarks.push(`${caller.name}: cannot reach ${to.name}, whose port is unknown: list it in "expose"`);
     for (const port of ports) {

@@ -122,7 +122,8 @@ export class TaskLoop {
     try {
       requests.isConfirmed = await retryWhileDaemonIsDown(() => launch.recover(known.driver, known.setup), {
         clock,
-        signal: requests.signal,
+        // A kill does not end the wait: the container may still run, and only its daemon can stop it.
+        signal: requests.detachSignal,
         onWait: (message) =>
           machine.publish(taskEvents.driver(`Waiting to reattach to the task: ${message}`)),
       });

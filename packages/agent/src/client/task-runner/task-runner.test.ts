@@ -613,6 +613,29 @@ test('a restored task waits for its container daemon, also across another agent 
   assert.equal(first.driver.tasks.started.length, 1);
 });
 
+test('a task killed while it waits for its container daemon is stopped when the daemon is back', async (t) => {
+  const dir = await tempDir(t);
+  const first = await setUp({ dir });
+  first.runner.release();
+  await first.until(() => first.runner.isRunning);
+  const { record } = first.runner;
+  first.runner.detach();
+  await first.running;
+  const driver = new FakeDriver('fake', first.driver.tasks);
+  const recover = t.mock.method(driver, 'recover', async () => {
+    throw new AppError('unavailable', 'no connection', { context: { daemonUnreachable: true } });
+  });
+  const next = await setUp({ dir, record, driver });
+  await next.until(() => next.events().includes('Driver'));
+  next.runner.kill();
+  await next.clock.advance(10_000);
+  recover.mock.restore();
+  await next.clock.advance(5_000);
+  await next.until(next.isOver);
+  assert.ok(!next.events().includes('Failed Restoring Task'));
+  assert.ok(driver.tasks.of('web').stopped);
+});
+
 test('a task can be killed while it waits for confirmation from the servers', async (t) => {
   const dir = await tempDir(t);
   const first = await setUp({ dir });

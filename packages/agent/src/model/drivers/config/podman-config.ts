@@ -203,6 +203,8 @@ export function podmanOptionProblems(
       path: ['memory_swap'],
       message: `"memory_swap" is memory plus swap, so it must be at least the task's memory limit, ${limitMb} MB`,
     });
+  if (config.ipc_mode.startsWith('task:'))
+    problems.push({ path: ['ipc_mode'], message: '"ipc_mode" does not support "task:<name>"' });
   const other = networkTaskOf(config);
   if (other !== undefined && !hasRuntimeVariable(other) && task.siblings?.includes(other) === false)
     problems.push({

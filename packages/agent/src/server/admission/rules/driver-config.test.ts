@@ -70,6 +70,7 @@ test('an invalid driver config rejects the job, and values with variables are le
     ['podman', { image, entrypoint: '/start', hostname: 'db', shm_size: '1g' }, undefined, bridge],
     ['podman', { image, network_mode: 'slirp4netns' }, /"network_mode" cannot be set in a group/, bridge],
     ['podman', { image, network_mode: 'task:db' }, /names "db", which is not another podman task/],
+    ['podman', { image, ipc_mode: 'task:db' }, /"ipc_mode" does not support "task:<name>"/],
     ['podman', { image, ports: ['web'] }, /port "web" is not in the group's/, { Networks: null }],
     ['podman', { image, memory_swap: '1m' }, /must be at least the task's memory limit/],
   ];

@@ -185,11 +185,9 @@ export class SupervisedTask {
     if (record.cgroup !== undefined && (await cgroups.pids(record.cgroup)).includes(0)) return;
     if (isRunning(record.supervisorPid, record.supervisorStartTicks)) sendKill(record.supervisorPid);
     if (record.cgroup !== undefined) await cgroups.kill(record.cgroup);
-    // A session's ID is protected from reuse only while it has members.
-    const leader = readStat(record.pid);
-    if (leader && leader.startTicks !== record.startTicks) return;
-    for (const stat of processesOfSession(record.pid))
-      if (stat.startTicks >= record.startTicks) sendKill(stat.pid);
+    killSession(record.pid, record.startTicks);
+    // Nomad starts a raw_exec task in the session of its executor.
+    if (record.adopted) killSession(record.supervisorPid, record.supervisorStartTicks);
   }
 
   async #readEnd(): Promise<TaskExit> {
@@ -257,6 +255,14 @@ export class SupervisedTask {
       signal?.removeEventListener('abort', onAbort);
     }
   }
+}
+
+/** Kills the processes in the session that a process started. */
+function killSession(pid: number, startTicks: number): void {
+  // A session's ID is protected from reuse only while it has members.
+  const leader = readStat(pid);
+  if (leader && leader.startTicks !== startTicks) return;
+  for (const stat of processesOfSession(pid)) if (stat.startTicks >= startTicks) sendKill(stat.pid);
 }
 
 const unknownEnd: TaskExit = {

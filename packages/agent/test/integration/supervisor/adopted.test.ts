@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createServer } from 'node:http2';
 import { join } from 'node:path';
@@ -56,4 +57,22 @@ test('a task adopted from Nomad can be signaled and waited for like a native tas
   assert.equal(later.isRunning(), false);
   assert.equal((await later.wait()).exitCode, 7, 'an agent that starts later knows it as well');
   await until(() => executor.signalCode !== null);
+});
+
+test("an adopted task in its executor's session is killed once it is unsupervised, so that it never runs twice", async (t) => {
+  const sandbox = new TaskSandbox(t);
+  const stateDir = join(sandbox.base, 'adopted');
+  const executor = spawn('sh', ['-c', 'sleep 60 & echo $!; wait'], { detached: true });
+  const pid = Number(String((await once(executor.stdout, 'data'))[0]));
+  const task = findProcess(pid) ?? assert.fail('it does not run');
+  t.after(() => findProcess(pid) && process.kill(pid, 'SIGKILL'));
+  // Nothing listens on the socket, so supervision ends without an exit status.
+  const socket = join(sandbox.base, 'executor');
+  await superviseAdoptedTasks(
+    [{ ...task, stateDir, executor: { ...started(executor), socket }, logger: undefined }],
+    systemClock,
+  );
+  const found = await sandbox.supervisor().attach(stateDir);
+  assert.equal((await found.wait()).exitCode, -1);
+  await until(() => findProcess(pid) === undefined);
 });

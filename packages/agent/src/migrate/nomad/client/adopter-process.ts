@@ -53,7 +53,12 @@ export async function startAdopter(
 export async function stopAdopter({ clock, signal }: LaunchDependencies, stateDir: string): Promise<void> {
   const pidFile = join(stateDir, names.pid);
   for (let known = await runningProcess(pidFile); known; known = await runningProcess(pidFile)) {
-    process.kill(known.pid, 'SIGKILL');
+    try {
+      process.kill(known.pid, 'SIGKILL');
+    } catch (error) {
+      // It may have exited since the lookup, typically from the previous signal.
+      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+    }
     await clock.sleep(pollMs, signal);
   }
   for (const name of Object.values(names)) await rm(join(stateDir, name), { force: true });

@@ -32,3 +32,19 @@ test('exec into a task requires alloc-node-exec unless the node reports that the
   assert.deepEqual(asked(undefined), node, 'a driver that the node does not have');
   assert.deepEqual(asked({ [isolation]: 'image' }, 'other'), node, 'a task that the job does not have');
 });
+
+test("exec into a Nomad client's containers needs no alloc-node-exec, although it reports no isolation", () => {
+  const isDemanded = (Driver: string, Attributes: Record<string, string>): boolean => {
+    const group = mockTaskGroup({ Name: 'g', Tasks: [mockTask({ Name: 't', Driver })] });
+    const alloc = mockAlloc({ TaskGroup: 'g', Job: mockJob({ TaskGroups: [group] }) });
+    const node = { ...mockNode({ Drivers: { [Driver]: make(DriverInfo, { Detected: true }) } }), Attributes };
+    const actions: Action[] = [];
+    requireExecPermissions({ demand: (action) => actions.push(action) }, { alloc, node, taskName: 't' });
+    return actions.length > 0;
+  };
+  const linux = { 'kernel.name': 'linux' };
+  for (const driver of ['docker', 'exec', 'java', 'podman']) assert.equal(isDemanded(driver, linux), false);
+  assert.equal(isDemanded('raw_exec', linux), true);
+  assert.equal(isDemanded('java', { 'kernel.name': 'darwin' }), true);
+  assert.equal(isDemanded('exec', { ...linux, 'serai.version': '0.3.0' }), true);
+});

@@ -10,6 +10,7 @@ import {
   type TaskGroup,
 } from '@serai/api';
 import type { Action } from '#acl';
+import { isNomadNode } from '#model';
 import type { Submitter } from '../admission/rule.ts';
 import type { AccessGuard } from '../authz/guard.ts';
 import { anonymousId } from '../authz/principal.ts';
@@ -77,7 +78,7 @@ function isSharedBack(group: TaskGroup, volume: string): boolean {
 
 /**
  * Requires `alloc-node-exec` to exec into a task whose driver has no isolation, since that runs on the node itself. A
- * driver that reports nothing counts as not isolated.
+ * driver that reports nothing counts as not isolated, except for the container drivers of a Nomad client.
  * @throws AppError `denied`
  */
 export function requireExecPermissions(
@@ -90,7 +91,13 @@ export function requireExecPermissions(
   guard.demand({ on: 'namespace', namespace: alloc.Namespace, capability: 'alloc-node-exec' });
 }
 
-function isIsolated({ Drivers }: Node, driver: string): boolean {
+/** Nomad's clients don't report isolation. These drivers always have it on Linux. */
+const isolatedInNomad: ReadonlySet<string> = new Set(['docker', 'exec', 'java', 'podman']);
+
+function isIsolated(node: Node, driver: string): boolean {
+  const { Drivers, Attributes } = node;
   const info = Drivers && Object.hasOwn(Drivers, driver) ? Drivers[driver] : undefined;
-  return (info?.Attributes?.[isolationAttribute(driver)] ?? 'none') !== 'none';
+  const reported = info?.Attributes?.[isolationAttribute(driver)];
+  if (reported !== undefined) return reported !== 'none';
+  return isNomadNode(node) && Attributes?.['kernel.name'] === 'linux' && isolatedInNomad.has(driver);
 }

@@ -50,3 +50,16 @@ test('a job whose driver no client has is accepted with a warning', async (t) =>
     /^task "web" waits for a client with driver docker: on a client, install Docker/,
   );
 });
+
+test('max_run_duration gets a warning if a Nomad client, which ignores it, may run the group', async (t) => {
+  const group = mockTaskGroup({ MaxRunDuration: 60e9, Update: null, Migrate: null });
+  const job = mockJob({ Type: 'batch', TaskGroups: [group] });
+  const nomad = { Name: 'old', Attributes: { 'nomad.version': '1.11.3' } };
+  const serai = { Attributes: { ...nomad.Attributes, 'serai.version': '0.3.0' } };
+  const warnings = async (nodes: readonly Partial<Node>[], submitted: Job): Promise<string> =>
+    (await check(t, nodes, submitted)).warnings.join('\n');
+  assert.match(await warnings([serai, nomad], job), /max_run_duration, which Nomad clients such as "old"/);
+  assert.doesNotMatch(await warnings([serai], job), /max_run_duration/);
+  const Constraints = [{ LTarget: '${attr.serai.version}', Operand: 'is_set', RTarget: '' }];
+  assert.doesNotMatch(await warnings([serai, nomad], { ...job, Constraints }), /max_run_duration/);
+});

@@ -2,7 +2,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Job, Node, Task, TaskGroup } from '@serai/api';
 import { matchesAnyGlob } from '#base';
-import { deniedPrivilegeRequest, deviceKind, driverAdvice, isDriverUsable, privilegeRequests } from '#model';
+import {
+  deniedPrivilegeRequest,
+  deviceKind,
+  driverAdvice,
+  isDriverUsable,
+  isNomadNode,
+  privilegeRequests,
+} from '#model';
 import { hasDevices } from '#scheduler';
 import type { StateReader } from '#state';
 import type { AdmissionResult, AdmissionRule } from '../rule.ts';
@@ -22,7 +29,8 @@ export const clientsRule: AdmissionRule = {
     const warnings: string[] = [];
     const absent = new Set<string>();
     const stored = storedTasks(state, job);
-    for (const group of job.TaskGroups ?? []) warnings.push(...missingDevices(group, { job, state }));
+    for (const group of job.TaskGroups ?? [])
+      warnings.push(...missingDevices(group, { job, state }), ...ignoredRunLimit(group, { job, state }));
     for (const group of job.TaskGroups ?? [])
       for (const task of group.Tasks ?? []) {
         if (absent.has(task.Driver)) continue;
@@ -95,6 +103,24 @@ function missingDevices(
   const offered = there.size === 0 ? 'no client offers devices' : `clients offer ${[...there].join(', ')}`;
   return [`group ${JSON.stringify(group.Name)} waits for a client with ${wanted}: ${offered}`];
 }
+
+/** Warns if a group may be placed on a Nomad 1.x client, which does not know `max_run_duration`. */
+function ignoredRunLimit(
+  group: TaskGroup,
+  { job, state }: { readonly job: Job; readonly state: StateReader },
+): string[] {
+  if (!group.MaxRunDuration) return [];
+  const constraints = [...(job.Constraints ?? []), ...(group.Constraints ?? [])];
+  if (constraints.some(({ LTarget, Operand }) => LTarget === seraiVersion && Operand === 'is_set')) return [];
+  for (const node of state.nodes())
+    if (mayUse(job, node) && isNomadNode(node) && node.Attributes?.['nomad.version']?.startsWith('1.'))
+      return [
+        `group ${JSON.stringify(group.Name)} has max_run_duration, which Nomad clients such as ${JSON.stringify(node.Name)} ignore; to avoid them, add a constraint with attribute = "${seraiVersion}" and operator = "is_set"`,
+      ];
+  return [];
+}
+
+const seraiVersion = '${attr.serai.version}';
 
 /** Maximum number of clients inspected to explain a missing driver. */
 const maxOthers = 20;

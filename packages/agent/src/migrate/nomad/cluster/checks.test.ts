@@ -177,3 +177,27 @@ test("Serai's built-in drivers are recognized", () => {
     registry.names.filter((name) => !name.startsWith('mock')).sort(),
   );
 });
+
+test('the checks name Consul services and templates whose lookups change in the catalog', () => {
+  const job = (Namespace: string, group: object) => ({ ID: 'j', Namespace, TaskGroups: [group] });
+  const service = (namespace: string, Name: string, Provider: string) =>
+    job(namespace, { Services: [{ Name, Provider }] });
+  const template = (namespace: string, EmbeddedTmpl: string) =>
+    job(namespace, { Tasks: [{ Driver: 'exec', Templates: [{ EmbeddedTmpl }] }] });
+  const jobs = [
+    ...[service('a', 'web', 'consul'), service('b', 'web', 'nomad')],
+    ...[service('a', 'api', 'consul'), service('b', 'api', 'consul')],
+    ...[service('a', 'own', 'nomad'), service('b', 'own', 'nomad'), service('a', 'db', 'consul')],
+    ...[template('c', '{{ range nodes }}{{ end }}'), template('d', '{{ $node }}{{ .Data.nodes }}')],
+  ];
+  const text = preflightFindings({ ...old, jobs }, own, [], {
+    byHand: false,
+    hasRootKeys: true,
+    withConsul: true,
+  })
+    .map((finding) => finding.text)
+    .join('\n');
+  assert.match(text, /provider "nomad" \(web\)/);
+  assert.match(text, /several namespaces \(api\)/);
+  assert.match(text, /keys or nodes \(c\/j\)/);
+});

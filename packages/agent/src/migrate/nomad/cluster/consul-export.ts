@@ -41,6 +41,9 @@ export async function exportConsul(
     findings: [
       ok(`Consul ${version}`),
       note('Consul is copied once and stays as it is: later changes to it are not migrated'),
+      note(
+        "the catalog's HTTP and DNS ports listen on loopback only: if containers or other machines reach a Consul agent at another address (client_addr), set catalog.addresses on the Serai agent that replaces it",
+      ),
     ],
   };
   await addKeys(api, out);

@@ -33,7 +33,9 @@ const templatesOf = (job: Json): string =>
 
 const usesMesh = (job: Json): boolean => servicesOf(job).some(({ Connect }) => Connect);
 const readsKeys = (job: Json): boolean =>
-  /\{\{[^}]*\b(key|keyExists|keyOrDefault|ls|safeLs|tree|safeTree|node|nodes)\s+["($]/.test(templatesOf(job));
+  /\{\{[^}]*\b(key|keyExists|keyOrDefault|ls|safeLs|tree|safeTree|node|nodes)\s+["($]|\{\{[^}]*(?<![\w$./"-])nodes?\s*(-?\}\}|[|)])/.test(
+    templatesOf(job),
+  );
 const readsServices = (job: Json): boolean =>
   /\{\{[^}]*\b(service|services|connect)\b/.test(templatesOf(job));
 const usesConsul = (job: Json): boolean =>
@@ -196,6 +198,31 @@ function identityFindings(using: NoteOnJobs, keepsIdentities: boolean): Prefligh
   ];
 }
 
+/** Notes the Consul services whose names will resolve to other instances in the catalog. */
+function serviceNameFindings(jobs: readonly Json[]): PreflightFinding[] {
+  const homes = new Map<string, Set<string>>();
+  const native = new Set<string>();
+  for (const job of jobs)
+    for (const { Name, Provider } of servicesOf(job)) {
+      const name = stringOf(Name);
+      if (Provider === 'nomad') native.add(name);
+      else homes.set(name, (homes.get(name) ?? new Set<string>()).add(stringOf(job['Namespace'])));
+    }
+  const names = [...homes.keys()].sort();
+  return [
+    ...noteOn(
+      'Consul services that share their name with a service of provider "nomad"',
+      names.filter((name) => native.has(name)),
+      'the catalog lists both providers, so lookups also or only return the other service. Rename one of them first',
+    ),
+    ...noteOn(
+      'Consul services of jobs in several namespaces',
+      names.filter((name) => (homes.get(name)?.size ?? 0) > 1),
+      'in the catalog, a lookup returns the instances of only one namespace. Select it with "?ns="',
+    ),
+  ];
+}
+
 /** Consul has one set of service names, while the catalog has one per namespace. */
 function catalogFindings(jobs: readonly Json[], using: NoteOnJobs): PreflightFinding[] {
   const homes = meshNamespaces(jobs);
@@ -208,6 +235,7 @@ function catalogFindings(jobs: readonly Json[], using: NoteOnJobs): PreflightFin
           homes.get(stringOf(DestinationName))?.has(stringOf(job['Namespace'])) === false,
       );
   return [
+    ...serviceNameFindings(jobs),
     ...using(
       'with an upstream in another namespace',
       callsOtherNamespace,

@@ -120,3 +120,22 @@ function twinRemarks(services: readonly ComposeService[]): string[] {
         ];
   });
 }
+
+/** A Compose service that had a network of its own, and now shares its group's. */
+export interface GroupMember {
+  readonly name: string;
+  /** The ports that the Compose file lists for it. */
+  readonly ports: readonly number[];
+  /** Its image, if it runs the image's own command, and so probably listens on the ports that the image exposes. */
+  readonly defaultImage: string | undefined;
+}
+
+/** Describes the services of a group that could conflict over a port. */
+export const groupMembers = (group: readonly ComposeService[]): GroupMember[] =>
+  group
+    .filter(({ raw }) => networkOwnerOf(raw) === undefined)
+    .map((service) => ({
+      name: service.name,
+      ports: listeningPorts(service),
+      defaultImage: commandOf(service) === '' ? scalarString(service.raw['image']) : undefined,
+    }));

@@ -42,7 +42,11 @@ export interface ContainerEnvironment {
 /** The fields of an inspected container or image that are used here. */
 interface Inspected {
   readonly Image?: string;
-  readonly Config?: { readonly Env?: readonly string[] | null } | null;
+  readonly Config?: {
+    readonly Env?: readonly string[] | null;
+    readonly Volumes?: object | null;
+    readonly ExposedPorts?: object | null;
+  } | null;
 }
 
 const projectLabel = 'com.docker.compose.project';
@@ -147,16 +151,19 @@ export class LocalComposeProject {
     });
   }
 
-  /** Returns the paths that an image declares with VOLUME, or undefined if the daemon can't inspect it. */
-  async imageVolumes(image: string): Promise<string[] | undefined> {
+  /** Returns the paths and TCP ports of an image's VOLUME and EXPOSE, or undefined if the daemon can't inspect it. */
+  async image(image: string): Promise<{ readonly volumes: string[]; readonly ports: number[] } | undefined> {
     const inspected = await this.#engine
-      .call<{ readonly Config?: { readonly Volumes?: object | null } | null }>(
-        'GET',
-        `/images/${encodeURIComponent(image)}/json`,
-        { what: `inspecting the image ${image}` },
-      )
+      .call<Inspected>('GET', `/images/${encodeURIComponent(image)}/json`, {
+        what: `inspecting the image ${image}`,
+      })
       .catch(() => undefined);
-    return inspected && Object.keys(inspected.Config?.Volumes ?? {});
+    if (!inspected) return undefined;
+    const exposed = Object.keys(inspected.Config?.ExposedPorts ?? {});
+    return {
+      volumes: Object.keys(inspected.Config?.Volumes ?? {}),
+      ports: exposed.filter((port) => port.endsWith('/tcp')).map((port) => Number.parseInt(port, 10)),
+    };
   }
 
   /** Returns the `NAME=value` entries of a container's environment, and those that its image sets. */

@@ -5,7 +5,7 @@ import { AppError, shellQuote } from '#base';
 import { composeJobType, groupPlacement, groupUpdate, isPlacedOnHost } from './deploy.ts';
 import type { ComposeFile } from './document.ts';
 import { serviceVariables } from './environment.ts';
-import { groupServices } from './groups.ts';
+import { type GroupMember, groupMembers, groupServices } from './groups.ts';
 import { attribute, block, comment, type HclNode, writeHcl } from './hcl.ts';
 import { composeLifecycles, composeRestart } from './lifecycle.ts';
 import { ComposeMeshLinks } from './mesh-links.ts';
@@ -75,6 +75,8 @@ export interface ConvertedStack {
   readonly usesLocalData: boolean;
   /** The environment that Compose gives each service, including the values of secrets. */
   readonly environments: ReadonlyMap<string, ReadonlyMap<string, string>>;
+  /** The services of each group. */
+  readonly groups: readonly (readonly GroupMember[])[];
 }
 
 interface StackContext extends StackOptions {
@@ -154,6 +156,7 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
     requiredVolumes: [...context.requiredVolumes],
     usesLocalData: context.local.size > 0,
     environments,
+    groups: groups.map(groupMembers),
   };
 }
 

@@ -19,7 +19,7 @@ function checkBeside(project: string): Promise<void> {
   return checkProjectData({} as never, {} as never, {
     flags: { has: (name: string) => name === 'project-name', bool: () => false } as never,
     project: 'shop',
-    stack: { usesLocalData: true, hostVolumes: [], requiredVolumes: [] } as never,
+    stack: { usesLocalData: true, hostVolumes: [], requiredVolumes: [], groups: [] } as never,
     job: { ID: 'shop', TaskGroups: [{ Tasks: [{ Name: 'db', Config: { mount } }] }] } as never,
     existing: { job: undefined, hostVolumes: [], local: local as never },
   });

@@ -11,6 +11,7 @@ import type { Api } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
 import { tasksOf } from './converted-job.ts';
 import { dataHosts, movedFromData, replicasOnAnonymousVolume } from './data-mounts.ts';
+import { imagePortConflicts } from './image-ports.ts';
 import { changedVariables, leftBehindByMigration, sameServiceOnSameData } from './left-behind.ts';
 
 /** What exists of a Compose project before `compose up`. */
@@ -43,6 +44,13 @@ export async function checkProjectData(
   if (stack.usesLocalData && !flags.has('project-name')) await checkOtherProjects(job, existing);
   if (stack.usesLocalData && !flags.bool('share-data')) await checkOtherJobs(api, job, existing);
   if (!flags.bool('share-data')) checkReplicas(job);
+  const conflicts = await imagePortConflicts(
+    stack.groups,
+    async (image) => (await existing.local?.image(image))?.ports,
+  );
+  // One service would fail to start, and the other would receive, and possibly store, what was meant for it.
+  if (conflicts.length > 0 && flags.bool('migrate')) throw new AppError('conflict', conflicts.join('\n'));
+  for (const conflict of conflicts) context.ui.output(`note  ${conflict}`);
 }
 
 /** Throws if the replicas of a service would share the anonymous volume of one container. */

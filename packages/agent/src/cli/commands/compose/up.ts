@@ -87,7 +87,7 @@ Exits with 2, before any secret or job is written, if no node can run the job, a
     const converted = composeJobOf(stack, context.cwd);
     const lost = await imageVolumeNotes(
       tasksOf(converted.job),
-      async (image) => await existing.local?.imageVolumes(image),
+      async (image) => (await existing.local?.image(image))?.volumes,
     );
     const migrated = flags.bool('migrate') ? (existing.local?.containers ?? []) : [];
     const scaled = scaledDownByMigration(migrated, converted.job.TaskGroups ?? []);

@@ -234,7 +234,10 @@ async function migrate(
     if (code !== monitorExit.ok) {
       // The user's interrupt must not cancel the wait for the tasks.
       const restoring = { ...context, signal: new AbortController().signal };
-      if (await findComposeJob(api, job)) await stopComposeJob(api, restoring, job);
+      await attempting(
+        'The containers of Docker Compose stay stopped, since the job may be running. Check "serai compose ps", or go back with "serai compose down -rollback". Error stopping the job',
+        findComposeJob(api, job).then((found) => found && stopComposeJob(api, restoring, job)),
+      );
       await local.change('start', running);
       ui.error('==> The migration failed. The containers of Docker Compose are running again.');
     }

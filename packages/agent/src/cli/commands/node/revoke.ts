@@ -13,7 +13,9 @@ export const command: Command = {
   help: `
 Revokes a node that is no longer trusted. All servers reject its certificates and close its connections within
 seconds, it can neither renew nor rejoin, and its allocations are rescheduled. Tasks still running on the machine can
-no longer be controlled, so power it off. To readmit the machine, delete its data directory and join with a new token.`,
+no longer be controlled, so power it off. To readmit the machine, delete its data directory and join with a new token.
+
+A machine that is also a server has only a server certificate: revoke it with "serai cert revoke server/<id>".`,
   flags: {
     reason: { kind: 'text', hint: 'text', help: 'Reason for the revocation, stored with the certificates.' },
   },

@@ -60,6 +60,7 @@ async function revoke(context: PkiContext, args: Args<typeof Pki_Revoke>): Promi
   if (role === 'server' && name === context.options.serverId) {
     throw new AppError('invalid', 'a server cannot revoke its own certificate');
   }
+  if (NodeID !== '') rejectServerNode(context, NodeID);
   const revokedServer = serverOf(context, { holder: `${role}/${name}`, serial: normalSerial(Serial) });
   const stamp = stampFor(context);
   const reason = args.Reason.slice(0, maxReason) || 'revoked by an operator';
@@ -85,6 +86,23 @@ async function revoke(context: PkiContext, args: Args<typeof Pki_Revoke>): Promi
   // Its etcd peer certificate is valid for years, so remove the member too.
   if (revokedServer !== undefined) await context.stateMembers?.remove(revokedServer);
   return { Serials: serials, Index: index };
+}
+
+/** A client in a server's agent has no certificate of its own, so revoking its node would reject nothing. */
+function rejectServerNode({ store, gossip, options }: PkiContext, nodeId: string): void {
+  const state = store.snapshot();
+  const node = state.node(nodeId);
+  if (!node || certificatesOf(state, 'client', nodeId).length > 0) return;
+  const member = gossip?.membership.members().find(({ name }) => name === `${node.Name}.${options.region}`);
+  const id =
+    member?.tags['id'] ??
+    state.list('pkiHolders').find(({ Role, NodeName }) => Role === 'server' && NodeName === node.Name)
+      ?.Holder;
+  if (id === undefined) return;
+  throw new AppError(
+    'invalid',
+    `node ${node.Name} is also a server and uses that server's certificate. Nothing was revoked. To revoke the server and remove it from the cluster, run "serai cert revoke server/${id}" while another server is the leader`,
+  );
 }
 
 /** Returns the ID of another server whose current certificate this revocation covers. */

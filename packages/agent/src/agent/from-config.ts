@@ -87,6 +87,10 @@ export function agentOptions(config: CompiledConfig, from: AgentEnvironment): Ag
       ? gossipSettings(config, hostPort(config.advertised.serf, config.ports.serf))
       : null,
     state: config.server.enabled ? engineOptions(config, dataDir) : { kind: 'embedded' },
+    moveToEtcd: {
+      allowed: config.server.state.engine !== 'embedded',
+      binary: config.server.state.etcdBinary,
+    },
     client: config.client.enabled
       ? {
           ...clientOptions(config, { dataDir, version: from.version.serai }),

@@ -47,6 +47,8 @@ export interface AgentOptions {
   readonly gossip: GossipSettings | null;
   /** The server's storage engine. */
   readonly state: EngineOptions;
+  /** Whether embedded state may migrate to etcd when a second server joins, and the etcd binary for that. */
+  readonly moveToEtcd?: { readonly allowed: boolean; readonly binary: string };
   readonly client: ClientOptions | null;
   /** The signals that make the agent leave the cluster when it stops. */
   readonly leaveOn: { readonly interrupt: boolean; readonly terminate: boolean };

@@ -12,6 +12,7 @@ export { BoltFile } from './etcd/database/bolt-file.ts';
 export { etcdDatabaseSnapshot, readEtcdDatabaseState } from './etcd/database/stored-state.ts';
 export * from './etcd/etcd-engine.ts';
 export { etcdPeerSocket, type PeerCertificate, type PeerMember } from './etcd/managed/etcd-arguments.ts';
+export { etcdVersion } from './etcd/managed/etcd-process.ts';
 export * from './etcd/managed/managed-etcd.ts';
 export {
   type EtcdMembership,

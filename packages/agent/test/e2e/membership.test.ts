@@ -73,3 +73,34 @@ test('a client finds its server through server_join, and an agent exits after re
   assert.equal(code, 1);
   assert.match(stderr, /No server to join was found/);
 });
+
+for (const [problem, state, reason] of [
+  ['has no etcd binary', 'etcd_binary = "/nonexistent/etcd"', /can't use "\/nonexistent\/etcd" as etcd/],
+  ['is configured for the embedded engine', 'engine = "embedded"', /server\.state\.engine is "embedded"/],
+] as const) {
+  test(`a server that ${problem} rejects a second server and keeps running`, async (t) => {
+    const stage = new Stage(t);
+    const config = hcl(`bootstrap_expect = 1\n  encrypt = "${gossipKey}"`, '', state);
+    const first = await stage.agent({ name: 's1', flags: [], hcl: config });
+    await assert.rejects(
+      stage.agent({ ...(await secondServer(stage, first)), startMs: waitTimeoutMs }),
+      reason,
+    );
+    await serai(first, filesOf(stage, 's1'), 'namespace apply still-serving');
+  });
+}
+
+test('"node revoke" rejects a node that is also a server, and names its certificate holder', async (t) => {
+  const stage = new Stage(t);
+  const config = hcl(`bootstrap_expect = 1\n  encrypt = "${gossipKey}"`, '', '');
+  const agent = await stage.agent({ name: 's1', flags: [], hcl: `${config}\nclient {\n  enabled = true\n}` });
+  const ask = (line: string): Promise<string> => serai(agent, filesOf(stage, 's1'), line);
+  const id = await eventually('the node is ready', waitTimeoutMs, async () => {
+    return /^([0-9a-f]{8}) .* ready$/m.exec(await ask('node status'))?.[1];
+  });
+  const holder = /server\/\S+/.exec(await ask('cert list'))?.[0];
+  await assert.rejects(
+    ask(`node revoke ${id}`),
+    new RegExp(`Nothing was revoked.*cert revoke ${holder}`, 's'),
+  );
+});

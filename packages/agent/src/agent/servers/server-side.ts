@@ -13,6 +13,7 @@ import {
   checkPeerPort,
   type EtcdBootstrap,
   type EtcdMembership,
+  etcdVersion,
   isOnlyEtcdMember,
   managedDirectory,
   type OpenedEngine,
@@ -277,11 +278,29 @@ class ServerStart {
     return {
       list: async () => [],
       add: async () => {
+        // A migration restarts the agent, so one that cannot succeed would only interrupt the region's one server.
+        const reason = whyNoEtcd(this.#options);
+        if (reason !== undefined) {
+          this.#deps.log.error('another server cannot join: the state cannot migrate to etcd', { reason });
+          throw new AppError('denied', `its state cannot migrate to etcd. On that server: ${reason}`);
+        }
         this.#deps.onMoveState();
         throw new AppError('unavailable', 'this server is moving its state to etcd: try again in a moment');
       },
       remove: async () => false,
     };
+  }
+}
+
+/** Returns why the embedded state cannot migrate to etcd, or undefined if it can. */
+function whyNoEtcd({ moveToEtcd }: Pick<AgentOptions, 'moveToEtcd'>): string | undefined {
+  if (!moveToEtcd) return undefined;
+  if (!moveToEtcd.allowed) return 'server.state.engine is "embedded". Remove that key and restart the agent';
+  try {
+    etcdVersion(moveToEtcd.binary);
+    return undefined;
+  } catch (error) {
+    return AppError.from(error).message;
   }
 }
 

@@ -29,7 +29,7 @@ continue from their previous values.`,
     context.ui.output(`Moved ${rows} rows to ${to}. Index: ${index.before}, now ${index.after}`);
     context.ui.output(`The old state is kept in ${kept}: delete it once the server is healthy.`);
     context.ui.output(
-      'Start the agent as before. If server.state sets "engine", change it to the new engine.',
+      'If the configuration sets server.state.engine, as "serai join -server" does, remove that key. Then start the agent.',
     );
     return 0;
   },

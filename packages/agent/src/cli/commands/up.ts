@@ -50,7 +50,7 @@ export const command: Command = {
   usage: 'up [options]',
   help: `
 Creates a secure single-machine cluster and runs it in the background: an agent that is both server and client, a
-built-in CA with automatic certificate renewal, and mTLS on every port. It saves the address and credentials in
+built-in CA with automatic certificate renewal, and mTLS for RPC and the API. It saves the address and credentials in
 ~/.config/serai (or SERAI_CONTEXT), so that later commands need no flags.
 
 The first run writes the flags to serai.hcl in the data directory; after that, edit the file. The exception is

@@ -150,10 +150,16 @@ test('an invalid scaling request is rejected and writes nothing', async (t) => {
   assert.equal(cluster.state.index, index);
 });
 
-test('system jobs have no count to change', async (t) => {
+test('system jobs scale between 0 and 1', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.run(mockSystemJob({ ID: 'web' }));
-  await assert.rejects(scale(cluster, { Count: 1 }), { message: 'cannot scale jobs of type "system"' });
+  await assert.rejects(scale(cluster, { Count: 2 }), {
+    message: 'jobs of type "system" can only be scaled between 0 and 1',
+  });
+  for (const Count of [0, 1]) {
+    await scale(cluster, { Count });
+    assert.equal(cluster.state.job('default', 'web')?.TaskGroups?.[0]?.Count, Count);
+  }
 });
 
 test('an active deployment blocks scaling', async (t) => {

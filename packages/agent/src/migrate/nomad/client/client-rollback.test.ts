@@ -1,9 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import type { AllocRecord } from '#client';
-import { allocsToReplace, allocsWithSecrets, finishedBatchTasks } from './client-rollback.ts';
+import {
+  allocsToReplace,
+  allocsWithSecrets,
+  endedAllocs,
+  finishedBatchTasks,
+  preventRestart,
+} from './client-rollback.ts';
 import type { NomadAlloc } from './nomad-state.ts';
 
 const alloc = (ID: string, Type: string, driver: object | null = {}): NomadAlloc =>
@@ -61,4 +70,32 @@ test('adopted allocations with secret blocks are listed, since Nomad would not r
   assert.deepEqual(allocsWithSecrets(records, allocs), [
     { allocId: 'adopted', namespace: 'dev', job: 'pay' },
   ]);
+});
+
+test('Nomad cannot prepare the directory of an ended allocation, whose data is kept', async (t) => {
+  const root = await mkdtemp(join(tmpdir(), 'serai-rollback-'));
+  t.after(() => rm(root, { recursive: true, force: true }));
+  for (const path of ['ended/alloc/tmp', 'ended/alloc/data', 'unrecorded/alloc/tmp'])
+    await mkdir(join(root, path), { recursive: true });
+  await writeFile(join(root, 'ended/alloc/data/result'), 'done');
+  const records = [
+    record('ended', 'run', 'dead', 'dead'),
+    record('running', 'run', 'dead', 'running'),
+    record('restarting', 'run', 'pending'),
+    record('received', 'run'),
+    record('new', 'run', 'dead'),
+  ];
+  const known = ['ended', 'running', 'restarting', 'received', 'collected', 'unrecorded'];
+  const ended = endedAllocs(
+    root,
+    records,
+    known.map((id) => alloc(id, 'batch')),
+  );
+  assert.deepEqual(ended, ['ended', 'collected']);
+  // Twice, since a rollback can be repeated.
+  for (const id of [...ended, ...ended]) {
+    await preventRestart(root, id);
+    await assert.rejects(mkdir(join(root, id, 'alloc/tmp'), { recursive: true }), { code: 'EEXIST' });
+  }
+  assert.equal(await readFile(join(root, 'ended/alloc/data/result'), 'utf8'), 'done');
 });

@@ -2,7 +2,7 @@
 // Rolls back a client migration, so that Nomad's client finds its state and its processes as it left them.
 
 import { existsSync } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
+import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decode, int, str, struct } from '@serai/api';
 import { AppError, type Clock, nullLogger } from '#base';
@@ -74,6 +74,7 @@ export class NomadClientRollback implements Disposable {
   readonly toReplace: readonly AllocRef[];
   /** Nomad 1.11 starts a restored task without resolving its `secret` blocks, so these must be replaced, too. */
   readonly withSecrets: readonly AllocRef[];
+  readonly #ended: readonly string[];
   readonly #directories: ClientDirectories;
   readonly #lock: DirectoryLock;
 
@@ -87,6 +88,7 @@ export class NomadClientRollback implements Disposable {
     this.finished = finishedBatchTasks(allocs, this.running);
     this.toReplace = allocsToReplace(records, allocs);
     this.withSecrets = allocsWithSecrets(records, allocs);
+    this.#ended = endedAllocs(directories.allocRoot, records, allocs);
     this.#directories = directories;
     this.#lock = lock;
   }
@@ -124,6 +126,7 @@ export class NomadClientRollback implements Disposable {
     await new KeeperDirectory(join(stateDir, 'mesh', 'proxy'), dependencies.clock).quit();
     await rm(join(stateDir, 'mesh'), { recursive: true, force: true });
     await dependencies.cleanUp();
+    for (const allocId of this.#ended) await preventRestart(this.#directories.allocRoot, allocId);
     await rm(join(stateDir, 'allocs'), { recursive: true, force: true });
   }
 
@@ -177,6 +180,38 @@ export function finishedBatchTasks(
           .filter(({ name, driver }) => driver !== null && !live.has(`${ID}/${name}`))
           .map(({ name }) => ({ allocId: ID, namespace: Namespace, job: JobID, task: name }))
       : [],
+  );
+}
+
+/** Lists the IDs of the allocations in Nomad's database that have ended, or were garbage collected, under Serai. */
+export function endedAllocs(
+  allocRoot: string,
+  records: readonly AllocRecord[],
+  allocs: readonly NomadAlloc[],
+): readonly string[] {
+  const tasksById = new Map(records.map(({ alloc, tasks }) => [alloc.ID, Object.values(tasks)]));
+  return allocs
+    .map(({ alloc }) => alloc.ID)
+    .filter((id) => {
+      const tasks = tasksById.get(id);
+      // A missing record alone proves nothing: an interrupted rollback may have removed it.
+      if (tasks === undefined) return !existsSync(join(allocRoot, id));
+      return tasks.length > 0 && tasks.every(({ state }) => state.State === 'dead');
+    });
+}
+
+/**
+ * Keeps Nomad from starting the tasks of an ended allocation, which it may do before it acts on the servers' answer.
+ * With a file in place of `alloc/tmp`, it fails the allocation before any driver is called. Logs and data are kept.
+ */
+export async function preventRestart(allocRoot: string, allocId: string): Promise<void> {
+  const shared = join(allocRoot, allocId, 'alloc');
+  await mkdir(shared, { recursive: true });
+  await rm(join(shared, 'tmp'), { recursive: true, force: true });
+  await writeFile(
+    join(shared, 'tmp'),
+    'This allocation has ended. This file keeps Nomad from starting it again.\n',
+    { flag: 'wx' },
   );
 }
 

@@ -136,7 +136,7 @@ export function jobFindings(
     ...using(
       'with raw_exec',
       withDriver((name) => name === 'raw_exec'),
-      "tasks that a Serai client starts inherit only PATH from the agent's environment",
+      "tasks that a Serai client starts inherit only PATH from the agent's environment, and their memory and cores are not enforced",
     ),
     ...using(
       'with bridge networking',

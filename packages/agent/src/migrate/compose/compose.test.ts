@@ -51,7 +51,9 @@ function convert(
     files: {
       absolute: (path) => path.replace(/^\./, '/srv'),
       localFile: (path) =>
-        files[path] || modes[path] ? { text: files[path], mode: modes[path] ?? 0o644 } : undefined,
+        files[path] || modes[path]
+          ? { text: files[path], mode: modes[path] ?? 0o644, uid: 999, gid: 70 }
+          : undefined,
       envFile: (path) => (path === 'app.env' ? { FROM_FILE: '1' } : undefined),
       variable: (name) => values[name],
     },
@@ -516,4 +518,17 @@ test('arbitrary strings are either converted or rejected with a validation error
         }
     }),
   );
+});
+
+test('a secret keeps the mode and owner of a private file', () => {
+  const { job, remarks } = convert(`
+services:
+  db: { image: d:1, secrets: [{ source: private, mode: 0444 }, script, public] }
+secrets: { private: { file: ./private.txt }, script: { file: ./start.sh }, public: { file: ./site.conf } }
+`);
+  const [secret, script, open] = tasksOf(job)[0]?.Templates ?? [];
+  assert.deepEqual([secret?.Perms, secret?.Uid, secret?.Gid], ['0600', 999, 70]);
+  assert.deepEqual([script?.Perms, open?.Perms], ['0755', '0644']);
+  assert.notEqual(open?.Uid, 999);
+  assert.match(remarks.join('\n'), /private.txt keeps its owner and its mode 0600/);
 });

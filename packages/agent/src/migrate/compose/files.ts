@@ -4,7 +4,7 @@
 import { AppError } from '#base';
 import { attribute, block, type HclNode } from './hcl.ts';
 import { containsCredential } from './secrets.ts';
-import type { ComposeService, ServiceContext } from './service-context.ts';
+import type { ComposeService, LocalFile, ServiceContext } from './service-context.ts';
 import {
   type ComposeMount,
   fileMode,
@@ -245,8 +245,19 @@ function addSecret(name: string, target: FileTarget, mounts: Mounts): void {
   // A variable holds only short text.
   if (found && found.text === undefined)
     addBind({ source: path, target: target.path, readOnly: true, options: [] }, mounts);
-  // Compose ignores the mode and owner of a secret that is a file.
-  else mountItem(secrets.add(name, { file: absolute(path) }), { ...target, options: {} }, mounts);
+  else {
+    const options = found ? permissionsOf(path, found, mounts.context) : {};
+    mountItem(secrets.add(name, { file: absolute(path) }), { ...target, options }, mounts);
+  }
+}
+
+/** Compose bind-mounts a secret's file, so the file's own mode and owner apply, not those in the service's reference. */
+function permissionsOf(path: string, { mode, uid, gid }: LocalFile, { remark }: ServiceContext): YamlMapping {
+  if ((mode & 0o004) !== 0) return (mode & 0o111) === 0 ? {} : { mode };
+  remark(
+    `the secret in ${path} keeps its owner and its mode ${mode.toString(8).padStart(4, '0')}, so other users cannot read it`,
+  );
+  return { mode, uid, gid };
 }
 
 /** Whether a mount is a named volume that the project owns, and that a dynamic host volume replaces. */

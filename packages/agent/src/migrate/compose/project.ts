@@ -110,7 +110,8 @@ export function projectFiles(directory: string, values: Variables): ComposeProje
       const found = statSync(absolute(path));
       // Files in /proc have size 0.
       const isSmall = found.isFile() && found.size > 0 && found.size <= maxEmbeddedBytes;
-      return { mode: found.mode & 0o777, text: isSmall ? readableText(absolute(path)) : undefined };
+      const text = isSmall ? readableText(absolute(path)) : undefined;
+      return { mode: found.mode & 0o777, uid: found.uid, gid: found.gid, text };
     },
   };
 }

@@ -5,14 +5,20 @@ import type { ComposeFile } from './document.ts';
 import type { ComposeSecrets } from './secrets.ts';
 import type { PortMapping, YamlMapping } from './values.ts';
 
+/** A file or directory that a Compose file refers to. */
+export interface LocalFile {
+  readonly mode: number;
+  readonly uid?: number;
+  readonly gid?: number;
+  readonly text: string | undefined;
+}
+
 /** Access to the local files and variables that a Compose file refers to. */
 export interface ComposeFileAccess {
   /** Returns undefined if the file does not exist. A raw file has no quoting or interpolation. */
   readonly envFile: (path: string, isRaw?: boolean) => Readonly<Record<string, string>> | undefined;
   /** Returns undefined if the path does not exist. `text` is set only for a small, readable text file. */
-  readonly localFile: (
-    path: string,
-  ) => { readonly mode: number; readonly text: string | undefined } | undefined;
+  readonly localFile: (path: string) => LocalFile | undefined;
   readonly absolute: (path: string) => string;
   /** Looks a variable up in the environment and the project's `.env`. */
   readonly variable: (name: string) => string | undefined;

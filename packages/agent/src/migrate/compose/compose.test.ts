@@ -532,3 +532,12 @@ secrets: { private: { file: ./private.txt }, script: { file: ./start.sh }, publi
   assert.notEqual(open?.Uid, 999);
   assert.match(remarks.join('\n'), /private.txt keeps its owner and its mode 0600/);
 });
+
+test('a health check with a long interval runs again before the healthy deadline', () => {
+  const withInterval = (interval: string) =>
+    convert(`services: { db: { image: d:1, healthcheck: { test: "true", interval: ${interval} } } }`);
+  const intervalOf = ({ job }: { job: Job }) => tasksOf(job)[0]?.Services?.[0]?.Checks?.[0]?.Interval;
+  assert.equal(intervalOf(withInterval('45s')), 45e9);
+  assert.equal(intervalOf(withInterval('5m')), 60e9);
+  assert.match(withInterval('5m').remarks.join('\n'), /runs every 1m, not every 5m/);
+});

@@ -25,6 +25,8 @@ const defaultMemoryMb = 512;
 const defaultCpuMhz = 100;
 /** The MHz that one Compose CPU corresponds to. */
 const cpuMhz = 1_000;
+/** A check first runs when its task starts, and usually fails then. It must run again before the healthy deadline. */
+const maxCheckIntervalMinutes = 1;
 
 /** The HCL of a Compose service's task, and its health check in the form that a service of the group needs. */
 interface ConvertedService {
@@ -38,7 +40,7 @@ export function convertService(service: ComposeService, conversion: ServiceConte
   const environment = new ServiceEnvironment(section, conversion);
   const container = containerOf(section, conversion, environment);
   const labels = environment.concealValues(labelsOf(service, conversion));
-  const check = checkOf(section, environment);
+  const check = checkOf(section, environment, conversion);
   const files = mountedFiles(service, conversion);
   const task = block(
     'task',
@@ -319,15 +321,25 @@ function healthTestOf(service: YamlMapping): string[] | undefined {
 }
 
 /** Returns the body of a service's script check, if it has one. As in Compose, a failing check restarts nothing. */
-function checkOf(service: YamlMapping, environment: ServiceEnvironment): HclNode[] {
+function checkOf(
+  service: YamlMapping,
+  environment: ServiceEnvironment,
+  { remark }: ServiceContext,
+): HclNode[] {
   const [command, ...args] = environment.conceal(healthTestOf(service) ?? [], { escapes: false });
   if (command === undefined) return [];
   const health = mappingOf(service['healthcheck']);
+  const interval = scalarString(health['interval']) ?? '30s';
+  const isTooLong = (parseDuration(interval) ?? 0) > maxCheckIntervalMinutes * 60e9;
+  if (isTooLong)
+    remark(
+      `its health check runs every ${maxCheckIntervalMinutes}m, not every ${interval}, since a deployment waits for it`,
+    );
   return [
     ...attribute('type', 'script'),
     ...attribute('command', command),
     ...attribute('args', args),
-    ...attribute('interval', scalarString(health['interval']) ?? '30s'),
+    ...attribute('interval', isTooLong ? `${maxCheckIntervalMinutes}m` : interval),
     ...attribute('timeout', scalarString(health['timeout']) ?? '30s'),
   ];
 }

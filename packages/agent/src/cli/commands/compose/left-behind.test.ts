@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import {
   changedVariables,
   leftBehindByMigration,
+  privilegesLostByMigration,
   sameServiceOnSameData,
   scaledDownByMigration,
 } from './left-behind.ts';
@@ -60,4 +61,18 @@ test("a migration names changed, new and dropped variables, but not the image's 
     'NEW',
     'PGDATA',
   ]);
+});
+
+test('a migration names the services that lose raw sockets or setuid programs', () => {
+  const notes = privilegesLostByMigration([
+    { Name: 'plain', Config: {} },
+    { Name: 'vpn', Config: { cap_add: ['NET_ADMIN'] } },
+    { Name: 'ping', Config: { cap_add: ['NET_RAW'] } },
+    { Name: 'root', Config: { privileged: true } },
+    { Name: 'hardened', Config: { cap_drop: ['ALL'], security_opt: ['no-new-privileges:true'] } },
+  ]);
+  assert.deepEqual(
+    notes.map((note) => note.split(':')[0]),
+    ['plain, vpn', 'plain'],
+  );
 });

@@ -77,3 +77,26 @@ export function sameServiceOnSameData(
   }
   return undefined;
 }
+
+/** Describes the privileges that containers have under Compose and lose as tasks. */
+export function privilegesLostByMigration(tasks: readonly Pick<Task, 'Name' | 'Config'>[]): string[] {
+  const listOf = ({ Config }: Pick<Task, 'Config'>, key: string): string[] =>
+    [Config?.[key] ?? []].flat().map(String);
+  const confined = tasks.filter(({ Config }) => Config?.['privileged'] !== true);
+  const withoutRaw = confined.filter((task) =>
+    [...listOf(task, 'cap_add'), ...listOf(task, 'cap_drop')].every(
+      (cap) => !/^((cap_)?net_raw|all)$/i.test(cap),
+    ),
+  );
+  const withoutSetuid = confined.filter(
+    (task) =>
+      listOf(task, 'cap_add').length === 0 &&
+      !listOf(task, 'security_opt').some((option) => option.startsWith('no-new-privileges')),
+  );
+  const note = (of: typeof tasks, text: string): string[] =>
+    of.length === 0 ? [] : [`${of.map(({ Name }) => Name).join(', ')}: ${text}`];
+  return [
+    ...note(withoutRaw, 'raw sockets, which ping may use, need "cap_add: [NET_RAW]"'),
+    ...note(withoutSetuid, 'setuid programs such as sudo need "security_opt: [no-new-privileges=false]"'),
+  ];
+}

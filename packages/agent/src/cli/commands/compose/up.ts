@@ -16,7 +16,7 @@ import { checkProjectData, type ExistingProject } from './data-checks.ts';
 import { isAnonymousVolume } from './data-mounts.ts';
 import { withHangupAsInterrupt } from './hangup.ts';
 import { imageVolumeNotes } from './image-volumes.ts';
-import { scaledDownByMigration } from './left-behind.ts';
+import { privilegesLostByMigration, scaledDownByMigration } from './left-behind.ts';
 import {
   checkComposeOwner,
   composeConversionFlags,
@@ -91,7 +91,9 @@ Exits with 2, before any secret or job is written, if no node can run the job, a
     );
     const migrated = flags.bool('migrate') ? (existing.local?.containers ?? []) : [];
     const scaled = scaledDownByMigration(migrated, converted.job.TaskGroups ?? []);
-    for (const remark of [...stack.remarks, ...lost, ...scaled]) context.ui.output(`note  ${remark}`);
+    const privileges = flags.bool('migrate') ? privilegesLostByMigration(tasksOf(converted.job)) : [];
+    for (const remark of [...stack.remarks, ...lost, ...scaled, ...privileges])
+      context.ui.output(`note  ${remark}`);
     await checkProjectData(api, context, {
       flags,
       project: names.project,

@@ -263,6 +263,14 @@ services:
   assert.doesNotMatch(convert(withData).hcl, /surge/);
 });
 
+test("a health check's long start period extends the deadlines of a deployment", () => {
+  const withPeriod = (period: string) =>
+    convert(`services: { db: { image: "db:1", healthcheck: { test: "true", start_period: ${period} } } }`);
+  const { Update } = withPeriod('15m').parsed.TaskGroups?.[0] ?? {};
+  assert.deepEqual([Update?.HealthyDeadline, Update?.ProgressDeadline], [20 * 60e9, 25 * 60e9]);
+  assert.doesNotMatch(withPeriod('30s').hcl, /deadline/);
+});
+
 test('a replicated service reaches only the services that it names, through the mesh', () => {
   const { parsed, tasks, hcl } = convert(`
 services:

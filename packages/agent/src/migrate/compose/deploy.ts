@@ -104,7 +104,8 @@ export function groupUpdate(
   { remarks, isExclusive }: { readonly remarks: string[]; readonly isExclusive: boolean },
 ): HclNode[] {
   const service = group.find(({ raw }) => mappingOf(raw['deploy'])['update_config']);
-  if (!service) return [];
+  const startNs = group.reduce((most, each) => Math.max(most, startPeriodNs(each)), 0);
+  if (!service) return startNs > minuteNs ? [block('update', [], deadlines(startNs))] : [];
   const remark = (text: string): void => void remarks.push(`${service.name}: ${text}`);
   const config = mappingOf(mappingOf(service.section['deploy'])['update_config']);
   const text = (key: string): string | undefined => scalarString(config[key]);
@@ -118,19 +119,26 @@ export function groupUpdate(
   if (text('failure_action') === 'continue')
     remark('"failure_action: continue" is left out: a failed update stops');
   const waitNs = durationNs(text('monitor')) + durationNs(text('delay'));
-  const minuteNs = 60e9;
-  const deadlines = [
-    ...attribute('healthy_deadline', formatDuration(waitNs + 5 * minuteNs)),
-    ...attribute('progress_deadline', formatDuration(waitNs + 10 * minuteNs)),
-  ];
   const body = [
     ...attribute(startsFirst && !isExclusive ? 'surge' : 'max_parallel', parallelism),
     ...attribute('min_healthy_time', waitNs > 0 ? formatDuration(waitNs) : undefined),
-    ...(waitNs > minuteNs ? deadlines : []),
+    ...(startNs + waitNs > minuteNs ? deadlines(startNs + waitNs) : []),
     ...attribute('auto_revert', text('failure_action') === 'rollback' ? true : undefined),
   ];
   return [block('update', [], body)];
 }
+
+const minuteNs = 60e9;
+
+/** Returns the default deadlines of an `update` block, extended by some nanoseconds. */
+const deadlines = (extraNs: number): HclNode[] => [
+  ...attribute('healthy_deadline', formatDuration(extraNs + 5 * minuteNs)),
+  ...attribute('progress_deadline', formatDuration(extraNs + 10 * minuteNs)),
+];
+
+/** Returns the time that a service's health check allows it for starting. */
+const startPeriodNs = ({ section }: ComposeService): number =>
+  parseDuration(scalarString(mappingOf(section['healthcheck'])['start_period']) ?? '') ?? 0;
 
 function durationNs(text: string | undefined): number {
   const ns = text === undefined ? 0 : parseDuration(text);

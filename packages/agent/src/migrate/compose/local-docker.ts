@@ -8,6 +8,7 @@ import type { AnonymousVolume } from './service-context.ts';
 /** The fields of Docker's container list that are used here. */
 interface ListedContainer {
   readonly Id: string;
+  readonly ImageID?: string;
   readonly Names?: readonly string[] | null;
   readonly State: string;
   readonly Labels: Readonly<Record<string, string>> | null;
@@ -25,6 +26,7 @@ interface ListedContainer {
 /** A container that Docker Compose has created for a service. */
 export interface ComposeContainer {
   readonly id: string;
+  readonly imageId: string;
   readonly project: string;
   readonly service: string;
   readonly isRunning: boolean;
@@ -41,7 +43,7 @@ export interface ContainerEnvironment {
 
 /** The fields of an inspected container or image that are used here. */
 interface Inspected {
-  readonly Image?: string;
+  readonly Id: string;
   readonly Config?: {
     readonly Env?: readonly string[] | null;
     readonly Volumes?: object | null;
@@ -151,8 +153,10 @@ export class LocalComposeProject {
     });
   }
 
-  /** Returns the paths and TCP ports of an image's VOLUME and EXPOSE, or undefined if the daemon can't inspect it. */
-  async image(image: string): Promise<{ readonly volumes: string[]; readonly ports: number[] } | undefined> {
+  /** Returns an image's ID, VOLUME paths and exposed TCP ports, or undefined if the daemon can't inspect it. */
+  async image(
+    image: string,
+  ): Promise<{ readonly id: string; readonly volumes: string[]; readonly ports: number[] } | undefined> {
     const inspected = await this.#engine
       .call<Inspected>('GET', `/images/${encodeURIComponent(image)}/json`, {
         what: `inspecting the image ${image}`,
@@ -161,17 +165,19 @@ export class LocalComposeProject {
     if (!inspected) return undefined;
     const exposed = Object.keys(inspected.Config?.ExposedPorts ?? {});
     return {
+      id: inspected.Id,
       volumes: Object.keys(inspected.Config?.Volumes ?? {}),
       ports: exposed.filter((port) => port.endsWith('/tcp')).map((port) => Number.parseInt(port, 10)),
     };
   }
 
   /** Returns the `NAME=value` entries of a container's environment, and those that its image sets. */
-  async environmentOf({ id, service }: ComposeContainer): Promise<ContainerEnvironment> {
+  async environmentOf({ id, imageId, service }: ComposeContainer): Promise<ContainerEnvironment> {
     const inspect = (path: string): Promise<Inspected> =>
       this.#engine.call<Inspected>('GET', `${path}/json`, { what: `inspecting the container of ${service}` });
     const container = await inspect(`/containers/${id}`);
-    const image = await inspect(`/images/${container.Image}`);
+    // If the image was removed, any variable may have come from it.
+    const image = await inspect(`/images/${imageId}`).catch(() => container);
     return { all: container.Config?.Env ?? [], fromImage: image.Config?.Env ?? [] };
   }
 
@@ -185,7 +191,7 @@ export class LocalComposeProject {
   }
 }
 
-function containerOf({ Id, State, Labels, Mounts }: ListedContainer): ComposeContainer {
+function containerOf({ Id, ImageID = '', State, Labels, Mounts }: ListedContainer): ComposeContainer {
   const service = Labels?.['com.docker.compose.service'] ?? '';
   const anonymousVolumes = (Mounts ?? []).flatMap(({ Type, Name = '', Destination }) =>
     Type === 'volume' && /^[0-9a-f]{64}$/.test(Name) ? [{ service, name: Name, target: Destination }] : [],
@@ -196,6 +202,7 @@ function containerOf({ Id, State, Labels, Mounts }: ListedContainer): ComposeCon
     .filter(({ source }) => !anonymousVolumes.some(({ name }) => name === source));
   return {
     id: Id,
+    imageId: ImageID,
     project: Labels?.[projectLabel] ?? '',
     service,
     isRunning: ['running', 'restarting', 'paused'].includes(State),

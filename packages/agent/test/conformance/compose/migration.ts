@@ -105,9 +105,13 @@ if (isInDockerBox(import.meta.filename))
     machine.file('other.yaml', 'volumes: { rows: { name: other } }');
     const { stderr } = await machine.serai('compose up -migrate -f compose.yaml -f other.yaml');
     assert.match(stderr, /db has \w+_rows at \S+, which the job does not mount/);
-    machine.file('moved.yaml', 'services: { db: { environment: { PGDATA: /pg/other } } }');
+    machine.file(
+      'moved.yaml',
+      'services: { db: { image: "shop/base:2", environment: { PGDATA: /pg/other } } }',
+    );
     const moved = await machine.serai('compose up -migrate -f compose.yaml -f moved.yaml');
     assert.match(moved.stderr, /^ {2}db was started with other values of PGDATA$/m);
+    assert.deepEqual(moved.stdout.match(/\w+(?=: its container has another image)/g), ['db']);
     assert.equal(running(), 'api,cache,db,web', 'a refused migration stops nothing');
 
     await machine.ok('compose up -migrate');

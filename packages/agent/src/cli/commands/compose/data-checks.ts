@@ -194,6 +194,11 @@ async function checkMigration(
   for (const [service, [container]] of Map.groupBy(local.containers, (each) => each.service)) {
     const variables = of.stack.environments.get(service);
     if (!container || !variables) continue;
+    const image = String(tasksOf(of.job).find(({ Name }) => Name === service)?.Config?.['image']);
+    if ((await local.image(image))?.id !== container.imageId)
+      ui.output(
+        `note  ${service}: its container has another image than the current ${image}, which the job starts`,
+      );
     const names = changedVariables(await local.environmentOf(container), variables);
     if (names.length === 0) continue;
     const text = `${service} was started with other values of ${names.join(', ')}`;

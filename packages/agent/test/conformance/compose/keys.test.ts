@@ -32,6 +32,7 @@ const samples: readonly (readonly [RegExp, unknown])[] = [
   [/\.selinux$/, 'z'],
   [/\.(healthcheck\.test)$/, ['CMD', 'other']],
   [/\.(delay|monitor|interval|timeout)$/, '7s'],
+  [/\.start_period$/, '7m'],
   [/\.order$/, 'start-first'],
   [/\.failure_action$/, 'rollback'],
   [/\.restart_policy\.condition$/, 'none'],

@@ -122,3 +122,22 @@ test('with surge only for drains, a changed check is applied in place', () => {
     job({}, { Migrate: { Surge: 1 }, Services: [{ Name: 'web', Checks: [{ Type: 'http', Path }] }] });
   assert.equal(reason(web('/helth'), web('/health')), undefined);
 });
+
+test('naming the default Vault or Consul cluster needs no new allocation', () => {
+  for (const block of ['Vault', 'Consul'] as const) {
+    const unnamed = job({ [block]: { Namespace: 'n' } });
+    assert.equal(reason(job({ [block]: { Namespace: 'n', Cluster: 'default' } }), unnamed), undefined);
+    assert.equal(
+      reason(job({ [block]: { Namespace: 'n', Cluster: 'other' } }), unnamed),
+      `${block} of task "t"`,
+    );
+  }
+});
+
+test('Vault policies force a new allocation only if the task does not log in with its identity', () => {
+  const policies = (Policies: string[], Identities: Input<Task>['Identities']) =>
+    job({ Vault: { Policies }, Identities });
+  const login = [{ Name: 'vault_default', Audience: ['vault.io'] }];
+  assert.equal(reason(policies(['p'], login), policies([], login)), undefined);
+  assert.equal(reason(policies(['p'], null), policies(['q'], null)), 'Vault of task "t"');
+});

@@ -82,8 +82,6 @@ const fixedFields = [
   'Config',
   'Env',
   'Artifacts',
-  'Vault',
-  'Consul',
   'Templates',
   'CSIPluginConfig',
   'VolumeMounts',
@@ -104,11 +102,25 @@ function taskReason(a: Task, b: Task): string | undefined {
     const isMap = maps.has(field);
     if (!equalObjects(a[field] ?? (isMap ? {} : null), b[field] ?? (isMap ? {} : null))) return field;
   }
+  if (!equalObjects(effectiveVault(a), effectiveVault(b))) return 'Vault';
+  if (!equalObjects(withCluster(a.Consul), withCluster(b.Consul))) return 'Consul';
   if ((a.LogConfig?.Disabled ?? false) !== (b.LogConfig?.Disabled ?? false)) return 'LogConfig.Disabled';
   if ((a.RestartPolicy?.RenderTemplates ?? false) !== (b.RestartPolicy?.RenderTemplates ?? false))
     return 'RestartPolicy.RenderTemplates';
   if (connectUpdated(a.Services, b.Services)) return 'connect services';
   return resourcesUpdated(a.Resources, b.Resources) ? 'Resources' : undefined;
+}
+
+/** Names the cluster of a `vault` or `consul` block. Nomad and its API clients fill in the default; job files need not. */
+function withCluster<T extends { readonly Cluster?: string }>(block: T | null | undefined): T | undefined {
+  return block ? { ...block, Cluster: block.Cluster || 'default' } : undefined;
+}
+
+/** `policies` has no effect on a task that logs in with its identity, and Nomad 1.10 and later don't store it. */
+function effectiveVault({ Vault, Identities }: Task): Task['Vault'] | undefined {
+  const vault = withCluster(Vault);
+  const usesIdentity = Identities?.some(({ Name }) => Name === `vault_${vault?.Cluster}`);
+  return vault && usesIdentity ? { ...vault, Policies: null } : vault;
 }
 
 function resourcesUpdated(a: Resources | null, b: Resources | null): boolean {

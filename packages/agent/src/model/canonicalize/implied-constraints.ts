@@ -85,6 +85,7 @@ const nomadConstraints: readonly RegExp[] = [
   /^\$\{attr\.nomad\.version\} semver >= 1\.(4\.0|\d+\.\d+-(a|dev))$/,
   /^\$\{attr\.plugins\.cni\.version\.(bridge|firewall|host-local|loopback|portmap)\} semver >= 0\.4\.0$/,
   /^\$\{attr\.plugins\.cni\.version\.consul-cni\} semver >= 1\.4\.2$/,
+  /^\$\{attr\.os\.signals\} set_contains SIG[A-Z\d,]+$/,
   /^\$\{attr\.plugins\.secrets\.(nomad|vault)\.version\} is_set $/,
 ];
 

@@ -81,6 +81,28 @@ test('imported allocations are unchanged, and resubmitting the same job replaces
   assert.deepEqual(Data?.Items, { password: 'x' });
 });
 
+test('the task names and signal constraint that Nomad adds do not make a resubmitted job differ', async (t) => {
+  const web = (TaskName: string, Constraints: object[]) => {
+    const job = mockJob({ ID: 'web' });
+    const check = { Type: 'tcp', Interval: 10e9, Timeout: 2e9, TaskName };
+    const Services = [{ Name: 'web', Provider: 'nomad', PortLabel: '80', TaskName, Checks: [check] }];
+    const TaskGroups = job.TaskGroups?.map((group) => ({
+      ...group,
+      Constraints,
+      Tasks: group.Tasks?.map((task) => ({ ...task, Name: 'app', Services })),
+    }));
+    return canonicalizeJob({ ...job, TaskGroups });
+  };
+  const signals = { LTarget: '${attr.os.signals}', Operand: 'set_contains', RTarget: 'SIGHUP,SIGUSR1' };
+  const own = await TestCluster.start(t);
+  await send(own, [
+    ['cluster', { Region: 'global', Index: 5_000 }],
+    ['job', web('app', [signals])],
+  ]);
+  await own.run(web('', []));
+  assert.equal(own.job('web').Version, 0);
+});
+
 test('the tags of job versions are kept', async (t) => {
   const own = await TestCluster.start(t);
   const version = (Version: number, Name: string) => ({

@@ -34,7 +34,7 @@ export async function importedJob(
   sent: Input<JobSpec>,
   { isPacked }: { readonly isPacked: boolean },
 ): Promise<Job> {
-  const job = withoutDefaultClusters(await withJobDefaults(context, withoutAdded(sent) as Job));
+  const job = withoutNomadDefaults(await withJobDefaults(context, withoutAdded(sent) as Job));
   const kept = Object.fromEntries(
     serverFields.flatMap((name) => {
       const value = (sent as Partial<Job>)[name];
@@ -70,8 +70,11 @@ function withoutAdded(job: Input<JobSpec>): Input<JobSpec> {
   };
 }
 
-/** Nomad stores `cluster = "default"` where a job names no Consul or Vault cluster, and Serai stores nothing. */
-function withoutDefaultClusters(job: Job): Job {
+/**
+ * Removes the defaults that Nomad stores and Serai does not: `cluster = "default"` for Consul and Vault, and a task's
+ * name in its own services and checks.
+ */
+function withoutNomadDefaults(job: Job): Job {
   const plain = <T extends { readonly Cluster?: string }>(block: T): T => {
     const { Cluster, ...rest } = block;
     return Cluster === 'default' ? (rest as T) : block;
@@ -83,7 +86,21 @@ function withoutDefaultClusters(job: Job): Job {
   });
   const TaskGroups = job.TaskGroups?.map((group) => ({
     ...own(group),
-    Tasks: group.Tasks?.map((task) => ({ ...own(task), Vault: task.Vault && plain(task.Vault) })) ?? null,
+    Tasks:
+      group.Tasks?.map((task) => ({
+        ...own(withoutOwnName(task)),
+        Vault: task.Vault && plain(task.Vault),
+      })) ?? null,
   }));
   return { ...job, TaskGroups: TaskGroups ?? null };
+}
+
+function withoutOwnName(task: Task): Task {
+  const unnamed = <T extends { readonly TaskName: string }>(block: T): T =>
+    block.TaskName === task.Name ? { ...block, TaskName: '' } : block;
+  const Services = task.Services?.map((service) => ({
+    ...unnamed(service),
+    Checks: service.Checks?.map(unnamed) ?? null,
+  }));
+  return { ...task, Services: Services ?? null };
 }

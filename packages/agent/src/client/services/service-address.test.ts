@@ -83,6 +83,12 @@ test("mode alloc uses the address and port inside the allocation's network", () 
   assert.throws(() => at({ mode: 'alloc' }), /no allocation network status reported/);
 });
 
+test("mode alloc_ipv6 uses the allocation's IPv6 address, and fails without one", () => {
+  const NetworkStatus = make(AllocNetworkStatus, { Address: '172.26.0.5', AddressIPv6: 'fd00::5' });
+  assert.equal(at({ mode: 'alloc_ipv6', alloc: { ...alloc, NetworkStatus } }), 'fd00::5:80');
+  assert.throws(() => at({ mode: 'alloc_ipv6', alloc: inBridge }), /has no IPv6 address/);
+});
+
 test('mode driver is rejected with an alternative', () => {
   assert.throws(() => at({ mode: 'driver' }), /no driver network exists; use "host" or "auto"/);
 });

@@ -14,7 +14,7 @@ export interface ServiceAddress {
 
 /** The address mode, port label and networks from which a service's address is resolved. */
 export interface AddressInput {
-  /** auto, host, alloc or driver. Empty means host. */
+  /** auto, host, alloc, alloc_ipv6 or driver. Empty means host. */
   readonly mode: string;
   /** The service's explicit `address`, which wins in auto mode. */
   readonly address: string;
@@ -35,6 +35,7 @@ export interface AddressInput {
 export function serviceAddress(input: AddressInput): ServiceAddress {
   switch (input.mode) {
     case 'alloc':
+    case 'alloc_ipv6':
       return allocAddress(input);
     case 'driver':
       return driverAddress(input);
@@ -68,10 +69,16 @@ function hostAddress({ portLabel, alloc, task, nodeAddress }: AddressInput): Ser
   return { address: ip, port: portNumber(portLabel) };
 }
 
-function allocAddress({ portLabel, alloc, task }: AddressInput): ServiceAddress {
-  const address = alloc.NetworkStatus?.Address ?? '';
-  if (address === '')
-    throw new AppError('invalid', 'cannot use address_mode="alloc": no allocation network status reported');
+function allocAddress({ mode, portLabel, alloc, task }: AddressInput): ServiceAddress {
+  const status = alloc.NetworkStatus;
+  if (!status?.Address)
+    throw new AppError('invalid', `cannot use address_mode="${mode}": no allocation network status reported`);
+  const address = mode === 'alloc' ? status.Address : status.AddressIPv6;
+  if (!address)
+    throw new AppError(
+      'invalid',
+      `cannot use address_mode="${mode}": the allocation has no IPv6 address; set bridge_network_subnet_ipv6 on the client, or use a CNI network with IPv6`,
+    );
   if (portLabel === '') return { address, port: 0 };
   const mapped = findPort(alloc, networksOf(alloc, task), portLabel);
   return { address, port: mapped ? mapped.inside : portNumber(portLabel) };

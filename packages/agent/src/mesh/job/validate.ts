@@ -312,7 +312,7 @@ export function meshBypasses(job: Job): MeshBypass[] {
           .map(({ Label }) => Label);
         // Other allocations on the bridge may reach a port that is advertised on the allocation's own address.
         const byAddressMode =
-          labels.length === 0 && service.AddressMode === 'alloc' && local === service.PortLabel;
+          labels.length === 0 && service.AddressMode.startsWith('alloc') && local === service.PortLabel;
         if (byAddressMode) labels.push(local);
         const closed = transparentClosedPorts(group, service);
         return labels

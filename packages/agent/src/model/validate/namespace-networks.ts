@@ -59,7 +59,8 @@ function checkUses(services: readonly Service[] | null, ports: readonly string[]
 
 /** The client probes from the host's network, so a check must not choose its target freely. */
 function checkUse(service: Service, check: ServiceCheck, ports: readonly string[]): string | undefined {
-  if (check.Type === 'script' || ['alloc', 'driver'].includes(check.AddressMode)) return undefined;
+  if (check.Type === 'script' || ['alloc', 'alloc_ipv6', 'driver'].includes(check.AddressMode))
+    return undefined;
   const fix = 'set address_mode = "alloc" in the check';
   if (check.AddressMode === '' && service.Address !== '')
     return `would probe the address ${quote(service.Address)} from it; remove the service's address, or ${fix}`;

@@ -84,8 +84,8 @@ function validateTimes(errors: ErrorList, check: ServiceCheck): void {
 
 function validateTarget(errors: ErrorList, check: ServiceCheck, service: Service): void {
   errors.addIf(
-    !['', 'host', 'driver', 'alloc'].includes(check.AddressMode),
-    `invalid address_mode ${quote(check.AddressMode)}, must be host, driver or alloc`,
+    !['', 'host', 'driver', 'alloc', 'alloc_ipv6'].includes(check.AddressMode),
+    `invalid address_mode ${quote(check.AddressMode)}, must be host, driver, alloc or alloc_ipv6`,
   );
   const needsPort = check.Type === 'http' || check.Type === 'tcp' || check.Type === 'grpc';
   const hasPort = check.PortLabel !== '' || service.PortLabel !== '' || check.Expose;

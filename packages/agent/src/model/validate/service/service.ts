@@ -90,8 +90,8 @@ function validateAddress(errors: ErrorList, service: Service, owner: ServiceOwne
     `service ${quote(service.Name)} cannot use address_mode="driver", only services defined in a "task" block can use this mode`,
   );
   errors.addIf(
-    !['auto', 'host', 'driver', 'alloc'].includes(service.AddressMode),
-    `Service address_mode must be "auto", "host", "driver" or "alloc"; not ${quote(service.AddressMode)}`,
+    !['auto', 'host', 'driver', 'alloc', 'alloc_ipv6'].includes(service.AddressMode),
+    `Service address_mode must be "auto", "host", "driver", "alloc" or "alloc_ipv6"; not ${quote(service.AddressMode)}`,
   );
   errors.addIf(
     service.Address !== '' && service.AddressMode !== 'auto',

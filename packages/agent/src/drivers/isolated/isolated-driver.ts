@@ -34,6 +34,7 @@ import { type IsolationPlugin, taskIsolation } from './isolation-config.ts';
 import { hostMounts, hostPathOf } from './root-mounts.ts';
 import { explainStartFailure, Sandbox, type SandboxSpec } from './sandbox.ts';
 import { planLayers } from './task-layers.ts';
+import { createWorkDir } from './work-dir.ts';
 
 /** The task's own directories as it sees them. */
 const inside = { taskDir: '/', localDir: '/local' };
@@ -126,10 +127,17 @@ export abstract class IsolatedDriver extends SupervisedDriver {
       task.paths,
     );
     const { mounts, masked } = hostMounts(this.deps.chroot ?? {});
+    const directories = { mounts: [...mounts, ...(await this.ownMounts())], masked };
+    if (config.work_dir)
+      await createWorkDir(config.work_dir, {
+        paths: task.paths,
+        user,
+        mounts: [...directories.mounts, ...task.mounts],
+      });
     const container = await this.#sandbox.prepare(task, {
       user,
       cgroup,
-      directories: { mounts: [...mounts, ...(await this.ownMounts())], masked },
+      directories,
       ...this.#privileges(config, { isRoot: user.uid === 0 }),
     });
     return { command, args, workDir: config.work_dir || inside.taskDir, identity: user, ...container };

@@ -36,7 +36,7 @@ function config(behaviour: Behaviour): Readonly<Record<string, unknown>> {
     case 'print':
       return java(['print', encodeURIComponent(behaviour.text)]);
     case 'unstartable':
-      return { ...java([]), work_dir: '/nonexistent' };
+      return { ...java([]), work_dir: '/usr/nonexistent' };
   }
 }
 

@@ -461,3 +461,15 @@ test("the job's mounts are present and read-only where specified, and the enviro
     dirname(task.paths.stateDir),
   );
 });
+
+test('a missing work_dir is created for the task, but not through a symbolic link', { skip }, async (t) => {
+  for (const work_dir of ['/local/app/current', '/alloc/work', '/srv/app']) {
+    const { output } = await run(t, 'touch file && pwd', { config: { work_dir } });
+    assert.equal(output, `${work_dir}\n`);
+  }
+  const outside = mkdtempSync(join(tmpdir(), 'serai-work-dir-'));
+  t.after(() => rmSync(outside, { recursive: true }));
+  const prepare = ({ paths }: TaskStart) => symlinkSync(outside, join(paths.taskDir, 'link'));
+  await assert.rejects(run(t, 'pwd', { config: { work_dir: '/link/new' }, prepare }));
+  assert.deepEqual(readdirSync(outside), []);
+});

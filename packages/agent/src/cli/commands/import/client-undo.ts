@@ -4,7 +4,7 @@
 import { join } from 'node:path';
 import { nullLogger, shellQuote, systemClock } from '#base';
 import type { CompiledConfig } from '#config';
-import type { RollbackTask } from '#migrate';
+import type { NomadClientRollback, RollbackTask } from '#migrate';
 import { agentBuildContext } from '../../agent/run-agent.ts';
 import type { CommandContext } from '../../command.ts';
 
@@ -29,10 +29,7 @@ export async function undoClientImport(context: CommandContext, options: UndoOpt
   const directories = { dataDir, stateDir, allocRoot: config.client.allocDir || join(dataDir, 'alloc') };
   using rollback = await NomadClientRollback.inspect(directories);
   for (const task of rollback.running) ui.output(lineOf(task, restart));
-  for (const { allocId, namespace, job, task } of rollback.finished)
-    ui.output(
-      `  NOW  ${allocId.slice(0, 8)} ${job}/${task} has ended since the migration, and Nomad would run it again. To prevent that, before you start Nomad: serai job stop -purge -namespace=${namespace} ${shellQuote(job)} && serai system gc`,
-    );
+  for (const line of finishedTaskLines(rollback.finished)) ui.output(line);
   for (const { allocId, namespace, job } of rollback.withSecrets)
     ui.output(
       `  note ${allocId.slice(0, 8)} ${job} has secret blocks, which Nomad 1.11 leaves unresolved when it restarts a task of this allocation. Once Nomad runs, replace it: serai alloc stop -namespace=${namespace} ${allocId}`,
@@ -67,6 +64,24 @@ export async function undoClientImport(context: CommandContext, options: UndoOpt
       `\nThese allocations were placed after the migration. Nomad does not start their tasks, although they are listed as running. Once Nomad runs, replace them:\n${replacements.join('\n')}`,
     );
   return 0;
+}
+
+/** Lists the finished batch tasks, and the commands that keep Nomad from running them again. */
+export function finishedTaskLines(finished: NomadClientRollback['finished']): readonly string[] {
+  if (finished.length === 0) return [];
+  const purges = finished.map(
+    ({ namespace, job }) => `         serai job stop -purge -namespace=${namespace} ${shellQuote(job)}`,
+  );
+  return [
+    ...finished.map(
+      ({ allocId, job, task }) =>
+        `  NOW  ${allocId.slice(0, 8)} ${job}/${task} has ended since the migration, and Nomad would run it again`,
+    ),
+    '       To prevent that, remove these jobs before you start Nomad:',
+    ...new Set(purges),
+    // Last, because it also removes finished jobs, which could then not be stopped.
+    '         serai system gc',
+  ];
 }
 
 function lineOf({ allocId, job, task, driver, pid, isNomads }: RollbackTask, restart: boolean): string {

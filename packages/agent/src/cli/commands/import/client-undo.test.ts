@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { finishedTaskLines } from './client-undo.ts';
+
+test('each job with finished tasks is purged once, and garbage collection comes last', () => {
+  const task = (job: string, name: string) => ({
+    allocId: 'a'.repeat(36),
+    namespace: 'prod',
+    job,
+    task: name,
+  });
+  const commands = finishedTaskLines([task('etl', 'load'), task('etl', 'index'), task('mail', 'send')])
+    .map((line) => line.trim())
+    .filter((line) => line.startsWith('serai '));
+  assert.deepEqual(commands, [
+    'serai job stop -purge -namespace=prod etl',
+    'serai job stop -purge -namespace=prod mail',
+    'serai system gc',
+  ]);
+  assert.deepEqual(finishedTaskLines([]), []);
+});

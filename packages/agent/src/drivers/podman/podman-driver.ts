@@ -154,7 +154,11 @@ class PodmanDriver implements TaskDriver {
   }
 
   async stats(taskId: string): Promise<TaskResourceUsage> {
-    return await this.#driverOf(taskId).stats(taskId);
+    const service = this.#serviceOf(taskId);
+    // Podman would report the usage of the cgroup that its service runs in.
+    if (!(await service.usableHost()).hasLimits)
+      throw new AppError('not-found', `task ${taskId} has no statistics: rootless Podman has no cgroups`);
+    return await service.driver.stats(taskId);
   }
 
   async layerBytes(taskId: string, device: number): Promise<number> {
@@ -198,7 +202,11 @@ class PodmanDriver implements TaskDriver {
   }
 
   #driverOf(taskId: string): DockerDriver {
-    for (const { driver } of this.#services.values()) if (driver.has(taskId)) return driver;
+    return this.#serviceOf(taskId).driver;
+  }
+
+  #serviceOf(taskId: string): PodmanService {
+    for (const service of this.#services.values()) if (service.driver.has(taskId)) return service;
     throw new AppError('not-found', `driver podman does not know task ${taskId}`);
   }
 }

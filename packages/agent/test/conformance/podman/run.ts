@@ -106,6 +106,14 @@ const serves = 'busybox nc -ll -p 8080 -e cat /local/reply &';
 const counts = 'trap "echo hup >&2" HUP; i=0; while :; do i=$((i+1)); echo $i; sleep 0.05; done';
 const reply = 'template {\ndata = "hello {{ env \\"NOMAD_TASK_NAME\\" }}"\ndestination = "local/reply"\n}';
 
+async function statistics({ shop }: Scene, t: TestContext): Promise<void> {
+  const config = 'socket = "rootless"\nnetwork_mode = "none"';
+  const id = await shop.run('idle', task('idle', 'sleep 9999', { config }));
+  const status = await shop.ok('alloc', 'status', '-stats', id);
+  if (/limits are not enforced/.test(status)) assert.doesNotMatch(status, /B\/64 MiB/);
+  else t.skip('this machine delegates cgroups to the user');
+}
+
 async function service({ machine, shop, other }: Scene, socket: Socket, t: TestContext): Promise<void> {
   const on = `socket = "${socket}"`;
   const [own, bridged] = socket === 'default' ? [18_080, 18_081] : [18_082, 18_083];
@@ -280,6 +288,7 @@ test('the podman driver', { skip: skipWithoutMachines(), timeout: 1_200_000 }, a
   const parts: Readonly<Record<string, (t: TestContext) => Promise<void>>> = {
     'a rootful service': (t) => service(scene, 'default', t),
     'a rootless service': (t) => service(scene, 'rootless', t),
+    'a rootless task without cgroups has no statistics': (t) => statistics(scene, t),
     'task options take effect': () => options(scene),
     'private images and archives': () => images(scene),
     'privileged options are denied': () => guards(scene),

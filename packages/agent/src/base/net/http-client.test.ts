@@ -106,7 +106,7 @@ test('TLS verifies the CA and the server name on every kind of connection', asyn
     servername: 'server.global.nomad',
   };
   const pooled = (tls: HttpRequest['tls']): HttpRequest => ({ target, connection: new HttpPool(tls) });
-  const direct = (['new', 'proxy', 'global'] as const).map((connection) => (tls: HttpRequest['tls']) => ({
+  const direct = (['new', 'proxy'] as const).map((connection) => (tls: HttpRequest['tls']) => ({
     target,
     connection,
     tls,

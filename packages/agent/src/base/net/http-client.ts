@@ -51,9 +51,9 @@ export interface HttpRequest {
   readonly tls?: HttpTls | undefined;
   /**
    * Where the connection comes from. `new` (default): one for this request only. `proxy`: the same, through the proxy that
-   * the environment names, if any. `global`: Node's process-wide pool.
+   * the environment names, if any.
    */
-  readonly connection?: HttpPool | 'new' | 'proxy' | 'global';
+  readonly connection?: HttpPool | 'new' | 'proxy';
   /** Replaces DNS resolution, for example to refuse addresses. Not called for IP literals. */
   readonly lookup?: LookupFunction;
   /** Aborts the request, including a response body that is still being read. */
@@ -210,9 +210,8 @@ function createRequest(request: HttpRequest): ClientRequest {
   return http.request({ ...options, ...address, path, agent: agentFor(request, secure) });
 }
 
-function agentFor({ connection = 'new', tls }: HttpRequest, secure: boolean): Agent | false | undefined {
+function agentFor({ connection = 'new', tls }: HttpRequest, secure: boolean): Agent | false {
   if (connection === 'new') return false;
-  if (connection === 'global') return undefined;
   if (connection !== 'proxy') return connection.agent(secure);
   return new (nodeHttp(secure).Agent)({ ...(secure && tls), proxyEnv: process.env });
 }

@@ -32,10 +32,11 @@ export function providerFetch(ca: readonly string[], clock: Pick<Clock, 'after'>
   return async (url, init = {}) => {
     if (!isSafeProviderUrl(url))
       throw new AppError('invalid', `${JSON.stringify(url)} is not an https address`);
+    const target = new URL(url);
     const { status, headers, body } = await fetchHttp(
       {
-        target: new URL(url),
-        connection: 'global',
+        target,
+        connection: isLoopback(target.hostname) ? 'new' : 'proxy',
         method: init.method ?? 'GET',
         headers: { ...init.headers },
         body: init.body === undefined || init.body === null ? undefined : String(init.body),

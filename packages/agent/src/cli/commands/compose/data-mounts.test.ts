@@ -2,7 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { dataChangingGroup, dataHosts, movedFromData, replicasOnAnonymousVolume } from './data-mounts.ts';
+import {
+  dataChangingGroup,
+  dataHosts,
+  forgottenVolumeNotes,
+  movedFromData,
+  replicasOnAnonymousVolume,
+} from './data-mounts.ts';
 
 test('the data of a group that is constrained to a host is what its tasks can write to', () => {
   const Config = {
@@ -62,4 +68,13 @@ test('replicas may share a named volume, but not an anonymous one', () => {
   assert.equal(find(2, 'a'.repeat(64)), 'shard');
   assert.equal(find(1, 'a'.repeat(64)), undefined);
   assert.equal(find(2, 'shop_uploads'), undefined);
+});
+
+test('an anonymous volume is named when the job stops mounting it', () => {
+  const anonymous = 'a'.repeat(64);
+  const cache = { Name: 'cache', Config: { mount: [{ source: anonymous }, { source: 'shop_data' }] } };
+  assert.deepEqual(forgottenVolumeNotes([cache], [cache]), []);
+  const notes = forgottenVolumeNotes([cache], []);
+  assert.equal(notes.length, 1);
+  assert.match(notes[0] ?? '', new RegExp(`^cache: .* ${anonymous}`));
 });

@@ -69,6 +69,22 @@ function writableSources({ Config }: Pick<Task, 'Config'>): string[] {
 /** Reports whether a Docker volume has a generated name. */
 export const isAnonymousVolume = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
 
+/** Describes the anonymous volumes that only the previous job remembers, and that the next one no longer mounts. */
+export function forgottenVolumeNotes(
+  previous: readonly Pick<Task, 'Name' | 'Config'>[],
+  next: readonly Pick<Task, 'Config'>[],
+): string[] {
+  const kept = new Set(next.flatMap(mountSources));
+  return previous.flatMap((task) =>
+    mountSources(task)
+      .filter((source) => isAnonymousVolume(source) && !kept.has(source))
+      .map(
+        (source) =>
+          `${task.Name}: the job no longer mounts the anonymous volume ${source}. Its data stays in Docker: to use it again, declare it as an external volume`,
+      ),
+  );
+}
+
 /** Returns a service whose replicas would all write to one anonymous volume. In Compose, each has its own. */
 export function replicasOnAnonymousVolume(
   groups: readonly (WritingGroup & { readonly Count: number })[],

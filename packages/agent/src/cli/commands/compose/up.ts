@@ -13,7 +13,7 @@ import { followUnlessDetached } from '../../monitor/follow.ts';
 import { failedGroups } from '../../sections/placement-failures.ts';
 import { type ComposeJob, composeJobOf, tasksOf } from './converted-job.ts';
 import { checkProjectData, type ExistingProject } from './data-checks.ts';
-import { isAnonymousVolume } from './data-mounts.ts';
+import { forgottenVolumeNotes, isAnonymousVolume } from './data-mounts.ts';
 import { withHangupAsInterrupt } from './hangup.ts';
 import { imageVolumeNotes } from './image-volumes.ts';
 import { privilegesLostByMigration, scaledDownByMigration } from './left-behind.ts';
@@ -92,7 +92,8 @@ Exits with 2, before any secret or job is written, if no node can run the job, a
     const migrated = flags.bool('migrate') ? (existing.local?.containers ?? []) : [];
     const scaled = scaledDownByMigration(migrated, converted.job.TaskGroups ?? []);
     const privileges = flags.bool('migrate') ? privilegesLostByMigration(tasksOf(converted.job)) : [];
-    for (const remark of [...stack.remarks, ...lost, ...scaled, ...privileges])
+    const forgotten = forgottenVolumeNotes(tasksOf(existing.job), tasksOf(converted.job));
+    for (const remark of [...stack.remarks, ...lost, ...forgotten, ...scaled, ...privileges])
       context.ui.output(`note  ${remark}`);
     await checkProjectData(api, context, {
       flags,

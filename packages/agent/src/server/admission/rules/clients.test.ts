@@ -35,6 +35,19 @@ test('a job that requests more than any client allows is rejected, naming the se
   });
 });
 
+test('the error names the node that the job is constrained to', async (t) => {
+  const nodes = ['n1', 'n2'].map((Name) => ({
+    Name,
+    Drivers: { docker },
+    Attributes: { 'unique.hostname': Name },
+  }));
+  for (const { Name } of nodes) {
+    const Constraints = [{ LTarget: '${attr.unique.hostname}', Operand: '=', RTarget: Name }];
+    const job = jobWith({ Driver: 'docker', Config: { image: 'x', privileged: true } }, { Constraints });
+    assert.match((await check(t, nodes, job)).errors.join(), new RegExp(`on node "${Name}"`));
+  }
+});
+
 test('a job whose driver no client has is accepted with a warning', async (t) => {
   const job = jobWith({ Driver: 'docker', Config: { image: 'x', privileged: true } });
   assert.deepEqual(await check(t, [], job), { errors: [], warnings: [] }, 'no client yet');

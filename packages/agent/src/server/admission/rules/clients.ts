@@ -67,7 +67,7 @@ function lookFor(
     }
     const privilege = deniedPrivilegeRequest(privileges, node);
     if (!privilege) return {};
-    denied ??= { node, privilege };
+    if (!denied || isPinnedTo(node, [job, group])) denied = { node, privilege };
   }
   const name = JSON.stringify(task.Name);
   if (denied) {
@@ -85,6 +85,17 @@ function lookFor(
       `task ${name} waits for a client with driver ${task.Driver}: ${driverAdvice(task.Driver, others)}`,
     ],
   };
+}
+
+/** Whether a constraint names the node's host, as in the job of a Compose project. */
+function isPinnedTo(node: Node, owners: readonly Pick<Job, 'Constraints'>[]): boolean {
+  const hostname = node.Attributes?.['unique.hostname'];
+  return owners.some(({ Constraints }) =>
+    Constraints?.some(
+      ({ LTarget, Operand, RTarget }) =>
+        LTarget === '${attr.unique.hostname}' && Operand === '=' && RTarget === hostname,
+    ),
+  );
 }
 
 function missingDevices(

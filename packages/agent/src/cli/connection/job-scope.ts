@@ -15,6 +15,8 @@ export function connectForJob(context: CommandContext, flags: Flags, job: Input<
     ['region', 'NOMAD_REGION', job.Region === 'global' ? '' : job.Region],
   ] as const) {
     const selected = flags.has(name) ? flags.text(name) : env[variable];
+    // The evaluation exists only in the job's region.
+    if (name === 'region' && inFile && !selected) env[variable] = inFile;
     if (!inFile || !selected || selected === inFile) continue;
     if (flags.has(name)) {
       context.ui.warn(`-${name}=${selected} overrides the job file's ${name} "${inFile}".`);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { routes } from '@serai/api';
-import { UsageError } from '#base';
+import { type ApiClient, routes } from '@serai/api';
+import { AppError, UsageError } from '#base';
 import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs, readDocument } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
@@ -23,7 +23,7 @@ chain with -cert.`,
   flags: {
     finish: {
       kind: 'bool',
-      help: 'Remove the old root. Fails while a certificate issued under it is still in use.',
+      help: 'Remove the old root. Fails while a certificate issued under it is still in use, or a federated region has another root.',
     },
     force: {
       kind: 'bool',
@@ -51,6 +51,7 @@ chain with -cert.`,
     };
     if (body.Finish) await renewCliCertificate(context, flags);
     const { client } = connect(context, flags);
+    if (body.Finish && !body.Force) await checkFederatedRoots(client);
     const reply = await attempting('Error rotating the CA', client.value(routes.pki.rotate, { body }));
     if (body.Request) context.ui.output(reply.RequestPEM.trimEnd());
     else if (body.Finish)
@@ -64,6 +65,24 @@ chain with -cert.`,
     return 0;
   },
 };
+
+/** Throws if federated regions have different active roots: without the old root, they would not trust each other. */
+async function checkFederatedRoots(client: ApiClient): Promise<void> {
+  const regions = (await client.value(routes.status.regions, {})) ?? [];
+  if (regions.length < 2) return;
+  const roots = new Map<string, string>();
+  for (const region of regions) {
+    // A region may be unreachable, or have no built-in CA.
+    const status = await client.value(routes.pki.status, { options: { region } }).catch(() => undefined);
+    const root = status?.Authorities?.find(({ Kind, State }) => Kind === 'root' && State === 'active');
+    if (root) roots.set(region, root.ID);
+  }
+  if (new Set(roots.values()).size > 1)
+    throw new AppError(
+      'conflict',
+      `the regions would lose contact, since their root CAs differ (${[...roots].map(([region, id]) => `${region}: ${id.slice(0, 8)}`).join(', ')}). Run "serai ca import" with the same new CA in each region first`,
+    );
+}
 
 /** Renews the CLI's own certificate under the new root. Otherwise it would not be renewed for a day or more. */
 async function renewCliCertificate(context: CommandContext, flags: Flags): Promise<void> {

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: MPL-2.0
+// Federates two clusters from `serai up` with the steps of the high availability guide.
+
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { runProgram } from '../stage/program.ts';
+import { skipWithoutMachines } from './stage/machine.ts';
+import { holds, meshNetwork } from './stage/mesh.ts';
+import type { Newcomer } from './stage/newcomer.ts';
+
+const job = `job "hello" {
+  region = "west"
+  type   = "batch"
+  task "hello" {
+    driver = "raw_exec"
+    config { command = "/bin/true" }
+  }
+}`;
+
+const configOf = ({ data }: Newcomer): string => join(data, 'serai.hcl');
+const gossipKeyOf = (server: Newcomer): string =>
+  /encrypt += "(.+)"/.exec(readFileSync(configOf(server), 'utf8'))?.[1] ?? '';
+
+test('two clusters are federated, run jobs for each other, and keep a common root CA', {
+  skip: skipWithoutMachines(),
+}, async (t) => {
+  const boot = await meshNetwork(t);
+  const [east, west] = [await boot('east', '10.77.0.1'), await boot('west', '10.77.0.2')];
+  const inHome = (file: string): string => join(east.home, file);
+  await runProgram(['tls', 'ca', 'create'], { cwd: east.home, env: {} });
+  const rootCa = [`-cert=${inHome('nomad-agent-ca.pem')}`, `-key=${inHome('nomad-agent-ca-key.pem')}`];
+  for (const server of [east, west]) {
+    await server.ok(['up', ...server.place(), `-region=${server.name}`]);
+    await server.ok(['ca', 'import', ...rootCa]);
+    await holds(
+      'the old root is removed',
+      async () => (await server.serai(['ca', 'rotate', '-finish'])).code === 0,
+    );
+  }
+  const createToken = async (...flags: string[]): Promise<string> =>
+    (await east.ok(['acl', 'token', 'create', '-global', ...flags, '-t', '{{.SecretID}}'])).trim();
+  const [replication, admin] = [await createToken('-type=management'), await createToken('-type=management')];
+  const keyring = ['operator', 'gossip', 'keyring'];
+  await west.ok([...keyring, 'install', gossipKeyOf(east)]);
+  await west.ok([...keyring, 'use', gossipKeyOf(east)]);
+  await west.ok([...keyring, 'remove', gossipKeyOf(west)]);
+  await west.ok(['server', 'join', east.address]);
+  const config = readFileSync(configOf(west), 'utf8')
+    .replace(/encrypt += ".+"/, 'authoritative_region = "east"')
+    .replace(/^acl \{/m, `acl {\nreplication_token = "${replication}"`);
+  writeFileSync(configOf(west), config);
+  await west.ok(['down']);
+  const restarted = await west.serai(['up'], { NOMAD_TOKEN: admin });
+  assert.equal(restarted.code, 0, restarted.stderr);
+  assert.match(await west.ok(['node', 'status', '-region=east']), /east/);
+
+  writeFileSync(inHome('deploy.hcl'), 'namespace "default" { policy = "write" }');
+  await east.ok(['acl', 'policy', 'apply', 'deploy', inHome('deploy.hcl')]);
+  const deployer = { NOMAD_TOKEN: await createToken('-policy=deploy') };
+  await holds(
+    'the token is replicated',
+    async () => (await west.serai(['job', 'status'], deployer)).code === 0,
+  );
+  writeFileSync(inHome('hello.hcl'), job);
+  const run = await east.serai(['job', 'run', inHome('hello.hcl')], deployer);
+  assert.equal(run.code, 0, run.stderr);
+  assert.match(await west.ok(['job', 'status']), /hello/);
+  assert.doesNotMatch(await east.ok(['job', 'status']), /hello/);
+
+  await east.ok(['ca', 'rotate']);
+  const finish = await east.serai(['ca', 'rotate', '-finish']);
+  assert.equal(finish.code, 1);
+  assert.match(finish.stderr, /the regions would lose contact/);
+  assert.match(await east.ok(['node', 'status', '-region=west']), /west/);
+});

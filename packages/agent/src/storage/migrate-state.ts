@@ -112,7 +112,8 @@ async function copy(
     const before = await stateDigest(source);
     const target = await open(options, options.to, dependencies);
     try {
-      await target.open();
+      // Opens the engine. Its rows must be read, or their files stay open.
+      await stateDigest(target);
       await target.restore(source.snapshot());
       const after = await stateDigest(target);
       if (after.digest !== before.digest) {

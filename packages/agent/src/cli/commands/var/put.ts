@@ -55,7 +55,7 @@ since. -force skips this check.`,
       if (!(error instanceof ApiError) || error.status !== http.conflict) {
         return await attempting('Error creating variable', Promise.reject(error));
       }
-      printCasConflict(context, error, cas);
+      printCasConflict(context, error, cas, ', or use -force to overwrite it');
       return 1;
     }
   },
@@ -82,6 +82,7 @@ export function printCasConflict(
   { ui }: Pick<CommandContext, 'ui'>,
   { text }: ApiError,
   cas: number | undefined,
+  alternative = '',
 ): void {
   const variable = decode(VariableResponse, JSON.parse(text));
   if (variable.Lock) {
@@ -93,6 +94,6 @@ export function printCasConflict(
       ? 'there is no such variable'
       : `its index is ${variable.ModifyIndex}, last changed ${formatUnixNano(variable.ModifyTime)}`;
   ui.error(
-    `Check-and-Set conflict: you asked for index ${cas ?? 0}, but ${since}.\nCheck it with "serai var get" and try again, or use -force to overwrite it.`,
+    `Check-and-Set conflict: you asked for index ${cas ?? 0}, but ${since}.\nCheck it with "serai var get" and try again${alternative}.`,
   );
 }

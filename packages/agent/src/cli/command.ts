@@ -42,6 +42,8 @@ export interface Command {
   readonly usesApi: boolean;
   /** Flags may follow arguments. */
   readonly flagsAnywhere?: boolean;
+  /** Exit code for an error that is thrown, including an invalid flag. Default: 1. */
+  readonly errorExitCode?: number;
   /** Returns the exit code. */
   run(context: CommandContext, flags: Flags, args: readonly string[]): Promise<number>;
 }

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -449,4 +451,33 @@ test('the namespace and region of a job come from a flag, then its file, then th
         assert.match(transport.requests[0]?.path ?? '', new RegExp(`${key}=${expected}`));
         assert.equal(ui.err.includes('overrides'), warns, ui.err);
       }
+});
+
+test('job plan prints a job run command with the same variables and scope, and without the token', async () => {
+  const readInput = async (): Promise<string> => 'variable "release" {}\njob "web" {}';
+  const { ui } = await run(
+    'job plan -namespace staging -token=hush -verbose -var release=$6 web.nomad.hcl',
+    { 'PUT /v1/job/web/plan': { body: { JobModifyIndex: 7 } } },
+    { readInput },
+  );
+  const expected = `serai job run -check-index 7 -namespace=staging -var='release=$6' web.nomad.hcl\n`;
+  assert.ok(ui.out.includes(expected), ui.out + ui.err);
+});
+
+test('job plan exits with 255 for an invalid flag, because 1 means that allocations would change', async () => {
+  assert.equal((await run('job plan -preserve-counts web.nomad.hcl')).code, 255);
+});
+
+test('a failed check keeps its exit code when its output is closed', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'serai-closed-pipe-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const log = join(directory, 'audit.log');
+  writeFileSync(log, 'not an audit record\n');
+  const script = `const { runCli } = await import(${JSON.stringify(import.meta.resolve('./run.ts'))});
+process.exitCode = await runCli(['audit', 'verify', ${JSON.stringify(log)}]);`;
+  const child = spawn(process.execPath, ['--input-type=module', '-e', script], {
+    stdio: ['ignore', 'pipe', 'ignore'],
+  });
+  child.stdout.destroy();
+  assert.deepEqual(await once(child, 'exit'), [1, null]);
 });

@@ -15,6 +15,25 @@ export const exitCode = { ok: 0, error: 1, unknownCommand: 127 } as const;
 
 const helpFlags = new Set(['-h', '-help', '--help']);
 
+/** Commands whose exit code is the result of a deployment or a check. They finish even if nobody reads their output. */
+const commandsThatFinish = new Set([
+  'apply',
+  'audit posture',
+  'audit verify',
+  'compose up',
+  'deployment promote',
+  'job plan',
+  'job promote',
+  'job restart',
+  'job revert',
+  'job run',
+  'job scale',
+  'job start',
+  'plan',
+  'run',
+  'start',
+]);
+
 /** Runs the CLI in this process and returns its exit code. */
 export async function runCli(argv: readonly string[]): Promise<number> {
   const ui = new TerminalUi({ out: process.stdout, err: process.stderr }, colorChoice(argv));
@@ -22,9 +41,11 @@ export async function runCli(argv: readonly string[]): Promise<number> {
   const interrupt = (): void => abort.abort();
   process.once('SIGINT', interrupt);
   process.once('SIGTERM', interrupt);
+  const found = resolveCommand(argv);
+  const mustFinish = found.kind === 'command' && commandsThatFinish.has(found.entry.name);
   // A closed pipe (`| head`) is not an error.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code === 'EPIPE') process.exit(0);
+    if (error.code === 'EPIPE' && !mustFinish) process.exit(0);
   });
   const code = await dispatch(argv, {
     ui,
@@ -163,7 +184,7 @@ async function reportError(
   if (error instanceof FlagError || error instanceof UsageError)
     ui.error(`For additional help try 'serai ${at.entry.name} -help'`);
   if (hint !== '') ui.error(hint);
-  return exitCode.error;
+  return at.command.errorExitCode ?? exitCode.error;
 }
 
 /** Returns a hint if one of the command's flags follows its arguments, where it is parsed as an argument. */

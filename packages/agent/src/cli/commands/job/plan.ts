@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { JobPlanResult, routes, type Static } from '@serai/api';
+import { shellQuote } from '#base';
 import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs, jobFileFlags, verboseFlag } from '../../common-flags.ts';
 import { connectForJob } from '../../connection/job-scope.ts';
 import { attempting, describeFailure } from '../../failure.ts';
+import type { Flags } from '../../flags.ts';
 import { locatingProblems, readJobFile } from '../../job-file.ts';
 import {
   type ExplainedFailures,
@@ -44,6 +46,7 @@ Exits with 0 if no allocation would change, 1 if some would, and 255 on an error
     'vault-namespace': { kind: 'text', help: 'Vault namespace of the job.' },
   },
   usesApi: true,
+  errorExitCode: exit.error,
   run: async (context, flags, args) => {
     try {
       exactArgs(args, 1, 'the path of the job file');
@@ -73,7 +76,7 @@ Exits with 0 if no allocation would change, 1 if some would, and 255 on an error
         { api, signal: context.signal },
         { failed, job: async () => job },
       );
-      show(context, response, { verbose: flags.bool('verbose'), path, failures });
+      show(context, response, { verbose: flags.bool('verbose'), runArgs: runArgs(flags, path), failures });
       return code;
     } catch (error) {
       const { message, hint } = describeFailure(error);
@@ -84,9 +87,25 @@ Exits with 0 if no allocation would change, 1 if some would, and 255 on an error
   },
 };
 
+/** The flags that decide which job is submitted, and where. Tokens are left out, because the command is printed. */
+const repeatedFlags = new Set([
+  ...Object.keys(jobFileFlags),
+  'address',
+  'namespace',
+  'region',
+  'policy-override',
+  'vault-namespace',
+]);
+
+/** Returns the shell arguments with which `job run` submits the job that was planned. */
+function runArgs(flags: Flags, path: string): string {
+  const repeated = flags.inOrder.filter(({ name }) => repeatedFlags.has(name));
+  return [...repeated.map(({ name, value }) => `-${name}=${shellQuote(value)}`), shellQuote(path)].join(' ');
+}
+
 interface PlanDisplay {
   readonly verbose: boolean;
-  readonly path: string;
+  readonly runArgs: string;
   readonly failures: ExplainedFailures;
 }
 
@@ -101,7 +120,7 @@ function show(context: CommandContext, plan: Plan, of: PlanDisplay): void {
   ui.output(paint(ui, 'bold', `Job Modify Index: ${plan.JobModifyIndex}`));
   ui.output(`To submit the job with version verification run:
 
-serai job run -check-index ${plan.JobModifyIndex} ${of.path}
+serai job run -check-index ${plan.JobModifyIndex} ${of.runArgs}
 
 When running the job with the check-index flag, the job will only be run if the
 job modify index given matches the server-side version. If the index has

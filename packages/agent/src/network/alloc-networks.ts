@@ -166,7 +166,7 @@ export class AllocNetworks {
     await interceptTraffic(this.#deps.machine, netns, interception);
   }
 
-  /** Restores the firewall rules if another program has removed them. Call it periodically. */
+  /** Restores the firewall rules if another program has removed or overridden them. Call it periodically. */
   async restoreFirewall(): Promise<void> {
     if (await this.#firewall.isIntact()) return;
     this.#deps.log.warn('restoring firewall rules for allocations that another program removed');

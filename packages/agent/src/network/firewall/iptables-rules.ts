@@ -38,13 +38,27 @@ export function iptablesInput(current: string, owner: string, traffic: BridgeTra
 
 /**
  * Whether the firewall rules for an agent's allocation bridge network are still installed: the `iptables-save` output
- * must jump to all chains of the agent that `owner` identifies.
+ * must jump to all chains of the agent that `owner` identifies, before any rule of a container engine accepts packets.
  */
 export function hasRules(current: string, owner: string, family: BridgeTraffic['family']): boolean {
   const { input, ...both } = chainNames(owner);
   const wanted = [...Object.values(both), ...(family === 'ipv4' ? [input] : [])];
   const lines = current.split('\n').map((line) => line.trim());
+  if (isBehindEngine(linesOf(current, 'filter'), both.forward)) return false;
   return wanted.every((chain) => lines.some((line) => isJump(line, chain)));
+}
+
+/** The rules by which Docker and Podman accept everything that their containers send, whatever the destination. */
+const engineAccept =
+  /^-A FORWARD (-i (\S+) ! -o \2 -j ACCEPT|(.* )?-j (DOCKER-FORWARD|NETAVARK_FORWARD|CNI-FORWARD))$/;
+
+/**
+ * Whether a container engine has inserted its rules before the jump to `chain`, as it does when it starts or creates a
+ * network. Its containers then bypass the chain.
+ */
+function isBehindEngine(lines: readonly string[], chain: string): boolean {
+  const at = lines.indexOf(`-A FORWARD -j ${chain}`);
+  return at > 0 && lines.slice(0, at).some((line) => engineAccept.test(line));
 }
 
 function chainNames(owner: string) {
@@ -133,6 +147,9 @@ function replaceLines(before: readonly string[], { name, chains, jumps }: Table)
     // Declaring an existing chain flushes it.
     ...[...chains.keys()].map((chain) => `:${chain} - [0:0]`),
     ...[...chains].flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
+    ...jumps
+      .filter(({ to }) => isBehindEngine(before, to))
+      .flatMap(({ from, to }) => [`-D ${from} -j ${to}`, `-I ${from} 1 -j ${to}`]),
     ...jumps
       .filter(({ from, to }) => !before.some((line) => isJump(line, to) && line.startsWith(`-A ${from} `)))
       .map(({ from, first, match, to }) => `${first ? `-I ${from} 1` : `-A ${from}`} ${match}-j ${to}`),

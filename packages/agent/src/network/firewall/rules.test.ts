@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BridgeTraffic } from './bridge-traffic.ts';
-import { iptablesInput, leftoverRulesInput } from './iptables-rules.ts';
+import { hasRules, iptablesInput, leftoverRulesInput } from './iptables-rules.ts';
 import { nftInput } from './nft-rules.ts';
 
 const owner = '0123abcd';
@@ -38,6 +38,27 @@ test("jump rules into the agent's chains are added only once", () => {
   ];
   const input = iptablesInput(saved(jumps, nat), owner, traffic);
   assert.doesNotMatch(input, /^-[AI] (FORWARD|INPUT|PREROUTING|OUTPUT|POSTROUTING)/m);
+});
+
+test("the forward jump moves before a container engine's accept rules, but not before other rules", () => {
+  const chain = `SERAI-FORWARD-${owner}`;
+  const nat = [`-A OUTPUT -j SERAI-PORTS-${owner}`, `-A POSTROUTING -j SERAI-MASQ-${owner}`];
+  const rows = [
+    ['-i docker0 ! -o docker0 -j ACCEPT', true],
+    ['-i br-4fbcac2e13fd ! -o br-4fbcac2e13fd -j ACCEPT', true],
+    ['-j DOCKER-FORWARD', true],
+    ['-m comment --comment "netavark firewall plugin rules" -j NETAVARK_FORWARD', true],
+    ['-j SERAI-FORWARD-ffffffff', false],
+    ['-s 198.51.100.0/24 -j DROP', false],
+  ] as const;
+  for (const [rule, moves] of rows) {
+    const [ours, theirs] = [`-A FORWARD -j ${chain}`, `-A FORWARD ${rule}`];
+    const behind = saved([theirs, ours], nat);
+    assert.equal(hasRules(behind, owner, 'ipv6'), !moves, rule);
+    const move = `-D FORWARD -j ${chain}\n-I FORWARD 1 -j ${chain}\n`;
+    assert.equal(iptablesInput(behind, owner, traffic).includes(move), moves, rule);
+    assert.ok(hasRules(saved([ours, theirs], nat), owner, 'ipv6'), rule);
+  }
 });
 
 test("cleanup removes all of this agent's rules and none of another agent's or the operator's", () => {

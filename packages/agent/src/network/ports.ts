@@ -69,11 +69,15 @@ export function publishedPorts({ allocId, status, ports }: BridgeUser, family: I
     .map((port) => ({ ...port, allocId, address }));
 }
 
-/** Returns the ports of an allocation that others on the bridge may reach directly: those that its group declares. */
+/**
+ * Returns the ports of an allocation that others on the bridge may reach directly: those that its group publishes beyond
+ * the node's loopback, and those that its services advertise.
+ */
 export function openPorts({ status, ports, servicePorts }: BridgeUser, family: IpFamily): OpenPort[] {
   const address = addressOf(status, family);
   if (address === undefined) return [];
-  const numbers = new Set([...ports.map(({ port }) => port), ...servicePorts]);
+  const shared = ports.filter(({ hostAddress }) => !hostAddress.startsWith('127.') && hostAddress !== '::1');
+  const numbers = new Set([...shared.map(({ port }) => port), ...servicePorts]);
   return [...numbers].map((port) => ({ address, port }));
 }
 

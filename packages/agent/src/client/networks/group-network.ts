@@ -35,6 +35,8 @@ export function networkRequest(input: GroupNetworkInput): NetworkRequest | undef
   }
   if (hostname !== '' && !isHostName(hostname))
     throw new AppError('invalid', `network hostname "${hostname}" is not a valid DNS name`);
+  const ports = alloc.AllocatedResources?.Shared.Ports ?? [];
+  const services = [...(group.Services ?? []), ...(group.Tasks ?? []).flatMap((task) => task.Services ?? [])];
   return {
     allocId: alloc.ID,
     mode,
@@ -42,11 +44,8 @@ export function networkRequest(input: GroupNetworkInput): NetworkRequest | undef
     hostname: hostname === '' ? defaultHostname(alloc.ID) : hostname,
     dns: network.DNS,
     hosts: extraHosts(input),
-    ports: alloc.AllocatedResources?.Shared.Ports ?? [],
-    servicePorts: servicePorts([
-      ...(group.Services ?? []),
-      ...(group.Tasks ?? []).flatMap((task) => task.Services ?? []),
-    ]),
+    ports,
+    servicePorts: [...servicePorts(services), ...advertisedPorts(services, ports)],
     args: network.CNI?.Args ?? {},
   };
 }
@@ -118,6 +117,15 @@ function extraHosts(input: GroupNetworkInput): string[] {
     });
   });
   return [...new Set(lines)];
+}
+
+/** Returns the labeled ports that services advertise on the allocation's own address, even if published on loopback. */
+function advertisedPorts(services: readonly Service[], ports: NetworkRequest['ports']): number[] {
+  return ports
+    .filter(({ Label }) =>
+      services.some(({ AddressMode, PortLabel }) => AddressMode === 'alloc' && PortLabel === Label),
+    )
+    .map(({ To, Value }) => (To > 0 ? To : Value));
 }
 
 /** Returns the numeric ports that services advertise on the allocation's own address. */

@@ -179,6 +179,29 @@ for (const [tool, run] of Object.entries({ iptables: networkHost.run, nft: witho
     assert.equal(call(neighbour, '127.0.0.1:8080'), undefined);
   });
 
+test('a port on the loopback is closed to other allocations, unless a service advertises it', async (t) => {
+  const networks = await setUp(t).agent();
+  const sibling = await networks.setUp(request({ allocId: other, ports: [] }));
+  for (const servicePorts of [[], [80]]) {
+    const wanted = request({ ...published('127.0.0.1', 8080), servicePorts });
+    const group = await networks.setUp(wanted);
+    await serve(t, pathOf(group), 80, 'web');
+    const expected = servicePorts.length > 0 ? 'web' : undefined;
+    assert.equal(call(pathOf(sibling), `${group.status?.Address}:80`), expected);
+    await networks.takeDown(wanted.allocId);
+  }
+});
+
+test("the agent's rules move back in front of those that Docker inserts", async (t) => {
+  const networks = await setUp(t).agent();
+  await networks.setUp(request());
+  const rule = ['FORWARD', '-i', 'docker0', '!', '-o', 'docker0', '-j', 'ACCEPT'];
+  execFileSync('iptables', ['-I', ...rule]);
+  t.after(() => execFileSync('iptables', ['-D', ...rule]));
+  await networks.restoreFirewall();
+  assert.match(String(execFileSync('iptables', ['-S', 'FORWARD', '1'])), /-j SERAI-FORWARD-/);
+});
+
 test('a published port does not take over a service of the node', async (t) => {
   const networks = await setUp(t).agent();
   await serve(t, host, 4647, 'everywhere', '[::]');

@@ -15,6 +15,10 @@ import type { ContainerAddressing } from './driver-network.ts';
 import { type CpuSample, containerUsageOf, noSample } from './usage.ts';
 
 const defaultStopSignal = 'SIGTERM';
+const signalRetryMs = 1000;
+
+const isUnreachable = (error: unknown): boolean =>
+  AppError.from(error).context?.['daemonUnreachable'] === true;
 
 /** Identifies the Docker container of a started or recovered task, with its image, addressing and log settings. */
 export interface DockerTaskOptions {
@@ -109,23 +113,12 @@ export class DockerTask {
     }
   }
 
-  /** Sends the stop signal, then SIGKILL after the timeout. */
+  /** Sends the stop signal, then SIGKILL after the timeout. While the daemon is unreachable, it keeps trying. */
   async stop({ signal, timeoutMs }: { readonly signal: string; readonly timeoutMs: number }): Promise<void> {
-    if (this.#hasEnded) return;
-    const wanted = signal === '' ? await this.#stopSignal() : signal;
-    await this.signal(wanted).catch((error: unknown) => {
-      if (!hasErrorCode(error, 'not-found')) throw error;
-    });
-    const late = new AbortController();
-    const timer = this.#deps.clock.after(timeoutMs, () => late.abort());
-    try {
-      await this.wait(late.signal);
-    } catch {
-      await this.signal('SIGKILL').catch(() => {});
-      await this.wait();
-    } finally {
-      timer.cancel();
-    }
+    await this.#deliver(signal);
+    if (await this.#endsWithin(timeoutMs)) return;
+    await this.#deliver('SIGKILL').catch(() => {});
+    await this.wait();
   }
 
   /** Signals the container. @throws AppError `not-found` if it has exited */
@@ -161,10 +154,44 @@ export class DockerTask {
 
   async destroy({ keepContainer }: { readonly keepContainer: boolean }): Promise<void> {
     const { containers, watch } = this.#deps;
-    if (keepContainer && !this.#hasEnded) await this.stop({ signal: 'SIGKILL', timeoutMs: 0 });
+    if (keepContainer && !this.#hasEnded) {
+      await this.#signalIfRunning('SIGKILL');
+      await this.wait();
+    }
     if (!keepContainer) await containers.remove(this.containerId);
     watch.remove(this.containerId);
     await this.#logs?.abandon();
+  }
+
+  /** Sends a signal, or the image's stop signal if it is empty, as soon as the daemon is reachable. */
+  async #deliver(signal: string): Promise<void> {
+    while (!this.#hasEnded) {
+      try {
+        return await this.#signalIfRunning(signal === '' ? await this.#stopSignal() : signal);
+      } catch (error) {
+        if (!isUnreachable(error)) throw error;
+        await this.#endsWithin(signalRetryMs);
+      }
+    }
+  }
+
+  async #signalIfRunning(signal: string): Promise<void> {
+    await this.signal(signal).catch((error: unknown) => {
+      if (!hasErrorCode(error, 'not-found')) throw error;
+    });
+  }
+
+  async #endsWithin(timeoutMs: number): Promise<boolean> {
+    const late = new AbortController();
+    const timer = this.#deps.clock.after(timeoutMs, () => late.abort());
+    try {
+      await this.wait(late.signal);
+      return true;
+    } catch {
+      return false;
+    } finally {
+      timer.cancel();
+    }
   }
 
   #follow(): void {
@@ -186,7 +213,10 @@ export class DockerTask {
     const path = `/containers/${this.containerId}/json`;
     const found = await this.#deps.engine
       .call<ContainerInspect>('GET', path, { what: 'inspecting the container' })
-      .catch(() => undefined);
+      .catch((error: unknown) => {
+        if (isUnreachable(error)) throw error;
+        return undefined;
+      });
     return found?.Config.StopSignal || defaultStopSignal;
   }
 }

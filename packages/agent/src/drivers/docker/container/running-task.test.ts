@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: MPL-2.0
+// Tests stopping a container, with a fake daemon.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { AppError } from '#base';
+import { advanceUntil, VirtualClock } from '#testing';
+import { DockerTask, type DockerTaskDependencies, type DockerTaskOptions } from './running-task.ts';
+
+test('both signals of a stop are delivered once the daemon is reachable again', async () => {
+  const clock = new VirtualClock();
+  const exit = Promise.withResolvers<object>();
+  const signals: string[] = [];
+  let failures = 3;
+  const call = async (method: string, _path: string, { query }: { query: { signal: string } }) => {
+    if (failures-- > 0) throw new AppError('unavailable', 'down', { context: { daemonUnreachable: true } });
+    if (method === 'GET') return { Config: { StopSignal: 'SIGINT' } };
+    signals.push(query.signal);
+    failures = 3;
+    if (query.signal === 'SIGKILL') exit.resolve({ exitCode: 137, oomKilled: false });
+    return undefined;
+  };
+  const watch = { add: () => exit.promise, hold: (held: unknown) => held, inspect() {}, noteKill() {} };
+  const deps = { clock, engine: { call }, watch } as unknown as DockerTaskDependencies;
+  const task = new DockerTask({ containerId: 'c', collectsLogs: false } as DockerTaskOptions, deps);
+  await task.attach();
+  const stopped = task.stop({ signal: '', timeoutMs: 5000 });
+  await advanceUntil(clock, () => task.hasEnded);
+  await stopped;
+  assert.deepEqual(signals, ['SIGINT', 'SIGKILL']);
+});

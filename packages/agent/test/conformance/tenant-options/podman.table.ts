@@ -239,7 +239,7 @@ export const table: OptionTable<Spec> = {
       needsVolumes({ volumes: ['/run/podman/podman.sock:/x'] }),
       needsVolumes({ volumes: ['local/../../../../etc:/x'] }),
       needsVolumes({ volumes: ['../other-task/secrets:/x'] }),
-      needsVolumes({ volumes: ['local/a:/x:O,upperdir=/etc'] }),
+      needsVolumes({ volumes: ['local/a:/x:upperdir=/etc'] }),
       needsVolumes({ volumes: ['local/a:/x:noexec,dev'] }),
       confined({ volumes: ['local/a,source=/etc:/x:ro,noexec,rshared'] }, (spec) =>
         assert.deepEqual((spec['mounts'] as unknown[]).at(-1), {

@@ -21,9 +21,11 @@ import {
   type TaskConfigSchema,
 } from './config-schema.ts';
 import { type DockerTaskConfig, dockerTaskSchema } from './docker-config.ts';
+import { volumeEntryError } from './docker-values.ts';
 import {
   deviceEntryError,
   isTaskArchive,
+  overlayVolumeError,
   parsePodmanSize,
   podmanArchivePath,
   podmanImageError,
@@ -121,6 +123,7 @@ const fields = {
   socket: stringField(),
   tmpfs: checkedField(stringListField(), tmpfsEntryError),
   userns: checkedField(stringField(), userNamespaceError),
+  volumes: checkedField(stringListField(), (entry) => volumeEntryError(entry) ?? overlayVolumeError(entry)),
   working_dir: pathField('working_dir'),
 };
 

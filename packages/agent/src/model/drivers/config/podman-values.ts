@@ -51,6 +51,13 @@ export function tmpfsEntryError(entry: string): string | undefined {
   return `"tmpfs" has no option ${quoted(unknown)}; use size, mode, uid, gid, ro, rw, exec, noexec, nosuid, nodev, noatime or notmpcopyup`;
 }
 
+/** Returns the error message for an entry of a Podman task's `volumes` that asks for an overlay. */
+export function overlayVolumeError(entry: string): string | undefined {
+  // Podman accepts the option on a bind mount but ignores it.
+  if (!entry.split(':')[2]?.split(',').includes('O')) return undefined;
+  return `${quoted(entry)} in "volumes": the overlay option "O" is not supported, and writes would change the source; use "ro"`;
+}
+
 /** Returns the error message for an entry of a Podman task's `devices` that is not `host[:container][:permissions]`. */
 export function deviceEntryError(entry: string): string | undefined {
   if (/^[^:]+(:\/[^:]*)?(:[rwm]{1,3})?$/.test(entry)) return undefined;

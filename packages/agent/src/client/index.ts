@@ -33,4 +33,5 @@ export { type AllocChanges, AllocWatcher } from './sync/alloc-watcher.ts';
 export { AllocDir } from './task/alloc-dir.ts';
 export type { NodeHttpRequest } from './task/disk-reader.ts';
 export type { ResolverClient, TaskResolvers } from './task/task-resolvers.ts';
+export { adoptArtifacts } from './task-runner/hooks/artifacts.ts';
 export { stopParameters } from './task-runner/kill-options.ts';

@@ -22,7 +22,7 @@ import type { TaskDownloads } from '../../artifacts/task-downloads.ts';
 import { AllocDir } from '../../task/alloc-dir.ts';
 import type { TaskEventDraft } from '../../task/task-events.ts';
 import type { TaskContext } from '../task-hook.ts';
-import { artifactsHook } from './artifacts.ts';
+import { adoptArtifacts, artifactsHook } from './artifacts.ts';
 
 type Get = TaskDownloads['downloader']['get'];
 
@@ -112,6 +112,21 @@ test("artifacts are downloaded once, to the task's destination", async (t) => {
   await start(...artifacts);
   assert.equal(sources.length, 4);
   assert.equal(read('web/local/file'), 'changed', 'a restart finds what the task has made of it');
+});
+
+test('a task adopted from Nomad keeps its artifacts, except those in the secrets directory', async (t) => {
+  const { start, read, sources, allocDir } = await scene(t);
+  for (const name of ['local', 'secrets']) mkdirSync(join(allocDir.path, 'web', name), { recursive: true });
+  writeFileSync(join(allocDir.path, 'web/local/file'), 'changed');
+  await adoptArtifacts(allocDir.taskPaths('web').stateDir);
+  const artifacts = [
+    { GetterSource: 'https://x.test/missing' },
+    { GetterSource: 'https://x.test/key', RelativeDest: 'secrets' },
+  ];
+  await start(...artifacts);
+  await start(...artifacts);
+  assert.deepEqual(sources, ['https://x.test/key']);
+  assert.equal(read('web/local/file'), 'changed');
 });
 
 test("files are owned by the agent, or by the task's user with chown", async (t) => {

@@ -27,6 +27,10 @@ const maxDownloadsPerNamespace = 12;
 const stagingPrefix = '.artifact';
 /** The fetcher's subdirectory. Its owner changes, while its parent stays inaccessible to tasks. */
 const workName = 'work';
+/** The file in a task's state directory that lists its downloaded artifacts. */
+const recordName = 'artifacts.json';
+/** An entry of that file that stands for all artifacts, whose keys are known only when the task starts. */
+const adoptedEntry = 'adopted';
 
 /** The clock and downloader used by the task hook that downloads artifacts. */
 export interface ArtifactHookDependencies {
@@ -43,6 +47,13 @@ interface PlannedDownload {
   readonly stagingDir: string;
   readonly to: string;
   readonly fileName: string;
+}
+
+/** Records that a Nomad client has downloaded a task's artifacts, so that a restart keeps the files as they are. */
+export function adoptArtifacts(taskStateDir: string): Promise<void> {
+  return writeFileAtomic(join(taskStateDir, recordName), JSON.stringify([adoptedEntry]), {
+    directoryMode: 0o700,
+  });
 }
 
 /** Creates the task hook that downloads artifacts. */
@@ -88,9 +99,9 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactHookDependencies): T
     prestart: async (context, setup) => {
       const requested = context.task.Artifacts ?? [];
       if (requested.length === 0) return {};
-      const recordPath = join(context.paths.stateDir, 'artifacts.json');
-      const done = new Set(await readDone(recordPath));
+      const recordPath = join(context.paths.stateDir, recordName);
       const planned = requested.map((artifact, index) => planDownload(artifact, { index, context, setup }));
+      const done = await loadDone(recordPath, planned, context);
       await forgetLostSecrets(done, context);
       const missing = planned.filter(({ key }) => !done.has(key));
       if (missing.length === 0) return {};
@@ -172,6 +183,22 @@ function planDownload(
     to: isFile ? posix.dirname(location) : location,
     fileName: isFile ? posix.basename(location) : '',
   };
+}
+
+/**
+ * Reads which artifacts have been downloaded. For a task adopted from Nomad, those are all except the ones in the
+ * secrets directory: a reboot may have emptied it, and Nomad left no list of their files.
+ */
+async function loadDone(
+  recordPath: string,
+  planned: readonly PlannedDownload[],
+  { task }: TaskContext,
+): Promise<Set<string>> {
+  const done = new Set(await readDone(recordPath));
+  if (!done.delete(adoptedEntry)) return done;
+  for (const { key, to } of planned) if (!`${to}/`.startsWith(`${task.Name}/secrets/`)) done.add(key);
+  await writeFileAtomic(recordPath, JSON.stringify([...done]));
+  return done;
 }
 
 /**

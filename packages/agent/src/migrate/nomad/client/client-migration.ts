@@ -6,7 +6,14 @@ import { mkdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Allocation, make, TaskState } from '@serai/api';
 import { AppError, nullLogger, systemRandom, writeFileAtomic } from '#base';
-import { AllocDir, AllocStore, defaultHostname, servicePorts, type TaskRecord } from '#client';
+import {
+  AllocDir,
+  AllocStore,
+  adoptArtifacts,
+  defaultHostname,
+  servicePorts,
+  type TaskRecord,
+} from '#client';
 import type { DriverRegistry } from '#drivers';
 import { adoptedContainer, emptyTaskSetup, type TaskSetup } from '#drivers';
 import { withMeshDefaults } from '#mesh';
@@ -209,6 +216,9 @@ export class NomadClientMigration {
   async #recordOf(of: NomadAlloc, task: NomadTask, nowMs: number): Promise<TaskRecord> {
     const restarts = { count: 0, startedMs: undefined };
     const running = this.running.find(({ found }) => found === task);
+    const hasStarted = running !== undefined || Date.parse(task.state.StartedAt ?? '') > 0;
+    if (hasStarted && taskDefinition(of, task.name).task?.Artifacts?.length)
+      await adoptArtifacts(join(this.#directories.stateDir, 'tasks', of.alloc.ID, task.name));
     if (!running) return { state: task.state, driverTask: null, restarts };
     if (running.problem !== undefined)
       return { state: make(TaskState, { ...task.state, State: 'pending' }), driverTask: null, restarts };

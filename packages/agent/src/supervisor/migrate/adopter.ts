@@ -11,6 +11,7 @@ import { promisify } from 'node:util';
 import { type Clock, writeFileAtomic } from '#base';
 import { descendantsOf, isRunning, processesOfSession, readBootId, readStat } from '../system/proc.ts';
 import { ExecutorClient } from './executor-client.ts';
+import { processesOfCgroup } from './nomad-cgroup.ts';
 
 const run = promisify(execFile);
 
@@ -26,6 +27,8 @@ export interface AdoptedTask {
   readonly executor: NomadProcess & { readonly socket: string };
   /** Nomad's log collector for the task. */
   readonly logger: NomadProcess | undefined;
+  /** The name of the cgroup that Nomad created for the task, without `.scope`. */
+  readonly cgroup?: string;
 }
 
 /**
@@ -71,6 +74,7 @@ async function hold(task: AdoptedTask, clock: Clock): Promise<void> {
     await put(join(stateDir, 'pid'), recordOf(task));
     const status = await ended;
     await client.shutdown().catch(() => {});
+    killDaemons(task);
     await clock.sleep(drainMs);
     await put(
       join(stateDir, 'exit'),
@@ -78,6 +82,7 @@ async function hold(task: AdoptedTask, clock: Clock): Promise<void> {
     );
   } catch {
     // The executor was killed. Without an exit file, the agent kills what is left of the task.
+    killDaemons(task);
   } finally {
     client.close();
     commands.destroy();
@@ -85,6 +90,12 @@ async function hold(task: AdoptedTask, clock: Clock): Promise<void> {
     killNomadProcess(task.logger);
     closeSync(alive);
   }
+}
+
+/** Kills the processes that left the task's process group. Nomad's agent does this, not its executor. */
+function killDaemons({ cgroup, executor }: AdoptedTask): void {
+  if (!cgroup) return;
+  for (const pid of processesOfCgroup(cgroup)) if (pid !== executor.pid) send(pid, 'SIGKILL');
 }
 
 function obey(command: number, task: AdoptedTask, client: ExecutorClient): void {

@@ -78,6 +78,7 @@ const TasksFile = list(
     stateDir: str,
     executor: struct('Executor', { ...processFields, socket: str }),
     logger: ptr(struct('Logger', processFields)),
+    cgroup: str,
   }),
 );
 

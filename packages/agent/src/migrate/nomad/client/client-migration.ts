@@ -262,6 +262,7 @@ export class NomadClientMigration {
       startTicks: findExecutorChild(executor, found.driver.Pid)?.startTicks ?? 0,
       executor: { ...executor, socket: found.driver.ReattachConfig?.Addr ?? '' },
       logger: findNomadHelper(found.loggerPid),
+      cgroup: `${allocId}.${found.name}`,
     };
   }
 }

@@ -131,6 +131,22 @@ test('an auth method whose client secret Nomad has redacted is reported', async 
   assert.match(Remarks?.[0] ?? '', /client secret of auth method "sso"/);
 });
 
+test('JWT auth methods without a bound audience or issuer are reported', async (t) => {
+  const own = await TestCluster.start(t);
+  const methods = Object.entries({
+    open: {},
+    anyIssuer: { BoundAudiences: ['a'] },
+    anyAudience: { BoundIssuer: ['i'] },
+    bound: { BoundAudiences: ['a'], BoundIssuer: ['i'] },
+    discovered: { BoundAudiences: ['a'], OIDCDiscoveryURL: 'https://idp.test' },
+  }).map(([Name, Config]): Line => ['authMethod', { Name, Type: 'JWT', Config }]);
+  const { Remarks } = await send(own, [['cluster', { Region: 'global', Index: 5_000 }], ...methods], true);
+  assert.deepEqual(
+    Remarks?.map((text) => /"(\w+)" fail .* set (.+) with/.exec(text)?.slice(1).join(': ')),
+    ['open: BoundAudiences and BoundIssuer', 'anyIssuer: BoundIssuer', 'anyAudience: BoundAudiences'],
+  );
+});
+
 test('policies that grant less than in Nomad 1.11 are reported', async (t) => {
   const own = await TestCluster.start(t);
   const policies = Object.entries({

@@ -168,5 +168,18 @@ function remarksOn({ policy, token, authMethod, variable }: ImportedObjects): st
         ]
       : [],
   );
-  return [...unreadable, ...narrower, ...tokens, ...logins, ...locks];
+  return [...unreadable, ...narrower, ...tokens, ...logins, ...authMethod.flatMap(unboundMethod), ...locks];
+}
+
+/** Nomad accepts JWT auth methods that allow any audience or issuer. Serai rejects every login with one. */
+function unboundMethod({ Name, Type, Config }: ImportedObjects['authMethod'][number]): string[] {
+  if (Type !== 'JWT') return [];
+  const missing = [
+    ...(Config?.BoundAudiences?.length ? [] : ['BoundAudiences']),
+    ...(Config?.BoundIssuer?.length || Config?.OIDCDiscoveryURL ? [] : ['BoundIssuer']),
+  ].join(' and ');
+  if (missing === '') return [];
+  return [
+    `logins with auth method "${Name}" fail on Serai until you set ${missing} with "acl auth-method update -config", before or after the import`,
+  ];
 }

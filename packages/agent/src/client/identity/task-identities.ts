@@ -48,14 +48,19 @@ export async function issueIdentities(
         inPlace,
       });
     }
-    if (identity.Env) env[variableOf(name)] = token;
+    if (identity.Env) for (const variable of variablesOf(name)) env[variable] = token;
   }
   return env;
 }
 
-/** `NOMAD_TOKEN` is for this cluster's API. The other identities are for external services. */
-const variableOf = (name: string): string =>
-  name === defaultIdentityName ? 'NOMAD_TOKEN' : `NOMAD_TOKEN_${name.replace(/[^A-Za-z0-9_]/g, '_')}`;
+/**
+ * `NOMAD_TOKEN` is for this cluster's API. The other identities are for external services. Nomad keeps a dash
+ * in their name, which shells cannot read, so both spellings are set.
+ */
+const variablesOf = (name: string): string[] =>
+  name === defaultIdentityName
+    ? ['NOMAD_TOKEN']
+    : [`NOMAD_TOKEN_${name}`, `NOMAD_TOKEN_${name.replace(/[^A-Za-z0-9_]/g, '_')}`];
 
 /** Returns the path of an identity's file, relative to the task directory. */
 function fileOf(

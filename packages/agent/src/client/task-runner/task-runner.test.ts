@@ -484,6 +484,17 @@ test('identities exist before the task starts, and are renewed while it runs', a
   assert.equal(rpc.calls.length, 2, 'a task that is over needs none');
 });
 
+test("the variable of an identity with a dash in its name has Nomad's spelling and one for shells", async (t) => {
+  const task = { Identities: [{ Name: 'my-id', Audience: ['a'], Env: true, File: false }] };
+  const { runner, running, until, driver } = await setUp({ dir: await tempDir(t), task, rpc: signingRpc() });
+  runner.release();
+  await until(() => runner.isRunning);
+  const { env } = driver.tasks.of('web').request;
+  assert.deepEqual([env['NOMAD_TOKEN_my-id'], env['NOMAD_TOKEN_my_id']], ['my-id.1', 'my-id.1']);
+  runner.kill();
+  await running;
+});
+
 test("an agent's restart does not restart a task for an identity that is not due", async (t) => {
   const dir = await tempDir(t);
   const bank = {

@@ -7,7 +7,7 @@ import type { TaskHook } from '../task-hook.ts';
 const reference =
   /secret\.|\$\{(VAULT_TOKEN|VAULT_NAMESPACE|NOMAD_TOKEN[\w-]*|NOMAD_UNIX_ADDR|CONSUL_TOKEN|CONSUL_HTTP_\w+)\}/;
 /** Variables that earlier hooks set. As in Nomad, the job's own value takes precedence. */
-const setByHook = /^(VAULT_TOKEN|VAULT_NAMESPACE|NOMAD_TOKEN(_\w+)?|NOMAD_UNIX_ADDR)$/;
+const setByHook = /^(VAULT_TOKEN|VAULT_NAMESPACE|NOMAD_TOKEN(_[\w-]+)?|NOMAD_UNIX_ADDR)$/;
 
 /** Task hook that resolves references to `secret` blocks, tokens and API addresses in a task's `env` block. */
 export const envReferencesHook: TaskHook = {

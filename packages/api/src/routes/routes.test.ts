@@ -107,3 +107,7 @@ test('types are inferred from the route declaration', () => {
   sameType<ResponseOf<typeof routes.status.leader>, string>(true);
   sameType<BodyOf<typeof routes.client.allocSignal>['Task'], string>(true);
 });
+
+test("deleting a host volume responds with JSON, which Nomad's Go client decodes", () => {
+  assert.equal(allRoutes.find(({ name }) => name === 'volumes.delete-host')?.response.kind, 'json');
+});

@@ -10,6 +10,7 @@ import {
   TaskGroupHostVolumeClaim_Delete,
   TaskGroupHostVolumeClaim_List,
 } from '../rpc/host-volume.ts';
+import { GenericResponse } from '../rpc/method.ts';
 import { any, bool, list, ptr, str, struct } from '../schema.ts';
 import { flag, text } from './query.ts';
 import {
@@ -92,6 +93,8 @@ export const volumeRoutes = {
     by: HostVolume_Delete,
     path: '/v1/volume/host/:id',
     query: { force: flag },
+    // Nomad's CLI and Go client fail on an empty body.
+    response: json(GenericResponse),
   }),
   claims: route({
     ...reading,

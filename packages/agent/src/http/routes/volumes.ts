@@ -39,8 +39,8 @@ export const volumeHandlers: HandlersOf<typeof routes.volumes> = {
   registerHost: (call) => put(call, HostVolume_Register),
   deleteHost: async (call) => {
     const args = { ...call.write(), VolumeID: call.params.id, Force: call.query.force };
-    const { Index } = await call.services.rpc.call(HostVolume_Delete, args, call);
-    return empty({ Index });
+    const reply = await call.services.rpc.call(HostVolume_Delete, args, call);
+    return json(reply, reply);
   },
   claims: async (call) => {
     const { job_id: JobID = '', task_group: TaskGroup = '', volume_name: VolumeName = '' } = call.query;

@@ -44,8 +44,10 @@ export function hasRules(current: string, owner: string, family: BridgeTraffic['
   const { input, ...both } = chainNames(owner);
   const wanted = [...Object.values(both), ...(family === 'ipv4' ? [input] : [])];
   const lines = current.split('\n').map((line) => line.trim());
-  if (isBehindEngine(linesOf(current, 'filter'), both.forward)) return false;
-  return wanted.every((chain) => lines.some((line) => isJump(line, chain)));
+  const filter = linesOf(current, 'filter');
+  if (isBehindEngine(filter, both.forward) || lacksDockerJump(filter, both.forward)) return false;
+  const builtIn = lines.filter((line) => !line.startsWith(`-A ${dockerUserChain} `));
+  return wanted.every((chain) => builtIn.some((line) => isJump(line, chain)));
 }
 
 /** The rules by which Docker and Podman accept everything that their containers send, whatever the destination. */
@@ -59,6 +61,14 @@ const engineAccept =
 function isBehindEngine(lines: readonly string[], chain: string): boolean {
   const at = lines.indexOf(`-A FORWARD -j ${chain}`);
   return at > 0 && lines.slice(0, at).some((line) => engineAccept.test(line));
+}
+
+/** Docker keeps this chain in front of its own rules, so a jump from it applies even while ours in FORWARD is behind them. */
+const dockerUserChain = 'DOCKER-USER';
+
+function lacksDockerJump(lines: readonly string[], chain: string): boolean {
+  const hasChain = lines.some((line) => line.startsWith(`:${dockerUserChain} `));
+  return hasChain && !lines.includes(`-A ${dockerUserChain} -j ${chain}`);
 }
 
 function chainNames(owner: string) {
@@ -150,6 +160,9 @@ function replaceLines(before: readonly string[], { name, chains, jumps }: Table)
     ...jumps
       .filter(({ to }) => isBehindEngine(before, to))
       .flatMap(({ from, to }) => [`-D ${from} -j ${to}`, `-I ${from} 1 -j ${to}`]),
+    ...jumps
+      .filter(({ from, to }) => from === 'FORWARD' && lacksDockerJump(before, to))
+      .map(({ to }) => `-I ${dockerUserChain} 1 -j ${to}`),
     ...jumps
       .filter(({ from, to }) => !before.some((line) => isJump(line, to) && line.startsWith(`-A ${from} `)))
       .map(({ from, first, match, to }) => `${first ? `-I ${from} 1` : `-A ${from}`} ${match}-j ${to}`),

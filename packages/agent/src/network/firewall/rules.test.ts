@@ -61,6 +61,23 @@ test("the forward jump moves before a container engine's accept rules, but not b
   }
 });
 
+test("Docker's user chain gets a jump too, once, and cleanup removes it", () => {
+  const chain = `SERAI-FORWARD-${owner}`;
+  const nat = [`-A OUTPUT -j SERAI-PORTS-${owner}`, `-A POSTROUTING -j SERAI-MASQ-${owner}`];
+  const declared = [':DOCKER-USER - [0:0]', `:${chain} - [0:0]`];
+  const [forward, fromDocker] = [`-A FORWARD -j ${chain}`, `-A DOCKER-USER -j ${chain}`];
+  const [before, after] = [
+    saved([...declared, forward], nat),
+    saved([...declared, forward, fromDocker], nat),
+  ];
+  assert.equal(hasRules(before, owner, 'ipv6'), false);
+  assert.ok(iptablesInput(before, owner, traffic).includes(`-I DOCKER-USER 1 -j ${chain}\n`));
+  assert.equal(hasRules(after, owner, 'ipv6'), true);
+  assert.doesNotMatch(iptablesInput(after, owner, traffic), /DOCKER-USER/);
+  assert.ok(iptablesInput(after, owner, undefined).includes(`-D DOCKER-USER -j ${chain}\n`));
+  assert.equal(hasRules(saved([...declared, fromDocker], nat), owner, 'ipv6'), false);
+});
+
 test("cleanup removes all of this agent's rules and none of another agent's or the operator's", () => {
   const filter = [
     ':NOMAD-ADMIN - [0:0]',

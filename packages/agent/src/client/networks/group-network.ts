@@ -123,7 +123,7 @@ function extraHosts(input: GroupNetworkInput): string[] {
 function advertisedPorts(services: readonly Service[], ports: NetworkRequest['ports']): number[] {
   return ports
     .filter(({ Label }) =>
-      services.some(({ AddressMode, PortLabel }) => AddressMode === 'alloc' && PortLabel === Label),
+      services.some(({ AddressMode, PortLabel }) => AddressMode.startsWith('alloc') && PortLabel === Label),
     )
     .map(({ To, Value }) => (To > 0 ? To : Value));
 }
@@ -131,7 +131,7 @@ function advertisedPorts(services: readonly Service[], ports: NetworkRequest['po
 /** Returns the numeric ports that services advertise on the allocation's own address. */
 export function servicePorts(services: readonly Service[]): number[] {
   return services
-    .filter(({ AddressMode, PortLabel }) => AddressMode === 'alloc' && /^\d{1,5}$/.test(PortLabel))
+    .filter(({ AddressMode, PortLabel }) => AddressMode.startsWith('alloc') && /^\d{1,5}$/.test(PortLabel))
     .map(({ PortLabel }) => Number(PortLabel))
     .filter((port) => port > 0 && port <= 65_535);
 }

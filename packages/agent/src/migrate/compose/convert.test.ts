@@ -136,6 +136,28 @@ services:
   assert.deepEqual(tasks[0]?.Services?.[0]?.Checks?.[0]?.Args, ['-c', 'ping -p${ROOT_PASSWORD}']);
 });
 
+test("one service's secret stays out of the other services, whatever they call it", () => {
+  const { hcl } = convert(`
+services:
+  db:
+    image: db:1
+    environment: ["MYSQL_ROOT_PASSWORD=\${DBROOT:-hunter2}", "SA_PASSWORD=correct-horse-battery"]
+  watchdog:
+    image: watchdog:1
+    command: sqlcmd -S db -P hunter3 --as correct-horse-battery
+    environment:
+      DBROOT: \${DBROOT:-hunter2}
+      CONFIG: "gitlab_rails['smtp_password'] = 'hunter4'"
+      HEADERS: Authorization=Bearer hunter5hunter5
+`);
+  assert.doesNotMatch(hcl, /hunter|horse/);
+});
+
+test('an empty first argument is kept', () => {
+  const { tasks } = convert('services:\n  app: { image: "app:1", command: ["", "z"] }');
+  assert.deepEqual(tasks[0]?.Config?.['args'], ['', 'z']);
+});
+
 test('passwords in the short options of clients, in DSNs and under terse names stay out of the job', () => {
   for (const service of [
     'environment: [PGPASS=hunter1, DBPWD=hunter3, PASSCODE=hunter4, NEO4J_AUTH=neo4j/hunter2]',

@@ -7,13 +7,14 @@ import { attribute, block, type HclNode } from './hcl.ts';
 const secretName =
   /PASS(WORD|WD|PHRASE|CODE)|(?<!BY|COM|PROXY_?)PASS$|PWD$|(^|_)(PW|SALT|PSK)$|^PLEX_CLAIM$|(ERLANG|RELEASE)_COOKIE$|SECRET|TOKEN|PRIVATE|CREDENTIAL|KEY(_BASE)?$/i;
 const credential =
-  /PRIVATE KEY|:\/\/[^\s/:@]*:[^\s/@$][^\s/@]*@|:[^\s:@$]{1,200}@(tcp|unix)\(|(pass(word|wd)?|;\s?pwd|secret|token|(api|private|access)[_-]?key)["']?[ \t]{0,40}[:=][ \t]{0,40}["']?[^\s$"']|(requirepass|--password)[ \t]["']?[^\s$"']|hooks\.slack\.com\/services\/|\/api\/webhooks\/\d|\$(apr1|2[aby])\$|\beyJ[\w-]{8,200}\.[\w-]/i;
+  /PRIVATE KEY|:\/\/[^\s/:@]*:[^\s/@$][^\s/@]*@|:[^\s:@$]{1,200}@(tcp|unix)\(|(pass(word|wd)?|;\s?pwd|secret|token|(api|private|access)[_-]?key)["']?\]?[ \t]{0,40}[:=][ \t]{0,40}["']?[^\s$"']|(requirepass|--password)[ \t]["']?[^\s$"']|\bBearer [\w.~+/-]{8}|hooks\.slack\.com\/services\/|\/api\/webhooks\/\d|\$(apr1|2[aby])\$|\beyJ[\w-]{8,200}\.[\w-]/i;
 
 /** Clients that take a password in a short option, each with the text that precedes the password. */
 const passwordOptions = [
   /\b(?:mysql|mariadb)[\w-]{0,20}(?:\s.{0,300}?)?\s-p/,
   /\b(?:redis|valkey|keydb)-cli(?:\s.{0,300}?)?\s(?:-a|--pass)\s/,
   /\bmongo[a-z]{0,20}(?:\s.{0,300}?)?\s-p\s/,
+  /\bsqlcmd(?:\s.{0,300}?)?\s-P\s?/,
   /\bcurl(?:\s.{0,300}?)?\s(?:-[a-zA-Z]{0,8}u|--user)\s[^\s:]{0,200}:/,
 ].map(({ source }) => new RegExp(`${source}["']?([^\\s$"']+)`, 'g'));
 
@@ -34,6 +35,21 @@ export function isSecretVariable(name: string, value: string): boolean {
     (/(^|_)AUTH$/i.test(name) && /^[^\s/:]+[/:][^\s/]/.test(value)) ||
     (secretName.test(name) && !isSetting)
   );
+}
+
+/** A secret of fewer characters, such as `postgres`, may also be a user or host name in another service. */
+const minSharedLength = 12;
+
+/** Returns the secret variables of services whose values must also stay out of the other services' settings. */
+export function sharedSecrets(
+  environments: readonly ReadonlyMap<string, string>[],
+  interpolated: readonly (readonly [name: string, value: string])[],
+): (readonly [name: string, value: string])[] {
+  const fromFile = new Set(interpolated.map(([, value]) => value));
+  return environments
+    .flatMap((variables) => [...variables])
+    .filter(([name, value]) => /^\w+$/.test(name) && isSecretVariable(name, value))
+    .filter(([, value]) => value.length >= minSharedLength || fromFile.has(value));
 }
 
 /** Where the value of a Compose secret is: known now, in a file, or in a shell variable that the user must set. */

@@ -100,7 +100,8 @@ function commandOf(
   if (isCleared('entrypoint') && words.length > 0) return [...attribute('entrypoint', words)];
   for (const key of ['entrypoint', 'command'].filter(isCleared))
     remark(`the empty "${key}" is left out: the image's own applies`);
-  const [command, ...args] = words;
+  // An empty `command` would be left out, but `args` alone also replaces the image's command.
+  const [command, ...args] = words[0] === '' && !isCleared('command') ? [undefined, ...words] : words;
   return [
     ...attribute('entrypoint', entrypoint),
     ...attribute('command', command),

@@ -16,7 +16,7 @@ import {
   networkOwnerOf,
   withNetworkOwners,
 } from './network.ts';
-import { type ComposeSecretSource, ComposeSecrets, isSecretVariable } from './secrets.ts';
+import { type ComposeSecretSource, ComposeSecrets, isSecretVariable, sharedSecrets } from './secrets.ts';
 import { convertService } from './service.ts';
 import type { ComposeFileAccess, ComposeService, ComposeVolumeOptions } from './service-context.ts';
 import { applyTraefikLabels } from './traefik.ts';
@@ -96,11 +96,12 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
   const source = { ...file, services: withNetworkOwners(file.services) };
   const { services: sections, volumes, configs, secrets, networks } = source;
   const tracked = trackKeyReads({ services: sections, volumes, configs, secrets, networks });
+  const secretVariables = new Map(source.expanded.filter(([name, value]) => isSecretVariable(name, value)));
   const context: StackContext = {
     ...options,
     file: { ...source, ...tracked.value },
     secrets: new ComposeSecrets(options.job),
-    secretVariables: new Map(source.expanded.filter(([name, value]) => isSecretVariable(name, value))),
+    secretVariables,
     remarks: [],
     hostNetworks: new Map(),
     hostVolumes: new Set(),
@@ -117,6 +118,8 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
       inService(name, () => serviceVariables(raw, { ...options.files, remark: () => {} })),
     ]),
   );
+  for (const [name, value] of sharedSecrets([...environments.values()], source.expanded))
+    if (!secretVariables.has(name)) secretVariables.set(name, value);
   const settingsOf = ({ name, raw }: ComposeService): string =>
     [
       ...(environments.get(name)?.values() ?? []),

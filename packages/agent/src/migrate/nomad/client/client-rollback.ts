@@ -113,7 +113,7 @@ export class NomadClientRollback implements Disposable {
 
   /** Restores Nomad's database and stops the tasks that it does not know. Stop the adopter first. Safe to repeat. */
   async commit(dependencies: RollbackDependencies): Promise<void> {
-    const { stateDir } = this.#directories;
+    const { dataDir, stateDir } = this.#directories;
     const notes = join(stateDir, nomadDatabaseName);
     if (!existsSync(notes)) await rename(`${notes}.nomad`, notes);
     for (const task of this.running)
@@ -122,8 +122,13 @@ export class NomadClientRollback implements Disposable {
       else await this.#end(task, dependencies);
     const known = await readNomadState(notes);
     await returnNomadNetworks(stateDir, new Set(known.map(({ alloc }) => alloc.ID)));
-    // The mesh proxy outlives the agent, and holds the ports of the sidecars that Nomad starts again.
-    await new KeeperDirectory(join(stateDir, 'mesh', 'proxy'), dependencies.clock).quit();
+    // The mesh, ingress and DNS proxies outlive the agent, and hold ports that Nomad's tasks may need.
+    const proxies = [
+      join(stateDir, 'mesh', 'proxy'),
+      join(stateDir, 'ingress'),
+      join(dataDir, 'resolvers', 'proxy'),
+    ];
+    for (const directory of proxies) await new KeeperDirectory(directory, dependencies.clock).quit();
     await rm(join(stateDir, 'mesh'), { recursive: true, force: true });
     await dependencies.cleanUp();
     for (const allocId of this.#ended) await preventRestart(this.#directories.allocRoot, allocId);

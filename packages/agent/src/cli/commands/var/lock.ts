@@ -2,15 +2,13 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { ApiError, parseDuration, routes, type Variable } from '@serai/api';
-import { UsageError } from '#base';
+import { type Timer, UsageError } from '#base';
 import type { Command, CommandContext } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 import { variableFromArgs } from './arguments.ts';
 
-/** Delay between attempts to acquire a lock that is already held, in milliseconds. */
-const retryMs = 2_000;
 /** Number of renewals per lock TTL. */
 const renewFraction = 3;
 const nsPerMs = 1e6;
@@ -20,7 +18,8 @@ export const command: Command = {
   usage: 'var lock [options] <path | @file> <command> [arguments …]',
   help: `
 Runs a command while holding the lock on a variable, so that only one such command runs at a time. It waits for the
-lock, renews it while the command runs, and then releases it. If the lock is lost, the command is terminated.
+lock, renews it while the command runs, and then releases it. If the lock is lost, or cannot be renewed within its
+TTL, the command is terminated.
 
 Exits with the command's exit code.`,
   flags: {
@@ -41,6 +40,13 @@ Exits with the command's exit code.`,
       default: 0,
       help: 'Maximum number of attempts to acquire the lock. 0 means unlimited.',
     },
+    'early-return': { kind: 'bool', help: 'Exit with 0, without running the command, if the lock is held.' },
+    backoff: {
+      kind: 'text',
+      default: '2s',
+      hint: 'duration',
+      help: 'Time between attempts to acquire the lock.',
+    },
     shell: { kind: 'bool', default: true, help: 'Run the command in a shell if it is a single argument.' },
     verbose: { kind: 'bool', help: 'Print progress messages.' },
   },
@@ -54,6 +60,7 @@ Exits with the command's exit code.`,
     const api = connect(context, flags);
     const lockRequest = { ...arg, Lock: { ID: '', TTL, LockDelay } };
     const id = await acquire(context, flags, { api, lockRequest });
+    if (id === undefined) return 0;
     const held = { ...lockRequest, Items: null, Lock: { ID: id, TTL, LockDelay } };
     const child = start(program, flags.bool('shell'));
     try {
@@ -70,11 +77,13 @@ function durationOf(flags: Flags, name: string): number {
   return value;
 }
 
+/** Returns the lock's ID, or undefined if `-early-return` gave up. */
 async function acquire(
   { clock, signal, ui }: CommandContext,
   flags: Flags,
   of: { readonly api: Api; readonly lockRequest: Variable },
-): Promise<string> {
+): Promise<string | undefined> {
+  const retryMs = durationOf(flags, 'backoff') / nsPerMs;
   const most = flags.int('max-retry');
   for (let attempt = 1; ; attempt++) {
     try {
@@ -88,6 +97,10 @@ async function acquire(
     } catch (error) {
       if (!(error instanceof ApiError) || error.status !== 409)
         return await attempting('Error acquiring the lock', Promise.reject(error));
+      if (flags.bool('early-return')) {
+        ui.error('The lock is held by another process: the command was not run');
+        return undefined;
+      }
       if (most > 0 && attempt >= most)
         throw new Error(`the lock on ${JSON.stringify(of.lockRequest.Path)} is held by another process`);
       if (flags.bool('verbose')) ui.error('The lock is held by another process: waiting');
@@ -113,22 +126,32 @@ async function guarded(
   }).finally(() => over.abort());
   const stop = (): void => void child.kill('SIGTERM');
   signal.addEventListener('abort', stop, { once: true });
-  const everyMs = (held.Lock?.TTL ?? 0) / nsPerMs / renewFraction;
+  const lose = (reason: string): void => {
+    over.abort();
+    ui.error(`${reason}: terminating the command`);
+    stop();
+  };
+  const ttlMs = (held.Lock?.TTL ?? 0) / nsPerMs;
+  // Without a renewal, the servers may give the lock to another caller.
+  const expireAt = (atMs: number): Timer =>
+    clock.after(atMs - clock.monotonicMs(), () => lose('The lock could not be renewed in time'));
+  let expiry = expireAt(clock.monotonicMs() + ttlMs);
   const renewing = (async () => {
     for (;;) {
-      await clock.sleep(everyMs, over.signal);
+      await clock.sleep(ttlMs / renewFraction, over.signal);
+      const sentMs = clock.monotonicMs();
       const input = { params: { path: held.Path }, query: { 'lock-renew': true }, body: held };
       try {
-        await api.client.value(routes.variables.put, input);
+        await api.client.value(routes.variables.put, { ...input, signal: over.signal });
+        expiry.cancel();
+        expiry = expireAt(sentMs + ttlMs);
       } catch (error) {
-        // The servers are temporarily unavailable. The next attempt comes before the lock expires.
-        if (!(error instanceof ApiError) || error.status >= 500) continue;
-        ui.error('The lock was lost: terminating the command');
-        stop();
-        return;
+        if (error instanceof ApiError && error.status < 500) return lose('The lock was lost');
       }
     }
-  })().catch(() => {});
+  })()
+    .catch(() => {})
+    .finally(() => expiry.cancel());
   try {
     return await ended;
   } finally {

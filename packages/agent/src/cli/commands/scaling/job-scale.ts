@@ -15,7 +15,11 @@ export const command: Command = {
   help: `
 Changes the count of a task group. The group is optional if the job has only one. A job cannot be scaled during an
 active deployment.`,
-  flags: { ...detachFlag, ...verboseFlag },
+  flags: {
+    ...detachFlag,
+    ...verboseFlag,
+    'check-index': { kind: 'int', help: 'Scale only if the job has this modify index. 0 skips the check.' },
+  },
   usesApi: true,
   run: async (context, flags, args) => {
     const { input, named, count } = parseArguments(args);
@@ -29,6 +33,7 @@ active deployment.`,
       Error: false,
       Meta: null,
       PolicyOverride: false,
+      ...(flags.int('check-index') > 0 && { JobModifyIndex: flags.int('check-index') }),
     };
     const response = await attempting(
       'Error submitting scaling request',

@@ -12,7 +12,7 @@ export const command: Command = {
   help: `
 Deletes a sticky volume claim, so that the group's next allocation can use another volume. The volume and its data are
 not deleted.`,
-  flags: {},
+  flags: { y: { kind: 'bool', help: 'Accepted for compatibility with Nomad. The command never asks.' } },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the id of the claim');

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { make, NetworkResource, Service } from '@serai/api';
 import { FakeDriver, FakeDrivers, fakeAlloc, fakeTask, mockNode } from '#testing';
-import { networkRequest } from './group-network.ts';
+import { networkRequest, servicePorts } from './group-network.ts';
 
 function driver(name: string, kind: 'joins' | 'makes' | 'none'): FakeDriver {
   const made = new FakeDriver(name);
@@ -89,4 +89,12 @@ test("services on the allocation's address have their ports opened", () => {
     make(Service, { AddressMode, PortLabel });
   const services = [service('alloc', '9100'), service('alloc', 'http'), service('auto', '9200')];
   assert.deepEqual(requestOf({ Mode: 'bridge' }, ['exec'], services)?.servicePorts, [9100]);
+});
+
+test("only services that advertise the allocation's address open a port, by label or by number", () => {
+  const ports = [{ Label: 'db', Value: 25_432, To: 5432, HostIP: '127.0.0.1' }];
+  const opened = (AddressMode: string, PortLabel: string) =>
+    servicePorts([make(Service, { AddressMode, PortLabel })], ports);
+  assert.deepEqual([opened('alloc', 'db'), opened('alloc_ipv6', '80')], [[5432], [80]]);
+  assert.deepEqual([opened('host', 'db'), opened('auto', '80'), opened('alloc', 'other')], [[], [], []]);
 });

@@ -45,7 +45,7 @@ export function networkRequest(input: GroupNetworkInput): NetworkRequest | undef
     dns: network.DNS,
     hosts: extraHosts(input),
     ports,
-    servicePorts: [...servicePorts(services), ...advertisedPorts(services, ports)],
+    servicePorts: servicePorts(services, ports),
     args: network.CNI?.Args ?? {},
   };
 }
@@ -119,19 +119,14 @@ function extraHosts(input: GroupNetworkInput): string[] {
   return [...new Set(lines)];
 }
 
-/** Returns the labeled ports that services advertise on the allocation's own address, even if published on loopback. */
-function advertisedPorts(services: readonly Service[], ports: NetworkRequest['ports']): number[] {
-  return ports
-    .filter(({ Label }) =>
-      services.some(({ AddressMode, PortLabel }) => AddressMode.startsWith('alloc') && PortLabel === Label),
-    )
-    .map(({ To, Value }) => (To > 0 ? To : Value));
-}
-
-/** Returns the numeric ports that services advertise on the allocation's own address. */
-export function servicePorts(services: readonly Service[]): number[] {
+/** Returns the ports that services advertise on the allocation's own address, by label or by number. */
+export function servicePorts(services: readonly Service[], ports: NetworkRequest['ports']): number[] {
   return services
-    .filter(({ AddressMode, PortLabel }) => AddressMode.startsWith('alloc') && /^\d{1,5}$/.test(PortLabel))
-    .map(({ PortLabel }) => Number(PortLabel))
+    .filter(({ AddressMode }) => AddressMode.startsWith('alloc'))
+    .map(({ PortLabel }) => {
+      const labeled = ports.find(({ Label }) => Label === PortLabel);
+      if (labeled) return labeled.To > 0 ? labeled.To : labeled.Value;
+      return /^\d{1,5}$/.test(PortLabel) ? Number(PortLabel) : 0;
+    })
     .filter((port) => port > 0 && port <= 65_535);
 }

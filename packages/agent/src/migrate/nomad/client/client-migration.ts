@@ -184,12 +184,14 @@ export class NomadClientMigration {
   async #adoptNetwork(alloc: Allocation, network: NomadNetwork): Promise<void> {
     const { group } = taskDefinition({ alloc }, '');
     const { Mode: mode = '', Hostname, DNS: dns = null } = group?.Networks?.[0] ?? {};
+    const ports = alloc.AllocatedResources?.Shared.Ports ?? [];
+    const services = [group, ...(group?.Tasks ?? [])].flatMap((owner) => owner?.Services ?? []);
     await adoptNomadNetwork(this.#directories.stateDir, network, {
       mode,
       hostname: Hostname && !Hostname.includes('${') ? Hostname : defaultHostname(alloc.ID),
       dns,
-      ports: alloc.AllocatedResources?.Shared.Ports ?? [],
-      servicePorts: servicePorts([group, ...(group?.Tasks ?? [])].flatMap((owner) => owner?.Services ?? [])),
+      ports,
+      servicePorts: servicePorts(services, ports),
     });
   }
 

@@ -101,7 +101,7 @@ function commandOf(
   for (const key of ['entrypoint', 'command'].filter(isCleared))
     remark(`the empty "${key}" is left out: the image's own applies`);
   // An empty `command` would be left out, but `args` alone also replaces the image's command.
-  const [command, ...args] = words[0] === '' && !isCleared('command') ? [undefined, ...words] : words;
+  const [command, ...args] = words[0] === '' && !isCleared('command') ? ['', ...words] : words;
   return [
     ...attribute('entrypoint', entrypoint),
     ...attribute('command', command),

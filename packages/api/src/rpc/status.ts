@@ -30,6 +30,11 @@ export const Status_HasNodeConn = method('Status.HasNodeConn', itself({ ...open,
   request: struct('NodeSpecificRequest', { NodeID: str, SecretID: str, ...queryOptions }),
   reply: struct('NodeConnQueryResponse', { Connected: bool, Established: time, ...queryMeta }),
 });
+/** RPC that returns the instance ID of the agent that responds on a node's connection to this server. */
+export const Status_NodeInstance = method('Status.NodeInstance', itself({ ...open, callers: ['server'] }), {
+  request: struct('NodeInstanceRequest', { NodeID: str, ...queryOptions }),
+  reply: struct('NodeInstanceResponse', { Instance: str }),
+});
 /**
  * A problem that a server reports about its own health, which impairs it now (`Stops`) or soon will. Nomad's servers
  * don't report it.

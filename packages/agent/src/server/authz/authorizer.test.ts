@@ -176,6 +176,10 @@ test('without certificates, no network caller is treated as a server, and server
         return '';
       }
     });
-  assert.deepEqual(outcomes.filter(Boolean).sort(), ['Status.HasNodeConn', 'Status.RaftStats']);
+  assert.deepEqual(outcomes.filter(Boolean).sort(), [
+    'Status.HasNodeConn',
+    'Status.NodeInstance',
+    'Status.RaftStats',
+  ]);
   assert.ok(outcomes.length > 5);
 });

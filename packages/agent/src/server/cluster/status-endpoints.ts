@@ -2,10 +2,13 @@
 // Status.* and Region.*: leader, peers, members and regions.
 
 import {
+  make,
+  NodeMeta_Read,
   Region_List,
   Status_HasNodeConn,
   Status_Leader,
   Status_Members,
+  Status_NodeInstance,
   Status_Peers,
   Status_Ping,
   Status_RaftStats,
@@ -40,6 +43,11 @@ export function statusEndpoints(context: ClusterContext): readonly Endpoint[] {
         Established: established ?? zeroTime,
         ...queryMetaAt(context.store.index),
       };
+    }),
+    endpoint(Status_NodeInstance, async ({ NodeID }, { signal }) => {
+      const args = make(NodeMeta_Read.request, { NodeID });
+      const { Instance } = await context.nodes.callNode(NodeID, NodeMeta_Read, args, { signal });
+      return { Instance };
     }),
     endpoint(Status_RaftStats, () => raftStats(context)),
     endpoint(Status_Version, () => ({

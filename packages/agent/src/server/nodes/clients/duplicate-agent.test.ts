@@ -11,7 +11,8 @@ import {
   Node_UpdateStatus,
   NodeMeta_Read,
 } from '@serai/api';
-import { advanceUntil, FakeRpc, mockNode, TestCluster } from '#testing';
+import type { Server } from '#server';
+import { advanceUntil, FakeRpc, mockNode, ServerGroup, TestCluster } from '#testing';
 
 const node = mockNode();
 
@@ -20,38 +21,40 @@ function silence(signal: AbortSignal | undefined): Promise<never> {
   return new Promise((_, reject) => signal?.addEventListener('abort', () => reject(signal.reason)));
 }
 
+function agentAt(server: Server, instance: string, answers = true) {
+  const reverse = new FakeRpc();
+  if (answers) reverse.on(NodeMeta_Read, () => make(NodeMeta_Read.reply, { Instance: instance }));
+  else reverse.on(NodeMeta_Read, (_, options) => silence(options?.signal));
+  const caller = server.localCaller({ reverse });
+  const attributes = { ...node.Attributes, 'serai.version': '1.0.0', [instanceAttribute]: instance };
+  return {
+    register: () =>
+      caller.call(
+        Node_Register,
+        make(Node_Register.request, {
+          Region: 'global',
+          Node: { ...node, Name: `machine-${instance}`, Attributes: attributes },
+          AuthToken: node.SecretID,
+        }),
+      ),
+    heartbeat: () =>
+      caller.call(
+        Node_UpdateStatus,
+        make(Node_UpdateStatus.request, {
+          Region: 'global',
+          NodeID: node.ID,
+          Status: 'ready',
+          Instance: instance,
+          AuthToken: node.SecretID,
+        }),
+      ),
+    stop: () => caller.stop(),
+  };
+}
+
 async function setUp(t: TestContext) {
   const cluster = await TestCluster.start(t);
-  const agent = (instance: string, answers = true) => {
-    const reverse = new FakeRpc();
-    if (answers) reverse.on(NodeMeta_Read, () => make(NodeMeta_Read.reply, { Instance: instance }));
-    else reverse.on(NodeMeta_Read, (_, options) => silence(options?.signal));
-    const caller = cluster.server.localCaller({ reverse });
-    const attributes = { ...node.Attributes, 'serai.version': '1.0.0', [instanceAttribute]: instance };
-    return {
-      register: () =>
-        caller.call(
-          Node_Register,
-          make(Node_Register.request, {
-            Region: 'global',
-            Node: { ...node, Name: `machine-${instance}`, Attributes: attributes },
-            AuthToken: node.SecretID,
-          }),
-        ),
-      heartbeat: () =>
-        caller.call(
-          Node_UpdateStatus,
-          make(Node_UpdateStatus.request, {
-            Region: 'global',
-            NodeID: node.ID,
-            Status: 'ready',
-            Instance: instance,
-            AuthToken: node.SecretID,
-          }),
-        ),
-      stop: () => caller.stop(),
-    };
-  };
+  const agent = (instance: string, answers = true) => agentAt(cluster.server, instance, answers);
   const events = async (): Promise<string[]> => {
     const { Node } = await cluster.call(Node_GetNode, { NodeID: node.ID });
     return (Node?.Events ?? []).map(({ Message }) => Message);
@@ -69,6 +72,18 @@ test('a second agent is rejected while the first responds, and one node event re
   await first.heartbeat();
   const told = (await events()).filter((message) => message.includes('identity of this node was refused'));
   assert.equal(told.length, 1);
+});
+
+test('a second agent is rejected at every server while the first is connected to a follower', async (t) => {
+  const group = await ServerGroup.start(t, 3);
+  const [follower = assert.fail()] = await group.followers();
+  const first = agentAt(follower.server, 'a');
+  await first.register();
+  for (const { server } of group.servers)
+    await assert.rejects(agentAt(server, 'b').register(), /identity of this node: machine-a/);
+  await first.heartbeat();
+  await first.stop();
+  await agentAt(follower.server, 'b').register();
 });
 
 test('an agent is not a duplicate of its earlier run that a snapshot restore brings back', async (t) => {

@@ -2,7 +2,14 @@
 // Detects two agents with the same node identity, as after copying a data directory or cloning a disk. The agent that still
 // responds keeps the node. The other gets it once the first is gone, so a disk can be moved.
 
-import { heldByOther, instanceAttribute, type Node, NodeMeta_Read, type ReplyOf } from '@serai/api';
+import {
+  heldByOther,
+  instanceAttribute,
+  type Node,
+  NodeMeta_Read,
+  type ReplyOf,
+  Status_NodeInstance,
+} from '@serai/api';
 import { AppError } from '#base';
 import type { RpcContext } from '#rpc';
 import { type StateReader, upsertNodeEvents } from '#state';
@@ -55,15 +62,16 @@ async function respondingInstance(
   const timer = context.clock.after(responseTimeoutMs, () => late.abort());
   try {
     const signal = AbortSignal.any([rpc.signal, late.signal]);
-    const args = { NodeID: nodeId };
+    const args = { NodeID: nodeId, Region: context.options.region };
     const reply = await callNode(context, {
       nodeId,
-      from: NodeMeta_Read,
+      // Another server would demand a user's token for NodeMeta.Read.
+      from: Status_NodeInstance,
       to: NodeMeta_Read,
       args,
       rpc: { ...rpc, signal },
     });
-    return (reply as ReplyOf<typeof NodeMeta_Read>).Instance;
+    return (reply as ReplyOf<typeof Status_NodeInstance>).Instance;
   } catch {
     rpc.signal.throwIfAborted();
     return undefined;

@@ -42,8 +42,11 @@ export class IdentitySigner {
   ): Promise<readonly SignedIdentity[]> {
     const { region, secretId } = this.#options;
     const fromAlloc = (): SignedIdentity[] => of.names.map((name) => given(of, name));
-    if (isFromNomad(of.alloc) && of.names.every((name) => name === defaultIdentityName)) return fromAlloc();
-    const Identities = of.names.map((name) => ({
+    // Nomad's servers send the default identity with the allocation, and reject a request to sign it.
+    const isGiven = (name: string): boolean => isFromNomad(of.alloc) && name === defaultIdentityName;
+    const requested = of.names.filter((name) => !isGiven(name));
+    if (requested.length === 0) return fromAlloc();
+    const Identities = requested.map((name) => ({
       AllocID: of.alloc.ID,
       WorkloadIdentifier: of.taskName,
       IdentityName: name,
@@ -59,11 +62,12 @@ export class IdentitySigner {
     if (rejected) {
       throw new AppError('denied', `identity "${rejected.IdentityName}" was rejected: ${rejected.Reason}`);
     }
-    return (reply.SignedIdentities ?? []).map(({ IdentityName: name, JWT: token, Expiration }) => ({
+    const signed = (reply.SignedIdentities ?? []).map(({ IdentityName: name, JWT: token, Expiration }) => ({
       name,
       token,
       expiresMs: Expiration === zeroTime ? undefined : Date.parse(Expiration),
     }));
+    return [...of.names.filter(isGiven).map((name) => given(of, name)), ...signed];
   }
 }
 

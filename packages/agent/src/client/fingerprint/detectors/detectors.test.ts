@@ -42,6 +42,8 @@ test('a typical machine has the attributes that job files use', async () => {
     'nomad.version': '1.11.3',
     'nomad.advertise.address': '192.0.2.2:4646',
     'unique.advertise.address': '192.0.2.2:4646',
+    'plugins.secrets.nomad.version': '1.0.0',
+    'plugins.secrets.vault.version': '1.0.0',
     'serai.version': '1.2.3',
   };
   for (const [name, value] of Object.entries(expected)) assert.equal(found.attributes?.[name], value, name);

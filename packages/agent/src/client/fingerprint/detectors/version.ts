@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Fingerprints this client's own version, and the Nomad version that it is compatible with.
 
-import { rollingRestartAttribute } from '#model';
+import { rollingRestartAttribute, secretPluginAttribute } from '#model';
 import type { Fingerprinter } from '../fingerprinter.ts';
 
 /** The Nomad version that this client is compatible with. Jobs constrain on it as `attr.nomad.version`. */
@@ -17,6 +17,9 @@ export const versionFingerprinter: Fingerprinter = {
       'nomad.advertise.address': options.httpAddr,
       'unique.advertise.address': options.httpAddr,
       'nomad.service_discovery': String(options.nomadServiceDiscovery),
+      // Nomad's servers place a job with a `secret` block only on nodes that report its provider, even a built-in one.
+      [secretPluginAttribute('nomad')]: '1.0.0',
+      [secretPluginAttribute('vault')]: '1.0.0',
       'serai.version': options.version,
       [rollingRestartAttribute]: 'true',
     },

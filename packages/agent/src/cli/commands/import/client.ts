@@ -78,6 +78,14 @@ Options are those of "serai agent".`,
       throw new UsageError(
         'this client runs Connect jobs, which need the built-in catalog: add the file that "serai import nomad -consul" wrote for it with -config',
       );
+    if (
+      !config.usesConsul &&
+      !config.catalog.enabled &&
+      migration.running.some((task) => task.hasConsulService)
+    )
+      throw new UsageError(
+        'this client has services in Consul, which Serai uses only with a consul block: add "consul {}" to the configuration, or pass the file that "serai import nomad" wrote for it with -config',
+      );
     const blocked = migration.running.filter(({ problem }) => problem !== undefined);
     for (const task of migration.running) context.ui.output(lineOf(task, restart));
     for (const { Name, HostPath } of migration.volumes)

@@ -60,6 +60,8 @@ export interface MigratingTask {
   readonly isSidecar: boolean;
   /** Whether it has a template that restarts it if Serai renders different output. */
   readonly restartsOnRender: boolean;
+  /** Whether it or its group has a service that Nomad registered in Consul. */
+  readonly hasConsulService: boolean;
   readonly found: NomadTask;
   readonly alloc: NomadAlloc;
 }
@@ -131,6 +133,7 @@ export class NomadClientMigration {
           problem: isSidecar ? undefined : (problems.get(driver) ?? migrationBlocker(alloc, found, facts)),
           isSidecar,
           restartsOnRender: task?.Templates?.some(({ ChangeMode }) => ChangeMode === 'restart') ?? false,
+          hasConsulService: hasConsulService(alloc, found),
           found,
           alloc,
         });
@@ -267,6 +270,11 @@ export class NomadClientMigration {
       cgroup: `${allocId}.${found.name}`,
     };
   }
+}
+
+function hasConsulService(of: NomadAlloc, { name }: NomadTask): boolean {
+  const { group, task } = taskDefinition(of, name);
+  return [...(group?.Services ?? []), ...(task?.Services ?? [])].some(({ Provider }) => Provider !== 'nomad');
 }
 
 const isSidecarTask = (of: NomadAlloc, { name }: NomadTask): boolean =>

@@ -47,3 +47,11 @@ test('the highest pids_limit above the default is allowed', () => {
   assert.equal(configFor(node, 'default', tasks(4096)).file, '');
   assert.equal(configFor({ ...node, 'driver.docker.pids.limit': '20000' }, 'default', tasks(9000)).file, '');
 });
+
+test('a client that has a Consul agent keeps it if jobs use Consul', () => {
+  const node = { 'consul.version': '1.20.0' };
+  const using = (Provider: string): object[] => [{ Driver: 'exec', Services: [{ Name: 'web', Provider }] }];
+  assert.match(configFor(node, 'default', using('consul')).file, /^consul \{\}$/m);
+  assert.equal(configFor(node, 'default', using('nomad')).file, '');
+  assert.equal(configFor({}, 'default', using('consul')).file, '');
+});

@@ -14,7 +14,7 @@ import {
 } from '#model';
 import { noteOn, type PreflightFinding } from './finding.ts';
 import { jobName, type NomadInventory, type NomadNode } from './inventory.ts';
-import { activeJobs } from './job-checks.ts';
+import { activeJobs, usesConsul } from './job-checks.ts';
 import type { Json } from './nomad-api.ts';
 
 /** A setting in a job that Nomad allows by default and Serai does not. */
@@ -47,18 +47,21 @@ export function clientConfigs(
 ): ClientConfigs {
   const needs = activeJobs(old.jobs).flatMap((job) => needsOf(job, old));
   const uses = activeJobs(old.jobs).flatMap(pluginUsesOf);
+  const keptBlock = activeJobs(old.jobs).some(usesConsul) ? consulBlock : undefined;
   const files = new Map<string, string>();
   for (const node of old.nodes) {
     const own = needs.filter(({ nodes }) => nodes.has(node.id));
-    const catalog = withConsul && node.attributes['consul.version'] !== undefined;
+    const hasConsul = node.attributes['consul.version'] !== undefined;
+    const block = withConsul ? catalogBlock : keptBlock;
+    const discovery = hasConsul ? block : undefined;
     const plugins = uses.filter(({ plugin }) => node.attributes[secretPluginAttribute(plugin)] !== undefined);
-    if (own.length === 0 && plugins.length === 0 && !catalog) continue;
+    if (own.length === 0 && plugins.length === 0 && !discovery) continue;
     const isShared = old.nodes.some(
       ({ id, name }) => id !== node.id && safeName(name) === safeName(node.name),
     );
     files.set(
       `${safeName(node.name)}${isShared ? `-${safeName(node.id)}` : ''}.hcl`,
-      configText(own, plugins, catalog),
+      configText(own, plugins, discovery),
     );
   }
   const findings = [
@@ -168,6 +171,9 @@ const header = `# Written by "serai import nomad". Pass it after this client's N
 #   serai import client -config=/etc/nomad.d -config=<this file>
 # Its keys replace those of the same name in the earlier files.
 `;
+const consulBlock = `# Unlike Nomad, Serai uses this machine's Consul agent only with a consul block. The settings of an earlier one are kept.
+consul {}
+`;
 const catalogBlock = `# The built-in catalog replaces this machine's Consul agent and takes its ports: stop that agent first.
 catalog {
   enabled        = true
@@ -175,7 +181,11 @@ catalog {
 }
 `;
 
-function configText(needs: readonly Need[], plugins: readonly PluginUse[], catalog: boolean): string {
+function configText(
+  needs: readonly Need[],
+  plugins: readonly PluginUse[],
+  discovery: string | undefined,
+): string {
   const written = needs.filter(
     ({ request }) => !isManual(request.setting) && !request.advice?.includes('user:group'),
   );
@@ -194,7 +204,7 @@ function configText(needs: readonly Need[], plugins: readonly PluginUse[], catal
     ...[...Map.groupBy(plugins, ({ plugin }) => plugin)].map(([name, uses]) => pluginBlock(name, uses)),
   ];
   if (client.length > 0) blocks.push(`client {\n${client.join('\n')}}\n`);
-  return [header, ...blocks, ...(catalog ? [catalogBlock] : [])].join('\n');
+  return [header, ...blocks, ...(discovery ? [discovery] : [])].join('\n');
 }
 
 function pluginBlock(name: string, uses: readonly PluginUse[]): string {

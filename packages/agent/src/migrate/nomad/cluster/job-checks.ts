@@ -38,7 +38,8 @@ const readsKeys = (job: Json): boolean =>
   );
 const readsServices = (job: Json): boolean =>
   /\{\{[^}]*\b(service|services|connect)\b/.test(templatesOf(job));
-const usesConsul = (job: Json): boolean =>
+/** Whether a job registers services in Consul, or has templates that read from it. */
+export const usesConsul = (job: Json): boolean =>
   servicesOf(job).some(({ Provider }) => Provider !== 'nomad') || readsKeys(job) || readsServices(job);
 const runsScripts = (job: Json): boolean =>
   servicesOf(job).some((service) => listOf(service, 'Checks').some(({ Type }) => Type === 'script')) ||

@@ -108,14 +108,18 @@ service {
   }
 }`;
 
-const volume = `volume "data" {
+const volume = (isDynamic: boolean): string => `volume "data" {
   type   = "host"
   source = "data"
-  sticky = true
+  ${isDynamic ? 'sticky = true' : ''}
 }`;
 
 /** Returns the job files by name. `sidecar` is the path of the script that runs a Connect proxy, and `binds` are the paths that it needs. */
-export function jobFiles(sidecar: string, binds: readonly string[]): Readonly<Record<string, string>> {
+export function jobFiles(
+  sidecar: string,
+  binds: readonly string[],
+  hasDynamicVolumes: boolean,
+): Readonly<Record<string, string>> {
   const upstream = 'proxy {\n upstreams {\n destination_name = "api"\n local_bind_port = 8080\n }\n }';
   const mount = 'volume_mount {\n volume = "data"\n destination = "/data"\n }';
   const call = 'while sleep 1; do timeout 5 wget -qO- 127.0.0.1:8080 >>/local/calls; done';
@@ -125,7 +129,14 @@ export function jobFiles(sidecar: string, binds: readonly string[]): Readonly<Re
     'prod-app': job({ id: 'app', namespace: 'prod', node: 'n1', driver: 'exec', task: identities }),
     plain: job({ id: 'plain', node: 'n1', driver: 'raw_exec' }),
     worker: job({ id: 'worker', node: 'n2', driver: 'exec' }),
-    db: job({ id: 'db', node: 'n2', driver: 'exec', group: volume, task: mount, script: rows }),
+    db: job({
+      id: 'db',
+      node: 'n2',
+      driver: 'exec',
+      group: volume(hasDynamicVolumes),
+      task: mount,
+      script: rows,
+    }),
     edge: job({ id: 'edge', node: 'n3', driver: 'docker', config: 'network_mode = "host"' }),
     site: job({
       id: 'site',

@@ -2,7 +2,7 @@
 // Runs inside the throw-away machine: starts, stops and calls the agents of Nomad, Consul and Serai, all on loopback.
 
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { openSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
@@ -14,6 +14,9 @@ const [nomad = '', consul = '', serai = ''] = process.argv.slice(2);
 /** The binaries of the run. */
 export const programs = { nomad, consul, serai, docker: 'docker', dockerd: 'dockerd', sh: 'sh' } as const;
 type Program = keyof typeof programs;
+
+/** Whether Nomad is older than 1.10: it has no dynamic host volumes, and its servers create the sidecars' Consul tokens. */
+export const isOldNomad: boolean = /v1\.\d\./.test(execFileSync(nomad, ['version'], { encoding: 'utf8' }));
 
 /** The agents, each with its own range of ports. `n1` is a Nomad server and client, and `new` is Serai's server. */
 const slots = { n1: 0, n2: 1, n3: 2, new: 3 } as const;

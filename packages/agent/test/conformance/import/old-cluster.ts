@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Sets up the source of the migration: three Nomad agents with mTLS and ACLs, ten tasks, and a Consul with ACLs.
 
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { createServer, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { makeRoot } from '../../integration/docker/docker-box.ts';
@@ -12,6 +12,7 @@ import {
   api,
   file,
   hostOf,
+  isOldNomad,
   must,
   portOf,
   programs,
@@ -23,6 +24,9 @@ import {
 /** The HTTP address of the real Consul. */
 export const consulUrl = 'http://127.0.0.1:18500';
 const versionProxyPort = 18_499;
+
+/** The host volume of a Nomad that has no dynamic ones. */
+const staticVolume = `${root}/n2/host_volumes/data`;
 
 /** The Nomad agents. */
 export const nodes = ['n1', 'n2', 'n3'] as const;
@@ -55,7 +59,7 @@ tls {
   cert_file = "${root}/global-${role}-nomad.pem"
   key_file  = "${root}/global-${role}-nomad-key.pem"
 }
-${role === 'server' ? 'server {\n  enabled = true\n  bootstrap_expect = 1\n}' : ''}
+${role === 'server' ? `server {\n  enabled = true\n  bootstrap_expect = 1\n${isOldNomad && name !== 'new' ? 'heartbeat_grace = "24h"' : ''}\n}` : ''}
 `;
 }
 
@@ -70,15 +74,16 @@ client {
   cpu_total_compute = 8000
   gc_disk_usage_threshold = 100
   options = {
-    "fingerprint.denylist" = "env_aws,env_gce,env_azure,env_digitalocean"
+    "fingerprint.denylist" = "env_aws,env_gce,env_azure,env_digitalocean${name === 'n3' ? '' : ',consul'}"
     "driver.allowlist" = "exec,raw_exec${name === 'n3' ? ',docker' : ''}"
   }
+  ${name === 'n2' && isOldNomad ? `host_volume "data" { path = "${staticVolume}" }` : ''}
   chroot_env {
     "${root}/image/bin" = "/bin"
     "${root}/image/etc" = "/etc"
   }
 }
-${name === 'n3' ? `consul {\n address = "127.0.0.1:${versionProxyPort}"\n token = "${tokens.consul}"\n auto_advertise = false\n }` : ''}
+${name === 'n3' || (isOldNomad && name === server) ? `consul {\n address = "127.0.0.1:${versionProxyPort}"\n token = "${tokens.consul}"\n auto_advertise = false\n }` : ''}
 plugin "raw_exec" {
   config {
     enabled = true
@@ -183,6 +188,10 @@ export async function startOldCluster(): Promise<string> {
   writeFileSync(`${root}/bin/consul`, withToken, { mode: 0o755 });
   await must('nomad', 'tls', 'ca', 'create');
   for (const role of ['-server', '-client', '-cli']) await must('nomad', 'tls', 'cert', 'create', role);
+  if (isOldNomad) {
+    mkdirSync(staticVolume, { recursive: true });
+    chmodSync(staticVolume, 0o777);
+  }
   await Promise.all([startDocker(), startConsul()]);
   for (const name of nodes)
     start(name, 'nomad', 'agent', `-config=${file(`${name}.hcl`, nomadConfig(name))}`);
@@ -206,10 +215,11 @@ export async function startOldCluster(): Promise<string> {
   });
   const volume = `type = "host"\nname = "data"\nplugin_id = "mkdir"\nnode_id = "${ready.find(({ Name }) => Name === 'n2')?.ID}"
 parameters {\n mode = "0777"\n uid = "65534"\n }\ncapability {\n access_mode = "single-node-writer"\n attachment_mode = "file-system"\n }\n`;
-  await must('nomad', 'volume', 'create', file('data.volume.hcl', volume));
+  if (!isOldNomad) await must('nomad', 'volume', 'create', file('data.volume.hcl', volume));
   const proxy = `connect proxy -http-addr=unix://${root}/consul.sock -token=${tokens.consul} -service-addr=127.0.0.1:9001 "$@"`;
   const sidecar = file('sidecar.sh', `exec ${programs.consul} ${proxy}\n`);
-  for (const [name, content] of Object.entries(jobFiles(sidecar, [root, programs.consul, '/lib', '/lib64'])))
+  const jobs = jobFiles(sidecar, [root, programs.consul, '/lib', '/lib64'], !isOldNomad);
+  for (const [name, content] of Object.entries(jobs))
     await must('nomad', 'job', 'run', '-detach', file(`${name}.nomad.hcl`, content));
   await until('ten tasks', () => taskPids().length === 10 || undefined);
   await until('the deployments', async () => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run conformance:import [-- --record]`: migrates a live Nomad 1.11 cluster and its Consul in a throw-away machine.
+// `npm run conformance:import [-- --record --nomad VERSION]`: migrates a live Nomad cluster and its Consul in a throw-away machine.
 // `--record` also stores what the import read from them, which `npm test` replays.
 
 import assert from 'node:assert/strict';
@@ -12,7 +12,8 @@ import { peerProgram } from '../../e2e/stage/peers.ts';
 import { nomadProgram } from '../nomad/nomad-program.ts';
 import { seraiProgram, skipWithoutMachine } from '../nomad/run-machine.ts';
 
-const { values } = parseArgs({ options: { record: { type: 'boolean' } } });
+const { values } = parseArgs({ options: { record: { type: 'boolean' }, nomad: { type: 'string' } } });
+assert.ok(!(values.record && values.nomad), 'only the default version is recorded');
 assert.equal(skipWithoutMachine(), false);
 const consul = peerProgram('consul') ?? assert.fail('needs Consul: node scripts/test-programs.ts');
 const directory = mkdtempSync(join(tmpdir(), 'serai-import-'));
@@ -23,7 +24,7 @@ const [boot = '', scenario = '', recorded = ''] = ['../nomad/machine/boot.sh', '
 );
 const { status } = spawnSync(
   'bash',
-  [boot, directory, process.execPath, scenario, nomadProgram(), consul, seraiProgram],
+  [boot, directory, process.execPath, scenario, nomadProgram(values.nomad), consul, seraiProgram],
   { stdio: 'inherit' },
 );
 if (status === 0 && values.record) cpSync(join(directory, 'peer/recorded'), recorded, { recursive: true });

@@ -10,6 +10,7 @@ import {
   type AgentName,
   api,
   file,
+  isOldNomad,
   must,
   type Outcome,
   run,
@@ -226,7 +227,7 @@ await step('Serai clients adopt all tasks, networks and volumes', async () => {
     'api in the catalog',
     async () => (await (await catalog('health/service/api?passing')).text()).includes('"api"') || undefined,
   );
-  assert.match((await serai('volume', 'status', '-type=host')).output, /data .+ ready/);
+  if (!isOldNomad) assert.match((await serai('volume', 'status', '-type=host')).output, /data .+ ready/);
 });
 
 await step('a client goes back to Nomad with its networks, and returns', async () => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The current Nomad release that conformance runs compare with.
+// The Nomad release that conformance runs compare with.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -7,10 +7,8 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { seraiProgram } from './run-machine.ts';
 
-const nomadVersion = '1.11.3';
-
 /** Returns the Nomad binary that NOMAD_PROGRAM names, or else installs one into .cache/peers with micromamba. */
-export function nomadProgram(): string {
+export function nomadProgram(nomadVersion = '1.11.3'): string {
   const directory = join(seraiProgram, `../.cache/peers/nomad-${nomadVersion}`);
   const program = process.env['NOMAD_PROGRAM'] ?? join(directory, 'bin/nomad');
   const from = ['--override-channels', '-c', 'conda-forge', `nomad=${nomadVersion}`];

@@ -60,8 +60,21 @@ test('jobs that use Vault need it on the new servers', () => {
     { ID: 'web', Namespace: 'default', TaskGroups: [{ Tasks: [{ Driver: 'exec', Vault: {} }] }] },
   ];
   assert.match(found('stop', { jobs }, { vault: false }), /give them the vault block/);
-  assert.equal(found('stop', { jobs }, { vault: true }), '');
+  assert.equal(found('stop', { jobs, heartbeatGraceMs: 86_400_000 }, { vault: true }), '');
   assert.equal(found('stop', {}, { vault: false }), '');
+});
+
+test('old servers that would revoke the tokens of running tasks block the import', () => {
+  const stops = (group: object, change: Partial<NomadInventory> = {}): string =>
+    found('stop', { jobs: [{ ID: 'web', Namespace: 'default', TaskGroups: [group] }], ...change });
+  const [vault, connect] = [{ Tasks: [{ Vault: {} }] }, { Services: [{ Connect: {} }] }];
+  for (const group of [vault, connect]) {
+    assert.match(stops(group), /would revoke .*\(default\/web\).*heartbeat_grace/);
+    assert.equal(stops(group, { heartbeatGraceMs: 3_600_000 }), '');
+    assert.equal(stops(group, { servers: [{ name: 's1', version: '1.10.0', status: 'alive' }] }), '');
+  }
+  assert.equal(stops({ Tasks: [{ Vault: {}, Identities: [{ Name: 'vault_default' }] }] }), '');
+  assert.equal(stops({ Services: [{ Connect: {}, Identity: {} }] }), '');
 });
 
 test('unsupported artifact sources and template functions are reported', () => {

@@ -6,6 +6,7 @@ import { counted } from '#base';
 import { note, ok, type PreflightFinding, stop } from './finding.ts';
 import type { NomadInventory, NomadNode } from './inventory.ts';
 import { activeJobs, jobFindings, usesVault } from './job-checks.ts';
+import { revocationFindings } from './revocation-checks.ts';
 
 /** The settings of the Serai servers that a cluster migrates to. */
 export interface TargetSettings {
@@ -51,6 +52,7 @@ export function preflightFindings(
   return [
     ...versionFindings(old),
     ...stateFindings(old),
+    ...revocationFindings(old),
     ...ownFindings(old, own),
     ...(options.withConsul && !own.catalog
       ? [stop("the new servers have no catalog for Consul's data: set catalog { enabled = true } there")]

@@ -40,6 +40,8 @@ export interface NomadInventory {
   readonly tls: boolean;
   /** The `iss` claim of workload identities, if the servers set one. */
   readonly oidcIssuer?: string;
+  /** The `heartbeat_grace` of the agent that was asked, if it sets one. */
+  readonly heartbeatGraceMs?: number;
   readonly nodes: readonly NomadNode[];
   /** The full definition of every job. */
   readonly jobs: readonly Json[];
@@ -78,6 +80,7 @@ export async function readInventory(api: NomadApi): Promise<NomadInventory> {
     tokenType: stringOf(token?.['Type']),
     tls: memberOf(memberOf(config, 'TLSConfig'), 'EnableRPC') === true,
     oidcIssuer: stringOf(memberOf(memberOf(config, 'Server'), 'OIDCIssuer')),
+    heartbeatGraceMs: Number(memberOf(memberOf(config, 'Server'), 'HeartbeatGrace') ?? 0) / 1e6,
     nodes: nodes.flatMap((node) => (node ? [nodeOf(node)] : [])),
     jobs: jobs.flatMap((job) => (job ? [job] : [])),
     running: runningOf(allocs),

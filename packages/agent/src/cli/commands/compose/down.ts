@@ -1,12 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { routes } from '@serai/api';
+import { type Job, routes } from '@serai/api';
 import { AppError, UsageError } from '#base';
 import type { Command, CommandContext } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { undefinedIfNotFound } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
-import { checkComposeOwner, composeProjectFlags, findComposeJob, selectedComposeNames } from './project.ts';
+import type { Flags } from '../../flags.ts';
+import { composeJobOf, tasksOf } from './converted-job.ts';
+import {
+  checkComposeOwner,
+  composeProjectFlags,
+  findComposeJob,
+  readComposeProject,
+  selectedComposeNames,
+} from './project.ts';
+import { containersToRestart } from './rollback.ts';
 import { stopComposeJob } from './stop.ts';
 import { composeHostVolumes } from './volumes.ts';
 
@@ -50,13 +59,32 @@ Stops the job of a Compose project and waits until its tasks have stopped. Its v
       job ? `==> Job "${id}" is stopped` : `==> There is no job "${id}" in namespace "${api.namespace}"`,
     );
     if (local) {
-      await local.change('start', local.containers);
+      const tasks = tasksOf(job ?? (await jobFromFiles(context, flags)));
+      const { start, skip } = containersToRestart(local.containers, tasks);
+      await local.change('start', start);
       context.ui.output('==> Started the containers of Docker Compose');
+      const stopped = new Set(skip.filter(({ isRunning }) => !isRunning).map(({ service }) => service));
+      if (stopped.size > 0)
+        context.ui.output(
+          `note  ${[...stopped].join(', ')}: not started, as they run once or are not part of the job. If needed, use "docker compose start <service>"`,
+        );
     }
     if (flags.bool('purge')) await purge(api, context, { id, hasJob: job !== undefined });
     return 0;
   },
 };
+
+/** Converts the Compose files, for a project whose job was never registered or has been purged. */
+async function jobFromFiles(context: CommandContext, flags: Flags): Promise<Job> {
+  const { convertCompose } = await import('#migrate');
+  return await attempting(
+    'Run "docker compose start" instead. Error reading the services of the project',
+    readComposeProject(context, flags, flags.list('file')).then(
+      (source) =>
+        composeJobOf(convertCompose({ ...source, ingress: false, allowEgress: true }), context.cwd).job,
+    ),
+  );
+}
 
 async function purge(
   api: Api,

@@ -25,6 +25,7 @@ import {
   findComposeJob,
   readComposeProject,
 } from './project.ts';
+import { checkSameDaemon } from './same-daemon.ts';
 import { prepareComposeSecrets } from './secrets.ts';
 import { awaitComposeStart } from './start.ts';
 import { releaseComposeData, stopComposeJob } from './stop.ts';
@@ -232,7 +233,9 @@ async function migrate(
   try {
     await local.change('stop', running);
     context.signal.throwIfAborted();
-    code = await runJob(api, context, { flags, converted });
+    const result = await runJob(api, context, { flags, converted });
+    if (result === monitorExit.ok) await checkSameDaemon(api, converted.job, local);
+    code = result;
   } finally {
     if (code !== monitorExit.ok) {
       // The user's interrupt must not cancel the wait for the tasks.

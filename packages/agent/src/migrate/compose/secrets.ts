@@ -9,6 +9,10 @@ const secretName =
 const credential =
   /PRIVATE KEY|:\/\/[^\s/:@]*:[^\s/@$][^\s/@]*@|:[^\s:@$]{1,200}@(tcp|unix)\(|(pass(word|wd)?|;\s?pwd|secret|token|(api|private|access)[_-]?key)["']?\]?[ \t]{0,40}[:=][ \t]{0,40}["']?[^\s$"']|(requirepass|--password)[ \t]["']?[^\s$"']|\bBearer [\w.~+/-]{8}|hooks\.slack\.com\/services\/|\/api\/webhooks\/\d|\$(apr1|2[aby])\$|\beyJ[\w-]{8,200}\.[\w-]/i;
 
+/** Passwords in SQL statements, PHP constants, XML elements, MongoDB scripts and Redis ACL files. */
+const credentialInFile =
+  /\b(identified (with \w{1,40} )?by|password)[ \t]{1,40}'[^\s$']|define\([ \t]?["']\w{0,40}(password|secret|key|salt)["'],[ \t]{0,40}["'][^"']|<(password|secret|token)>[^\s$<]|\bpwd["']?[ \t]{0,40}:[ \t]{0,40}["'][^\s$"']|^user \S{1,100} on >\S/im;
+
 /** Clients that take a password in a short option, each with the text that precedes the password. */
 const passwordOptions = [
   /\b(?:mysql|mariadb)[\w-]{0,20}(?:\s.{0,300}?)?\s-p/,
@@ -24,7 +28,7 @@ export const commandLinePasswords = (line: string): string[] =>
 
 /** Whether text from a Compose project appears to contain a password, token or private key. */
 export const containsCredential = (text: string): boolean =>
-  credential.test(text) || commandLinePasswords(text).length > 0;
+  credential.test(text) || credentialInFile.test(text) || commandLinePasswords(text).length > 0;
 
 /** Whether an environment variable of a Compose project appears to be a secret, by its name or value. */
 export function isSecretVariable(name: string, value: string): boolean {

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { containsCredential } from './secrets.ts';
+
+test('passwords in SQL, PHP, XML, MongoDB scripts and Redis ACLs are recognized', () => {
+  for (const text of [
+    "CREATE USER app IDENTIFIED BY 'x1';",
+    "CREATE ROLE app WITH LOGIN PASSWORD 'x1';",
+    "define( 'DB_PASSWORD', 'x1' );",
+    '<password>x1</password>',
+    'db.createUser({ user: "app", pwd: "x1" })',
+    'user default on >x1 ~* +@all',
+  ])
+    assert.ok(containsCredential(text), text);
+  for (const text of ['CREATE TABLE users (password text);', '<password></password>', 'echo $PWD'])
+    assert.ok(!containsCredential(text), text);
+});

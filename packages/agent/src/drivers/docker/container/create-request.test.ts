@@ -257,6 +257,17 @@ test('mounts propagate to the host only where the operator has allowed access to
   assert.deepEqual(modes({ allow_caps: ['sys_admin'] }), ['rshared', 'rshared', 'shared']);
 });
 
+test("a job's own mount at /secrets replaces the secrets directory", () => {
+  const sources = (config: Config): string[] =>
+    containerMounts(parseDockerTaskConfig({ image: 'app:1', ...config }), {
+      task,
+      plugin: parsePluginConfig({}),
+    }).binds.flatMap(({ source, target }) => (target.startsWith('/secrets') ? [source] : []));
+  assert.deepEqual(sources({}), [task.paths.secretsDir]);
+  assert.deepEqual(sources({ volumes: ['local/a:/secrets/'] }), ['/d/a/web/local/a']);
+  assert.deepEqual(sources({ mount: [{ type: 'tmpfs', target: '/secrets' }] }), []);
+});
+
 test("a job's own resolv.conf and hosts file replace the generated ones", () => {
   for (const target of ['/etc/resolv.conf', '/etc/hosts']) {
     const generated = { source: '/generated', target, readOnly: true, propagation: 'private' } as const;

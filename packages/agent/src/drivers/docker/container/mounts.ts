@@ -2,7 +2,7 @@
 // A container's mounts: its task's directories, those from the client's hooks, and those that the job requests. Pure.
 // `mount-sources.ts` checks where the paths lead.
 
-import { dirname, isAbsolute, join, normalize, relative } from 'node:path';
+import { dirname, isAbsolute, join, normalize, relative, resolve } from 'node:path';
 import { AppError } from '#base';
 import { type DockerMount, type DockerTaskConfig, restrictingBindOptions, safeBindOptions } from '#model';
 import type { Mount, TaskStart } from '../../contract.ts';
@@ -88,17 +88,19 @@ export function containerMounts(config: DockerTaskConfig, context: MountContext)
     if (mount.type === 'bind') binds.push(bindOf(mount, context));
     else others.push(mount.type === 'tmpfs' ? tmpfsOf(mount) : namedVolume(mount, context));
   }
-  const kept = withoutReplacedFiles(binds);
+  const kept = withoutReplaced(binds, others);
   if (mayMountOnHost(context)) return { binds: kept, others, unshared: [] };
   const shared = kept.filter(({ options }) => options.some((option) => option.endsWith('shared')));
   return { binds: kept.map(withoutSharing), others, unshared: shared.map(({ target }) => target) };
 }
 
-/** Drops the generated network files that the job mounts itself. The client's mounts of them come first. */
-function withoutReplacedFiles(binds: readonly BindMount[]): readonly BindMount[] {
-  const replaced = ['/etc/hosts', '/etc/resolv.conf'].flatMap((file) =>
-    binds.filter(({ target }) => normalize(target) === file).slice(0, -1),
-  );
+/** Drops the client's mounts of the network files and `/secrets` if the job mounts its own. The client's come first. */
+function withoutReplaced(binds: readonly BindMount[], others: readonly EngineMount[]): readonly BindMount[] {
+  const replaced = ['/etc/hosts', '/etc/resolv.conf', '/secrets'].flatMap((path) => {
+    const isThere = (target: string): boolean => resolve('/', target) === path;
+    const there = binds.filter(({ target }) => isThere(target));
+    return there.slice(0, others.some(({ Target }) => isThere(Target)) ? 1 : -1);
+  });
   return binds.filter((bind) => !replaced.includes(bind));
 }
 

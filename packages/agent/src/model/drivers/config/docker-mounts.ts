@@ -15,7 +15,8 @@ interface Mounts {
   readonly mounts: readonly Mount[];
 }
 
-const taskDirectories = ['/alloc', '/local', '/secrets'];
+/** A mount can't replace these. It can replace `/secrets`, which many images use for their own files. */
+const taskDirectories = ['/alloc', '/local'];
 
 /** Returns the problems of a Docker task's `volumes`, `mount` and `mounts` that involve more than one value. */
 export function dockerMountProblems(config: Mounts): ConfigProblem[] {

@@ -106,7 +106,7 @@ export function describePlacementFix(way: PlacementRemedy, named: boolean): stri
     default:
       if (isVaultConstraintText(text)) return vaultConstraintAdvice;
       if (text === missingVolumes || isVolumeText(text))
-        return `provide a compatible host volume: the group fits ${it}`;
+        return `provide a compatible host volume: the group fits ${it}. A new volume is empty, so if a node with its data is down, bring that back instead`;
       return `without \`${text}\` it fits ${it}`;
   }
 }

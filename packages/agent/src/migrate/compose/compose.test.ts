@@ -496,6 +496,8 @@ test('arbitrary strings are either converted or rejected with a validation error
   });
   fc.assert(
     fc.property(text, (value) => {
+      // Such a value goes to a template, where the client does not expand it.
+      fc.pre(!/\$\{[\w.-]+\}/.test(value));
       const { job } = convert(
         JSON.stringify({
           services: { a: { image: 'x', environment: { V: value.replaceAll('$', '$$$$') } } },

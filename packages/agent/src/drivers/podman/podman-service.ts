@@ -76,12 +76,13 @@ export class PodmanService {
     return this.#host !== undefined;
   }
 
-  /** The ID of the user who owns the socket, which is 0 for the rootful service and for a missing socket. */
+  /** The ID of the user who owns the socket, which is 0 for the rootful service. */
   get ownerId(): number {
     try {
       return statSync(this.#path).uid;
     } catch {
-      return 0;
+      // After a reboot, a user's service may start later than the agent.
+      return Number(/^\/(?:var\/)?run\/user\/(\d+)\//.exec(this.#path)?.[1] ?? 0);
     }
   }
 

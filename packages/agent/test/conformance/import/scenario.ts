@@ -269,7 +269,7 @@ await step(
         const left = await must(
           'sh',
           '-c',
-          'iptables-save; ls /run/netns; docker ps; cat /var/lib/cni/networks/nomad/1* /run/cni/nomad/1*',
+          'iptables-save; ls /run/netns; docker ps; cat /var/lib/cni/networks/nomad/1* /run/cni/nomad/1* || :',
         );
         return !left.includes(ID) || undefined;
       });

@@ -198,6 +198,8 @@ export class TestIngress {
     const session = connectHttp2(`https://127.0.0.1:${this.ports.https}`, {
       servername: 'shop.test',
       ca: authority.CertificatePEM,
+      // Megabytes. Unsent bodies count, and beyond the limit this client would reset the streams that get a response.
+      maxSessionMemory: 256,
     });
     this.#clients.push(session.on('error', () => {}));
     return session;

@@ -28,3 +28,19 @@ test("without recorded permissions, the operation's declared requirement is used
   for (const unclear of ['node_pool:write', 'node:read and node_pool:read', 'what each kind needs', 'x:read'])
     assert.equal(read(unclear), undefined, unclear);
 });
+
+test('a fine-grained capability is preferred to submit-job, which the caller may not have had', () => {
+  assert.deepEqual(read('namespace:submit-job or register-job'), ['register-job on namespace "prod"']);
+  const capability = 'namespace:submit-job or deregister-job or purge-job';
+  assert.deepEqual(read(capability), ['deregister-job on namespace "prod"']);
+  const purge = permissionsOfAuditLine({ rights: [], capability, namespace: 'prod', purge: true });
+  assert.deepEqual(purge?.map(describeAction), ['purge-job on namespace "prod"']);
+});
+
+test('a change by a Git source also needs read-job', () => {
+  const call = { rights: [], capability: 'namespace:submit-job or register-job', namespace: 'prod' };
+  assert.deepEqual(permissionsOfAuditLine({ ...call, commit: '4865f39d' })?.map(describeAction), [
+    'register-job on namespace "prod"',
+    'read-job on namespace "prod"',
+  ]);
+});

@@ -12,6 +12,10 @@ export interface LoggedRequirement {
   /** The capability that the operation declares, such as `namespace:submit-job`. */
   readonly capability: string;
   readonly namespace: string;
+  /** Set if the call purges a job instead of only stopping it. */
+  readonly purge?: true;
+  /** The commit that a Git source applied with this call. */
+  readonly commit?: string;
 }
 
 /** Returns the permissions that an audited call needed, or undefined if the line is not specific enough. */
@@ -19,6 +23,8 @@ export function permissionsOfAuditLine({
   rights,
   capability,
   namespace,
+  purge,
+  commit,
 }: LoggedRequirement): UsedPermission[] | undefined {
   if (rights.length > 0) return actionsOf(rights, namespace);
   if (capability === 'none' || capability.startsWith('any token')) return [];
@@ -27,12 +33,20 @@ export function permissionsOfAuditLine({
   // `namespace:list-jobs and read-job`, `namespace:scale-job or submit-job`, `agent:read`
   const [, on, words] = /^([a-z]+):([a-z-]+(?: (?:and|or) [a-z-]+)*)$/.exec(capability) ?? [];
   if (on === undefined || words === undefined) return undefined;
-  const needed = words.includes(' or ') ? words.split(' or ').slice(0, 1) : words.split(' and ');
+  const needed = words.includes(' or ') ? [narrowest(words.split(' or '), purge)] : words.split(' and ');
+  // A Git source reads the objects to compare them, but only its changes are logged.
+  if (commit && on === 'namespace') needed.push('read-job');
   const object = on === 'namespace' ? `namespace ${JSON.stringify(namespace)}` : on;
   return actionsOf(
     needed.map((word) => `${word} on ${namespace === '*' && on === 'namespace' ? 'any namespace' : object}`),
     namespace,
   );
+}
+
+/** `submit-job` includes its alternatives, so choosing it could grant more than the caller had. */
+function narrowest(alternatives: readonly string[], purge: true | undefined): string {
+  if (purge && alternatives.includes('purge-job')) return 'purge-job';
+  return alternatives.find((word) => word !== 'submit-job') ?? 'submit-job';
 }
 
 function actionsOf(texts: readonly string[], namespace: string): UsedPermission[] | undefined {

@@ -48,13 +48,15 @@ export async function operatorToken(
   }
 }
 
-/** Returns undefined if the secret is now the bootstrap token, or else the reset index. */
+/** Returns undefined if the secret is now the bootstrap token, or else the reset index, which is empty if unknown. */
 async function bootstrap(transport: ApiTransport, secret: Secret): Promise<string | undefined> {
   const body = { BootstrapSecret: secret.reveal() };
   try {
     await new ApiClient({}, { transport }).value(routes.aclTokens.bootstrap, { body });
     return undefined;
   } catch (error) {
+    // Only the authoritative region can bootstrap, but existing tokens work while it is unreachable.
+    if (hasApiReason(error, 'no-path-to-region')) return '';
     const { message } = AppError.from(error);
     if (!hasApiReason(error, 'already-bootstrapped') && !hasApiReason(error, 'secret-in-use')) throw error;
     return /reset index: (\d+)/.exec(message)?.[1] ?? '';

@@ -15,14 +15,14 @@ import { contextDirectory, readContextIfValid } from '../context/saved-context.t
 
 /**
  * Saves the address, certificate and token with which later CLI commands reach a local server. Returns the directory
- * that holds them, or undefined if they could not be saved. @param again the command that retries this step, for
- * messages
+ * that holds them, or undefined if they could not be saved. @param again the command that retries this step, if
+ * saving the context is its only purpose; a failure is then always reported
  */
 export async function saveAgentContext(
   context: CommandContext,
   layout: DataDirLayout,
   agent: LocalAgent,
-  again = `serai up -data-dir=${layout.dataDir}`,
+  again?: string,
 ): Promise<string | undefined> {
   if (agent.role !== 'server') return undefined;
   const { address } = agent;
@@ -36,7 +36,9 @@ export async function saveAgentContext(
     return undefined;
   }
   const before = readContextIfValid(context.env);
-  const others = [givenToken(context), before?.address === address ? before.token : undefined];
+  // The data directory still identifies the agent after its address has changed.
+  const isSameAgent = before?.address === address || before?.dataDir === layout.dataDir;
+  const others = [givenToken(context), isSameAgent ? before?.token : undefined];
   const found = agent.config.acl.enabled
     ? await retryDuringCaChange(context.clock, () =>
         operatorToken(agent, layout, {
@@ -47,8 +49,11 @@ export async function saveAgentContext(
     : undefined;
   if (found && found.token === undefined) {
     // Keep a context that points to another server of the cluster.
-    const usesAnother = before && before.address !== address && !existsSync(layout.operatorTokenFile);
-    if (!usesAnother) context.ui.warn(tokenNeeded(layout, { resetIndex: found.resetIndex, again }));
+    const usesAnother = before && !isSameAgent && !existsSync(layout.operatorTokenFile);
+    if (!usesAnother || again !== undefined) {
+      const command = again ?? `serai up -data-dir=${layout.dataDir}`;
+      context.ui.warn(tokenNeeded(layout, { resetIndex: found.resetIndex, again: command }));
+    }
     return undefined;
   }
   const token = found?.token;

@@ -24,6 +24,7 @@ import { backdateMs, requestedKey, roleName, signCertificate } from '../../../sr
 import { FakeTerminal, TestCa, VirtualClock } from '../../../src/testing/index.ts';
 
 const hourMs = 3_600_000;
+const validToken = '11111111-2222-4333-8444-555555555555';
 const ca = await TestCa.create();
 
 interface Fake {
@@ -32,6 +33,8 @@ interface Fake {
   readonly asked: { readonly by: string; readonly body: { readonly Label: string } }[];
   /** Whether the server responds with an error. */
   broken: boolean;
+  /** The error with which the ACL bootstrap fails. */
+  bootstrapError: string;
   /** Labels for which certificates are no longer issued. */
   readonly revoked: Set<string>;
   /** The CA that signs new certificates. */
@@ -49,6 +52,7 @@ async function fake(t: TestContext): Promise<Fake> {
   const state: Omit<Fake, 'address' | 'takeOver'> = {
     asked: [],
     broken: false,
+    bootstrapError: 'ACL bootstrap already done (reset index: 12)',
     revoked: new Set(),
     issuer: ca,
   };
@@ -64,6 +68,12 @@ async function fake(t: TestContext): Promise<Fake> {
         let text = '';
         for await (const chunk of request) text += String(chunk);
         const by = (request.socket as TLSSocket).getPeerCertificate().subject.CN;
+        if (request.url === '/v1/acl/bootstrap')
+          return void response.writeHead(500).end(state.bootstrapError);
+        if (request.url === '/v1/acl/token/self')
+          return void response
+            .writeHead(request.headers['x-nomad-token'] === validToken ? 200 : 403)
+            .end('{}');
         if (request.url !== '/v1/pki/cli') return void response.end('[]');
         state.asked.push({ by: String(by), body: JSON.parse(text) });
         if (state.broken) return void response.writeHead(500).end('no leader');
@@ -246,4 +256,51 @@ test('after a snapshot restore, a context is saved only once the agent serves th
   assert.equal(await saving, env.SERAI_CONTEXT);
   const { client } = connect(context, parseFlags(apiFlags, []).flags);
   assert.equal((await client.raw({ method: 'GET', path: '/v1/jobs' })).status, 200);
+});
+
+/** A local server with ACLs, whose token is only in the saved context. */
+async function withSavedToken(t: TestContext) {
+  const dataDir = await directory(t);
+  await putServerFiles(dataDir);
+  const pki = (name: string): string => join(dataDir, 'server', 'pki', name);
+  const env = { SERAI_CONTEXT: join(dataDir, 'context') };
+  const save = (server: Fake, variables = {}) =>
+    saveAgentContext(
+      {
+        ui: new FakeTerminal(),
+        env: { ...env, ...variables },
+        clock: systemClock,
+      } as unknown as CommandContext,
+      dataDirLayout(dataDir),
+      {
+        ...{
+          role: 'server',
+          region: 'global',
+          ownCa: true,
+          address: server.address,
+          serverName: 'server.global.nomad',
+        },
+        config: { acl: { enabled: true }, advertised: { rpc: '127.0.0.1:4647' } },
+        files: { caCert: pki('ca.pem'), clientCert: pki('certificate.pem'), clientKey: pki('key.pem') },
+      } as unknown as LocalAgent,
+    );
+  const server = await fake(t);
+  assert.equal(await save(server, { NOMAD_TOKEN: validToken }), env.SERAI_CONTEXT);
+  return { env, server, save };
+}
+
+test('a context that holds the only token follows its agent to a new address', async (t) => {
+  const { env, save } = await withSavedToken(t);
+  const moved = await fake(t);
+  await save(moved);
+  assert.deepEqual(
+    [readContext(env)?.address, readContext(env)?.token?.reveal()],
+    [moved.address, validToken],
+  );
+});
+
+test('a context is saved while the authoritative region is unreachable', async (t) => {
+  const { env, server, save } = await withSavedToken(t);
+  server.bootstrapError = 'No path to region';
+  assert.equal(await save(server), env.SERAI_CONTEXT);
 });

@@ -34,6 +34,7 @@ import {
   readNomadState,
   readNomadVolumes,
 } from './nomad-state.ts';
+import { pauseHostname } from './pause-hostname.ts';
 import { withoutPluginVariables } from './plugin-variables.ts';
 import { adoptVaultCertificates } from './vault-certificates.ts';
 import { adoptVaultToken } from './vault-token.ts';
@@ -189,9 +190,11 @@ export class NomadClientMigration {
     const { Mode: mode = '', Hostname, DNS: dns = null } = group?.Networks?.[0] ?? {};
     const ports = alloc.AllocatedResources?.Shared.Ports ?? [];
     const services = [group, ...(group?.Tasks ?? [])].flatMap((owner) => owner?.Services ?? []);
-    await adoptNomadNetwork(this.#directories.stateDir, network, {
+    const { stateDir, allocRoot } = this.#directories;
+    const inherited = await pauseHostname(join(allocRoot, alloc.ID), network.status?.Address ?? '');
+    await adoptNomadNetwork(stateDir, network, {
       mode,
-      hostname: Hostname && !Hostname.includes('${') ? Hostname : defaultHostname(alloc.ID),
+      hostname: inherited ?? (Hostname && !Hostname.includes('${') ? Hostname : defaultHostname(alloc.ID)),
       dns,
       ports,
       servicePorts: servicePorts(services, ports),

@@ -18,7 +18,8 @@ function configFor(
     Datacenters: ['*'],
     TaskGroups: [{ Tasks: [task] }],
   }));
-  const old = { nodes, jobs, placements: new Map() } as unknown as NomadInventory;
+  const placements = new Map(jobs.map(({ ID }) => [`${Namespace}/${ID}`, new Set(['n'])]));
+  const old = { nodes, jobs, placements } as unknown as NomadInventory;
   const { files, findings } = clientConfigs(old, { withConsul: false });
   return { file: files.get('n.hcl') ?? '', notes: findings.map(({ text }) => text).join('\n') };
 }
@@ -54,4 +55,12 @@ test('a client that has a Consul agent keeps it if jobs use Consul', () => {
   assert.match(configFor(node, 'default', using('consul')).file, /^consul \{\}$/m);
   assert.equal(configFor(node, 'default', using('nomad')).file, '');
   assert.equal(configFor({}, 'default', using('consul')).file, '');
+});
+
+test('an allowlist of users includes root if another task on the node needs it', () => {
+  const fileFor = (...tasks: object[]): string => configFor({ 'driver.exec': '1' }, 'default', tasks).file;
+  const daemon = { Driver: 'exec', User: 'daemon', Config: { command: 'a' } };
+  assert.match(fileFor(daemon), /"user.allowlist" = "daemon"\n/);
+  for (const other of [{ User: 'root' }, { User: '', Config: { command: 'a', cap_add: ['chown'] } }])
+    assert.match(fileFor(daemon, { ...daemon, ...other }), /"user.allowlist" = "root,0,daemon"\n/);
 });

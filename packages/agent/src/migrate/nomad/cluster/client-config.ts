@@ -225,7 +225,13 @@ const plainValue = /^[\w./:@-]+$/;
 function settingLines(needs: readonly Need[]): string[] {
   const bare = ({ request }: Need): string =>
     request.setting.replace(/^client \{ options = \{ (.*) \} \}$/s, '$1');
-  return [...Map.groupBy(needs, (need) => bare(need).split(' ')[0] ?? '')].flatMap(([key, same]) => {
+  const byKey = Map.groupBy(needs, (need) => bare(need).split(' ')[0] ?? '');
+  const implied: Readonly<Record<string, readonly string[]>> = {
+    allow_runtimes: ['runc'],
+    // An allowlist without root would deny it again.
+    '"user.allowlist"': byKey.has('"user.denylist"') ? ['root', '0'] : [],
+  };
+  return [...byKey].flatMap(([key, same]) => {
     const reason = `# ${[...new Set(same.map(({ job }) => safeName(job.replace('/', '.'))))].join(', ')}`;
     const [first = ''] = same.map(bare);
     if (/^(\w+ = true|volumes \{ enabled = true \})$/.test(first)) return [reason, first];
@@ -234,7 +240,7 @@ function settingLines(needs: readonly Need[]): string[] {
       return [reason, `pids_limit = ${limits.some((limit) => limit < 0) ? -1 : Math.max(...limits)}`];
     }
     const given = same.map((need) => / = \[?"(.*)"\]?$/s.exec(bare(need))?.[1] ?? '');
-    const values = [...new Set([...(key === 'allow_runtimes' ? ['runc'] : []), ...given])];
+    const values = [...new Set([...(implied[key] ?? []), ...given])];
     const plain = values.filter((value) => plainValue.test(value));
     const skipped =
       plain.length < values.length

@@ -214,3 +214,17 @@ test('the checks name Consul services and templates whose lookups change in the 
   assert.match(text, /several namespaces \(api\)/);
   assert.match(text, /keys or nodes \(c\/j\)/);
 });
+
+test('tasks that behave differently after their first restart are named', () => {
+  const notes = (task: object): string =>
+    found('note', { jobs: [{ ID: 'j', Namespace: 'a', TaskGroups: [{ Tasks: [task] }] }] });
+  const mounting = { Driver: 'exec', VolumeMounts: [{ Volume: 'data' }] };
+  assert.match(notes(mounting), /mount a volume \(a\/j\).*file permissions/);
+  for (const change of [{ User: 'root' }, { Driver: 'docker' }, { VolumeMounts: [] }])
+    assert.doesNotMatch(notes({ ...mounting, ...change }), /mount a volume/);
+  assert.match(notes({ Driver: 'java' }), /exec or java \(a\/j\).*environment/);
+  assert.match(notes({ Driver: 'docker' }), /no-new-privileges/);
+  const withArg = (inner: string): string => notes({ Driver: 'exec', Config: { args: [`$\{${inner}}`] } });
+  assert.match(withArg('upper(NOMAD_JOB_NAME)'), /call functions/);
+  assert.doesNotMatch(withArg('NOMAD_JOB_NAME'), /call functions/);
+});

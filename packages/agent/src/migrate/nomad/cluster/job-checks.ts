@@ -31,6 +31,20 @@ const templatesOf = (job: Json): string =>
     .flatMap((task) => listOf(task, 'Templates').map(({ EmbeddedTmpl }) => stringOf(EmbeddedTmpl)))
     .join('\n');
 
+const withDriver = (is: (name: string) => boolean) => (job: Json) =>
+  tasksOf(job).some(({ Driver }) => is(stringOf(Driver)));
+const isSandboxed = (driver: string): boolean => driver === 'exec' || driver === 'java';
+/** Nomad gives these tasks `dac_override`, so they can use a volume whatever its owner and mode. */
+const mountsVolumeAsUser = (job: Json): boolean =>
+  tasksOf(job).some(
+    (task) =>
+      isSandboxed(stringOf(task['Driver'])) &&
+      !['root', '0'].includes(stringOf(task['User'])) &&
+      listOf(task, 'VolumeMounts').length > 0,
+  );
+const callsFunctionInConfig = (job: Json): boolean =>
+  tasksOf(job).some(({ Config }) => /(?<!\$)\$\{\s*\w+\(/.test(JSON.stringify(Config ?? {})));
+
 const usesMesh = (job: Json): boolean => servicesOf(job).some(({ Connect }) => Connect);
 const readsKeys = (job: Json): boolean =>
   /\{\{[^}]*\b(key|keyExists|keyOrDefault|ls|safeLs|tree|safeTree|node|nodes)\s+["($]|\{\{[^}]*(?<![\w$./"-])nodes?\s*(-?\}\}|[|)])/.test(
@@ -104,8 +118,6 @@ export function jobFindings(
   const jobs = activeJobs(old.jobs);
   const using = (what: string, has: (job: Json) => boolean, advice: string): PreflightFinding[] =>
     noteOn(`jobs ${what}`, jobs.filter(has).map(jobName), advice);
-  const withDriver = (is: (name: string) => boolean) => (job: Json) =>
-    tasksOf(job).some(({ Driver }) => is(stringOf(Driver)));
   return [
     ...using(
       'with Consul Connect',
@@ -134,11 +146,7 @@ export function jobFindings(
       cannotStart,
       'replace artifacts from hg:: or gcs::, and sprig functions that generate keys, resolve host names or read the environment',
     ),
-    ...using(
-      'with raw_exec',
-      withDriver((name) => name === 'raw_exec'),
-      "tasks that a Serai client starts inherit only PATH from the agent's environment, and their memory and cores are not enforced",
-    ),
+    ...driverFindings(using),
     ...using(
       'with bridge networking',
       (job) => groupsOf(job).some((group) => listOf(group, 'Networks')[0]?.['Mode'] === 'bridge'),
@@ -170,6 +178,37 @@ export function jobFindings(
 
 /** Creates a note on the jobs that have a property, or none. */
 type NoteOnJobs = (what: string, has: (job: Json) => boolean, advice: string) => PreflightFinding[];
+
+/** Notes what changes for a task when a Serai client first restarts it. */
+function driverFindings(using: NoteOnJobs): PreflightFinding[] {
+  return [
+    ...using(
+      'with raw_exec',
+      withDriver((name) => name === 'raw_exec'),
+      "tasks that a Serai client starts inherit only PATH from the agent's environment, and their memory and cores are not enforced",
+    ),
+    ...using(
+      'with exec or java',
+      withDriver(isSandboxed),
+      "tasks that a Serai client starts inherit nothing from the agent's environment, and unless they run as root have only net_bind_service and the capabilities in cap_add",
+    ),
+    ...using(
+      'whose exec or java tasks mount a volume',
+      mountsVolumeAsUser,
+      "Nomad lets these tasks bypass file permissions and Serai does not, so they can lose access when they restart. Make the task's user, nobody by default, the owner of the volume's directory and files",
+    ),
+    ...using(
+      'with docker',
+      withDriver((name) => name === 'docker'),
+      'containers that a Serai client starts default to pids_limit = 4096 and to no-new-privileges, which disables setuid programs such as sudo',
+    ),
+    ...using(
+      "that call functions at run time in a task's config",
+      callsFunctionInConfig,
+      'a Serai client interpolates only variables there, and passes other expressions to the task as text',
+    ),
+  ];
+}
 
 function identityFindings(using: NoteOnJobs, keepsIdentities: boolean): PreflightFinding[] {
   return [

@@ -182,7 +182,7 @@ export class ClusterMigration {
     for (const { node, problem } of reach)
       if (problem !== undefined)
         say(
-          `  NOW  ${node.name}, by hand: set client { servers = [${quoted(own.facts.rpc)}] } and restart its agent; its tasks keep running`,
+          `  NOW  ${node.name}, by hand: set client { servers = [${quoted(own.facts.rpc)}] } and restart its agent, without a server block; its tasks keep running`,
         );
   }
 

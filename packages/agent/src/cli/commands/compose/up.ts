@@ -8,13 +8,13 @@ import { verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
+import { withHangupAsInterrupt } from '../../hangup.ts';
 import { monitorExit } from '../../monitor/evaluation-monitor.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 import { failedGroups } from '../../sections/placement-failures.ts';
 import { type ComposeJob, composeJobOf, tasksOf } from './converted-job.ts';
 import { checkProjectData, type ExistingProject } from './data-checks.ts';
 import { forgottenVolumeNotes, isAnonymousVolume } from './data-mounts.ts';
-import { withHangupAsInterrupt } from './hangup.ts';
 import { imageVolumeNotes } from './image-volumes.ts';
 import { privilegesLostByMigration, scaledDownByMigration } from './left-behind.ts';
 import {

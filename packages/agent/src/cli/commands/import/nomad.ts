@@ -8,6 +8,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { nodeTransport } from '../../connection/api.ts';
 import { type ApiSettings, apiFlags, apiSettings } from '../../connection/settings.ts';
 import { type Flags, parseFlags } from '../../flags.ts';
+import { withHangupAsInterrupt } from '../../hangup.ts';
 import { waitFlagMs } from '../../wait-flag.ts';
 
 /** The `serai import nomad` command. */
@@ -82,7 +83,9 @@ or roll back with -undo.`,
     const own = ownSettings(context, flags);
     if (own.address === settings.address)
       throw new UsageError(`both are ${own.address}: name a new server with -to`);
-    return await migrate(context, flags, { old: settings, own });
+    return await withHangupAsInterrupt(context.signal, (signal) =>
+      migrate({ ...context, signal }, flags, { old: settings, own }),
+    );
   },
 };
 

@@ -12,6 +12,7 @@ interface ListedContainer {
   readonly Names?: readonly string[] | null;
   readonly State: string;
   readonly Labels: Readonly<Record<string, string>> | null;
+  readonly Ports?: readonly { readonly IP?: string; readonly PublicPort?: number }[] | null;
   readonly Mounts:
     | readonly {
         readonly Type: string;
@@ -33,6 +34,8 @@ export interface ComposeContainer {
   readonly anonymousVolumes: readonly AnonymousVolume[];
   /** The named volumes and host paths that it can write to. */
   readonly writableMounts: readonly { readonly source: string; readonly target: string }[];
+  /** The host addresses and ports that it is published on. */
+  readonly publishedPorts: readonly { readonly address: string; readonly port: number }[];
 }
 
 /** A container's environment as `NAME=value` entries. */
@@ -191,7 +194,7 @@ export class LocalComposeProject {
   }
 }
 
-function containerOf({ Id, ImageID = '', State, Labels, Mounts }: ListedContainer): ComposeContainer {
+function containerOf({ Id, ImageID = '', State, Labels, Mounts, Ports }: ListedContainer): ComposeContainer {
   const service = Labels?.['com.docker.compose.service'] ?? '';
   const anonymousVolumes = (Mounts ?? []).flatMap(({ Type, Name = '', Destination }) =>
     Type === 'volume' && /^[0-9a-f]{64}$/.test(Name) ? [{ service, name: Name, target: Destination }] : [],
@@ -208,5 +211,8 @@ function containerOf({ Id, ImageID = '', State, Labels, Mounts }: ListedContaine
     isRunning: ['running', 'restarting', 'paused'].includes(State),
     anonymousVolumes,
     writableMounts,
+    publishedPorts: (Ports ?? []).flatMap(({ IP = '', PublicPort }) =>
+      PublicPort ? [{ address: IP, port: PublicPort }] : [],
+    ),
   };
 }

@@ -12,7 +12,12 @@ import type { Flags } from '../../flags.ts';
 import { tasksOf } from './converted-job.ts';
 import { dataHosts, movedFromData, replicasOnAnonymousVolume } from './data-mounts.ts';
 import { imagePortConflicts } from './image-ports.ts';
-import { changedVariables, leftBehindByMigration, sameServiceOnSameData } from './left-behind.ts';
+import {
+  changedVariables,
+  leftBehindByMigration,
+  portsOpenedByMigration,
+  sameServiceOnSameData,
+} from './left-behind.ts';
 
 /** What exists of a Compose project before `compose up`. */
 export interface ExistingProject {
@@ -190,7 +195,10 @@ async function checkMigration(
 ): Promise<void> {
   const { local } = of.existing;
   if (!local) return;
-  const leftBehind = leftBehindByMigration(local.containers, tasksOf(of.job), canonical);
+  const leftBehind = [
+    ...leftBehindByMigration(local.containers, tasksOf(of.job), canonical),
+    ...portsOpenedByMigration(local.containers, of.job.TaskGroups ?? []),
+  ];
   for (const [service, [container]] of Map.groupBy(local.containers, (each) => each.service)) {
     const variables = of.stack.environments.get(service);
     if (!container || !variables) continue;

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import {
   changedVariables,
   leftBehindByMigration,
+  portsOpenedByMigration,
   privilegesLostByMigration,
   sameServiceOnSameData,
   scaledDownByMigration,
@@ -75,4 +76,26 @@ test('a migration names the services that lose raw sockets or setuid programs', 
     notes.map((note) => note.split(':')[0]),
     ['plain, vpn', 'plain'],
   );
+});
+
+test('a migration ignores the variables that Podman adds, unless the service sets them', () => {
+  const added = ['TERM=xterm', 'PATH=/bin', 'HOME=/', 'HOSTNAME=8ed152a33332'];
+  const onPodman = { all: [...added, 'container=podman', 'PGDATA=/data'], fromImage: [] };
+  assert.deepEqual(changedVariables(onPodman, new Map([['PGDATA', '/data']])), []);
+  assert.deepEqual(changedVariables(onPodman, new Map([['HOME', '/data']])), ['HOME', 'PGDATA']);
+  assert.deepEqual(changedVariables({ all: ['HOME=/data'], fromImage: [] }, new Map()), ['HOME']);
+});
+
+test('a migration names the ports that would lose their address restriction', () => {
+  const check = (HostNetwork: string, ...addresses: string[]): string[] =>
+    portsOpenedByMigration(
+      [{ service: 'db', publishedPorts: addresses.map((address) => ({ address, port: 5432 })) }],
+      [{ Networks: [{ ReservedPorts: [{ Value: 5432, HostNetwork }] }] }] as never,
+    );
+  const opened = ['db publishes port 5432 only on 127.0.0.1, but the job does not restrict it'];
+  assert.deepEqual(check('', '127.0.0.1'), opened);
+  assert.deepEqual(check('default', '127.0.0.1', '::1'), opened);
+  assert.deepEqual(check('loopback', '127.0.0.1'), []);
+  assert.deepEqual(check('default', '0.0.0.0', '::'), []);
+  assert.deepEqual(check('default'), []);
 });

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Compares the containers of Docker Compose with the job that `compose up` submits. Pure.
 
-import type { Task } from '@serai/api';
+import type { Task, TaskGroup } from '@serai/api';
 import type { ComposeContainer, ContainerEnvironment } from '#migrate';
 import { mountSources } from './data-mounts.ts';
 
@@ -28,6 +28,9 @@ export function leftBehindByMigration(
 /** The variables that Compose adds from the `proxies` in Docker's client configuration. */
 const proxyVariable = /^(https?|ftp|no|all)_proxy=/i;
 
+/** The variables that Podman adds to a container, besides `container=podman`. */
+const podmanVariables = ['container', 'HOME', 'HOSTNAME', 'PATH', 'TERM'];
+
 /** Returns the names of the variables that a container has with other values than its service has now, or not at all. */
 export function changedVariables(
   { all, fromImage }: ContainerEnvironment,
@@ -39,8 +42,30 @@ export function changedVariables(
   const dropped = all
     .filter((entry) => entry.includes('=') && !implied.has(entry) && !proxyVariable.test(entry))
     .map((entry) => entry.slice(0, entry.indexOf('=')))
-    .filter((name) => !service.has(name));
+    .filter((name) => !service.has(name) && !(has.has('container=podman') && podmanVariables.includes(name)));
   return [...changed, ...dropped].sort();
+}
+
+/** Describes the ports that Compose publishes only on specific addresses, but the job does not restrict. */
+export function portsOpenedByMigration(
+  containers: readonly Pick<ComposeContainer, 'service' | 'publishedPorts'>[],
+  groups: readonly Pick<TaskGroup, 'Networks'>[],
+): string[] {
+  const unrestricted = groups
+    .flatMap(({ Networks }) => Networks ?? [])
+    .flatMap(({ ReservedPorts }) => ReservedPorts ?? [])
+    .filter(({ HostNetwork }) => !HostNetwork || HostNetwork === 'default');
+  const published = containers.flatMap(({ service, publishedPorts }) =>
+    publishedPorts.map((each) => ({ ...each, service })),
+  );
+  return [...new Set(unrestricted.map(({ Value }) => Value))].flatMap((port) => {
+    const bindings = published.filter((each) => each.port === port);
+    const [first] = bindings;
+    if (!first || bindings.some(({ address }) => ['', '0.0.0.0', '::'].includes(address))) return [];
+    return [
+      `${first.service} publishes port ${port} only on ${first.address}, but the job does not restrict it`,
+    ];
+  });
 }
 
 /** Describes the services that have more running containers than their job has instances, as after `--scale`. */

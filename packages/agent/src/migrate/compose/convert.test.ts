@@ -404,3 +404,14 @@ services:
   ])
     assert.deepEqual(groupsOf(stack(second)), ['app queue cache'], second);
 });
+
+test('services whose clients connect from the loopback address are reported', () => {
+  const notesOf = (services: object): string => convert(JSON.stringify({ services })).notes;
+  const db = { image: 'postgres:17' };
+  const notes = notesOf({ db, admin: { image: 'adminer:5' } });
+  assert.match(notes, /^services see connections from each other as coming from 127\.0\.0\.1/m);
+  assert.match(notes, /^db: by default, PostgreSQL accepts any password/m);
+  assert.doesNotMatch(notesOf({ db }), /127\.0\.0\.1/);
+  const routed = convert(labeled('http.routers.web.rule=Host(`shop.example.com`)'));
+  assert.match(routed.notes, /^web: requests through the ingress come from 127\.0\.0\.1/m);
+});

@@ -13,6 +13,7 @@ import {
   applyComposeNetworks,
   composeGroupNetwork,
   hostNamesOf,
+  loopbackClientRemarks,
   networkOwnerOf,
   withNetworkOwners,
 } from './network.ts';
@@ -137,6 +138,7 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
     remarks.push(
       "on a node with a host_network, a port without an address is published only on the node's default address, not on localhost",
     );
+  remarks.push(...loopbackClientRemarks(services));
   for (const name of source.leftOut)
     remarks.push(`${name}: left out, since it belongs to another profile (-profile)`);
   const unread = [...tracked.unread(), ...source.otherKeys.map((key) => [key])];

@@ -111,7 +111,8 @@ function extraHosts(input: GroupNetworkInput): string[] {
       const [, name = '', text = ''] = /^([^:\s]+):\[?(\S+?)\]?$/.exec(String(entry)) ?? [];
       // Docker's alias for the host.
       const address = text === 'host-gateway' ? (node.Attributes?.['unique.network.ip-address'] ?? '') : text;
-      if (isIP(address) === 0)
+      // `alloc-address` is resolved when the network has been created.
+      if (address !== 'alloc-address' && isIP(address) === 0)
         throw new AppError('invalid', `extra_hosts of task "${Name}": "${entry}" is not <name>:<address>`);
       return `${address} ${name}`;
     });

@@ -90,7 +90,7 @@ services:
     depends_on: [db]
 `);
   const [db, web] = tasksOf(job);
-  assert.deepEqual(db?.Config?.['extra_hosts'], ['db:127.0.0.1', 'web:127.0.0.1']);
+  assert.deepEqual(db?.Config?.['extra_hosts'], ['db:alloc-address', 'web:alloc-address']);
   assert.equal(db?.Config?.['image'], 'postgres:16');
   assert.deepEqual([db?.Lifecycle?.Hook, db?.Lifecycle?.Sidecar, web?.Lifecycle], ['prestart', true, null]);
   assert.deepEqual(web?.Env, { FROM_FILE: '1', PRICE: '$5', TEXT: '' });
@@ -333,8 +333,8 @@ services:
   assert.deepEqual(
     tasksOf(job).map(({ Config }) => Config?.['extra_hosts']),
     [
-      ['db:127.0.0.1', 'web:127.0.0.1'],
-      ['db:127.0.0.1', 'shop-db-1:127.0.0.1', 'web:127.0.0.1'],
+      ['db:alloc-address', 'web:alloc-address'],
+      ['db:alloc-address', 'shop-db-1:alloc-address', 'web:alloc-address'],
     ],
   );
 });
@@ -350,10 +350,10 @@ services:
   const [a] = tasksOf(job);
   assert.deepEqual(a?.Config?.['entrypoint'], ['sh', '-c', 'a\nb\n']);
   assert.deepEqual(a?.Config?.['extra_hosts'], [
-    'a:127.0.0.1',
-    'b:127.0.0.1',
-    'other:127.0.0.1',
-    'database:127.0.0.1',
+    'a:alloc-address',
+    'b:alloc-address',
+    'other:alloc-address',
+    'database:alloc-address',
   ]);
   assert.match(remarks.join('\n'), /b: "hostname" is mq1/);
 });

@@ -307,7 +307,10 @@ services:
   );
   const [upstream] = web?.Services?.[0]?.Connect?.SidecarService?.Proxy?.Upstreams ?? [];
   assert.deepEqual([upstream?.DestinationName, upstream?.LocalBindPort], ['shop-db-5432', 5432]);
-  assert.deepEqual(tasks[2]?.Config?.['extra_hosts'], ['web:127.0.0.1', `db:${upstream?.LocalBindAddress}`]);
+  assert.deepEqual(tasks[2]?.Config?.['extra_hosts'], [
+    'web:alloc-address',
+    `db:${upstream?.LocalBindAddress}`,
+  ]);
   assert.doesNotMatch(hcl, /port "/);
 });
 
@@ -408,10 +411,12 @@ services:
 test('services whose clients connect from the loopback address are reported', () => {
   const notesOf = (services: object): string => convert(JSON.stringify({ services })).notes;
   const db = { image: 'postgres:17' };
-  const notes = notesOf({ db, admin: { image: 'adminer:5' } });
-  assert.match(notes, /^services see connections from each other as coming from 127\.0\.0\.1/m);
-  assert.match(notes, /^db: by default, PostgreSQL accepts any password/m);
-  assert.doesNotMatch(notesOf({ db }), /127\.0\.0\.1/);
+  const admin = { image: 'adminer:5', depends_on: ['db'] };
+  assert.doesNotMatch(notesOf({ db, admin }), /127\.0\.0\.1/);
+  const trusting = /^db: other services connect to it from 127\.0\.0\.1: by default, PostgreSQL/m;
+  assert.match(notesOf({ db, admin: { ...admin, scale: 2 } }), trusting);
+  const closed = { services: { db, admin }, networks: { default: { internal: true } } };
+  assert.match(convert(JSON.stringify(closed)).notes, trusting);
   const routed = convert(labeled('http.routers.web.rule=Host(`shop.example.com`)'));
   assert.match(routed.notes, /^web: requests through the ingress come from 127\.0\.0\.1/m);
 });

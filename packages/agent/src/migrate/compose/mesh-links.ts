@@ -8,7 +8,7 @@ import { attribute, block, type HclNode } from './hcl.ts';
 import { dependenciesOf } from './lifecycle.ts';
 import { hostNamesOf, sharesComposeNetwork } from './network.ts';
 import type { ComposeService } from './service-context.ts';
-import { stringList } from './values.ts';
+import { scalarString, stringList } from './values.ts';
 
 type Group = readonly ComposeService[];
 
@@ -74,6 +74,11 @@ export class ComposeMeshLinks {
       hostNamesOf(to, service).map((name) => `${name}:${address}`),
     );
     return [...new Set(entries)];
+  }
+
+  /** Whether services of other groups connect to a service. */
+  isCalled(service: ComposeService): boolean {
+    return this.#links.some(({ to }) => to === service);
   }
 
   /** Whether a group has mesh services, which need the catalog as their provider. */
@@ -147,6 +152,28 @@ export class ComposeMeshLinks {
   #callerName(group: Group): string {
     return this.serviceName(group[0]?.name ?? '', 'client');
   }
+}
+
+/** Reports the services whose clients connect from 127.0.0.1 in the job, which is an address that many servers trust. */
+export function loopbackClientRemarks(groups: readonly Group[], links: ComposeMeshLinks): string[] {
+  return groups.flatMap((group) =>
+    group.flatMap((service) => {
+      const { name, raw, routes, network } = service;
+      const remarks: string[] = [];
+      // A group without outside access has only a loopback interface.
+      if (links.isCalled(service) || (network === 'internal' && group.length > 1)) {
+        const advice = /postgres|postgis|pgvector|timescale/.test(scalarString(raw['image']) ?? '')
+          ? 'by default, PostgreSQL then accepts any password. Replace "trust" in the "host" lines of its pg_hba.conf, or for a new database set POSTGRES_INITDB_ARGS=--auth-host=scram-sha-256'
+          : 'check that it does not trust that address';
+        remarks.push(`${name}: other services connect to it from 127.0.0.1: ${advice}`);
+      }
+      if (routes?.length)
+        remarks.push(
+          `${name}: requests through the ingress come from 127.0.0.1, so anything that it allows only for localhost becomes public`,
+        );
+      return remarks;
+    }),
+  );
 }
 
 function meshService(name: string, body: readonly HclNode[], sidecar: readonly HclNode[]): HclNode {

@@ -59,28 +59,6 @@ export function applyComposeNetworks(
   });
 }
 
-/** Reports the services whose clients connect from 127.0.0.1 in the job, which is an address that many servers trust. */
-export function loopbackClientRemarks(services: readonly ComposeService[]): string[] {
-  const attached = services.filter(({ network }) => network === 'bridge' || network === 'internal');
-  const hasPeers = attached.length > 1;
-  const remarks = hasPeers
-    ? [
-        'services see connections from each other as coming from 127.0.0.1: check that none of them trusts that address',
-      ]
-    : [];
-  for (const { name, raw, routes } of attached) {
-    if (hasPeers && /postgres|postgis|pgvector|timescale/.test(scalarString(raw['image']) ?? ''))
-      remarks.push(
-        `${name}: by default, PostgreSQL accepts any password from 127.0.0.1, and so from the other services: replace "trust" in the "host" lines of its pg_hba.conf, or for a new database set POSTGRES_INITDB_ARGS=--auth-host=scram-sha-256`,
-      );
-    if (routes?.length)
-      remarks.push(
-        `${name}: requests through the ingress come from 127.0.0.1, so anything that it allows only for localhost becomes public`,
-      );
-  }
-  return remarks;
-}
-
 /** Whether two Compose services are on a common network, so that one may reach the other. */
 export function sharesComposeNetwork(a: ComposeService, b: ComposeService): boolean {
   const names = networkNames(a.raw);

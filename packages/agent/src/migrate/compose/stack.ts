@@ -8,12 +8,11 @@ import { serviceVariables } from './environment.ts';
 import { type GroupMember, groupMembers, groupServices } from './groups.ts';
 import { attribute, block, comment, type HclNode, writeHcl } from './hcl.ts';
 import { composeLifecycles, composeRestart } from './lifecycle.ts';
-import { ComposeMeshLinks } from './mesh-links.ts';
+import { ComposeMeshLinks, loopbackClientRemarks } from './mesh-links.ts';
 import {
   applyComposeNetworks,
   composeGroupNetwork,
   hostNamesOf,
-  loopbackClientRemarks,
   networkOwnerOf,
   withNetworkOwners,
 } from './network.ts';
@@ -138,7 +137,7 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
     remarks.push(
       "on a node with a host_network, a port without an address is published only on the node's default address, not on localhost",
     );
-  remarks.push(...loopbackClientRemarks(services));
+  remarks.push(...loopbackClientRemarks(groups, links));
   for (const name of source.leftOut)
     remarks.push(`${name}: left out, since it belongs to another profile (-profile)`);
   const unread = [...tracked.unread(), ...source.otherKeys.map((key) => [key])];
@@ -270,8 +269,10 @@ function groupBlock(
   const lifecycles = composeLifecycles(group, remarks, type.endsWith('batch'));
   const network = composeGroupNetwork(group, context);
   const volumes = new Map<string, string>();
+  // A connection to 127.0.0.1 would also come from that address, which many servers trust.
+  const address = group[0]?.network === 'bridge' ? 'alloc-address' : '127.0.0.1';
   const tasks = group.map((service) => {
-    const near = group.flatMap((peer) => hostNamesOf(peer, service)).map((host) => `${host}:127.0.0.1`);
+    const near = group.flatMap((peer) => hostNamesOf(peer, service)).map((host) => `${host}:${address}`);
     return inService(service.name, () =>
       convertService(service, {
         ...context,

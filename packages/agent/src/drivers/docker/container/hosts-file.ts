@@ -22,8 +22,10 @@ export async function withExtraHosts(
   const shared = binds.find(({ target, inside }) => target === hostsPath && inside === undefined);
   const text = shared ? await readShared(shared.source) : '127.0.0.1 localhost\n';
   const known = new Set(text.split(/^/m));
-  // The shared file already has these entries, with the node's address.
-  const entries = config.extra_hosts.filter((entry) => splitExtraHost(entry).address !== 'host-gateway');
+  // The shared file already has these entries, with the node's or the allocation's address.
+  const entries = config.extra_hosts.filter(
+    (entry) => !['host-gateway', 'alloc-address'].includes(splitExtraHost(entry).address),
+  );
   const lines = entries.map(lineOf).filter((line) => !known.has(line));
   const source = join(task.paths.stateDir, 'hosts');
   await writeFile(source, `${text.replace(/\n?$/, '\n')}${lines.join('')}`, { mode: 0o644 });

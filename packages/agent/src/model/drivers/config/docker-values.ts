@@ -99,7 +99,7 @@ export function splitExtraHost(entry: string): { readonly name: string; readonly
 /** Returns the error message for an entry of a Docker task's `extra_hosts` that is not a name and an address. */
 export function extraHostError(entry: string): string | undefined {
   const { address } = splitExtraHost(entry);
-  if (address === 'host-gateway' || parseIp(address)) return undefined;
+  if (address === 'host-gateway' || address === 'alloc-address' || parseIp(address)) return undefined;
   return `"extra_hosts" must be like "db.example.com:10.0.0.7", not ${quoted(entry)}`;
 }
 

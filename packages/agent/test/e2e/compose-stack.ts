@@ -126,7 +126,8 @@ services:
       - sh
       - -c
       - until busybox nc db 5432 </dev/null >/tmp/index.html; grep -q start /tmp/index.html; do sleep 1; done;
-        printf %s "$$PASSWORD" >>/tmp/index.html; echo ready; exec busybox httpd -f -p 80 -h /tmp
+        printf %s "$$PASSWORD" >>/tmp/index.html; echo ready;
+        echo D:127.0.0.1 >/tmp/deny-loopback.conf; exec busybox httpd -f -p 80 -h /tmp -c /tmp/deny-loopback.conf
     stop_grace_period: 1s
     environment: { DB: "db:5432", PASSWORD: "\${PASSWORD}" }
     deploy:

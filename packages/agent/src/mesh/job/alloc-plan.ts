@@ -100,12 +100,22 @@ export function exposedPathsOf(service: Service): ExposedPath[] {
   return [...ofChecks, ...ofBlocks];
 }
 
-/** Returns the sidecars of an allocation. @throws AppError `invalid` if it lacks one of their ports */
-export function planSidecars(alloc: Allocation, group: TaskGroup): SidecarPlan[] {
+/** The `local_service_address` that stands for the allocation's own address, which is then the source address too. */
+export const ownAddressKeyword = 'alloc-address';
+
+function localServiceAddress(service: Service, ownAddress: string): string {
+  const address = service.Connect?.SidecarService?.Proxy?.LocalServiceAddress || '127.0.0.1';
+  if (address !== ownAddressKeyword) return address;
+  if (ownAddress !== '') return ownAddress;
+  throw new AppError('invalid', `local_service_address "${address}" needs a network with an address`);
+}
+
+/** Returns the sidecars of an allocation. @throws AppError `invalid` if it lacks one of their ports or addresses */
+export function planSidecars(alloc: Allocation, group: TaskGroup, ownAddress = ''): SidecarPlan[] {
   return (group.Services ?? [])
     .filter(({ Connect }) => Connect?.SidecarService)
     .map((service) => {
-      const address = service.Connect?.SidecarService?.Proxy?.LocalServiceAddress || '127.0.0.1';
+      const address = localServiceAddress(service, ownAddress);
       const local = (port: string): MeshAddress => ({
         address,
         port: /^\d+$/.test(port) ? Number(port) : insidePort(allocatedPort(alloc, port)),

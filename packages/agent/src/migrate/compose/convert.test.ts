@@ -414,9 +414,11 @@ test('services whose clients connect from the loopback address are reported', ()
   const admin = { image: 'adminer:5', depends_on: ['db'] };
   assert.doesNotMatch(notesOf({ db, admin }), /127\.0\.0\.1/);
   const trusting = /^db: other services connect to it from 127\.0\.0\.1: by default, PostgreSQL/m;
-  assert.match(notesOf({ db, admin: { ...admin, scale: 2 } }), trusting);
+  const apart = convert(JSON.stringify({ services: { db, admin: { ...admin, scale: 2 } } }));
+  assert.doesNotMatch(apart.notes, trusting);
+  assert.match(apart.hcl, /local_service_address = "alloc-address"/);
   const closed = { services: { db, admin }, networks: { default: { internal: true } } };
   assert.match(convert(JSON.stringify(closed)).notes, trusting);
   const routed = convert(labeled('http.routers.web.rule=Host(`shop.example.com`)'));
-  assert.match(routed.notes, /^web: requests through the ingress come from 127\.0\.0\.1/m);
+  assert.match(routed.hcl, /local_service_address = "alloc-address"/);
 });

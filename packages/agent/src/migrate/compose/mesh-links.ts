@@ -96,7 +96,10 @@ export class ComposeMeshLinks {
         meshService(
           name,
           [...attribute('port', String(port)), ...body, ...(checks.get(service.name) ?? [])],
-          [],
+          // A connection to 127.0.0.1 would also come from that address, which many servers trust.
+          service.network === 'bridge'
+            ? [block('proxy', [], attribute('local_service_address', 'alloc-address'))]
+            : [],
         );
       const links = this.#links.filter(({ to }) => to === service);
       const ports = [...Map.groupBy(links, ({ port }) => port)].map(([port, callers]) => {
@@ -159,9 +162,10 @@ export function loopbackClientRemarks(groups: readonly Group[], links: ComposeMe
   return groups.flatMap((group) =>
     group.flatMap((service) => {
       const { name, raw, routes, network } = service;
+      // Only a group without outside access has no other address.
+      if (network !== 'internal') return [];
       const remarks: string[] = [];
-      // A group without outside access has only a loopback interface.
-      if (links.isCalled(service) || (network === 'internal' && group.length > 1)) {
+      if (links.isCalled(service) || group.length > 1) {
         const advice = /postgres|postgis|pgvector|timescale/.test(scalarString(raw['image']) ?? '')
           ? 'by default, PostgreSQL then accepts any password. Replace "trust" in the "host" lines of its pg_hba.conf, or for a new database set POSTGRES_INITDB_ARGS=--auth-host=scram-sha-256'
           : 'check that it does not trust that address';

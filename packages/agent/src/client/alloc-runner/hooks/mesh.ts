@@ -31,8 +31,9 @@ export const meshHook = ({ mesh, networks }: MeshHookDependencies): AllocHook =>
       );
     }
     if (!group.Services?.some(({ Connect }) => Connect?.SidecarService)) return {};
-    const sidecars = planSidecars(alloc, { ...group, Services: services() });
-    const netns = networks?.find(alloc.ID)?.namespace?.path;
+    const network = networks?.find(alloc.ID);
+    const sidecars = planSidecars(alloc, { ...group, Services: services() }, network?.status?.Address);
+    const netns = network?.namespace?.path;
     if (!mesh || netns === undefined)
       throw new AppError(
         'unsupported',

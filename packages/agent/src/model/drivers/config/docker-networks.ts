@@ -54,6 +54,13 @@ export function dockerNetworkProblems(
       ...ignored(config, ['network_aliases'], 'in a group with its own network'),
       ...harmless,
     ];
+  if (config.extra_hosts.some((entry) => entry.endsWith(':alloc-address')))
+    return [
+      {
+        path: ['extra_hosts'],
+        message: '"alloc-address" in "extra_hosts" needs a group with its own network',
+      },
+    ];
   const addressing = ['network_aliases', 'ipv4_address', 'ipv6_address', 'mac_address'] as const;
   const where = `with network_mode = ${quoted(mode)}`;
   if (mode.startsWith('container:')) {

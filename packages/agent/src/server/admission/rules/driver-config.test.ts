@@ -63,6 +63,8 @@ test('an invalid driver config rejects the job, and values with variables are le
       { Networks: null },
     ],
     ['docker', { image, hostname: 'db' }, /"hostname" cannot be set in a group with its own network/, bridge],
+    ['docker', { image, extra_hosts: ['db:alloc-address'] }, /needs a group with its own network/],
+    ['docker', { image, extra_hosts: ['db:alloc-address'] }, undefined, bridge],
     ['docker', { image, network_mode: 'bridge' }, undefined, bridge],
     ['docker', { image, network_mode: '${meta.mode}' }, undefined, bridge],
     ['containerd', { anything: true }, undefined],

@@ -8,7 +8,7 @@ import { attribute, block, type HclNode } from './hcl.ts';
 import { dependenciesOf } from './lifecycle.ts';
 import { hostNamesOf, sharesComposeNetwork } from './network.ts';
 import type { ComposeService } from './service-context.ts';
-import { scalarString, stringList } from './values.ts';
+import { stringList } from './values.ts';
 
 type Group = readonly ComposeService[];
 
@@ -76,11 +76,6 @@ export class ComposeMeshLinks {
     return [...new Set(entries)];
   }
 
-  /** Whether services of other groups connect to a service. */
-  isCalled(service: ComposeService): boolean {
-    return this.#links.some(({ to }) => to === service);
-  }
-
   /** Whether a group has mesh services, which need the catalog as their provider. */
   isUsedBy(group: Group): boolean {
     return (
@@ -97,9 +92,7 @@ export class ComposeMeshLinks {
           name,
           [...attribute('port', String(port)), ...body, ...(checks.get(service.name) ?? [])],
           // A connection to 127.0.0.1 would also come from that address, which many servers trust.
-          service.network === 'bridge'
-            ? [block('proxy', [], attribute('local_service_address', 'alloc-address'))]
-            : [],
+          [block('proxy', [], attribute('local_service_address', 'alloc-address'))],
         );
       const links = this.#links.filter(({ to }) => to === service);
       const ports = [...Map.groupBy(links, ({ port }) => port)].map(([port, callers]) => {
@@ -155,29 +148,6 @@ export class ComposeMeshLinks {
   #callerName(group: Group): string {
     return this.serviceName(group[0]?.name ?? '', 'client');
   }
-}
-
-/** Reports the services whose clients connect from 127.0.0.1 in the job, which is an address that many servers trust. */
-export function loopbackClientRemarks(groups: readonly Group[], links: ComposeMeshLinks): string[] {
-  return groups.flatMap((group) =>
-    group.flatMap((service) => {
-      const { name, raw, routes, network } = service;
-      // Only a group without outside access has no other address.
-      if (network !== 'internal') return [];
-      const remarks: string[] = [];
-      if (links.isCalled(service) || group.length > 1) {
-        const advice = /postgres|postgis|pgvector|timescale/.test(scalarString(raw['image']) ?? '')
-          ? 'by default, PostgreSQL then accepts any password. Replace "trust" in the "host" lines of its pg_hba.conf, or for a new database set POSTGRES_INITDB_ARGS=--auth-host=scram-sha-256'
-          : 'check that it does not trust that address';
-        remarks.push(`${name}: other services connect to it from 127.0.0.1: ${advice}`);
-      }
-      if (routes?.length)
-        remarks.push(
-          `${name}: requests through the ingress come from 127.0.0.1, so anything that it allows only for localhost becomes public`,
-        );
-      return remarks;
-    }),
-  );
 }
 
 function meshService(name: string, body: readonly HclNode[], sidecar: readonly HclNode[]): HclNode {

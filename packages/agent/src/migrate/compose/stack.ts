@@ -8,11 +8,12 @@ import { serviceVariables } from './environment.ts';
 import { type GroupMember, groupMembers, groupServices } from './groups.ts';
 import { attribute, block, comment, type HclNode, writeHcl } from './hcl.ts';
 import { composeLifecycles, composeRestart } from './lifecycle.ts';
-import { ComposeMeshLinks, loopbackClientRemarks } from './mesh-links.ts';
+import { ComposeMeshLinks } from './mesh-links.ts';
 import {
   applyComposeNetworks,
   composeGroupNetwork,
   hostNamesOf,
+  loopbackClientRemarks,
   networkOwnerOf,
   withNetworkOwners,
 } from './network.ts';
@@ -137,7 +138,7 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
     remarks.push(
       "on a node with a host_network, a port without an address is published only on the node's default address, not on localhost",
     );
-  remarks.push(...loopbackClientRemarks(groups, links));
+  remarks.push(...loopbackClientRemarks(groups));
   for (const name of source.leftOut)
     remarks.push(`${name}: left out, since it belongs to another profile (-profile)`);
   const unread = [...tracked.unread(), ...source.otherKeys.map((key) => [key])];

@@ -76,7 +76,7 @@ export function publishedPorts({ allocId, status, ports }: BridgeUser, family: I
 export function openPorts({ status, ports, servicePorts }: BridgeUser, family: IpFamily): OpenPort[] {
   const address = addressOf(status, family);
   if (address === undefined) return [];
-  const shared = ports.filter(({ hostAddress }) => !hostAddress.startsWith('127.') && hostAddress !== '::1');
+  const shared = ports.filter(({ hostAddress }) => !isLoopback(hostAddress));
   const numbers = new Set([...shared.map(({ port }) => port), ...servicePorts]);
   return [...numbers].map((port) => ({ address, port }));
 }

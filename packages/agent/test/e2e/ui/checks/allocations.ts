@@ -90,7 +90,7 @@ export const allocationChecks: readonly UiCheck[] = [
       const terminal = page.locator('.xterm-rows');
       await terminal.getByText(/[#$]/).first().waitFor();
       await page.keyboard.type('echo $((40 + 2))0\n');
-      await terminal.getByText('420').waitFor();
+      await terminal.getByText('420', { exact: true }).waitFor();
       // Text without a key press, as from an emoji picker, and text composed after an arrow key.
       await page.keyboard.type('xyz');
       for (const key of ['ArrowLeft', 'ArrowLeft', 'Control+e', 'Control+u']) await page.keyboard.press(key);
@@ -102,7 +102,7 @@ export const allocationChecks: readonly UiCheck[] = [
       await devTools.detach();
       await terminal.getByText('echo $((127').waitFor();
       await page.keyboard.type('*3))\n');
-      await terminal.getByText('381').waitFor();
+      await terminal.getByText('381', { exact: true }).waitFor();
       await assertAccessible(page, 'a terminal');
       await page.keyboard.press('Shift+Tab');
       await page.locator('button:focus').getByText('Open').waitFor();

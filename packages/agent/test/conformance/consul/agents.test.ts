@@ -127,8 +127,13 @@ test('agents register in a real Consul, discover each other there, and render te
   });
   assert.deepEqual([rendered('denied'), rendered('escapes')], [[], []]);
 
-  await serai('job stop -purge -detach app');
+  await serai('job stop -detach app');
   await until('the service is gone', async () => (await passing('app')) === '');
+  // Services are deregistered before their tasks end, and an agent that stops leaves its tasks running.
+  await until('the tasks have ended', async () => {
+    const allocs = JSON.parse(await serai('job allocs -json app')) as { ClientStatus: string }[];
+    return allocs.every(({ ClientStatus }) => ['complete', 'failed'].includes(ClientStatus));
+  });
   await client.stop();
   assert.deepEqual(await consul.get('catalog/service/nomad-client'), []);
 });

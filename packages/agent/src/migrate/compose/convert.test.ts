@@ -185,6 +185,17 @@ test('a service can extend an empty one', () => {
   assert.equal(tasks[0]?.Config?.['image'], 'a:1');
 });
 
+test('a missing bind source with create_host_path: false is an error', () => {
+  const bind = (create: boolean): string =>
+    `services: { a: { image: a, volumes: [{ type: bind, source: ./nas, target: /d, bind: { create_host_path: ${create} } }] } }`;
+  assert.throws(() => convert(bind(false), { files: filesOf({}) }), /\.\/nas does not exist/);
+  assert.match(convert(bind(true), { files: filesOf({}) }).notes, /creates an empty directory/);
+});
+
+test('a file with several YAML documents is rejected with the fix', () => {
+  assert.throws(() => convert('services: {}\n---\nservices: {}'), /:2:1: a second YAML document/);
+});
+
 test('an empty first argument is kept', () => {
   const { tasks } = convert('services:\n  app: { image: "app:1", command: ["", "z"] }');
   assert.deepEqual(tasks[0]?.Config?.['args'], ['', 'z']);

@@ -166,7 +166,7 @@ function isWrittenByProject(path: string, { file, absolute }: ServiceContext): b
  * else remains a bind mount.
  */
 function addBind(
-  mount: Pick<ComposeMount, 'source' | 'target' | 'readOnly' | 'options'>,
+  mount: Pick<ComposeMount, 'source' | 'target' | 'readOnly' | 'options' | 'mustExist'>,
   mounts: Mounts,
 ): void {
   const { source, target, readOnly } = mount;
@@ -197,6 +197,11 @@ function addBind(
     [context.absolute(source), target, ...(options.length > 0 ? [options.join()] : [])].join(':'),
   );
   if (isSystem) return;
+  if (mount.mustExist && !context.localFile(source))
+    throw new AppError(
+      'invalid',
+      `${source} does not exist on this machine, and has "create_host_path: false": create or mount it first`,
+    );
   context.usesLocalData();
   context.remark(
     context.localFile(source)

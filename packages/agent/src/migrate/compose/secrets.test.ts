@@ -21,8 +21,9 @@ test('passwords in SQL, PHP, XML, MongoDB scripts, Redis ACLs and PgBouncer user
     assert.ok(!containsCredential(text), text);
 });
 
-test('passwords in connection strings, .pgpass and .netrc are recognized', () => {
+test('prefixed tokens and passwords in connection strings, .pgpass and .netrc are recognized', () => {
   for (const text of [
+    `ghp_${'x'.repeat(36)}`,
     'jdbc:oracle:thin:scott/tiger@db:1521:orcl',
     'postgres://app:a/b+c@db/shop',
     '# comment\ndb:5432:*:app:x1\n',

@@ -6,7 +6,7 @@ import { shellQuote } from '#base';
 import { attribute, block, type HclNode } from './hcl.ts';
 
 const secretName =
-  /PASS(WORD|WD|PHRASE|CODE)|(?<!BY|COM|PROXY_?)PASS$|PWD$|(^|_)(PW|SALT|PSK)$|^PLEX_CLAIM$|(ERLANG|RELEASE)_COOKIE$|SECRET|TOKEN|PRIVATE|CREDENTIAL|KEY(_BASE)?$/i;
+  /PASS(WORD|WD|PHRASE|CODE)|(?<!BY|COM|PROXY_?)PASS$|PWD$|(^|_)(PW|SALT|PSK|PAT)$|SENTRY_DSN$|^PLEX_CLAIM$|(ERLANG|RELEASE)_COOKIE$|SECRET|TOKEN|PRIVATE|CREDENTIAL|KEY(_BASE)?$/i;
 const credential =
   /PRIVATE KEY|:\/\/[^\s/:@]*:[^\s/@$][^\s/@]*@|:[^\s:@$]{1,200}@(tcp|unix)\(|(pass(word|wd)?|;\s?pwd|secret|token|(api|private|access)[_-]?key)["']?\]?[ \t]{0,40}[:=][ \t]{0,40}["']?[^\s$"']|(requirepass|--password)[ \t]["']?[^\s$"']|\bBearer [\w.~+/-]{8}|:\/\/[\da-f]{32}@|hooks\.slack\.com\/services\/|\/api\/webhooks\/\d|\$(apr1|2[aby])\$|SCRAM-SHA-256\$|\bmd5[\da-f]{32}\b|\beyJ[\w-]{8,200}\.[\w-]/i;
 
@@ -17,6 +17,9 @@ const credentialInFile =
 /** Passwords in Oracle's connection strings, in URLs where they contain a slash, and in .pgpass and .netrc files. */
 const credentialInConnection =
   /\bjdbc:oracle:\w{1,10}:[^\s/@]{1,100}\/[^\s@$]{1,200}@|:\/\/[^\s/:@]{1,100}:(?!\d{1,5}[/?]|\$)[^\s@]{1,200}@[\w[]|^(?![\da-f:]{1,39}$)[\w.*-]{1,253}:(\d{1,5}|\*):[\w*-]{1,63}:[\w*-]{1,63}:\S|\blogin\s{1,40}\S{1,100}\s{1,40}password\s{1,40}\S/m;
+
+/** The tokens of GitHub, GitLab and Slack. */
+const prefixedToken = /\b(gh[pousr]_|github_pat_|glpat-|xox[abp]-)[\w-]{10}/;
 
 /** Clients that take a password in a short option, each with the text that precedes the password. */
 const passwordOptions = [
@@ -33,8 +36,9 @@ export const commandLinePasswords = (line: string): string[] =>
 
 /** Whether text from a Compose project appears to contain a password, token or private key. */
 export const containsCredential = (text: string): boolean =>
-  [credential, credentialInFile, credentialInConnection].some((pattern) => pattern.test(text)) ||
-  commandLinePasswords(text).length > 0;
+  [credential, credentialInFile, credentialInConnection, prefixedToken].some((pattern) =>
+    pattern.test(text),
+  ) || commandLinePasswords(text).length > 0;
 
 /** Whether an environment variable of a Compose project appears to be a secret, by its name or value. */
 export function isSecretVariable(name: string, value: string): boolean {

@@ -181,6 +181,8 @@ export interface ComposeMount {
   readonly options: readonly string[];
   /** The size of a tmpfs in bytes; undefined for the host's default. */
   readonly size?: number | undefined;
+  /** Set by `create_host_path: false`. */
+  readonly mustExist?: boolean;
 }
 
 const otherOptions = (text: string): string[] =>
@@ -241,6 +243,7 @@ export function volumeMounts(value: unknown): ComposeMount[] {
         readOnly: isYamlTrue(item['read_only']),
         options: longOptions(type, item),
         size,
+        ...(scalarString(mappingOf(item['bind'])['create_host_path']) === 'false' && { mustExist: true }),
       };
     }
     const [first = '', second, mode = ''] = (scalarString(item) ?? '').split(':');

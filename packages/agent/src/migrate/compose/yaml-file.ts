@@ -24,7 +24,10 @@ export function parseComposeYaml(
   const [error] = document.errors;
   if (error) {
     const { line, col } = lineCounter.linePos(error.pos[0]);
-    const message = error.message.split('\n')[0]?.replace(/ at line \d+, column \d+:$/, '');
+    const message =
+      error.code === 'MULTIPLE_DOCS'
+        ? 'a second YAML document starts here: put each in its own file, and pass them all with -f'
+        : error.message.split('\n')[0]?.replace(/ at line \d+, column \d+:$/, '');
     throw new AppError('invalid', `${filename}:${line}:${col}: ${message}${pasteHint(source)}`);
   }
   adjustNodes(document);

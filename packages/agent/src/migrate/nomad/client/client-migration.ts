@@ -301,7 +301,9 @@ async function probeDriver(drivers: DriverRegistry, name: string): Promise<Drive
   const { health, description, attributes } = await drivers
     .get(name)
     .fingerprint(AbortSignal.timeout(10_000));
-  const problem = health === 'healthy' ? undefined : `driver "${name}" is not usable here: ${description}`;
+  const fix = description === 'disabled' ? `; add plugin "${name}" { config { enabled = true } }` : '';
+  const problem =
+    health === 'healthy' ? undefined : `driver "${name}" is not usable here: ${description}${fix}`;
   return { problem, attributes };
 }
 

@@ -200,7 +200,7 @@ function addBind(
   if (mount.mustExist && !context.localFile(source))
     throw new AppError(
       'invalid',
-      `${source} does not exist on this machine, and has "create_host_path: false": create or mount it first`,
+      `${source} does not exist on this machine, and "create_host_path" is false: create or mount it first`,
     );
   context.usesLocalData();
   context.remark(

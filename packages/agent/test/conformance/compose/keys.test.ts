@@ -11,6 +11,7 @@ import { composeKeysFile } from './schema-keys.ts';
 /** Values for keys where a generic sample of their type is not valid, by path suffix. */
 const samples: readonly (readonly [RegExp, unknown])[] = [
   [/^include$/, ['other.yaml']],
+  [/create_host_path$/, false],
   [/^include.*path$/, 'other.yaml'],
   [/extends$/, 'b'],
   [/extends\.service$/, 'c'],
@@ -124,7 +125,7 @@ function resultOf(project: object): { readonly hcl: string; readonly messages: r
             ? 'services: { b: { user: other }, d: { image: "d:${TAG}", volumes: [".:/d"] } }'
             : `TAG=${path}`,
         envFile: (path, isRaw) => (path === 'missing.env' ? undefined : { FROM: path, RAW: String(isRaw) }),
-        localFile: () => ({ mode: 0o644, text: 'text' }),
+        localFile: (path) => (path === '/srv' ? undefined : { mode: 0o644, text: 'text' }),
         variable: (name) => ({ N: 'one', M: 'two' })[name],
       },
     });

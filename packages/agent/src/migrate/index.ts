@@ -7,7 +7,7 @@ export { type ComposeProject, composeNames, convertCompose } from './compose/con
 export { hostVolumePrefix } from './compose/files.ts';
 export {
   type ComposeContainer,
-  type ContainerEnvironment,
+  type ContainerSettings,
   LocalComposeProject,
 } from './compose/local-docker.ts';
 export { convertPastedCompose } from './compose/pasted.ts';
@@ -18,7 +18,7 @@ export {
   projectFiles,
   readProjectEnv,
 } from './compose/project.ts';
-export type { AnonymousVolume } from './compose/service-context.ts';
+export type { AnonymousVolume, ProcessSettings } from './compose/service-context.ts';
 export type { ConvertedStack } from './compose/stack.ts';
 export { runAdopter, startAdopter, stopAdopter } from './nomad/client/adopter-process.ts';
 export { type MigratingTask, NomadClientMigration } from './nomad/client/client-migration.ts';

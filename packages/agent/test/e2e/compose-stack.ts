@@ -167,12 +167,15 @@ test('compose up fails if a node denies the project, and retries it after a fail
     assert.deepEqual([code, /allow_privileged = true/.test(stderr)], [1, true], stderr);
   }
   machine.daemon.import(machine.daemon.imageRoot, 'serai/late:1', ['/missing']);
-  const up = `compose up -f ${project('    deploy: { mode: replicated-job }\n')}`;
+  const up = `compose up -f ${project('')}`;
   const { code, stdout, stderr } = await machine.serai(up);
   assert.deepEqual([code, /failed to start[\s\S]*missing/.test(stderr)], [1, true], stdout + stderr);
   machine.daemon.import(machine.daemon.imageRoot, 'serai/late:1', ['echo', 'fixed']);
   await machine.ok(up);
   await machine.until('job allocs once', / complete /);
+  machine.daemon.import(machine.daemon.imageRoot, 'serai/late:1', ['echo', 'rebuilt']);
+  await machine.ok(up);
+  await machine.until('compose logs -p once', /\| rebuilt$/m);
 });
 
 test('services of an internal network reach each other, but not from the loopback address', async () => {

@@ -461,3 +461,16 @@ test('services do not connect to each other from the loopback address', () => {
   const routed = convert(labeled('http.routers.web.rule=Host(`shop.example.com`)'));
   assert.match(routed.hcl, /local_service_address = "alloc-address"/);
 });
+
+test('a project whose services all run once is a batch job that is not rescheduled', () => {
+  const jobOf = (services: string): Job => convert(`services: { ${services} }`).parsed;
+  const once = 'a: { image: a, restart: "no" }';
+  assert.deepEqual([jobOf(once).Type, jobOf(once).TaskGroups?.[0]?.ReschedulePolicy?.Attempts], ['batch', 0]);
+  const typeWith = (more: string): string => jobOf(`${once}, b: { image: b, ${more} }`).Type;
+  assert.equal(
+    typeWith('restart: "no", depends_on: { a: { condition: service_completed_successfully } }'),
+    'batch',
+  );
+  for (const more of ['', 'restart: always', 'restart: "no", expose: [80]', 'restart: "no", depends_on: [a]'])
+    assert.equal(typeWith(more), 'service', more);
+});

@@ -4,6 +4,7 @@
 import { formatDuration, parseDuration } from '@serai/api';
 import { AppError } from '#base';
 import { attribute, block, type HclNode } from './hcl.ts';
+import { isRunOnce } from './lifecycle.ts';
 import type { ComposeService } from './service-context.ts';
 import { mappingOf, scalarString, stringList, type YamlMapping } from './values.ts';
 
@@ -20,12 +21,21 @@ const nodeAttributes: ReadonlyMap<string, string> = new Map([
   ['node.platform.arch', 'attr.cpu.arch'],
 ]);
 
-/** Returns the job type for the `deploy.mode` of Compose services. A job has one type, so mixed modes are reported. */
+/**
+ * Returns the job type for the `deploy.mode` of Compose services. A job has one type, so mixed modes are reported.
+ * A project whose services all run once is a batch job.
+ */
 export function composeJobType(services: readonly ComposeService[], remarks: string[]): string {
   const modes = services.map(
     ({ section }) => scalarString(mappingOf(section['deploy'])['mode']) ?? 'replicated',
   );
   const type = modes.every((mode) => mode === modes[0]) ? jobTypes.get(modes[0] ?? '') : undefined;
+  if (type === 'service' && services.every(isRunOnce)) {
+    remarks.push(
+      'all services run once, so this is a batch job: to run it again unchanged, stop it first with "serai compose down"',
+    );
+    return 'batch';
+  }
   if (type !== undefined) return type;
   for (const [at, mode] of modes.entries())
     if (mode !== 'replicated')

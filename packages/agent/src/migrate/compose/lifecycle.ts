@@ -30,15 +30,23 @@ export const dependenciesOf = ({
     ? Object.entries(needs).map(([other, how]) => [other, scalarString(mappingOf(how)['condition']) ?? ''])
     : stringList(needs).map((other) => [other, '']);
 
+const isServer = ({ raw, listens, routes }: ComposeService): boolean =>
+  listens.length > 0 || Boolean(routes?.length || raw['healthcheck']);
+
+/** Whether a Compose service is never restarted, serves no port, and waits only for services that complete. */
+export const isRunOnce = (service: ComposeService): boolean =>
+  composeRestart(service.raw).kind === 'never' &&
+  !isServer(service) &&
+  dependenciesOf(service.raw).every(([, condition]) => condition === 'service_completed_successfully');
+
 /** Returns the services that may run once: Compose lets them exit, and they serve no port. */
 function oneOffsOf(group: readonly ComposeService[]): string[] {
   const othersRestart = group.some(({ section }) => composeRestart(section).kind === 'always');
   const needed = new Set(group.flatMap(({ raw }) => dependenciesOf(raw).map(([name]) => name)));
-  return group.flatMap(({ name, raw, listens, routes }) => {
-    const { kind } = composeRestart(raw);
+  return group.flatMap((service) => {
+    const { kind } = composeRestart(service.raw);
     const mayExit = kind === undefined ? othersRestart : kind !== 'always';
-    const serves = listens.length > 0 || routes?.length || raw['healthcheck'] || needed.has(name);
-    return mayExit && !serves ? [name] : [];
+    return mayExit && !isServer(service) && !needed.has(service.name) ? [service.name] : [];
   });
 }
 

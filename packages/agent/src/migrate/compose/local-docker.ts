@@ -3,7 +3,7 @@
 
 import { AppError, type Clock } from '#base';
 import { allocIdLabel, EngineClient, localEndpoint, parseDockerEndpoint } from '#drivers';
-import type { AnonymousVolume } from './service-context.ts';
+import type { AnonymousVolume, ProcessSettings } from './service-context.ts';
 
 /** The fields of Docker's container list that are used here. */
 interface ListedContainer {
@@ -38,10 +38,12 @@ export interface ComposeContainer {
   readonly publishedPorts: readonly { readonly address: string; readonly port: number }[];
 }
 
-/** A container's environment as `NAME=value` entries. */
-export interface ContainerEnvironment {
-  readonly all: readonly string[];
-  readonly fromImage: readonly string[];
+/** What a container was started with, and the defaults of its image. */
+export interface ContainerSettings {
+  /** As `NAME=value` entries. */
+  readonly environment: { readonly all: readonly string[]; readonly fromImage: readonly string[] };
+  readonly process: ProcessSettings;
+  readonly imageProcess: ProcessSettings;
 }
 
 /** The fields of an inspected container or image that are used here. */
@@ -49,6 +51,9 @@ interface Inspected {
   readonly Id: string;
   readonly Config?: {
     readonly Env?: readonly string[] | null;
+    readonly Entrypoint?: readonly string[] | null;
+    readonly Cmd?: readonly string[] | null;
+    readonly User?: string;
     readonly Volumes?: object | null;
     readonly ExposedPorts?: object | null;
   } | null;
@@ -174,27 +179,35 @@ export class LocalComposeProject {
     };
   }
 
-  /** Returns the `NAME=value` entries of a container's environment, and those that its image sets. */
-  async environmentOf({ id, imageId, service }: ComposeContainer): Promise<ContainerEnvironment> {
+  /** Returns what a container was started with. */
+  async settingsOf({ id, imageId, service }: ComposeContainer): Promise<ContainerSettings> {
     const inspect = (path: string): Promise<Inspected> =>
       this.#engine.call<Inspected>('GET', `${path}/json`, { what: `inspecting the container of ${service}` });
     const container = await inspect(`/containers/${id}`);
-    // If the image was removed, any variable may have come from it.
+    // If the image was removed, any setting may have come from it.
     const image = await inspect(`/images/${imageId}`).catch(() => container);
-    return { all: container.Config?.Env ?? [], fromImage: image.Config?.Env ?? [] };
+    const processOf = ({ Config }: Inspected): ProcessSettings => ({
+      entrypoint: Config?.Entrypoint ?? [],
+      command: Config?.Cmd ?? [],
+      user: Config?.User ?? '',
+    });
+    return {
+      environment: { all: container.Config?.Env ?? [], fromImage: image.Config?.Env ?? [] },
+      process: processOf(container),
+      imageProcess: processOf(image),
+    };
   }
 
-  /** Returns the paths added to or changed in a container's writable layer, or undefined if the daemon can't tell. */
-  async writtenPaths({ id, service }: ComposeContainer): Promise<string[] | undefined> {
+  /** Returns the paths added to or changed in a container's writable layer. */
+  async writtenPaths({ id, service }: ComposeContainer): Promise<string[]> {
     const deleted = 2;
-    try {
-      const changes = await this.#engine.call<
-        readonly { readonly Path: string; readonly Kind: number }[] | null
-      >('GET', `/containers/${id}/changes`, { what: `listing the changed files of ${service}` });
-      return (changes ?? []).filter(({ Kind }) => Kind !== deleted).map(({ Path }) => Path);
-    } catch {
-      return undefined;
-    }
+    const changes = await this.#engine.call<
+      readonly { readonly Path: string; readonly Kind: number }[] | null
+    >('GET', `/containers/${id}/changes`, {
+      what: `listing the changed files of ${service}`,
+      responseTimeoutMs: 0,
+    });
+    return (changes ?? []).filter(({ Kind }) => Kind !== deleted).map(({ Path }) => Path);
   }
 
   /** Stops or starts containers, as `docker compose stop` and `start` do. Nothing is removed. */

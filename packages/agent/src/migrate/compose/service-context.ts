@@ -56,6 +56,13 @@ export interface AnonymousVolume {
   readonly target: string;
 }
 
+/** What a container runs, and as which user. */
+export interface ProcessSettings {
+  readonly entrypoint: readonly string[];
+  readonly command: readonly string[];
+  readonly user: string;
+}
+
 /** Where the volumes of a converted Compose stack are. */
 export interface ComposeVolumeOptions {
   /** `docker` (the default) mounts Compose's Docker volumes; `host` uses dynamic host volumes of the namespace. */
@@ -100,6 +107,7 @@ export interface ComposeLifecycle {
 export interface ServiceContext extends ComposeFileAccess, ComposeVolumeOptions {
   readonly job: string;
   readonly serviceName: string;
+  readonly imageId?: string | undefined;
   /** The Compose project name, which prefixes the names of its Docker volumes. */
   readonly project: string;
   readonly file: ComposeFile;

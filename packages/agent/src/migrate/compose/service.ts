@@ -8,7 +8,7 @@ import { mountedFiles } from './files.ts';
 import { attribute, block, type HclNode, type HclValue } from './hcl.ts';
 import { composeRestart } from './lifecycle.ts';
 import { withExtraHosts } from './network.ts';
-import type { ComposeService, ServiceContext } from './service-context.ts';
+import type { ComposeService, ProcessSettings, ServiceContext } from './service-context.ts';
 import {
   commandWords,
   isYamlMapping,
@@ -52,6 +52,7 @@ export function convertService(service: ComposeService, conversion: ServiceConte
       ...attribute('kill_signal', scalarString(section['stop_signal'])),
       // Compose's default, twice that of a task.
       ...attribute('kill_timeout', scalarString(section['stop_grace_period']) ?? '10s'),
+      ...attribute('meta', conversion.imageId && { compose_image: conversion.imageId }),
       ...lifecycleOf(conversion.lifecycle),
       block('config', [], [...container, ...attribute('labels', labels), ...files.config]),
       ...environment.toHcl(),
@@ -64,6 +65,16 @@ export function convertService(service: ComposeService, conversion: ServiceConte
   return {
     task,
     groupCheck: check.length === 0 ? [] : [block('check', [], [...attribute('task', name), ...check])],
+  };
+}
+
+/** Returns the entrypoint, command and user that a Compose service sets. */
+export function processSettingsOf({ entrypoint, command, user }: YamlMapping): Partial<ProcessSettings> {
+  const isSet = (value: unknown): boolean => value !== undefined && value !== null;
+  return {
+    ...(isSet(entrypoint) && { entrypoint: commandWords(entrypoint) }),
+    ...(isSet(command) && { command: commandWords(command) }),
+    user: scalarString(user) ?? '',
   };
 }
 

@@ -18,8 +18,13 @@ import {
   withNetworkOwners,
 } from './network.ts';
 import { type ComposeSecretSource, ComposeSecrets, isSecretVariable, sharedSecrets } from './secrets.ts';
-import { convertService } from './service.ts';
-import type { ComposeFileAccess, ComposeService, ComposeVolumeOptions } from './service-context.ts';
+import { convertService, processSettingsOf } from './service.ts';
+import type {
+  ComposeFileAccess,
+  ComposeService,
+  ComposeVolumeOptions,
+  ProcessSettings,
+} from './service-context.ts';
 import { applyTraefikLabels } from './traefik.ts';
 import { trackKeyReads } from './unread-keys.ts';
 import {
@@ -50,6 +55,8 @@ export interface StackOptions extends ComposeVolumeOptions {
   readonly allowEgress: boolean;
   /** Whether Traefik labels become ingress tags. Default: true. */
   readonly ingress?: boolean;
+  /** The ID of each service's image, by service name. A change replaces the service. */
+  readonly imageIds?: ReadonlyMap<string, string>;
   readonly files: ComposeFileAccess;
 }
 
@@ -76,6 +83,8 @@ export interface ConvertedStack {
   readonly usesLocalData: boolean;
   /** The environment that Compose gives each service, including the values of secrets. */
   readonly environments: ReadonlyMap<string, ReadonlyMap<string, string>>;
+  /** The entrypoint, command and user that each service sets, including secrets. */
+  readonly processes: ReadonlyMap<string, Partial<ProcessSettings>>;
   /** The services of each group. */
   readonly groups: readonly (readonly GroupMember[])[];
 }
@@ -164,6 +173,7 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
     requiredVolumes: [...context.requiredVolumes],
     usesLocalData: context.local.size > 0,
     environments,
+    processes: new Map(services.map(({ name, raw }) => [name, processSettingsOf(raw)])),
     groups: groups.map(groupMembers),
   };
 }
@@ -289,6 +299,7 @@ function groupBlock(
         ...context,
         ...context.files,
         serviceName: service.name,
+        imageId: context.imageIds?.get(service.name),
         hosts: [...new Set(near), ...links.hosts(service)],
         sharesNetwork: service.network !== 'host',
         lifecycle: lifecycles.get(service.name),

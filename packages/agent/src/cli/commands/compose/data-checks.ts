@@ -13,6 +13,7 @@ import { tasksOf } from './converted-job.ts';
 import { dataHosts, movedFromData, replicasOnAnonymousVolume, similarVolume } from './data-mounts.ts';
 import { imagePortConflicts } from './image-ports.ts';
 import {
+  changedProcessSettings,
   changedVariables,
   leftBehindByMigration,
   portsOpenedByMigration,
@@ -218,7 +219,12 @@ async function checkMigration(
       ui.output(
         `note  ${service}: its container has another image than the current ${image}, which the job starts`,
       );
-    const names = changedVariables(await local.environmentOf(container), variables);
+    const settings = await local.settingsOf(container);
+    for (const key of changedProcessSettings(settings, of.stack.processes.get(service) ?? {}))
+      ui.output(
+        `note  ${service}: its container has another ${key} than the Compose file, which the job follows`,
+      );
+    const names = changedVariables(settings.environment, variables);
     if (names.length === 0) continue;
     const text = `${service} was started with other values of ${names.join(', ')}`;
     // A variable such as PGDATA decides which data a service uses.

@@ -5,10 +5,20 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Constraint, Task } from '@serai/api';
 
 /** Returns the Docker volumes and host paths that a task converted from a Compose service mounts. */
-export function mountSources({ Config }: Pick<Task, 'Config'>): string[] {
-  const mounts = (Config?.['mount'] ?? []) as readonly { readonly source?: string }[];
-  const binds = (Config?.['volumes'] ?? []) as readonly string[];
-  return [...mounts.flatMap(({ source }) => source ?? []), ...binds.map((bind) => bind.split(':')[0] ?? '')];
+export const mountSources = (task: Pick<Task, 'Config'>): string[] =>
+  mountsOf(task).map(({ source }) => source);
+
+/** Returns the same volumes and paths, each with its path in the container. */
+export function mountsOf({ Config }: Pick<Task, 'Config'>): { source: string; target: string }[] {
+  const mounts = (Config?.['mount'] ?? []) as readonly {
+    readonly source?: string;
+    readonly target?: string;
+  }[];
+  const binds = ((Config?.['volumes'] ?? []) as readonly string[]).map((bind) => bind.split(':'));
+  return [
+    ...mounts.flatMap(({ source, target = '' }) => (source === undefined ? [] : { source, target })),
+    ...binds.map(([source = '', target = '']) => ({ source, target })),
+  ];
 }
 
 /**

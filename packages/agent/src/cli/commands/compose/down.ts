@@ -59,9 +59,10 @@ Stops the job of a Compose project and waits until its tasks have stopped. Its v
       job ? `==> Job "${id}" is stopped` : `==> There is no job "${id}" in namespace "${api.namespace}"`,
     );
     if (local) {
-      const tasks = tasksOf(job ?? (await jobFromFiles(context, flags)));
+      const stopping = job ?? (await jobFromFiles(context, flags));
+      const services = { tasks: tasksOf(stopping), isBatch: stopping.Type.endsWith('batch') };
       const allocs = job && (await api.client.value(routes.jobs.allocations, { params: { id } }));
-      const { start, skip } = containersToRestart(local.containers, tasks, allocs ?? []);
+      const { start, skip } = containersToRestart(local.containers, services, allocs ?? []);
       await local.change('start', start);
       context.ui.output('==> Started the containers of Docker Compose');
       const stopped = new Set(skip.filter(({ isRunning }) => !isRunning).map(({ service }) => service));

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
+  changedProcessSettings,
   changedVariables,
   leftBehindByMigration,
   portsOpenedByMigration,
@@ -13,7 +14,15 @@ import {
 } from './left-behind.ts';
 
 test('a migration names the volumes, paths and running services that the job lacks', () => {
-  const tasks = [{ Name: 'db', Config: { mount: [{ source: 'app_dev' }], volumes: ['/srv/conf:/conf:z'] } }];
+  const tasks = [
+    {
+      Name: 'db',
+      Config: {
+        mount: [{ source: 'app_dev', target: '/data/' }],
+        volumes: ['/srv/conf:/data:z', '/srv/logs:/logs'],
+      },
+    },
+  ];
   const check = (service: string, isRunning: boolean, ...sources: string[]): string[] =>
     leftBehindByMigration(
       [{ service, isRunning, writableMounts: sources.map((source) => ({ source, target: '/data' })) }],
@@ -24,6 +33,9 @@ test('a migration names the volumes, paths and running services that the job lac
   assert.deepEqual(check('db', false, 'app_prod', '/srv/data'), [
     'db has app_prod at /data, which the job does not mount',
     'db has /srv/data at /data, which the job does not mount',
+  ]);
+  assert.deepEqual(check('db', true, '/srv/logs'), [
+    'db has /srv/logs at /data, which the job mounts at /logs',
   ]);
   assert.deepEqual(check('worker', true), ['worker is running, but is not in the job']);
   assert.deepEqual(check('worker', false, 'app_queue'), []);
@@ -105,4 +117,14 @@ test('an update names the services that it stops', () => {
   const [db, web] = [{ Name: 'db' }, { Name: 'web' }];
   assert.match(removedServiceNotes([db, web], [db]).join('\n'), /^web: is stopped[^\n]*$/);
   assert.deepEqual(removedServiceNotes([db], [db, web]), []);
+});
+
+test('a migration names a command or user that differs from the file and the image', () => {
+  const imageProcess = { entrypoint: ['/start'], command: ['serve'], user: 'app' };
+  const changed = (container: object, service: object): string[] =>
+    changedProcessSettings({ imageProcess, process: { ...imageProcess, ...container } }, service);
+  assert.deepEqual(changed({}, { user: '' }), []);
+  assert.deepEqual(changed({ command: ['work'], user: '0' }, { command: ['work'], user: '0' }), []);
+  assert.deepEqual(changed({ entrypoint: ['sh'], command: [] }, { entrypoint: ['sh'] }), []);
+  assert.deepEqual(changed({ command: ['work'], user: '0' }, {}), ['command', 'user']);
 });

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Compares the containers of Docker Compose with the job that `compose up` submits. Pure.
 
+import { posix } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { Task, TaskGroup } from '@serai/api';
-import type { ComposeContainer, ContainerEnvironment } from '#migrate';
-import { mountSources } from './data-mounts.ts';
+import type { ComposeContainer, ContainerSettings, ProcessSettings } from '#migrate';
+import { mountSources, mountsOf } from './data-mounts.ts';
 
 /**
  * Describes the running services and the data of a Compose project's containers that its job would not take over.
@@ -17,10 +19,14 @@ export function leftBehindByMigration(
   const found = containers.flatMap(({ service, isRunning, writableMounts }) => {
     const task = tasks.find(({ Name }) => Name === service);
     if (!task) return isRunning ? [`${service} is running, but is not in the job`] : [];
-    const kept = new Set(mountSources(task).map(canonical));
-    return writableMounts
-      .filter(({ source }) => !kept.has(canonical(source)))
-      .map(({ source, target }) => `${service} has ${source} at ${target}, which the job does not mount`);
+    return writableMounts.flatMap(({ source, target }) => {
+      const targets = mountsOf(task)
+        .filter((mount) => canonical(mount.source) === canonical(source))
+        .map((mount) => posix.resolve('/', mount.target));
+      if (targets.includes(posix.resolve('/', target))) return [];
+      const instead = targets.length > 0 ? `mounts at ${targets.join(', ')}` : 'does not mount';
+      return `${service} has ${source} at ${target}, which the job ${instead}`;
+    });
   });
   return [...new Set(found)];
 }
@@ -43,7 +49,7 @@ const podmanVariables = ['container', 'HOME', 'HOSTNAME', 'PATH', 'TERM'];
 
 /** Returns the names of the variables that a container has with other values than its service has now, or not at all. */
 export function changedVariables(
-  { all, fromImage }: ContainerEnvironment,
+  { all, fromImage }: ContainerSettings['environment'],
   service: ReadonlyMap<string, string>,
 ): string[] {
   const has = new Set(all);
@@ -54,6 +60,24 @@ export function changedVariables(
     .map((entry) => entry.slice(0, entry.indexOf('=')))
     .filter((name) => !service.has(name) && !(has.has('container=podman') && podmanVariables.includes(name)));
   return [...changed, ...dropped].sort();
+}
+
+/** Returns which of `command` and `user` a container has otherwise than its service has now. */
+export function changedProcessSettings(
+  { process, imageProcess }: Pick<ContainerSettings, 'process' | 'imageProcess'>,
+  service: Partial<ProcessSettings>,
+): string[] {
+  // An entrypoint also discards the image's command.
+  const { entrypoint = imageProcess.entrypoint, command = service.entrypoint ? [] : imageProcess.command } =
+    service;
+  const isSameCommand = isDeepStrictEqual(
+    [...entrypoint, ...command],
+    [...process.entrypoint, ...process.command],
+  );
+  return [
+    ...(isSameCommand ? [] : ['command']),
+    ...((service.user || imageProcess.user) === process.user ? [] : ['user']),
+  ];
 }
 
 /** Describes the ports that Compose publishes only on specific addresses, but the job does not restrict. */

@@ -11,10 +11,13 @@ test('a rollback does not start run-once services, or services that the job lack
     { Name: 'app', Lifecycle: null },
     { Name: 'seed', Lifecycle: { Hook: 'poststart', Sidecar: false } },
   ];
-  assert.deepEqual(containersToRestart([db, app, app, seed, restore] as never, tasks as never, []), {
-    start: [db, app, app],
-    skip: [seed, restore],
-  });
+  assert.deepEqual(
+    containersToRestart([db, app, app, seed, restore] as never, { tasks, isBatch: false } as never, []),
+    {
+      start: [db, app, app],
+      skip: [seed, restore],
+    },
+  );
 });
 
 test('a rollback starts a service that may exit if it was still running', () => {
@@ -25,8 +28,10 @@ test('a rollback starts a service that may exit if it was still running', () => 
     { CreateIndex: 9, TaskStates: { db: ended('Killed'), seed: ended('Terminated') } },
     { CreateIndex: 5, TaskStates: { db: ended('Terminated'), seed: ended('Killed') } },
   ];
-  assert.deepEqual(containersToRestart([db, seed] as never, tasks as never, allocs as never), {
-    start: [db],
-    skip: [seed],
-  });
+  const batch = { tasks: tasks.map(({ Name }) => ({ Name, Lifecycle: null })), isBatch: true };
+  for (const job of [{ tasks, isBatch: false }, batch])
+    assert.deepEqual(containersToRestart([db, seed] as never, job as never, allocs as never), {
+      start: [db],
+      skip: [seed],
+    });
 });

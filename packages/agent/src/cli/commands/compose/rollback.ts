@@ -10,7 +10,10 @@ import type { AllocListStub, Task } from '@serai/api';
  */
 export function containersToRestart<Container extends { readonly service: string }>(
   containers: readonly Container[],
-  tasks: readonly Pick<Task, 'Name' | 'Lifecycle'>[],
+  {
+    tasks,
+    isBatch,
+  }: { readonly tasks: readonly Pick<Task, 'Name' | 'Lifecycle'>[]; readonly isBatch: boolean },
   allocs: readonly Pick<AllocListStub, 'CreateIndex' | 'TaskStates'>[],
 ): { readonly start: Container[]; readonly skip: Container[] } {
   const byAge = allocs.toSorted((a, b) => a.CreateIndex - b.CreateIndex);
@@ -19,10 +22,10 @@ export function containersToRestart<Container extends { readonly service: string
     latest.get(name)?.Events?.some(({ Type }) => Type === 'Killed') === true;
   const services = new Set(
     tasks
-      .filter(
-        ({ Name, Lifecycle }) =>
-          !Lifecycle || Lifecycle.Sidecar || (Lifecycle.Hook === 'poststart' && wasStopped(Name)),
-      )
+      .filter(({ Name, Lifecycle }) => {
+        if (!Lifecycle) return !isBatch || wasStopped(Name);
+        return Lifecycle.Sidecar || (Lifecycle.Hook === 'poststart' && wasStopped(Name));
+      })
       .map(({ Name }) => Name),
   );
   return {

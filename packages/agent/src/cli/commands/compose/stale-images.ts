@@ -1,45 +1,55 @@
 // SPDX-License-Identifier: MPL-2.0
-// Finds services whose image was rebuilt under the same tag. Compose replaces their containers, but the job is unchanged.
+// Makes `compose up` replace a service whose image was rebuilt under the same tag. The image's ID is recorded in the
+// task's metadata, so that a new ID changes the job.
 
 import { type Job, routes, type Task } from '@serai/api';
 import type { LocalComposeProject } from '#migrate';
-import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import { tasksOf } from './converted-job.ts';
 
-/** Returns the names of the tasks that have a container with another image than their tag now names. */
-export async function tasksWithStaleImages(
-  tasks: readonly Pick<Task, 'Name' | 'Config'>[],
-  containers: readonly { readonly service: string; readonly imageId: string }[],
-  imageIdOf: (image: string) => Promise<string | undefined>,
-): Promise<string[]> {
-  const stale: string[] = [];
-  for (const { Name, Config } of tasks) {
-    const id = await imageIdOf(String(Config?.['image']));
-    if (id && containers.some(({ service, imageId }) => service === Name && imageId !== id)) stale.push(Name);
-  }
-  return stale;
+type Service = Pick<Task, 'Name' | 'Config'>;
+
+interface ImageFacts {
+  /** The tasks of the registered job. */
+  readonly previous: readonly (Service & Pick<Task, 'Meta'>)[];
+  /** The running containers of that job on this machine. */
+  readonly containers: readonly { readonly service: string; readonly imageId: string }[];
+  readonly imageIdOf: (image: string) => Promise<string | undefined>;
 }
 
-/** Prints a warning if containers of the job's current version on this machine run an outdated image. */
-export async function warnAboutStaleImages(
+/** Returns the image ID to record for each service. It changes only if the service must be replaced. */
+export async function imageIdsToRecord(
+  tasks: readonly Service[],
+  { previous, containers, imageIdOf }: ImageFacts,
+): Promise<Map<string, string>> {
+  const ids = new Map<string, string>();
+  for (const { Name, Config } of tasks) {
+    const image = String(Config?.['image']);
+    const before = previous.find((task) => task.Name === Name && task.Config?.['image'] === image);
+    const recorded = before?.Meta?.['compose_image'];
+    const current = await imageIdOf(image);
+    const running = containers.filter(({ service }) => service === Name);
+    // An image that the node pulled after the last `compose up` has no record, and is no reason for an update.
+    const isOutdated =
+      running.length > 0 ? running.some(({ imageId }) => imageId !== current) : recorded !== undefined;
+    const id = !before || isOutdated ? (current ?? recorded) : recorded;
+    if (id !== undefined) ids.set(Name, id);
+  }
+  return ids;
+}
+
+/** Reads the registered job's containers and the images of this machine. */
+export async function readImageFacts(
   { client }: Api,
-  { ui }: CommandContext,
-  { job, local }: { readonly job: Job; readonly local: LocalComposeProject },
-): Promise<void> {
-  const params = { id: job.ID };
-  const { Version } = await client.value(routes.jobs.get, { params });
-  const allocations = (await client.value(routes.jobs.allocations, { params })) ?? [];
-  const containers = (await local.jobContainers()).filter(({ project }) =>
-    allocations.some(({ ID, JobVersion }) => ID === project && JobVersion === Version),
-  );
-  const stale = await tasksWithStaleImages(
-    tasksOf(job),
-    containers,
-    async (image) => (await local.image(image))?.id,
-  );
-  if (stale.length > 0)
-    ui.warn(
-      `Still running the previous image: ${stale.join(', ')}. A changed image with the same tag does not update the job. Use a new tag, or run "serai compose down" and "serai compose up".`,
-    );
+  job: Job | undefined,
+  local: LocalComposeProject | undefined,
+): Promise<ImageFacts> {
+  const allocations =
+    job && local ? await client.value(routes.jobs.allocations, { params: { id: job.ID } }) : [];
+  const containers = allocations?.length ? ((await local?.jobContainers()) ?? []) : [];
+  return {
+    previous: tasksOf(job),
+    containers: containers.filter(({ project }) => allocations?.some(({ ID }) => ID === project)),
+    imageIdOf: async (image) => (await local?.image(image))?.id,
+  };
 }

@@ -27,7 +27,7 @@ import {
 } from './project.ts';
 import { checkSameDaemon } from './same-daemon.ts';
 import { prepareComposeSecrets } from './secrets.ts';
-import { warnAboutStaleImages } from './stale-images.ts';
+import { imageIdsToRecord, readImageFacts } from './stale-images.ts';
 import { awaitComposeStart } from './start.ts';
 import { releaseComposeData, stopComposeJob } from './stop.ts';
 import { composeHostVolumes, createComposeVolumes } from './volumes.ts';
@@ -82,14 +82,20 @@ an option that no node allows.`,
     };
     checkComposeOwner(existing.job, names.project);
     const volumes = volumeMode(flags, api.namespace, existing);
-    const stack = convertCompose({
+    const project = {
       ...source,
       ...composeConversionOptions(flags),
       namespace: api.namespace,
       volumes,
       anonymousVolumes: volumes === 'docker' ? anonymousVolumesOf(existing) : [],
-    });
+    };
+    const imageIds = await imageIdsToRecord(
+      tasksOf(composeJobOf(convertCompose(project), context.cwd).job),
+      await readImageFacts(api, existing.job, existing.local),
+    );
+    const stack = convertCompose({ ...project, imageIds });
     const converted = composeJobOf(stack, context.cwd);
+    checkJobType(existing.job, converted.job);
     const lost = await imageVolumeNotes(
       tasksOf(converted.job),
       async (image) => (await existing.local?.image(image))?.volumes,
@@ -114,7 +120,7 @@ an option that no node allows.`,
     const layers = await checkWritableLayers(
       migrated,
       tasksOf(converted.job),
-      async (container) => await existing.local?.writtenPaths(container),
+      async (container) => (await existing.local?.writtenPaths(container)) ?? [],
     );
     for (const remark of layers) context.ui.output(`note  ${remark}`);
     const storeSecrets = await prepareComposeSecrets(api, context, stack);
@@ -123,17 +129,21 @@ an option that no node allows.`,
     await storeSecrets();
     if (existing.job) await releaseComposeData(api, context, { previous: existing.job, next: converted.job });
     const { local } = existing;
-    if (!flags.bool('migrate') || !local) {
-      const code = await runJob(api, context, { flags, converted });
-      if (code === monitorExit.ok && local && existing.job)
-        await warnAboutStaleImages(api, context, { job: converted.job, local });
-      return code;
-    }
+    if (!flags.bool('migrate') || !local) return await runJob(api, context, { flags, converted });
     return await withHangupAsInterrupt(context.signal, (signal) =>
       migrate(api, { ...context, signal }, { local, flags, converted }),
     );
   },
 };
+
+/** Throws if the project now needs another type of job, which an update cannot change. */
+function checkJobType(previous: Job | undefined, { ID, Type }: Job): void {
+  if (previous && previous.Type !== Type)
+    throw new AppError(
+      'conflict',
+      `the project runs as a ${previous.Type} job, but its "restart" and "deploy.mode" settings now make it a ${Type} job. Run "serai job stop -purge -namespace ${previous.Namespace} ${ID}" first, which keeps volumes and secrets`,
+    );
+}
 
 /** Returns the Docker volumes that a job's tasks mount by name. */
 function dockerVolumesOf(job: Job | undefined): AnonymousVolume[] {

@@ -8,14 +8,18 @@ const check = (paths: readonly string[] | undefined, isRunning = true): Promise<
   checkWritableLayers(
     [{ id: 'abc', service: 'app', isRunning }],
     [{ Name: 'app', Config: { volumes: ['/srv/www:/www'] }, VolumeMounts: null }],
-    async () => paths,
+    async () => paths ?? Promise.reject(new Error('no overlay')),
   );
 
 test('files outside volumes get a note, unlike temporary files and mount points', async () => {
   const usual = ['/sbin', '/sbin/docker-init', '/tmp', '/tmp/a.sqlite', '/www'];
   assert.deepEqual(await check(usual), []);
   assert.match((await check([...usual, '/up', '/up/a.png'])).join(), /deletes them: \/up\/a.png \(/);
-  assert.match((await check(undefined)).join(), /if it has any/);
+});
+
+test('a failed listing stops the migration while the container runs', async () => {
+  await assert.rejects(check(undefined), /could not be listed \(no overlay\)/);
+  assert.match((await check(undefined, false)).join(), /could not be listed/);
 });
 
 test('a database outside volumes stops the migration while its container runs', async () => {

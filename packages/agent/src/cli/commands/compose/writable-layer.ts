@@ -14,23 +14,32 @@ const maxListedPaths = 3;
 
 /**
  * Returns a note for each container with files that stay behind.
- * @throws AppError `conflict` if a running one has a database among them
+ * @throws AppError `conflict` if a running one has a database among them, or they cannot be listed
  */
 export async function checkWritableLayers<
   Container extends { readonly id: string; readonly service: string; readonly isRunning: boolean },
 >(
   containers: readonly Container[],
   tasks: readonly Pick<Task, 'Name' | 'Config' | 'VolumeMounts'>[],
-  writtenPaths: (container: Container) => Promise<readonly string[] | undefined>,
+  writtenPaths: (container: Container) => Promise<readonly string[]>,
 ): Promise<string[]> {
   const notes: string[] = [];
   for (const container of containers) {
     const { service, id } = container;
     const task = tasks.find(({ Name }) => Name === service);
     if (!task) continue;
-    const written = await writtenPaths(container);
-    if (!written) notes.push(`${service}: files outside its volumes, if it has any, are not migrated`);
-    const files = dataFiles(written ?? [], mountTargets(task));
+    const written = await writtenPaths(container).catch((cause: unknown) => {
+      const text = `files outside its volumes are not migrated, and could not be listed (${AppError.from(cause).message})`;
+      if (container.isRunning)
+        throw new AppError(
+          'conflict',
+          `${service}: ${text}. If it has no data there, run "docker compose stop ${service}" first`,
+          { cause },
+        );
+      notes.push(`${service}: ${text}`);
+      return [];
+    });
+    const files = dataFiles(written, mountTargets(task));
     const database = container.isRunning ? files.find((path) => databaseFile.test(path)) : undefined;
     if (database !== undefined)
       throw new AppError(

@@ -2,7 +2,7 @@
 // Reports when containers exit, using one event stream for all of them. Whenever the stream reconnects, each container
 // is inspected once, so no exit is missed.
 
-import { AppError, type Clock, type Logger } from '#base';
+import { AppError, backoffMs, type Clock, type Logger } from '#base';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
 import { jsonLines } from '../engine/frames.ts';
@@ -137,7 +137,7 @@ export class ContainerWatcher {
   /** Repeats a failed inspection with backoff. It never gives up, since the task would then look running forever. */
   #inspectLater(containerId: string, watched: Watched): void {
     if (watched.retry) return;
-    const delayMs = Math.min(reconnectMs * 2 ** watched.failures++, longestRetryMs);
+    const delayMs = backoffMs({ minMs: reconnectMs, maxMs: longestRetryMs }, watched.failures++);
     const again = (): void => {
       watched.retry = undefined;
       void this.inspect(containerId);

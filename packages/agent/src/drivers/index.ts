@@ -14,7 +14,7 @@ export * from './driver-factory.ts';
 export * from './driver-registry.ts';
 export { ExecDriver, execDriver } from './exec/exec-driver.ts';
 export { defaultPidsLimit as defaultIsolatedPidsLimit } from './isolated/isolation-config.ts';
-export { widensSandbox } from './isolated/root-mounts.ts';
+export { hostMounts, widensSandbox } from './isolated/root-mounts.ts';
 export { JavaDriver, javaDriver } from './java/java-driver.ts';
 export * from './mock/mock-driver.ts';
 export { parsePodmanPlugin } from './podman/plugin-config.ts';

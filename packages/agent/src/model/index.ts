@@ -71,6 +71,7 @@ export * from './paging/sorted-page.ts';
 export * from './plan.ts';
 export * from './quota.ts';
 export * from './resources.ts';
+export * from './rollback.ts';
 export * from './rollout.ts';
 export * from './secret-plugins.ts';
 export { secretReferences } from './secret-references.ts';

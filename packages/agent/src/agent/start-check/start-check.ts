@@ -5,6 +5,7 @@ import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { AppError, type Clock, nullLogger, nullMetrics } from '#base';
 import { AgentTls } from '#certs';
+import { hostMounts } from '#drivers';
 import type { AgentOptions } from '../options.ts';
 import { checkRecordedProtections, workloadWarnings } from '../protections/directory-record.ts';
 import { unusedDowngrades } from '../protections/protections.ts';
@@ -21,7 +22,7 @@ export interface StartCheck {
 
 /** Checks an agent's data directory, drivers, certificates and cluster settings before it starts. */
 export async function checkStart(options: AgentOptions, clock: Clock): Promise<StartCheck> {
-  const warnings = [...missingVolumes(options), ...unusedDowngrades(options)];
+  const warnings = [...missingVolumes(options), ...unusableChroot(options), ...unusedDowngrades(options)];
   const errors = [
     directoryProblem(options),
     failureOf(() => {
@@ -84,4 +85,9 @@ function missingVolumes({ client }: AgentOptions): string[] {
           `client.host_volume "${name}": ${path} does not exist, so jobs that need this volume are not placed here: create it, and the node offers it within 30 seconds`,
         ],
   );
+}
+
+function unusableChroot({ client, drivers: { chroot = {} } }: AgentOptions): string[] {
+  const problem = client && Object.keys(chroot).length > 0 ? failureOf(() => hostMounts(chroot)) : undefined;
+  return problem === undefined ? [] : [`the exec and java drivers will be unhealthy: ${problem}`];
 }

@@ -123,6 +123,11 @@ export class HttpPool {
     return agent;
   }
 
+  /** Whether no connection carries a request. */
+  get isIdle(): boolean {
+    return this.#agents.values().every(({ sockets }) => Object.keys(sockets).length === 0);
+  }
+
   /** Closes all connections, including those in use. */
   close(): void {
     for (const agent of this.#agents.values()) agent.destroy();

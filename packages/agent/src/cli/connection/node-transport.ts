@@ -51,8 +51,8 @@ export class NodeTransport {
   readonly #tls: () => Promise<TransportTls>;
   readonly #isTlsStale: () => boolean;
   #pool: Promise<HttpPool> | undefined;
-  /** Pools with earlier certificates. They stay open, because they may still carry streams. */
-  readonly #oldPools: Promise<HttpPool>[] = [];
+  /** Pools with earlier certificates. They stay open while they carry streams. */
+  readonly #oldPools = new Set<Promise<HttpPool>>();
   readonly #headers: Readonly<Record<string, string>>;
 
   constructor(options: NodeTransportOptions) {
@@ -81,9 +81,18 @@ export class NodeTransport {
     }
   }
 
+  #closeIdlePools(): void {
+    for (const each of this.#oldPools)
+      void each.then(
+        (pool) => pool.isIdle && this.#oldPools.delete(each) && pool.close(),
+        () => this.#oldPools.delete(each),
+      );
+  }
+
   async #currentPool(): Promise<HttpPool> {
     if (this.#pool && this.#isTlsStale()) {
-      this.#oldPools.push(this.#pool);
+      this.#closeIdlePools();
+      this.#oldPools.add(this.#pool);
       this.#pool = undefined;
     }
     this.#pool ??= this.#makePool();

@@ -3,7 +3,14 @@
 // the number of allocations to deploy follows the nodes.
 
 import type { Allocation, Deployment, DeploymentState, Job, Node, TaskGroup } from '@serai/api';
-import { compareVersions, isAllocBrokenByRestart, isAllocRestarting, isTerminal, parseVersion } from '#model';
+import {
+  compareVersions,
+  isAllocBrokenByRestart,
+  isAllocRestarting,
+  isTerminal,
+  parseVersion,
+  restoredVersion,
+} from '#model';
 import { newCanary } from '../alloc-rows.ts';
 import {
   DeploymentProgress,
@@ -159,10 +166,12 @@ export class SystemDeployment {
     if (alloc.DeploymentStatus?.Healthy === false) rollout.hasUnhealthy = true;
   }
 
-  /** `canary` is a percentage of the nodes, rounded up and limited by `max_parallel`. */
+  /** `canary` is a percentage of the nodes, rounded up and limited by `max_parallel`. A rollback has none. */
   #planCanaries(rollout: GroupRollout, replacing: number): void {
     const { Update: update, Name: name } = rollout.group;
-    if (!update || update.Canary === 0 || this.progress.stateOf(name) || this.#input.job?.Stable) return;
+    const { job, latest } = this.#input;
+    if (!job || !update || update.Canary === 0 || this.progress.stateOf(name)) return;
+    if (job.Stable || restoredVersion(job, latest) !== undefined) return;
     const nodes = replacing + this.#input.vacancies.filter(({ group }) => group.Name === name).length;
     const DesiredCanaries = Math.min(Math.ceil((nodes * update.Canary) / 100), update.MaxParallel, replacing);
     rollout.state = { ...rollout.state, DesiredCanaries };

@@ -2,7 +2,7 @@
 // State operations that advance, promote, fail and roll back an active deployment.
 
 import type { Allocation, Deployment, DeploymentState, Evaluation, Job } from '@serai/api';
-import { jobSpecChanged } from '#model';
+import { jobSpecChanged, rollbackSuffix } from '#model';
 import {
   holdRolledBackJob,
   isTerminalDeployment,
@@ -193,7 +193,7 @@ function rollbackTarget(
       text: ` - not rolling back to stable job version ${stable.Version}, which is no longer allowed: ${reasons}`,
     };
   }
-  return { to: stable, text: ` - rolling back to job version ${stable.Version}` };
+  return { to: stable, text: rollbackSuffix(stable.Version) };
 }
 
 /** Returns a running deployment's earliest progress deadline in Unix milliseconds, or 0 if there is none. */

@@ -29,11 +29,12 @@ function proxy(version: string, update: Partial<UpdateStrategy> = {}, MemoryMB =
   return mockSystemJob({ ID: 'proxy', TaskGroups: [{ ...group, ReschedulePolicy: null, Migrate: null }] });
 }
 
-/** A cluster whose nodes report each allocation by its version's name: `bad` fails, `slow` is undecided until released. */
+/** A cluster whose nodes report each allocation by its version's name: `bad` fails, `sick` is unhealthy, `slow` is undecided until released. */
 async function start(t: TestContext, nodes: number) {
   const cluster = await TestCluster.start(t);
   const outcomes: Record<string, FakeOutcome> = {
     bad: { status: 'failed', healthy: false },
+    sick: { status: 'running', healthy: false },
     slow: { status: 'running', healthy: null },
   };
   const add = async (version = '1.11.3'): Promise<void> => {
@@ -123,6 +124,13 @@ test('a bad version reaches one node, and auto_revert restores the stable versio
     'Failed due to unhealthy allocations - rolling back to job version 0',
   );
   assert.deepEqual([versions(), cluster.job('proxy').Stable], ['2 2 2', true]);
+});
+
+test('the rollback of an unhealthy canary needs no promotion', async (t) => {
+  const { cluster, latest, versions } = await start(t, 3);
+  await cluster.run(proxy('a', { Canary: 30 }));
+  await cluster.run(proxy('sick', { Canary: 30, AutoRevert: true }));
+  assert.deepEqual([versions(), latest().Status], ['2 2 2', 'successful']);
 });
 
 test('after a failed deployment the other nodes keep the old version', async (t) => {

@@ -64,7 +64,7 @@ test('a job whose driver no client has is accepted with a warning', async (t) =>
   );
 });
 
-test('max_run_duration gets a warning if a Nomad client, which ignores it, may run the group', async (t) => {
+test('max_run_duration and lifecycle.after get a warning if a Nomad client, which ignores them, may run the group', async (t) => {
   const group = mockTaskGroup({ MaxRunDuration: 60e9, Update: null, Migrate: null });
   const job = mockJob({ Type: 'batch', TaskGroups: [group] });
   const nomad = { Name: 'old', Attributes: { 'nomad.version': '1.11.3' } };
@@ -73,6 +73,8 @@ test('max_run_duration gets a warning if a Nomad client, which ignores it, may r
     (await check(t, nodes, submitted)).warnings.join('\n');
   assert.match(await warnings([serai, nomad], job), /max_run_duration, which Nomad clients such as "old"/);
   assert.doesNotMatch(await warnings([serai], job), /max_run_duration/);
+  const ordered = jobWith({ Lifecycle: { Hook: 'prestart', Sidecar: false, After: ['db'] } });
+  assert.match(await warnings([nomad], ordered), /has lifecycle.after, which Nomad clients/);
   const Constraints = [{ LTarget: '${attr.serai.version}', Operand: 'is_set', RTarget: '' }];
   assert.doesNotMatch(await warnings([serai, nomad], { ...job, Constraints }), /max_run_duration/);
 });

@@ -31,7 +31,7 @@ export const clientsRule: AdmissionRule = {
     const absent = new Set<string>();
     const stored = storedTasks(state, job);
     for (const group of job.TaskGroups ?? [])
-      warnings.push(...missingDevices(group, { job, state }), ...ignoredRunLimit(group, { job, state }));
+      warnings.push(...missingDevices(group, { job, state }), ...ignoredByNomad(group, { job, state }));
     for (const group of job.TaskGroups ?? [])
       for (const task of group.Tasks ?? []) {
         if (absent.has(task.Driver)) continue;
@@ -116,18 +116,22 @@ function missingDevices(
   return [`group ${JSON.stringify(group.Name)} waits for a client with ${wanted}: ${offered}`];
 }
 
-/** Warns if a group may be placed on a Nomad 1.x client, which does not know `max_run_duration`. */
-function ignoredRunLimit(
+/** Warns if a group may be placed on a Nomad 1.x client, which knows neither `max_run_duration` nor `after`. */
+function ignoredByNomad(
   group: TaskGroup,
   { job, state }: { readonly job: Job; readonly state: StateReader },
 ): string[] {
-  if (!group.MaxRunDuration) return [];
+  const settings = [
+    ...(group.MaxRunDuration ? ['max_run_duration'] : []),
+    ...(group.Tasks?.some(({ Lifecycle }) => Lifecycle?.After?.length) ? ['lifecycle.after'] : []),
+  ];
+  if (settings.length === 0) return [];
   const constraints = [...(job.Constraints ?? []), ...(group.Constraints ?? [])];
   if (constraints.some(({ LTarget, Operand }) => LTarget === seraiVersion && Operand === 'is_set')) return [];
   for (const node of state.nodes())
     if (mayUse(job, node) && isNomadNode(node) && node.Attributes?.['nomad.version']?.startsWith('1.'))
       return [
-        `group ${JSON.stringify(group.Name)} has max_run_duration, which Nomad clients such as ${JSON.stringify(node.Name)} ignore; to avoid them, add a constraint with attribute = "${seraiVersion}" and operator = "is_set"`,
+        `group ${JSON.stringify(group.Name)} has ${settings.join(' and ')}, which Nomad clients such as ${JSON.stringify(node.Name)} ignore; to avoid them, add a constraint with attribute = "${seraiVersion}" and operator = "is_set"`,
       ];
   return [];
 }

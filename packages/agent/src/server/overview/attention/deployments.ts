@@ -3,6 +3,7 @@
 
 import type { Deployment, DeploymentState } from '@serai/api';
 import { shellQuote } from '#base';
+import { restoredVersion } from '#model';
 import { lastFailure } from './failures.ts';
 import type { Issue } from './issue.ts';
 import { type JobView, jobCommand, jobIssueSubject } from './job-view.ts';
@@ -23,19 +24,15 @@ function rolledBack(view: JobView): readonly Issue[] {
   const { state, job } = view;
   const previous = state
     .deploymentsByJob(job.Namespace, job.ID)
-    .find(
-      ({ JobCreateIndex, JobVersion }) =>
-        JobCreateIndex === job.CreateIndex && JobVersion === job.Version - 1,
-    );
-  const to = /- rolling back to job version (\d+)$/.exec(previous?.StatusDescription ?? '')?.[1];
-  if (!previous || to === undefined) return [];
+    .find((deployment) => restoredVersion(job, deployment) !== undefined);
+  if (!previous) return [];
   const sinceMs = job.SubmitTime / 1e6;
   return [
     {
       ...jobIssueSubject(job),
       kind: 'deployment-rolled-back',
       severity: 'medium',
-      what: `Version ${previous.JobVersion} of ${job.ID} failed and was rolled back to version ${to}`,
+      what: `Version ${previous.JobVersion} of ${job.ID} failed and was rolled back to version ${restoredVersion(job, previous)}`,
       why: reason(view, previous),
       next: 'fix the error, then deploy again',
       command: jobCommand('job deployments', job),

@@ -22,7 +22,11 @@ export type { AnonymousVolume, ProcessSettings } from './compose/service-context
 export type { ConvertedStack } from './compose/stack.ts';
 export { runAdopter, startAdopter, stopAdopter } from './nomad/client/adopter-process.ts';
 export { type MigratingTask, NomadClientMigration } from './nomad/client/client-migration.ts';
-export { NomadClientRollback, type RollbackTask } from './nomad/client/client-rollback.ts';
+export {
+  checkRollbackDrivers,
+  NomadClientRollback,
+  type RollbackTask,
+} from './nomad/client/client-rollback.ts';
 export { requireMigratedTasks } from './nomad/client/unmigrated-tasks.ts';
 export { preflightFindings, requireDistinctClusters } from './nomad/cluster/checks.ts';
 export { clientConfigs } from './nomad/cluster/client-config.ts';

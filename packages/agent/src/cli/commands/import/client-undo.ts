@@ -24,7 +24,7 @@ interface UndoOptions {
 export async function undoClientImport(context: CommandContext, options: UndoOptions): Promise<number> {
   const { config, stateDir, checkOnly, restart } = options;
   const { ui } = context;
-  const { NomadClientRollback, stopAdopter } = await import('#migrate');
+  const { checkRollbackDrivers, NomadClientRollback, stopAdopter } = await import('#migrate');
   const { dataDir } = config;
   const directories = { dataDir, stateDir, allocRoot: config.client.allocDir || join(dataDir, 'alloc') };
   using rollback = await NomadClientRollback.inspect(directories);
@@ -44,15 +44,16 @@ export async function undoClientImport(context: CommandContext, options: UndoOpt
     );
     return 1;
   }
+  const { agentOptions, stopOrphanedTasks, offlineDrivers } = await import('#agent');
+  const drivers = offlineDrivers(agentOptions(config, agentBuildContext), dataDir, systemClock);
+  await checkRollbackDrivers(rollback.running, drivers);
   if (checkOnly) {
     ui.output('\nNothing was changed. Run without -check to return the tasks to Nomad.');
     return 0;
   }
   await stopAdopter(context, stateDir);
-  const { agentOptions, stopOrphanedTasks, offlineDrivers } = await import('#agent');
-  const agent = agentOptions(config, agentBuildContext);
   await rollback.commit({
-    drivers: offlineDrivers(agent, dataDir, systemClock),
+    drivers,
     clock: systemClock,
     cleanUp: () => stopOrphanedTasks({ dataDir, clock: systemClock, log: nullLogger }),
   });

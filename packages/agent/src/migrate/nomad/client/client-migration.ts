@@ -296,7 +296,8 @@ interface DriverState extends Pick<DriverFingerprint, 'attributes'> {
   readonly problem: string | undefined;
 }
 
-async function probeDriver(drivers: DriverRegistry, name: string): Promise<DriverState> {
+/** Returns a driver's attributes on this client, and why it can't be used. */
+export async function probeDriver(drivers: DriverRegistry, name: string): Promise<DriverState> {
   if (!drivers.names.includes(name)) return { problem: `there is no driver "${name}"`, attributes: {} };
   const { health, description, attributes } = await drivers
     .get(name)

@@ -9,6 +9,7 @@ import type { AllocRecord } from '#client';
 import {
   allocsToReplace,
   allocsWithSecrets,
+  checkRollbackDrivers,
   endedAllocs,
   finishedBatchTasks,
   preventRestart,
@@ -98,4 +99,14 @@ test('Nomad cannot prepare the directory of an ended allocation, whose data is k
     await assert.rejects(mkdir(join(root, id, 'alloc/tmp'), { recursive: true }), { code: 'EEXIST' });
   }
   assert.equal(await readFile(join(root, 'ended/alloc/data/result'), 'utf8'), 'done');
+});
+
+test('a rollback is refused if a driver that must stop a task is disabled', async () => {
+  const fingerprint = async () => ({ health: 'undetected', description: 'disabled', attributes: {} });
+  const drivers = { names: ['raw_exec'], get: () => ({ fingerprint }) } as never;
+  await checkRollbackDrivers([{ driver: 'raw_exec', isNomads: true }], drivers);
+  await assert.rejects(
+    checkRollbackDrivers([{ driver: 'raw_exec', isNomads: false }], drivers),
+    /nothing was changed.*add plugin "raw_exec"/,
+  );
 });

@@ -19,7 +19,7 @@ import { DirectoryLock, nodeDisk } from '#engine';
 import { returnNomadNetworks } from '#network';
 import { findProcess, KeeperDirectory } from '#supervisor';
 import { taskDefinition } from './blockers.ts';
-import { type ClientDirectories, nomadDatabaseName } from './client-migration.ts';
+import { type ClientDirectories, nomadDatabaseName, probeDriver } from './client-migration.ts';
 import { type NomadAlloc, readNomadState } from './nomad-state.ts';
 
 /**
@@ -148,6 +148,21 @@ export class NomadClientRollback implements Disposable {
       if (AppError.from(error).code !== 'not-found') throw error;
     }
     await driver.destroy(record.id);
+  }
+}
+
+/** Throws unless the drivers can stop the tasks that Nomad does not know. Call it before a rollback changes anything. */
+export async function checkRollbackDrivers(
+  running: readonly Pick<RollbackTask, 'driver' | 'isNomads'>[],
+  drivers: DriverRegistry,
+): Promise<void> {
+  for (const name of new Set(running.flatMap(({ driver, isNomads }) => (isNomads ? [] : driver)))) {
+    const { problem } = await probeDriver(drivers, name);
+    if (problem !== undefined)
+      throw new AppError(
+        'conflict',
+        `nothing was changed, because not all tasks could be stopped: ${problem}`,
+      );
   }
 }
 

@@ -324,7 +324,7 @@ test('a rollback replaces the allocations that were stopped, but not those that 
     await back();
     assert.deepEqual(clusters.replaced, replaced);
     assert.match(clusters.output, message);
-    assert.match(clusters.output, /allocation 2 started after the import, and stops/);
+    assert.match(clusters.output, /Nomad does not know these allocations: 2\. On its clients, they stop/);
   }
 });
 

@@ -130,9 +130,13 @@ async function stopFinishedJobs({ old, own, say }: ClusterMigrationDependencies)
 async function reconcileAllocs({ old, own, say }: ClusterMigrationDependencies): Promise<void> {
   const outcomes = await own.allocations();
   const before = new Set([...old.facts.running.values()].flat());
-  for (const [id, outcome] of outcomes)
-    if (outcome === 'running' && !before.has(id))
-      say(`  note allocation ${id.slice(0, 8)} started after the import, and stops when its client restarts`);
+  const unknown = [...outcomes].flatMap(([id, outcome]) =>
+    outcome === 'running' && !before.has(id) ? id.slice(0, 8) : [],
+  );
+  if (unknown.length > 0)
+    say(
+      `  note Nomad does not know these allocations: ${unknown.join(', ')}. On its clients, they stop at the next restart of the agent. On the new cluster's own nodes, those that started after the import stop now`,
+    );
   const reconcile = async (node: NomadNode, id: string, outcome: AllocOutcome | undefined): Promise<void> => {
     const what = `allocation ${id.slice(0, 8)} on ${node.name}`;
     if (outcome === 'finished')

@@ -2,7 +2,7 @@
 // One command creates a secured cluster on a clean machine, and later commands need no setup.
 
 import assert from 'node:assert/strict';
-import { randomInt } from 'node:crypto';
+import { randomInt, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import {
   appendFileSync,
@@ -43,9 +43,9 @@ class Newcomer {
     });
   }
 
-  serai(args: readonly string[]): Promise<Result> {
+  serai(args: readonly string[], env: Record<string, string> = {}): Promise<Result> {
     return runProgram(args, {
-      env: { HOME: join(this.directory, 'home') },
+      env: { HOME: join(this.directory, 'home'), ...env },
       cwd: this.directory,
     });
   }
@@ -389,7 +389,8 @@ test('a second server joins and leaves, and the first continues alone and migrat
   // The command uses the settings of "serai up".
   const move = ['server', 'migrate-state', '-to=embedded', `-data-dir=${user.data}`];
   assert.match((await user.ok(move)).stdout, /Moved \d+ rows/);
-  await user.ok(`up -data-dir=${user.data}`);
+  const again = await user.serai(['up', `-data-dir=${user.data}`], { NOMAD_TOKEN: randomUUID() });
+  assert.match(again.stderr, /NOMAD_TOKEN was not saved/);
   assert.match((await user.ok('namespace list')).stdout, /of-both/);
 });
 

@@ -38,7 +38,8 @@ export async function saveAgentContext(
   const before = readContextIfValid(context.env);
   // The data directory still identifies the agent after its address has changed.
   const isSameAgent = before?.address === address || before?.dataDir === layout.dataDir;
-  const others = [givenToken(context), isSameAgent ? before?.token : undefined];
+  const given = givenToken(context);
+  const others = [given, isSameAgent ? before?.token : undefined];
   const found = agent.config.acl.enabled
     ? await retryDuringCaChange(context.clock, () =>
         operatorToken(agent, layout, {
@@ -57,6 +58,10 @@ export async function saveAgentContext(
     return undefined;
   }
   const token = found?.token;
+  if (given && token && given.reveal() !== token.reveal())
+    context.ui.warn(
+      "==> NOMAD_TOKEN was not saved, because this server's own token works or the cluster does not know it. The context keeps a token that works.",
+    );
   const { region, serverName } = agent;
   const wanted = { directory, address, region, serverName, dataDir: layout.dataDir };
   const backup = await backUpContext(directory, { token, caFile: agent.files?.caCert ?? '' });

@@ -60,8 +60,9 @@ function parseArguments(args: readonly string[]): {
 }
 
 async function onlyGroup(api: Api, job: JobId): Promise<string> {
-  const found = await api.client.value(routes.jobs.get, jobTarget(api, job));
-  const names = (found?.TaskGroups ?? []).map(({ Name }) => Name);
+  // A token with the policy "scale" may read this, but not the job.
+  const found = await api.client.value(routes.scaling.jobStatus, jobTarget(api, job));
+  const names = Object.keys(found?.TaskGroups ?? {});
   const [name] = names;
   if (name !== undefined && names.length === 1) return name;
   throw new UsageError(

@@ -34,6 +34,7 @@ export const checks: readonly Check[] = [
   checkDirectories,
   checkBootstrap,
   checkServer,
+  checkReplication,
   checkEncryption,
   checkClient,
   checkPorts,
@@ -141,6 +142,16 @@ function checkServer(settings: AgentSettings, problems: ConfigProblems): void {
       `job_default_priority must be between 50 and job_max_priority (${server.jobMaxPriority})`,
     );
   }
+}
+
+function checkReplication({ server, acl, region }: AgentSettings, problems: ConfigProblems): void {
+  if (!server.enabled || server.authoritativeRegion === '' || server.authoritativeRegion === region) return;
+  if (acl.enabled && acl.replicationToken) return;
+  const missing = acl.enabled ? 'acl.replication_token is not set' : 'ACLs are disabled';
+  problems.warning(
+    'server.authoritative_region',
+    `nothing is replicated from region "${server.authoritativeRegion}", because ${missing}: policies, namespaces and token deletions made there do not apply here. Enable ACLs and set acl.replication_token to a global management token of that region`,
+  );
 }
 
 function checkEncryption(settings: AgentSettings, problems: ConfigProblems): void {

@@ -503,3 +503,16 @@ test('the examples are valid', () => {
     assert.deepEqual(result.errors.map(formatHeadline), [], name);
   }
 });
+
+test('a server that cannot replicate from its authoritative region gets a warning', () => {
+  const warnings = (region: string, acl: string): string =>
+    compile(`region = "${region}"\nserver {\n authoritative_region = "east"\n}\nacl {\n${acl}\n}\n`)
+      .warnings.map(formatHeadline)
+      .join('\n');
+  const noToken = /nothing is replicated from region "east", because acl.replication_token is not set/;
+  assert.match(warnings('west', 'enabled = true'), noToken);
+  assert.match(warnings('west', 'enabled = true\nreplication_token = ""'), noToken);
+  assert.match(warnings('west', 'replication_token = "t"'), /because ACLs are disabled/);
+  assert.doesNotMatch(warnings('west', 'enabled = true\nreplication_token = "t"'), /replicated/);
+  assert.doesNotMatch(warnings('east', 'enabled = true'), /replicated/);
+});

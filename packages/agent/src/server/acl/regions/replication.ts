@@ -22,7 +22,12 @@ const nomadPollMs = 10_000;
 export async function replicateFromAuthoritativeRegion(context: Context, signal: AbortSignal): Promise<void> {
   const { options, servers, store, writes, keyring, clock, log } = context;
   const { authoritativeRegion: region = '', replicationToken: token } = options.acl;
-  if (!options.acl.enabled || region === '' || region === options.region || !token) return;
+  if (!options.acl.enabled || region === '' || region === options.region) return;
+  if (!token) {
+    const reason = 'acl.replication_token is not set';
+    log.error('failed to replicate ACLs from the authoritative region', { region, reason });
+    return;
+  }
   const ask: RegionCall = (method, more) => {
     const args = make(method.request, { Region: region, AuthToken: token.reveal(), ...more });
     return servers.callRegion(region, method, args as never, signal);

@@ -6,7 +6,7 @@ import { posix } from 'node:path';
 import { AppError } from '#base';
 import { parseEnvFile } from './env-file.ts';
 import { type Interpolation, interpolate } from './interpolate.ts';
-import { composePathIn, mergeCompose, rebaseService, withoutMergeTags } from './merge.ts';
+import { composePathIn, mergeCompose, rebaseService, throughMergeTag, withoutMergeTags } from './merge.ts';
 import {
   isYamlMapping,
   keyValuePairs,
@@ -131,26 +131,54 @@ function loadProject(files: readonly ComposeText[], shared: Loading): YamlMappin
   for (const { text, filename } of files) {
     const loading = { ...shared, filename };
     const { include, ...top } = parsed(text, loading);
-    const services = mappingOf(top['services']);
-    const whole = Object.entries(services).map(([name, service]) => {
+    const untagged = servicesOf(top);
+    const services = withEach(top['services'], (service, name) => {
       if (!isYamlMapping(service)) throw invalid(loading, `service "${name}" is not a mapping`);
-      return [name, extended(service, services, loading)];
+      return extended(service, untagged, loading);
     });
     for (const entry of [include ?? []].flat()) project = mergeCompose(project, included(entry, loading));
-    const own = { ...top, ...rebasedFiles(top, loading), services: Object.fromEntries(whole) };
+    const own = { ...top, ...rebasedFiles(top, loading), services };
     project = withoutMergeTags(mergeCompose(project, own));
   }
   return project;
 }
 
+/** Returns the services of a file as `extends` sees them: a service that extends another does not inherit its tags. */
+const servicesOf = ({ services }: YamlMapping): YamlMapping =>
+  mappingOf(withoutMergeTags({ services })['services']);
+
+/** Changes each entry of a top-level section, and keeps the tags of both. */
+function withEach(section: unknown, change: (item: unknown, name: string) => unknown): unknown {
+  return throughMergeTag(section, (entries) =>
+    Object.fromEntries(
+      Object.entries(mappingOf(entries)).map(([name, item]) => [
+        name,
+        throughMergeTag(item, (each) => change(each, name)),
+      ]),
+    ),
+  );
+}
+
+/** Changes the value of one key, if `item` is a mapping that has it. */
+function withKey(item: unknown, key: string, change: (value: unknown) => unknown): unknown {
+  if (!isYamlMapping(item) || !Object.hasOwn(item, key)) return item;
+  return { ...item, [key]: throughMergeTag(item[key], change) };
+}
+
+/** Makes the paths of a file's configs, secrets and bind volumes relative to the project's directory. */
 function rebasedFiles(top: YamlMapping, { directory }: Loading): YamlMapping {
-  const rebased = (item: unknown): unknown => {
-    const file = scalarString(mappingOf(item)['file']);
-    return file === undefined ? item : { ...mappingOf(item), file: composePathIn(directory, file) };
+  const path = (value: unknown): unknown => {
+    const text = scalarString(value);
+    return text === undefined ? value : composePathIn(directory, text);
   };
-  const section = (key: string): YamlMapping =>
-    Object.fromEntries(Object.entries(mappingOf(top[key])).map(([name, item]) => [name, rebased(item)]));
-  return { configs: section('configs'), secrets: section('secrets') };
+  const file = (item: unknown): unknown => withKey(item, 'file', path);
+  const device = (options: unknown): unknown =>
+    withoutMergeTags(mappingOf(options))['o'] === 'bind' ? withKey(options, 'device', path) : options;
+  return {
+    configs: withEach(top['configs'], file),
+    secrets: withEach(top['secrets'], file),
+    volumes: withEach(top['volumes'], (item) => withKey(item, 'driver_opts', device)),
+  };
 }
 
 /** Loads one entry of `include`. It has its own directory and `.env`, whose variables the project's override. */
@@ -250,13 +278,14 @@ function copied(
 
 /** Resolves the `extends` and the relative paths of one of the `services` of a file. */
 function extended(service: YamlMapping, services: YamlMapping, loading: Loading): YamlMapping {
-  const { extends: base, ...rest } = service;
+  const { extends: given, ...rest } = service;
+  const { base } = withoutMergeTags({ base: given });
   const own = rebaseService(rest, loading.directory);
   if (base === undefined) return own;
   if (loading.depth > maxExtends) throw invalid(loading, 'services extend one another in a circle');
   const name = scalarString(base) ?? scalarString(mappingOf(base)['service']) ?? '';
-  const given = scalarString(mappingOf(base)['file']);
-  const file = given === undefined ? undefined : composePathIn(loading.directory, given);
+  const path = scalarString(mappingOf(base)['file']);
+  const file = path === undefined ? undefined : composePathIn(loading.directory, path);
   const there = file === undefined ? services : servicesIn(file, loading);
   const found = Object.hasOwn(there, name) ? (there[name] ?? {}) : undefined;
   if (!isYamlMapping(found))
@@ -269,7 +298,7 @@ function extended(service: YamlMapping, services: YamlMapping, loading: Loading)
 function servicesIn(file: string, loading: Loading): YamlMapping {
   const services =
     loading.files.get(file) ??
-    mappingOf(parsed(read(file, 'extends', loading), { ...loading, filename: file })['services']);
+    servicesOf(parsed(read(file, 'extends', loading), { ...loading, filename: file }));
   loading.files.set(file, services);
   return services;
 }

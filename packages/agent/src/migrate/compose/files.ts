@@ -365,7 +365,7 @@ function tmpfsOptions({ size, options }: ComposeMount): HclNode[] {
 function namedVolume(
   name: string,
   target: string,
-  { file, project, requiredVolumes, anonymousVolumes, remark, usesLocalData }: ServiceContext,
+  { file, project, requiredVolumes, anonymousVolumes, absolute, remark, usesLocalData }: ServiceContext,
 ): { readonly source: string; readonly options: readonly HclNode[] } {
   usesLocalData();
   if (anonymousVolumes?.some((each) => each.name === name)) {
@@ -390,7 +390,13 @@ function namedVolume(
     requiredVolumes.add(source);
     return { source, options: [] };
   }
-  const driver = [...attribute('name', scalarString(declared['driver'])), ...attribute('options', options)];
+  // Docker would resolve a relative device against its own working directory.
+  const isBind = (declared['driver'] ?? 'local') === 'local' && options['o'] === 'bind';
+  const device = isBind && options['device'] ? { device: absolute(options['device']) } : {};
+  const driver = [
+    ...attribute('name', scalarString(declared['driver'])),
+    ...attribute('options', { ...options, ...device }),
+  ];
   return {
     source,
     options: [

@@ -17,6 +17,13 @@ export const composeOverrideKey = '\0override';
 const isTagged = (value: unknown): value is YamlMapping =>
   isYamlMapping(value) && Object.hasOwn(value, composeOverrideKey);
 
+/** Changes a value, and keeps its `!override` tag if it has one. A `!reset` is left as it is. */
+export function throughMergeTag(value: unknown, change: (value: unknown) => unknown): unknown {
+  if (!isTagged(value)) return change(value);
+  const inner = value[composeOverrideKey];
+  return inner === null ? value : { [composeOverrideKey]: change(inner) };
+}
+
 /** Service keys whose lists replace those of the base. */
 const replacedLists = /^(command|entrypoint|healthcheck\.test)$/;
 /** Service keys that may be a list of `NAME=value` or a mapping. */
@@ -73,9 +80,14 @@ export function withoutMergeTags(mapping: YamlMapping): YamlMapping {
     Object.entries(mapping).flatMap(([key, item]) => {
       if (isTagged(item) && item[composeOverrideKey] === null) return [];
       const value = isTagged(item) ? item[composeOverrideKey] : item;
-      return [[key, isYamlMapping(value) ? withoutMergeTags(value) : value]];
+      return [[key, untagged(value)]];
     }),
   );
+}
+
+function untagged(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(untagged);
+  return isYamlMapping(value) ? withoutMergeTags(value) : value;
 }
 
 /** Resolves a path of a Compose file in `directory`. A relative result starts with a dot, as a bind mount's must. */
@@ -97,7 +109,13 @@ export function rebaseService(service: YamlMapping, directory: string): YamlMapp
       : item;
   };
   const changed = Object.entries({ env_file: file, label_file: file, volumes: volume })
-    .filter(([key]) => typeof service[key] === 'string' || Array.isArray(service[key]))
-    .map(([key, change]) => [key, [service[key]].flat().map(change)]);
+    .filter(([key]) => Object.hasOwn(service, key))
+    .map(([key, change]) => [
+      key,
+      // Items of a list are replaced as a whole, so tags inside them can be applied before merging.
+      throughMergeTag(service[key], (list) =>
+        typeof list === 'string' || Array.isArray(list) ? [list].flat().map(untagged).map(change) : list,
+      ),
+    ]);
   return { ...service, ...Object.fromEntries(changed) };
 }

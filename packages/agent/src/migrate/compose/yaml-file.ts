@@ -1,7 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // Parses the YAML of one Compose file the way Compose's own parser does. Pure.
 
-import { type Document, isNode, isScalar, LineCounter, parseDocument, visit, YAMLMap } from 'yaml';
+import {
+  type Document,
+  isAlias,
+  isNode,
+  isScalar,
+  LineCounter,
+  type Pair,
+  parseDocument,
+  visit,
+  YAMLMap,
+} from 'yaml';
 import { AppError } from '#base';
 import { composeOverrideKey } from './merge.ts';
 import { isYamlMapping, type YamlMapping } from './values.ts';
@@ -30,7 +40,8 @@ export function parseComposeYaml(
         : error.message.split('\n')[0]?.replace(/ at line \d+, column \d+:$/, '');
     throw new AppError('invalid', `${filename}:${line}:${col}: ${message}${pasteHint(source)}`);
   }
-  adjustNodes(document);
+  wrapMergeTags(document);
+  adjustScalars(document);
   let value: unknown;
   try {
     value = document.toJS({ maxAliasCount });
@@ -53,16 +64,39 @@ function pasteHint(source: string): string {
   return space >= 0 ? `; line ${space + 1} has a no-break space: replace it with a space` : '';
 }
 
-function adjustNodes(document: Document): void {
+/** Wraps each value that is tagged `!reset` or `!override`, or is an alias of one, and drops reset list items. */
+function wrapMergeTags(document: Document): void {
+  const anchorTags = new Map<string, string | undefined>();
+  const tagOf = (node: unknown): string | undefined => {
+    if (isAlias(node)) return anchorTags.get(node.source);
+    return isNode(node) ? node.tag : undefined;
+  };
+  const tagged = new Map<Pair, string>();
   visit(document, {
     Pair: (_, pair) => {
-      const { value } = pair;
-      if (!isNode(value) || (value.tag !== '!reset' && value.tag !== '!override')) return;
-      const wrapper = new YAMLMap();
-      wrapper.set(composeOverrideKey, value.tag === '!reset' ? null : value);
-      delete value.tag;
-      pair.value = wrapper;
+      const tag = tagOf(pair.value);
+      const isMergeKey = isScalar(pair.key) && pair.key.source === '<<';
+      if (!isMergeKey && (tag === '!reset' || tag === '!override')) tagged.set(pair, tag);
     },
+    Node: (key, node) => {
+      if (!isAlias(node) && node.anchor) anchorTags.set(node.anchor, node.tag);
+      return typeof key === 'number' && tagOf(node) === '!reset' ? visit.REMOVE : undefined;
+    },
+  });
+  for (const [pair, tag] of tagged) {
+    const { value } = pair;
+    if (!isNode(value)) continue;
+    const wrapper = new YAMLMap();
+    wrapper.set(composeOverrideKey, tag === '!reset' ? null : value);
+    // The anchor must stay in the document for its aliases.
+    if (tag === '!reset' && !isAlias(value) && value.anchor) wrapper.set('anchored', value);
+    if (!isAlias(value)) delete value.tag;
+    pair.value = wrapper;
+  }
+}
+
+function adjustScalars(document: Document): void {
+  visit(document, {
     Scalar: (key, node) => {
       if (key === 'key' || !isScalar(node) || node.type !== 'PLAIN' || node.tag) return;
       const source = node.source ?? '';

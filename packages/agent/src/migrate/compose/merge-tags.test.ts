@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: MPL-2.0
+// The expected values are those of `docker compose config`.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { convertCompose } from './convert.ts';
+import { type ComposeFile, readCompose } from './document.ts';
+
+/** Reads `main`, then `override.yaml` if `files` has one. */
+function read(main: string, files: Readonly<Record<string, string>> = {}): ComposeFile {
+  const override = files['override.yaml'];
+  return readCompose({
+    text: main,
+    filename: 'compose.yaml',
+    overrides: override === undefined ? [] : [{ filename: 'override.yaml', text: override }],
+    scope: { values: {}, onMissing: () => {} },
+    profiles: [],
+    readFile: (path) => files[path] ?? '',
+  });
+}
+
+test('paths under !override are relative to the extended file', () => {
+  const base = `
+services:
+  keys: { volumes: !override ["./m:/m"], env_file: !override e.env, label_file: !override [l] }
+  whole: !override { volumes: ["./m:/m"] }
+`;
+  const { services } = read(
+    `services:
+      a: { extends: { file: sub/base.yaml, service: keys } }
+      b: { extends: { file: sub/base.yaml, service: whole } }`,
+    { 'sub/base.yaml': base },
+  );
+  assert.deepEqual(services, {
+    a: { volumes: ['./sub/m:/m'], env_file: ['./sub/e.env'], label_file: ['./sub/l'] },
+    b: { volumes: ['./sub/m:/m'] },
+  });
+});
+
+test('paths under !override are relative to the included project', () => {
+  const { services, secrets } = read('include: [{ path: [db/a.yaml, db/b.yaml] }]', {
+    'db/a.yaml': 'services: { a: { volumes: ["./dev:/d"] }, b: { user: x } }\nsecrets: { s: { file: dev } }',
+    'db/b.yaml': `
+services: { a: { volumes: !override ["./prod:/p"] }, b: !override { volumes: ["./b:/b"] } }
+secrets: { s: !override { file: prod }, t: { file: !override t } }`,
+  });
+  assert.deepEqual(services, { a: { volumes: ['./db/prod:/p'] }, b: { volumes: ['./db/b:/b'] } });
+  assert.deepEqual(secrets, { s: { file: './db/prod' }, t: { file: './db/t' } });
+});
+
+test('an alias keeps the tag of its anchor, so a closed port stays closed', () => {
+  const { services } = read('services: { a: { ports: ["1:1"] }, b: { ports: ["2:2"] }, c: {} }', {
+    'override.yaml': `
+x-local: &local !override ["127.0.0.1:1:1"]
+x-none: &none !reset []
+x-env: &env !override { A: a }
+services: { a: { ports: *local }, b: { ports: *none }, c: { environment: { <<: *env, B: b } } }`,
+  });
+  assert.deepEqual(services, {
+    a: { ports: ['127.0.0.1:1:1'] },
+    b: {},
+    c: { environment: { A: 'a', B: 'b' } },
+  });
+});
+
+test('tags inside a list are applied', () => {
+  const { services } = read(
+    'services: { a: { volumes: [!reset "./x:/x", { type: bind, source: !override ./n, target: /n }] } }',
+  );
+  assert.deepEqual(services['a'], { volumes: [{ type: 'bind', source: './n', target: '/n' }] });
+});
+
+test('a tag in an extended service does not affect earlier files', () => {
+  const { services } = read('services: { a: { volumes: ["./old:/old"] } }', {
+    'override.yaml': 'services: { a: { extends: { file: base.yaml, service: base } } }',
+    'base.yaml': 'services: { base: { volumes: !override ["./m:/m"] } }',
+  });
+  assert.deepEqual(services['a'], { volumes: ['./old:/old', './m:/m'] });
+});
+
+test('the relative device of a bind volume becomes an absolute path', () => {
+  const project = `
+services: { a: { image: "a:1", volumes: ["data:/data"] } }
+volumes: { data: { driver: local, driver_opts: { type: none, o: bind, device: ./pgdata } } }`;
+  const deviceOf = (text: string): string | undefined =>
+    convertCompose({
+      text,
+      directoryName: 'shop',
+      files: {
+        absolute: (path) => path.replace(/^\./, '/srv'),
+        readFile: (path) => (path === 'db/compose.yaml' ? project : ''),
+        envFile: () => undefined,
+        localFile: () => undefined,
+        variable: () => undefined,
+      },
+    }).hcl.match(/device\s*= "(.*)"/)?.[1];
+  assert.equal(deviceOf(project), '/srv/pgdata');
+  assert.equal(deviceOf('include: [db/compose.yaml]'), '/srv/db/pgdata');
+});

@@ -9,10 +9,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
+import { taskDefinition } from './blockers.ts';
 import { NomadClientMigration } from './client-migration.ts';
 import { readNomadState } from './nomad-state.ts';
 
-test('a task that exits during the migration keeps the handle that the adopter has', {
+test('a task that exits during the migration keeps the handle that the adopter has, and its work_dir', {
   skip: process.platform !== 'linux' && 'needs /proc of Linux',
 }, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-takeover-'));
@@ -30,7 +31,11 @@ test('a task that exits during the migration keeps the handle that the adopter h
   assert.ok(stored && task?.driver);
   const ReattachConfig = { ...task.driver.ReattachConfig, Pid: executor.pid };
   const found = { ...task, driver: { ...task.driver, Pid: pid, ReattachConfig } };
-  const alloc = { ...stored, tasks: [found] };
+  const alloc = structuredClone({ ...stored, tasks: [] as (typeof found)[] });
+  alloc.tasks.push(found);
+  const definition = taskDefinition(alloc, found.name).task;
+  assert.ok(definition);
+  Object.assign(definition, { Driver: 'raw_exec', Config: { command: 'sleep', work_dir: '/srv/app' } });
   const running = [{ allocId: alloc.alloc.ID, driver: 'raw_exec', found, alloc }];
   // `inspect` would use the recorded PIDs, which belong to no process.
   const migration: NomadClientMigration = Reflect.construct(NomadClientMigration, [
@@ -46,4 +51,5 @@ test('a task that exits during the migration keeps the handle that the adopter h
   assert.ok(adopted && adopted.startTicks > 0);
   const saved = readFileSync(join(directory, 'allocs', `${alloc.alloc.ID}.json`), 'utf8');
   assert.match(saved, new RegExp(`"pid":${pid},"startTicks":${adopted.startTicks}\\b`));
+  assert.match(saved, /"workDir":"\/srv\/app"/);
 });

@@ -40,6 +40,7 @@ import { withoutPluginVariables } from './plugin-variables.ts';
 import { restartProblems, secretProblems } from './restart-problems.ts';
 import { adoptVaultCertificates } from './vault-certificates.ts';
 import { adoptVaultToken } from './vault-token.ts';
+import { adoptedWorkDir } from './work-dir.ts';
 
 /** The directories of the Nomad client that is being migrated to Serai. */
 export interface ClientDirectories {
@@ -248,8 +249,10 @@ export class NomadClientMigration {
       return { state: make(TaskState, { ...task.state, State: 'pending' }), driverTask: null, restarts };
     const { driver, allocId } = running;
     const process = this.#processes.get(running);
+    const definition = taskDefinition(of, task.name).task;
+    const workDir = await adoptedWorkDir(definition, { env: task.env, pid: running.pid });
     const handle = process
-      ? { version: 1, stateDir: process.stateDir, pid: process.pid, startTicks: process.startTicks }
+      ? { version: 1, stateDir: process.stateDir, pid: process.pid, startTicks: process.startTicks, workDir }
       : containerOf(of, task, nowMs);
     // The agent collects container logs itself, and notes its progress in the task's state directory.
     if (!process) {
@@ -260,7 +263,6 @@ export class NomadClientMigration {
       killNomadProcess(findNomadHelper(task.loggerPid));
       killNomadProcess(findNomadHelper(task.driver?.ReattachConfig?.Pid ?? 0));
     }
-    const definition = taskDefinition(of, task.name).task;
     if (definition?.Vault) {
       const place = { ...this.#directories, allocId, task: task.name };
       await adoptVaultToken(place, nowMs);

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import {
   blockedTasksAdvice,
   requireFreeCatalogPorts,
+  requireStartableAgent,
   restartWarning,
   unreachableServersWarning,
 } from './client.ts';
@@ -59,4 +60,12 @@ test('tasks that could not start again are listed once for each problem', () => 
   const db = { job: 'shop', task: 'db', restartProblems: [] };
   assert.equal(restartWarning([db]), undefined);
   assert.deepEqual(restartWarning([web, db, web])?.match(/^ {2}.*$/gm), ['  shop/web: denied']);
+});
+
+test('a client is not migrated if its agent would not start', () => {
+  assert.throws(
+    () => requireStartableAgent({ errors: ['tls.ca_file cannot be read'], warnings: [] }),
+    /would not start, so nothing was changed: tls.ca_file cannot be read/,
+  );
+  requireStartableAgent({ errors: [], warnings: ['a host volume does not exist'] });
 });

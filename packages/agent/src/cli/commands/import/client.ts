@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import type { StartCheck } from '#agent';
 import {
   AppError,
   acceptsConnections,
@@ -70,8 +71,9 @@ Options are those of "serai agent".`,
         'this agent was also a Nomad server, whose state "serai import nomad" migrates: remove the server block from its configuration',
       );
     const directories = { dataDir, stateDir, allocRoot: client.allocDir || join(dataDir, 'alloc') };
-    const { agentOptions, offlineDrivers } = await import('#agent');
+    const { agentOptions, checkStart, offlineDrivers } = await import('#agent');
     const options = agentOptions(config, agentBuildContext);
+    requireStartableAgent(await checkStart(options, systemClock));
     const drivers = offlineDrivers(options, dataDir, systemClock);
     const migration = await NomadClientMigration.inspect(directories, drivers, {
       checkOnly,
@@ -119,6 +121,12 @@ Options are those of "serai agent".`,
     return 0;
   },
 };
+
+/** Throws if the agent would refuse to start, which would leave the adopted tasks on a node that goes down. */
+export function requireStartableAgent({ errors }: StartCheck): void {
+  if (errors.length > 0)
+    throw new AppError('invalid', `the agent would not start, so nothing was changed: ${errors.join('; ')}`);
+}
 
 /**
  * Throws if another program holds a port of the catalog. The agent would register its node and then exit, which ends

@@ -474,3 +474,11 @@ test('a project whose services all run once is a batch job that is not reschedul
   for (const more of ['', 'restart: always', 'restart: "no", expose: [80]', 'restart: "no", depends_on: [a]'])
     assert.equal(typeWith(more), 'service', more);
 });
+
+test('the path of a seccomp profile becomes absolute', () => {
+  const text = 'services: { a: { image: a, security_opt: ["seccomp=./p.json", "seccomp:unconfined"] } }';
+  assert.deepEqual(convert(text, { files: filesOf({}) }).tasks[0]?.Config?.['security_opt'], [
+    'seccomp=/srv/p.json',
+    'seccomp:unconfined',
+  ]);
+});

@@ -124,6 +124,12 @@ function commandOf(
   ];
 }
 
+/** The path of a seccomp profile is relative to the project. */
+const securityOptionsOf = (service: YamlMapping, { absolute }: ServiceContext): string[] =>
+  stringList(service['security_opt']).map((option) =>
+    option.replace(/(?<=^seccomp[=:])(?!unconfined$|builtin$).+/, (path) => absolute(path)),
+  );
+
 function containerOf(
   service: YamlMapping,
   conversion: ServiceContext,
@@ -154,7 +160,7 @@ function containerOf(
     ...list('cap_add'),
     ...list('cap_drop'),
     ...list('group_add'),
-    ...list('security_opt'),
+    ...attribute('security_opt', securityOptionsOf(service, conversion)),
     ...(conversion.sharesNetwork
       ? []
       : [

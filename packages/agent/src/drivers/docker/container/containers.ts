@@ -14,6 +14,7 @@ import { withExtraHosts } from './hosts-file.ts';
 import { containerName, stateDirLabel, taskIdLabel } from './labels.ts';
 import { checkMountSources } from './mount-sources.ts';
 import { containerMounts } from './mounts.ts';
+import { withSeccompProfiles } from './seccomp.ts';
 
 /**
  * Maximum number of times that a container with a conflicting name is removed to create a new one, unless the task sets
@@ -43,7 +44,18 @@ export class Containers {
     const mounts = containerMounts(config, { task, plugin });
     const binds = await withExtraHosts(mounts.binds, { task, config });
     const { isPodman } = await this.#engine.info();
-    const input = { ...this.#options, task, config, isPodman, mounts: { ...mounts, binds } };
+    // Podman reads a profile itself. Without the permission, the option is rejected below.
+    const security_opt =
+      plugin.allow_privileged && !isPodman
+        ? await withSeccompProfiles(config.security_opt)
+        : config.security_opt;
+    const input = {
+      ...this.#options,
+      task,
+      config: { ...config, security_opt },
+      isPodman,
+      mounts: { ...mounts, binds },
+    };
     const body = containerCreateRequest({ ...input, image: image.id });
     await checkMountSources(binds, task.paths);
     const attempts = config.container_exists_attempts || maxConflicts;

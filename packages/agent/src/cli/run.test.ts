@@ -453,6 +453,18 @@ test('the namespace and region of a job come from a flag, then its file, then th
       }
 });
 
+test('job run -output prints the namespace and region of the flags, or else those of the file', async () => {
+  const readInput = async (): Promise<string> => 'job "web" {\nnamespace = "file"\nregion = "east"\n}';
+  for (const [flags, expected] of [
+    ['', ['file', 'east']],
+    ['-namespace=flag -region=west', ['flag', 'west']],
+  ] as const) {
+    const { ui } = await run(`job run -output ${flags} -`, {}, { readInput });
+    const { Job } = JSON.parse(ui.out);
+    assert.deepEqual([Job.Namespace, Job.Region], expected);
+  }
+});
+
 test('job plan prints a job run command with the same variables and scope, and without the token', async () => {
   const readInput = async (): Promise<string> => 'variable "release" {}\njob "web" {}';
   const { ui } = await run(

@@ -54,7 +54,7 @@ failure, without waiting for the deployment. Exits with 1 on any other error or 
     const job = withVaultToken(withFlags(file.job, flags), context, flags);
     for (const warning of [...file.warnings, ...file.leftOut]) context.ui.warn(warning);
     if (flags.bool('output')) {
-      context.ui.output(formatJson(toApiJob({ ...job, VaultToken: '' })));
+      context.ui.output(formatJson(toApiJob({ ...job, ...scopeOfFlags(flags), VaultToken: '' })));
       return 0;
     }
     const api = connectForJob(context, flags, job);
@@ -86,6 +86,14 @@ function withFlags(job: Input<JobSpec>, flags: Flags): Input<JobSpec> {
     ...job,
     ...(flags.has('consul-namespace') ? { ConsulNamespace: flags.text('consul-namespace') } : {}),
     ...(flags.has('vault-namespace') ? { VaultNamespace: flags.text('vault-namespace') } : {}),
+  };
+}
+
+/** Returns the namespace and region that flags select, which override those of the job file. */
+function scopeOfFlags(flags: Flags): { Namespace?: string; Region?: string } {
+  return {
+    ...(flags.text('namespace') ? { Namespace: flags.text('namespace') } : {}),
+    ...(flags.text('region') ? { Region: flags.text('region') } : {}),
   };
 }
 

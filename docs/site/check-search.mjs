@@ -32,6 +32,7 @@ const expectedPages = {
   "let's encrypt": 'guides/ingress',
   'service mesh': 'guides/service-mesh',
   'zero downtime': 'guides/zero-downtime',
+  monitoring: 'guides/operating',
   alerts: 'guides/notifications',
   'startup order': 'guides/dependencies',
   podman: 'guides/docker',

@@ -14,11 +14,11 @@ export const searchOptions = {
   tokenize: (text) => text.split(/(?:(?!_)[\n\r\p{Z}\p{P}])+/u),
   combineWith: 'AND',
   // All terms must match, so drop the filler words of queries such as "how do I view the logs".
-  // Terms match as prefixes, so without its "-ing", "alerting" also finds "alerts".
+  // Terms match as prefixes, so without its "-ing", "alerting" also finds "alerts". "monitoring" stays whole, because `monitor` is a command.
   processTerm: (term) =>
     /^(a|an|the|my|i|s|how|do|does|can|is|to|into|view)$/i.test(term)
       ? null
-      : term.toLowerCase().replace(/^([a-z]{4,})(?<!gg|nn|pp|tt)ing$/, '$1'),
+      : term.toLowerCase().replace(/^([a-z]{4,})(?<!gg|nn|pp|tt|monitor)ing$/, '$1'),
   prefix: true,
   // In a short word, one changed letter makes a different term: "mtls" and "tls".
   fuzzy: (term) => (term.length > 5 ? 0.2 : false),

@@ -10,7 +10,13 @@ import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
 import { tasksOf } from './converted-job.ts';
-import { dataHosts, movedFromData, replicasOnAnonymousVolume, similarVolume } from './data-mounts.ts';
+import {
+  dataHosts,
+  movedFromData,
+  replacedAnonymousVolume,
+  replicasOnAnonymousVolume,
+  similarVolume,
+} from './data-mounts.ts';
 import { imagePortConflicts } from './image-ports.ts';
 import {
   changedProcessSettings,
@@ -43,6 +49,7 @@ export async function checkProjectData(
 ): Promise<void> {
   const { flags, project, stack, job, existing } = of;
   if (stack.usesLocalData) await checkSwarmStacks(job, existing);
+  checkReplacedVolumes(job, existing, flags.bool('migrate'));
   checkExisting(stack, { context, flags, existing });
   checkSimilarVolumes(job, existing);
   if (!flags.has('hostname')) checkDataHost(job, existing, flags.bool('migrate'));
@@ -58,6 +65,28 @@ export async function checkProjectData(
   // One service would fail to start, and the other would receive, and possibly store, what was meant for it.
   if (conflicts.length > 0 && flags.bool('migrate')) throw new AppError('conflict', conflicts.join('\n'));
   for (const conflict of conflicts) context.ui.output(`note  ${conflict}`);
+}
+
+/** Throws if the previous job and a Compose container have different anonymous volumes, so either could be the current one. */
+function checkReplacedVolumes(
+  job: Job,
+  { job: previous, local }: ExistingProject,
+  isMigration: boolean,
+): void {
+  // An update of a running job keeps the data that it is using.
+  if (!previous || !(previous.Stop || isMigration)) return;
+  const replaced = replacedAnonymousVolume(
+    tasksOf(job),
+    (local?.containers ?? []).flatMap(({ anonymousVolumes }) => anonymousVolumes),
+  );
+  if (!replaced) return;
+  const { service, target, name, replacement } = replaced;
+  throw new AppError(
+    'conflict',
+    `${service} has two anonymous volumes for ${target}, so nothing was changed:
+  Compose's container has ${replacement}. To use it, run "serai job stop -purge -namespace ${previous.Namespace} ${previous.ID}", which keeps volumes and secrets.
+  The job has ${name}. To use it, remove the container with "docker compose rm -s ${service}".`,
+  );
 }
 
 /** Throws if a service would start on a new volume, although its data is probably in one with a similar name. */

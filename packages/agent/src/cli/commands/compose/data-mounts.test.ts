@@ -7,6 +7,7 @@ import {
   dataHosts,
   forgottenVolumeNotes,
   movedFromData,
+  replacedAnonymousVolume,
   replicasOnAnonymousVolume,
   similarVolume,
 } from './data-mounts.ts';
@@ -87,4 +88,20 @@ test('a missing volume is matched with one whose name differs only in case or pu
   assert.equal(found('other_data', 'My.App_data'), 'My.App_data');
   assert.equal(found('myapp_data', 'my-app_data'), undefined);
   assert.equal(found('srv-a'), undefined);
+});
+
+test("the job's anonymous volume is replaced if no container of the service has it at that path", () => {
+  const [old, current] = ['a'.repeat(64), 'b'.repeat(64)];
+  const tasks = (source: string) => [{ Name: 'db', Config: { mount: [{ source, target: '/data' }] } }];
+  const volume = { service: 'db', name: current, target: '/data' };
+  assert.deepEqual(replacedAnonymousVolume(tasks(old), [volume]), {
+    ...volume,
+    name: old,
+    replacement: current,
+  });
+  assert.equal(replacedAnonymousVolume(tasks(old), []), undefined);
+  assert.equal(replacedAnonymousVolume(tasks(old), [volume, { ...volume, name: old }]), undefined);
+  assert.equal(replacedAnonymousVolume(tasks(old), [{ ...volume, service: 'cache' }]), undefined);
+  assert.equal(replacedAnonymousVolume(tasks(old), [{ ...volume, target: '/logs' }]), undefined);
+  assert.equal(replacedAnonymousVolume(tasks('shop_data'), [volume]), undefined);
 });

@@ -3,6 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Constraint, Task } from '@serai/api';
+import type { AnonymousVolume } from '#migrate';
 
 /** Returns the Docker volumes and host paths that a task converted from a Compose service mounts. */
 export const mountSources = (task: Pick<Task, 'Config'>): string[] =>
@@ -111,6 +112,27 @@ export function forgottenVolumeNotes(
           `${task.Name}: the job no longer mounts the anonymous volume ${source}. Its data stays in Docker: to use it again, declare it as an external volume`,
       ),
   );
+}
+
+/**
+ * Finds an anonymous volume that a task mounts, although the containers of its service have another one at that path.
+ * This happens when Compose recreates the volume after the job took it over, such as after a rollback.
+ */
+export function replacedAnonymousVolume(
+  tasks: readonly Pick<Task, 'Name' | 'Config'>[],
+  containerVolumes: readonly AnonymousVolume[],
+): (AnonymousVolume & { readonly replacement: string }) | undefined {
+  for (const task of tasks) {
+    for (const { source, target } of mountsOf(task)) {
+      const names = containerVolumes
+        .filter((each) => each.service === task.Name && each.target === target)
+        .map(({ name }) => name);
+      const [replacement] = names;
+      if (replacement !== undefined && isAnonymousVolume(source) && !names.includes(source))
+        return { service: task.Name, name: source, target, replacement };
+    }
+  }
+  return undefined;
 }
 
 /** Returns a service whose replicas would all write to one anonymous volume. In Compose, each has its own. */

@@ -12,6 +12,7 @@ import { withEncryptedSecrets } from '../acl/regions/replicated-secrets.ts';
 import { reviewStoredJob } from '../admission/admission.ts';
 import { tokenSecretPurpose, variablePurpose } from '../keyring/sealed-fields.ts';
 import type { ImportContext } from './context.ts';
+import { importedAccess } from './imported-access.ts';
 import { putImportedCatalog } from './imported-catalog.ts';
 import { importedJob } from './imported-jobs.ts';
 import { importedRootKey } from './imported-keys.ts';
@@ -24,11 +25,15 @@ const indexGap = 10_000;
 /** Imports a Nomad cluster's objects atomically, or only validates them with `trial`. @throws AppError before any change */
 export async function importCluster(
   context: ImportContext,
-  objects: ImportedObjects,
+  sent: ImportedObjects,
   { trial }: { readonly trial: boolean },
 ): Promise<ImportReport> {
-  const prepared = await prepare(context, objects);
-  const remarks = remarksOn(objects);
+  const prepared = await prepare(context, sent);
+  const access = context.options.acl.enabled ? importedAccess(sent, prepared) : { policies: [], remarks: [] };
+  const index = prepared.cluster.Index;
+  const policies = access.policies.map((policy) => ({ ...policy, CreateIndex: index, ModifyIndex: index }));
+  const objects = { ...sent, policy: [...sent.policy, ...policies] };
+  const remarks = [...remarksOn(sent), ...access.remarks];
   const { store, writes, engine, keyring, log } = context;
   if (trial) {
     const tx = txOver(store.snapshot(), prepared, objects);

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Job, make, Vault, type WorkloadIdentity } from '@serai/api';
+import { type Job, make, ReschedulePolicy, Vault, type WorkloadIdentity } from '@serai/api';
 import { mockJob, mockTask, mockTaskGroup, TestCluster } from '#testing';
 import type { VaultClusterOptions } from '#vault';
 import { withJobDefaults } from '../admission/admission.ts';
@@ -39,4 +39,15 @@ test('an imported job has the Vault identity that submitting its file would give
       identitiesIn(await importedJob(context, jobWith([stored]), { isPacked: false })),
       identitiesIn(await withJobDefaults(context, jobWith([...inFile]))),
     );
+});
+
+test('the reschedule policy that Nomad 1.9 stores in a sysbatch job is dropped', async (t) => {
+  const { context } = (await TestCluster.start(t)).server;
+  const TaskGroups = [mockTaskGroup({ ReschedulePolicy: make(ReschedulePolicy, {}) })];
+  const job = await importedJob(
+    context,
+    { ...mockJob({ TaskGroups }), Type: 'sysbatch' },
+    { isPacked: false },
+  );
+  assert.equal(job.TaskGroups?.[0]?.ReschedulePolicy, null);
 });

@@ -75,7 +75,9 @@ function withoutAdded(job: Input<JobSpec>): Input<JobSpec> {
       job.TaskGroups?.map((group) => {
         const usesMesh = group?.Services?.some((service) => service?.Connect) ?? false;
         const Constraints = group?.Constraints?.filter((each) => !isAddedByNomad(each ?? {}, { usesMesh }));
-        return group && { ...group, Constraints: Constraints ?? null };
+        // Older versions of Nomad store an unused reschedule policy in sysbatch jobs, which is invalid here.
+        const unused = job.Type === 'sysbatch' || job.Type === 'system' ? { ReschedulePolicy: null } : {};
+        return group && { ...group, ...unused, Constraints: Constraints ?? null };
       }) ?? null,
   };
 }

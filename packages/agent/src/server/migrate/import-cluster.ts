@@ -29,7 +29,10 @@ export async function importCluster(
   { trial }: { readonly trial: boolean },
 ): Promise<ImportReport> {
   const prepared = await prepare(context, sent);
-  const access = context.options.acl.enabled ? importedAccess(sent, prepared) : { policies: [], remarks: [] };
+  const existing = [...context.store.snapshot().list('variables')];
+  const access = context.options.acl.enabled
+    ? importedAccess(sent, prepared, existing)
+    : { policies: [], remarks: [] };
   const index = prepared.cluster.Index;
   const policies = access.policies.map((policy) => ({ ...policy, CreateIndex: index, ModifyIndex: index }));
   const objects = { ...sent, policy: [...sent.policy, ...policies] };

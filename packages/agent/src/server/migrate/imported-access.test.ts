@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ACLPolicy, ACLToken, type Job, make, ServiceRegistration, type Task, Template } from '@serai/api';
-import { parsePolicy } from '#acl';
+import { parsePolicy, workloadAcl } from '#acl';
 import { mockJob, mockTask, mockTaskGroup } from '#testing';
 import { importedAccess } from './imported-access.ts';
 
@@ -36,6 +36,20 @@ test('a job from a cluster without ACLs keeps the variables that it uses, and ge
   ]);
   const Secrets = [{ Name: 's', Provider: 'nomad', Path: 'db', Config: { namespace: 'prod' }, Env: null }];
   assert.deepEqual(grantsOf(jobWith({ Secrets })), ['prod', 'db', 'read']);
+});
+
+test('a job gains no access to the variables that the new cluster already has', () => {
+  const existing = ['nomad/jobs', 'nomad/jobs/shop', 'db'].map((Path) => ({ Namespace: 'default', Path }));
+  const readable = (template: string): string[] => {
+    const { policies } = importedAccess(withoutAcls, { jobs: [rendering(template)], versions: [] }, existing);
+    const parsed = policies.map(({ Name, Rules }) => parsePolicy(Rules, { name: Name }));
+    const acl = workloadAcl({ namespace: 'default', jobId: 'web' }, parsed);
+    return ['nomad/jobs', 'nomad/jobs/shop', 'db', 'imported'].filter((path) =>
+      acl.allows({ on: 'variable', namespace: 'default', path, capability: 'read' }),
+    );
+  };
+  assert.deepEqual(readable('{{ nomadVar .Path }}'), ['nomad/jobs', 'imported']);
+  assert.deepEqual(readable('{{ nomadVar "db" }}'), ['nomad/jobs']);
 });
 
 test('jobs of one name in two namespaces get separate policies, and none if the old cluster had ACLs', () => {

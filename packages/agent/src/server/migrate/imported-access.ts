@@ -3,6 +3,7 @@
 
 import { createHash } from 'node:crypto';
 import { ACLPolicy, type Job, make, type Task } from '@serai/api';
+import { matchesAnyGlob } from '#base';
 import type { ImportedObjects } from './read-bundle.ts';
 
 /** A variable that a task reads, or a prefix that it lists. The path `*` stands for one that is computed at run time. */
@@ -10,6 +11,12 @@ interface VariableAccess {
   readonly namespace: string;
   readonly path: string;
   readonly capability: 'read' | 'list';
+}
+
+/** The location of a variable. */
+interface VariablePlace {
+  readonly Namespace: string;
+  readonly Path: string;
 }
 
 /** The policies that an import creates for its jobs, and its notes about access that changes. */
@@ -32,10 +39,14 @@ function remarkOn(what: string, jobs: readonly Job[], advice: string): string[] 
   return names.length === 0 ? [] : [`jobs ${what} (${names.join(', ')}): ${advice}`];
 }
 
-/** Returns what an import into a region with ACLs must create and report so that its jobs keep their access. */
+/**
+ * Returns what an import into a region with ACLs must create and report so that its jobs keep their access.
+ * @param existing the variables that the region already has, which the jobs gain no access to
+ */
 export function importedAccess(
   { token, policy, service }: Pick<ImportedObjects, 'token' | 'policy' | 'service'>,
   { jobs, versions }: { readonly jobs: readonly Job[]; readonly versions: readonly Job[] },
+  existing: readonly VariablePlace[] = [],
 ): ImportedAccess {
   const active = jobs.filter(({ Stop }) => !Stop);
   const withToken = active.filter((job) =>
@@ -61,7 +72,7 @@ export function importedAccess(
   const byOwner = Map.groupBy([...jobs, ...versions], nameOf);
   const readers = [...new Map(jobs.map((job) => [nameOf(job), job])).values()].flatMap((job) => {
     const all = byOwner.get(nameOf(job)) ?? [];
-    return all.some(needsPolicy) ? [{ job, policy: policyFor(job, all) }] : [];
+    return all.some(needsPolicy) ? [{ job, policy: policyFor(job, all, existing) }] : [];
   });
   return {
     policies: readers.map((each) => each.policy),
@@ -69,7 +80,7 @@ export function importedAccess(
       ...remarkOn(
         'that read variables other than their own',
         readers.map(({ job }) => job),
-        'the import attaches an ACL policy "imported-<job>-…" to each, so that it keeps this access. Review these policies: a path that is computed at run time needs all variables of the namespace',
+        'the import attaches an ACL policy "imported-<job>-…" to each, so that it keeps this access. Review these policies: a path that is computed at run time needs all variables of the namespace, except those that the new cluster already has',
       ),
       ...remarkOn(
         'with templates from files',
@@ -120,17 +131,26 @@ function needsPolicy(job: Job): boolean {
   );
 }
 
+const isOwnPath = (job: Job, path: string): boolean =>
+  path === 'nomad/jobs' || `${path}/`.startsWith(`nomad/jobs/${ownerOf(job)}/`);
+
 /** Returns a read-only policy for the variables that the versions of a job use. */
-function policyFor(job: Job, versions: readonly Job[]): ACLPolicy {
+function policyFor(job: Job, versions: readonly Job[], existing: readonly VariablePlace[]): ACLPolicy {
   const access = versions.flatMap((each) => tasksOf(each).flatMap((task) => accessOf(each, task)));
   const Rules = [...Map.groupBy(access, ({ namespace }) => namespace)]
     .map(([namespace, list]) => {
       // The closest match decides, so a narrower rule for listing would hide this one.
       const readsAll = list.find(({ path, capability }) => path === '*' && capability === 'read');
-      const paths = (readsAll ? [readsAll] : list).map(
+      const granted = readsAll ? [readsAll] : list;
+      const patterns = granted.map(({ path }) => path);
+      const denied = existing
+        .filter(({ Namespace, Path }) => Namespace === namespace && matchesAnyGlob(patterns, Path))
+        .filter(({ Namespace, Path }) => Namespace !== job.Namespace || !isOwnPath(job, Path))
+        .map(({ Path }) => ({ path: Path, capability: 'deny' }));
+      const paths = [...new Map([...granted, ...denied].map((rule) => [rule.path, rule])).values()].map(
         ({ path, capability }) => `    path "${path}" { capabilities = ["${capability}"] }\n`,
       );
-      return `namespace "${namespace}" {\n  variables {\n${[...new Set(paths)].sort().join('')}  }\n}\n`;
+      return `namespace "${namespace}" {\n  variables {\n${paths.sort().join('')}  }\n}\n`;
     })
     .join('');
   const digest = (text: string): Buffer => createHash('sha256').update(text).digest();

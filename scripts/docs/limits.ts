@@ -113,6 +113,10 @@ function valueText({ name, value, comment }: Limit): string {
     : plainNumber(value);
 }
 
+/** The value is shown with a unit of its own, so the comment's is omitted. */
+const descriptionOf = ({ comment }: Limit): string =>
+  comment.replace(/,? in (milliseconds|nanoseconds|bytes)\b/, '');
+
 /** Returns the one limit that an entry of `listedLimits` names. */
 function limitNamed(limits: readonly Limit[], entry: string): Limit {
   const [name, path = ''] = entry.split('@');
@@ -130,7 +134,7 @@ export function limitSections(): Sections {
   const parts = Object.entries(listedLimits).map(([topic, entries]) => {
     const rows = entries
       .map((entry) => limitNamed(limits, entry))
-      .map((limit) => [limit.comment, valueText(limit), `\`${limit.name}\``]);
+      .map((limit) => [descriptionOf(limit), valueText(limit), `\`${limit.name}\``]);
     return `## ${topic}\n\n${table(['Limit', 'Value', 'Constant'], rows)}\n`;
   });
   return { limits: `\n${parts.join('\n')}\n` };

@@ -45,6 +45,7 @@ export * from './drivers/privilege-requests.ts';
 export * from './drivers/qemu-args.ts';
 export * from './drivers/task-users.ts';
 export * from './equality.ts';
+export * from './ingress-warning.ts';
 export * from './job-changed.ts';
 export * from './job-footprint.ts';
 export * from './job-input.ts';

@@ -482,3 +482,17 @@ test('the path of a seccomp profile becomes absolute', () => {
     'seccomp:unconfined',
   ]);
 });
+
+test("the external network named host is the host's network, as in Swarm", () => {
+  for (const network of [
+    'host: { external: true }',
+    'out: { external: true, name: host }',
+    'out: { external: { name: host } }',
+  ]) {
+    const { tasks, notes } = convert(
+      `services: { a: { image: a, networks: [${network.split(':')[0]}] } }\nnetworks: { ${network} }`,
+    );
+    assert.equal(tasks[0]?.Config?.['network_mode'], 'host');
+    assert.doesNotMatch(notes, /network/);
+  }
+});

@@ -244,3 +244,18 @@ export function withNetworkOwners(services: ComposeFile['services']): ComposeFil
     }),
   );
 }
+
+/** Rewrites Swarm's form of host networking, an external network named `host`, to `network_mode: host`. */
+export function withHostNetwork(file: ComposeFile): ComposeFile {
+  const isHost = (key: string): boolean => {
+    const { external, name } = mappingOf(file.networks[key]);
+    const isExternal = isYamlTrue(external) || isYamlMapping(external);
+    return isExternal && (scalarString(name ?? mappingOf(external)['name']) ?? key) === 'host';
+  };
+  const services = Object.entries(file.services).map(([name, service]) => {
+    const { networks: _, ...rest } = service;
+    return [name, networkNames(service).some(isHost) ? { ...rest, network_mode: 'host' } : service];
+  });
+  const networks = Object.entries(file.networks).filter(([key]) => !isHost(key));
+  return { ...file, services: Object.fromEntries(services), networks: Object.fromEntries(networks) };
+}

@@ -15,6 +15,7 @@ import {
   composeGroupNetwork,
   hostNamesOf,
   networkOwnerOf,
+  withHostNetwork,
   withNetworkOwners,
 } from './network.ts';
 import { type ComposeSecretSource, ComposeSecrets, isSecretVariable, sharedSecrets } from './secrets.ts';
@@ -103,7 +104,7 @@ interface StackContext extends StackOptions {
 
 /** Converts a Compose file to a job file. @throws AppError `invalid` that names the services that cannot be converted */
 export function convertStack(file: ComposeFile, options: StackOptions): ConvertedStack {
-  const source = { ...file, services: withNetworkOwners(file.services) };
+  const source = withHostNetwork({ ...file, services: withNetworkOwners(file.services) });
   const { services: sections, volumes, configs, secrets, networks } = source;
   const tracked = trackKeyReads({ services: sections, volumes, configs, secrets, networks });
   const secretVariables = new Map(source.expanded.filter(([name, value]) => isSecretVariable(name, value)));

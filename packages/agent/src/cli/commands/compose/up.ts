@@ -3,6 +3,7 @@
 import { hasApiReason, type Job, routes } from '@serai/api';
 import { AppError, counted, UsageError } from '#base';
 import type { AnonymousVolume, ConvertedStack, LocalComposeProject } from '#migrate';
+import { noIngressNodeWarning } from '#model';
 import type { Command, CommandContext } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
@@ -124,7 +125,7 @@ an option that no node allows.`,
     );
     for (const remark of layers) context.ui.output(`note  ${remark}`);
     const storeSecrets = await prepareComposeSecrets(api, context, stack);
-    if (!(await prepareCluster(api, context, { stack, converted, existing })))
+    if (!(await prepareCluster(api, context, { stack, converted, existing, flags })))
       return monitorExit.placementFailure;
     await storeSecrets();
     if (existing.job) await releaseComposeData(api, context, { previous: existing.job, next: converted.job });
@@ -191,17 +192,27 @@ function anonymousVolumesOf({ job, local }: ExistingProject): AnonymousVolume[] 
 async function prepareCluster(
   api: Api,
   context: CommandContext,
-  of: { readonly stack: ConvertedStack; readonly converted: ComposeJob; readonly existing: ExistingProject },
+  of: {
+    readonly stack: ConvertedStack;
+    readonly converted: ComposeJob;
+    readonly existing: ExistingProject;
+    readonly flags: Flags;
+  },
 ): Promise<boolean> {
   const { stack, converted } = of;
   const existing = of.existing.hostVolumes ?? [];
   const input = { params: { id: stack.job }, body: { Job: converted.spec, Diff: false } };
   const plan = async (): Promise<ReturnType<typeof failedGroups>> => {
     try {
-      const { FailedTGAllocs } = await attempting(
+      const { FailedTGAllocs, Warnings } = await attempting(
         'Error planning job',
         api.client.value(routes.jobs.plan, input),
       );
+      if (of.flags.bool('migrate') && Warnings.includes(noIngressNodeWarning))
+        throw new AppError(
+          'conflict',
+          `the containers keep running, because their sites would be unreachable: ${noIngressNodeWarning}. To keep Traefik instead, pass -ingress=false`,
+        );
       return failedGroups(FailedTGAllocs, converted.spec);
     } catch (error) {
       if (!(error instanceof Error && hasApiReason(error.cause, 'privilege-denied'))) throw error;

@@ -8,6 +8,7 @@ import {
   ingressRoutesOfJob,
   maxIngressRoutes,
 } from '#ingress';
+import { noIngressNodeWarning } from '#model';
 import { hasIngressService, ingressSettingsRow, type StateReader } from '#state';
 import type { AdmissionRule } from '../rule.ts';
 
@@ -28,11 +29,12 @@ export const ingressRule: AdmissionRule = {
     });
     const errors = [...problems, ...taken, ...siblingProblems(state, job)];
     const hasNodes = state.countByIndex('nodes', 'ingress', 'yes') > 0;
-    const unserved =
-      'the job has ingress tags, but no node serves the ingress: add "ingress { enabled = true }" to a client\'s configuration';
     return {
       errors: errors.slice(0, maxIngressErrors),
-      warnings: [...(hasNodes ? [] : [unserved]), ...ingressCanaryWarnings(job).slice(0, maxIngressErrors)],
+      warnings: [
+        ...(hasNodes ? [] : [noIngressNodeWarning]),
+        ...ingressCanaryWarnings(job).slice(0, maxIngressErrors),
+      ],
     };
   },
 };

@@ -6,7 +6,14 @@ import { posix } from 'node:path';
 import { AppError } from '#base';
 import { parseEnvFile } from './env-file.ts';
 import { type Interpolation, interpolate } from './interpolate.ts';
-import { composePathIn, mergeCompose, rebaseService, throughMergeTag, withoutMergeTags } from './merge.ts';
+import {
+  composePathIn,
+  mergeCompose,
+  rebaseService,
+  throughMergeTag,
+  withoutMergeTags,
+  withoutOuterMergeTags,
+} from './merge.ts';
 import {
   isYamlMapping,
   keyValuePairs,
@@ -131,10 +138,10 @@ function loadProject(files: readonly ComposeText[], shared: Loading): YamlMappin
   for (const { text, filename } of files) {
     const loading = { ...shared, filename };
     const { include, ...top } = parsed(text, loading);
-    const untagged = servicesOf(top);
+    const bases = servicesOf(top);
     const services = withEach(top['services'], (service, name) => {
       if (!isYamlMapping(service)) throw invalid(loading, `service "${name}" is not a mapping`);
-      return extended(service, untagged, loading);
+      return extended(service, bases, loading);
     });
     for (const entry of [include ?? []].flat()) project = mergeCompose(project, included(entry, loading));
     const own = { ...top, ...rebasedFiles(top, loading), services };
@@ -143,9 +150,9 @@ function loadProject(files: readonly ComposeText[], shared: Loading): YamlMappin
   return project;
 }
 
-/** Returns the services of a file as `extends` sees them: a service that extends another does not inherit its tags. */
+/** Returns the services that `extends` can name in a file. Their keys keep their tags, for their own `extends`. */
 const servicesOf = ({ services }: YamlMapping): YamlMapping =>
-  mappingOf(withoutMergeTags({ services })['services']);
+  withoutOuterMergeTags(mappingOf(withoutOuterMergeTags({ services })['services']));
 
 /** Changes each entry of a top-level section, and keeps the tags of both. */
 function withEach(section: unknown, change: (item: unknown, name: string) => unknown): unknown {
@@ -292,7 +299,8 @@ function extended(service: YamlMapping, services: YamlMapping, loading: Loading)
     throw invalid(loading, `there is no service "${name}" to extend${file ? ` in ${file}` : ''}`);
   const directory = file === undefined ? loading.directory : posix.dirname(file);
   const inherited = extended(found, there, { ...loading, directory, depth: loading.depth + 1 });
-  return mergeCompose(copied(inherited, loading), own, ['services', name]);
+  // The base's tags have been applied to its own base, and are not inherited.
+  return mergeCompose(withoutMergeTags(copied(inherited, loading)), own, ['services', name]);
 }
 
 function servicesIn(file: string, loading: Loading): YamlMapping {

@@ -97,3 +97,43 @@ volumes: { data: { driver: local, driver_opts: { type: none, o: bind, device: ./
   assert.equal(deviceOf(project), '/srv/pgdata');
   assert.equal(deviceOf('include: [db/compose.yaml]'), '/srv/db/pgdata');
 });
+
+test('the tags of a service in the middle of an extends chain apply to its base', () => {
+  const bases = `
+services:
+  dev: { ports: ["1:1"], privileged: true, environment: { A: a, B: b }, volumes: ["/dev:/d"] }
+  prod:
+    extends: dev
+    ports: !reset []
+    privileged: !reset null
+    environment: { A: !reset null }
+    volumes: !override ["/prod:/p"]
+`;
+  const expected = { environment: { B: 'b' }, volumes: ['/prod:/p'] };
+  assert.deepEqual(read(`${bases}  a: { extends: prod }`).services['a'], expected);
+  const extending = 'services: { a: { extends: { file: base.yaml, service: prod } } }';
+  assert.deepEqual(read(extending, { 'base.yaml': bases }).services['a'], expected);
+  const overridden = read('services: { a: { ports: ["2:2"] } }', {
+    'base.yaml': bases,
+    'override.yaml': extending,
+  });
+  assert.deepEqual(overridden.services['a'], { ...expected, ports: ['2:2'] });
+});
+
+test('null clears the command, the entrypoint and a label, but not other keys', () => {
+  const base = 'services:\n  a: { command: x, entrypoint: y, user: u, labels: { l: v } }\n';
+  const own = 'command: null, entrypoint: null, user: null, labels: { l: null }';
+  const expected = { command: null, entrypoint: null, user: 'u', labels: { l: null } };
+  assert.deepEqual(read(base, { 'override.yaml': `services: { a: { ${own} } }` }).services['a'], expected);
+  assert.deepEqual(read(`${base}  b: { extends: a, ${own} }`).services['b'], expected);
+});
+
+test('log options are inherited unless the driver changes', () => {
+  const loggingWith = (logging: string): unknown =>
+    read('services: { a: { logging: { driver: local, options: { max-size: 1m } } } }', {
+      'override.yaml': `services: { a: { logging: ${logging} } }`,
+    }).services['a']?.['logging'];
+  assert.deepEqual(loggingWith('{ driver: journald }'), { driver: 'journald' });
+  for (const same of ['{ driver: local }', '{ options: {} }'])
+    assert.deepEqual(loggingWith(same), { driver: 'local', options: { 'max-size': '1m' } });
+});

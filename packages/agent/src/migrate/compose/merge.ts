@@ -26,6 +26,8 @@ export function throughMergeTag(value: unknown, change: (value: unknown) => unkn
 
 /** Service keys whose lists replace those of the base. */
 const replacedLists = /^(command|entrypoint|healthcheck\.test)$/;
+/** Service keys where null replaces the value of the base. Elsewhere, null leaves it unchanged. */
+const nullableKeys = /^(command|entrypoint|(environment|labels)\..+)$/;
 /** Service keys that may be a list of `NAME=value` or a mapping. */
 const pairLists = /^(environment|(deploy\.)?labels|sysctls|annotations)$/;
 /** Service keys that may be one string or a list. */
@@ -37,7 +39,7 @@ export function mergeCompose(base: YamlMapping, own: YamlMapping, path: readonly
   for (const [key, value] of Object.entries(own)) {
     const before = out.get(key);
     if (isTagged(value) || before === undefined || before === null) out.set(key, value);
-    else if (value !== null || path.at(-1) === 'environment')
+    else if (value !== null || nullableKeys.test(serviceKeyOf([...path, key])))
       out.set(
         key,
         mergeValues(isTagged(before) ? before[composeOverrideKey] : before, value, [...path, key]),
@@ -46,9 +48,19 @@ export function mergeCompose(base: YamlMapping, own: YamlMapping, path: readonly
   return Object.fromEntries(out);
 }
 
+const serviceKeyOf = (path: readonly string[]): string =>
+  path[0] === 'services' ? path.slice(2).join('.') : '';
+
+/** Whether two `logging` sections name different drivers, whose options can't be combined. */
+function changesLogDriver(base: unknown, own: unknown): boolean {
+  const [before, after] = [base, own].map((each) => withoutMergeTags(mappingOf(each))['driver']);
+  return Boolean(before && after) && before !== after;
+}
+
 function mergeValues(base: unknown, own: unknown, path: readonly string[]): unknown {
-  const key = path[0] === 'services' ? path.slice(2).join('.') : '';
+  const key = serviceKeyOf(path);
   if (base === null || replacedLists.test(key)) return own;
+  if (key === 'logging' && changesLogDriver(base, own)) return own;
   const [before, after] = [canonical(base, key), canonical(own, key)];
   if (isYamlMapping(before) && isYamlMapping(after)) return mergeCompose(before, after, path);
   if (!Array.isArray(before) || !Array.isArray(after)) return own;
@@ -77,10 +89,16 @@ function identityOf(item: unknown, key: string): string {
 /** Applies the `!reset` and `!override` tags that remain after merging. */
 export function withoutMergeTags(mapping: YamlMapping): YamlMapping {
   return Object.fromEntries(
+    Object.entries(withoutOuterMergeTags(mapping)).map(([key, value]) => [key, untagged(value)]),
+  );
+}
+
+/** Applies the tags of a mapping's own values, and keeps those nested inside them. */
+export function withoutOuterMergeTags(mapping: YamlMapping): YamlMapping {
+  return Object.fromEntries(
     Object.entries(mapping).flatMap(([key, item]) => {
-      if (isTagged(item) && item[composeOverrideKey] === null) return [];
-      const value = isTagged(item) ? item[composeOverrideKey] : item;
-      return [[key, untagged(value)]];
+      if (!isTagged(item)) return [[key, item]];
+      return item[composeOverrideKey] === null ? [] : [[key, item[composeOverrideKey]]];
     }),
   );
 }

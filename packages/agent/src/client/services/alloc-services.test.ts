@@ -27,7 +27,7 @@ const view = (name: string, state: TaskView['state'] = 'running'): TaskView => (
   killed: false,
 });
 
-function serve(base: Allocation, tasks: readonly TaskView[]) {
+function serve(base: Allocation, tasks: readonly TaskView[], env?: Record<string, string>) {
   const Ports = [
     { Label: 'http', Value: 9999, To: 0, HostIP: '10.0.0.7' },
     { Label: 'connect-proxy-api', Value: 21000, To: 21000, HostIP: '10.0.0.7' },
@@ -39,6 +39,7 @@ function serve(base: Allocation, tasks: readonly TaskView[]) {
   };
   const unused = (): never => assert.fail('not needed without checks');
   let registered: string[] = [];
+  let tags: string[] = [];
   const clock = Object.assign(Object.create(systemClock), { nowMs: () => 2, sleep: async () => {} });
   const drained: ServiceRegistration[] = [];
   const services = new AllocServices(
@@ -49,7 +50,7 @@ function serve(base: Allocation, tasks: readonly TaskView[]) {
       tasks: () => tasks,
       paths: () => ({ allocDir: '/a', taskDir: '/t', secretsDir: '/s' }),
       startedMs: () => 1,
-      envOf: () => undefined,
+      envOf: () => env,
       isRecovering: () => false,
       neverHasNetwork: () => 'none',
       ...{ restart: unused, runScript: unused, networkOf: unused, emitEvent: unused, onCheck: unused },
@@ -62,6 +63,7 @@ function serve(base: Allocation, tasks: readonly TaskView[]) {
         sync: {
           set: (_id, all) => {
             registered = all.map(({ ServiceName }) => ServiceName);
+            tags = all.flatMap(({ Tags }) => Tags ?? []);
           },
           untilRemoved: async () => {},
         },
@@ -71,7 +73,7 @@ function serve(base: Allocation, tasks: readonly TaskView[]) {
     },
   );
   services.prepare();
-  return { services, drained, registered: () => registered };
+  return { services, drained, registered: () => registered, tags: () => tags };
 }
 
 test("a stopping mesh service is drained at its sidecar's port, where the ingress reaches it", async () => {
@@ -147,5 +149,16 @@ test("a main task's planned restart drains another task's published service, but
     services.evaluate();
     assert.deepEqual(registered(), ['site', 'stats']);
   }
+  await services.destroy();
+});
+
+test('a service gets the value of a variable that the task sets from a secret block', async () => {
+  const task = fakeTask('web', {
+    Secrets: [{ Name: 's', Provider: 'nomad', Path: 'nomad/jobs', Config: null, Env: null }],
+    Env: { K: '${secret.s.k}' },
+    Services: [mockService({ Tags: ['auth=${K}'] })],
+  });
+  const { services, tags } = serve(fakeAlloc([task]), [view('web')], { K: 'sesame' });
+  assert.deepEqual(tags(), ['auth=sesame']);
   await services.destroy();
 });

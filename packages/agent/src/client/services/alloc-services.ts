@@ -20,7 +20,7 @@ import { type CheckReport, withCurrentCheckOutput } from './check-report.ts';
 import { DriverNetworks } from './driver-networks.ts';
 import type { RegistrationSync } from './registration-sync.ts';
 import {
-  hasEnvTemplate,
+  hasLateEnv,
   interpolateGroupServices,
   type PlannedService,
   planServices,
@@ -116,7 +116,7 @@ export class AllocServices {
   readonly #stopping = new Set<string>();
   /** The state that was last sent to the servers, by check ID. */
   readonly #reported = new Map<string, CheckReport>();
-  /** The environment of the latest start of each task that has services and an `env` template. */
+  /** The environment of the latest start of each task that has services, and an `env` template or a `secret` block. */
   readonly #startedEnvs = new Map<string, TaskEnv['env']>();
   readonly #createdMs: number;
   /** The checks that the allocation had when this agent started to run it, by ID. */
@@ -349,7 +349,7 @@ export class AllocServices {
     const { Job, TaskGroup } = this.#served.alloc();
     let hasChanged = false;
     for (const task of findTaskGroup(Job, TaskGroup)?.Tasks ?? []) {
-      const env = task.Services?.length && hasEnvTemplate(task) ? this.#served.envOf(task.Name) : undefined;
+      const env = task.Services?.length && hasLateEnv(task) ? this.#served.envOf(task.Name) : undefined;
       if (!env || env === this.#startedEnvs.get(task.Name)) continue;
       this.#startedEnvs.set(task.Name, env);
       hasChanged = true;

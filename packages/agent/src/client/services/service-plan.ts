@@ -45,7 +45,7 @@ export interface ServicePlanInput {
   readonly driverNetwork: (task: string) => DriverNetwork | string | undefined;
   /** Whether to include services with the provider `consul`, which needs a local Consul or the built-in catalog. */
   readonly consul?: boolean;
-  /** The environments that tasks with `env` templates were last started with, by task name. */
+  /** The environments that tasks with `env` templates or `secret` blocks were last started with, by task name. */
   readonly startedEnvs?: ReadonlyMap<string, TaskEnv['env']>;
 }
 
@@ -80,9 +80,9 @@ export function interpolateGroupServices(input: ServicePlanInput): readonly Serv
   return services.length === 0 ? [] : envOf(input, undefined).replace(services);
 }
 
-/** Whether a task gets variables from a template, so that they are known only once it starts. */
-export function hasEnvTemplate(task: Task): boolean {
-  return (task.Templates ?? []).some(({ Envvars }) => Envvars);
+/** Whether a task gets variables from a template or a `secret` block, so that they are known only once it starts. */
+export function hasLateEnv(task: Task): boolean {
+  return Boolean(task.Secrets?.length) || (task.Templates ?? []).some(({ Envvars }) => Envvars);
 }
 
 interface Owner {
@@ -107,8 +107,7 @@ function plan(input: ServicePlanInput, { services, task }: Owner): PlannedServic
     try {
       const problem = nameProblem(service.Name);
       if (problem === undefined) return planOne(input, service, task);
-      if (!task || !hasEnvTemplate(task) || !own[i]?.Name.includes('${'))
-        throw new AppError('invalid', problem);
+      if (!task || !hasLateEnv(task) || !own[i]?.Name.includes('${')) throw new AppError('invalid', problem);
       return { ...planOne(input, service, task), obstacle: started ? problem : '' };
     } catch (error) {
       const { code, message } = AppError.from(error);

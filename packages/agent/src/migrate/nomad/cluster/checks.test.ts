@@ -165,6 +165,17 @@ test('jobs that use node attributes that change or disappear are reported', () =
   assert.match(notes(false), /Serai clients lack \(default\/dns\)/);
 });
 
+test("jobs that use Consul's DNS address or cloud attributes are reported", () => {
+  const names = ['unique.consul.dns.addr', 'platform.aws.instance-type', 'unique.platform.gce.id'];
+  for (const name of names)
+    for (const withConsul of [true, false]) {
+      const jobs = [{ ID: 'a', TaskGroups: [{ Tasks: [{ Env: { A: `\${attr.${name}}` } }] }] }];
+      const options = { byHand: false, hasRootKeys: true, withConsul };
+      const notes = preflightFindings({ ...old, jobs }, own, [], options).map(({ text }) => text);
+      assert.match(notes.join('\n'), /Serai clients lack \(default\/a\)/, name);
+    }
+});
+
 test('jobs that use unsupported features are reported', () => {
   const job = (ID: string, task: object, more: object = {}): Record<string, unknown> => ({
     ID,

@@ -167,9 +167,9 @@ export function jobFindings(
     ...using(
       'that use node attributes which Serai clients lack',
       usesAttribute(
-        `numa\\.|cpu\\.usablecompute|kernel\\.landlock|nomad\\.revision${withConsul ? '|consul\\.(?!version|datacenter)' : '|consul\\.(dns|sku|ft|partition)'}`,
+        `numa\\.|cpu\\.usablecompute|kernel\\.landlock|nomad\\.revision|unique\\.consul\\.dns|(unique\\.)?platform\\.${withConsul ? '|consul\\.(?!version|datacenter)' : '|consul\\.(dns|sku|ft|partition)'}`,
       ),
-      'constraints on them no longer match, and templates render them empty, which can restart a task. Use node metadata instead of attr.numa.*, cpu.usablecompute, kernel.landlock, nomad.revision, and consul.* other than version and datacenter',
+      'constraints on them no longer match, and templates render them empty, which can restart a task. Use node metadata instead of attr.numa.*, cpu.usablecompute, kernel.landlock, nomad.revision, the cloud attributes platform.* and unique.platform.*, unique.consul.dns.addr, and consul.* other than version and datacenter',
     ),
     ...identityFindings(using, hasRootKeys || isAtLeast(old.servers, 7)),
     ...jobs.flatMap((job) =>

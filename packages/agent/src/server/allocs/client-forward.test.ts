@@ -11,6 +11,8 @@ import {
   ClientAllocations_Signal,
   ClientAllocations_Stats,
   ClientStats_Stats,
+  CSIVolumeClaim,
+  csiCalls,
   type ExecInput,
   FileSystem_List,
   FileSystem_Logs,
@@ -77,6 +79,13 @@ test('a node call is forwarded to its client', async (t) => {
   await cluster.call(ClientStats_Stats, { NodeID });
   assert.equal(client.last(Allocations_GarbageCollectAll)['NodeID'], NodeID);
   assert.equal(client.last(ClientStats_Stats)['NodeID'], NodeID);
+});
+
+test("a CSI volume's expansion is forwarded to the node of its claim", async (t) => {
+  const { cluster, client, NodeID } = await withClient(t);
+  const { from, to } = csiCalls.nodeExpand;
+  await cluster.call(from, { VolumeID: 'db', Claim: make(CSIVolumeClaim, { NodeID }) });
+  assert.equal(client.last(to)['VolumeID'], 'db');
 });
 
 test("a client's error is returned to the caller", async (t) => {

@@ -79,10 +79,17 @@ function toAlloc(context: AllocContext, from: RpcMethod, to = from): Endpoint {
   });
 }
 
+/** The fields in which a request can name its node. A CSI volume's expansion names it only in the claim. */
+interface NodeAddress {
+  readonly NodeID?: string;
+  readonly ControllerNodeID?: string;
+  readonly Claim?: { readonly NodeID: string } | null;
+}
+
 function toNode(context: AllocContext, from: RpcMethod, to = from): Endpoint {
   return endpoint(from, async (args, rpc) => {
-    const { NodeID, ControllerNodeID } = args as { NodeID?: string; ControllerNodeID?: string };
-    const nodeId = ControllerNodeID ?? NodeID ?? '';
+    const { NodeID, ControllerNodeID, Claim } = args as NodeAddress;
+    const nodeId = ControllerNodeID ?? NodeID ?? Claim?.NodeID ?? '';
     if (nodeId === '') throw new AppError('invalid', 'missing NodeID');
     if (!context.store.snapshot().node(nodeId)) {
       throw new AppError('not-found', `Unknown node ${JSON.stringify(nodeId)}`);

@@ -407,6 +407,9 @@ test('the web UI link uses the dedicated UI port and signs in with a one-time to
   const { code, ui } = await run(line, answers);
   assert.equal(code, 0, ui.err);
   assert.equal(ui.out, 'URL for web UI: https://10.0.0.1:4649/ui/?ott=once\n');
+  const other = await run(`${line} -region=west`, answers);
+  assert.match(other.ui.out, /\?region=west&ott=once\n$/);
+  assert.doesNotMatch(other.transport.requests.at(-1)?.path ?? 'region', /region/);
   const { ui: without } = await run('ui -show-url -address=http://h:1');
   assert.equal(without.out, 'URL for web UI: http://h:1/ui/\n');
 });

@@ -156,7 +156,8 @@ function browserUrl(api: Api, address: string | undefined): string | undefined {
 }
 
 async function oneTimeSecret(api: Api): Promise<string> {
-  const { OneTimeToken: token } = await api.client.value(routes.aclTokens.oneTime, {});
+  // The browser signs in to the agent's own region, whichever region the page shows.
+  const { OneTimeToken: token } = await api.client.with({ region: '' }).value(routes.aclTokens.oneTime, {});
   if (!token) throw new Error('the agent returned no one-time token');
   return token.OneTimeSecretID;
 }

@@ -40,10 +40,13 @@ export function client(): ApiClient {
   return new ApiClient({ headers, ...(inRegion === '' ? {} : { region: inRegion }) }, { transport });
 }
 
+/** Returns a client for the agent's own region, which holds the session whichever region the page shows. */
+const sessionClient = (): ApiClient => client().with({ region: '' });
+
 /** Fetches the user of the current session. @throws on a network or server error */
 export async function fetchCurrentUser(): Promise<CurrentUser> {
   try {
-    const token = await client().value(routes.aclTokens.self, {});
+    const token = await sessionClient().value(routes.aclTokens.self, {});
     const ends = Date.parse(token.ExpirationTime ?? '');
     if (token.AccessorID === '' || token.AccessorID === 'anonymous') return nobody;
     hasEnded = false;
@@ -67,7 +70,7 @@ async function createSession(credentials: {
   readonly OIDC?: OidcCallback;
 }): Promise<void> {
   clearPrefetched();
-  await client().value(routes.sessions.create, {
+  await sessionClient().value(routes.sessions.create, {
     body: { SecretID: '', OneTimeSecretID: '', JWT: null, OIDC: null, ...credentials, Root: apiRoot },
   });
 }
@@ -83,7 +86,7 @@ export async function signIn(secret: string): Promise<CurrentUser> {
 
 /** Ends the current browser session. */
 export async function signOut(): Promise<void> {
-  await client().value(routes.sessions.leave, {});
+  await sessionClient().value(routes.sessions.leave, {});
 }
 
 /** Calls `ended` when the session expires, but not for a mere permission error. Returns a function that stops watching. */
@@ -154,7 +157,7 @@ export async function startOidcSignIn(method: string): Promise<void> {
   const nonce = Array.from(crypto.getRandomValues(new Uint8Array(20)), (byte) =>
     byte.toString(16).padStart(2, '0'),
   ).join('');
-  const { AuthURL } = await client().value(routes.login.oidcAuthUrl, {
+  const { AuthURL } = await sessionClient().value(routes.login.oidcAuthUrl, {
     body: { AuthMethodName: method, RedirectURI: redirectUri(), ClientNonce: nonce },
   });
   if (!/^https?:\/\//i.test(AuthURL)) throw new Error(AuthURL);

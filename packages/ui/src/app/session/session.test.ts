@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { registerHooks } from 'node:module';
+import { test } from 'node:test';
+
+// Node cannot load the design system's JSX, and the transport needs only its clock.
+registerHooks({
+  resolve: (specifier, context, next) =>
+    specifier.endsWith('/design/index.ts')
+      ? { url: 'data:text/javascript,export const updateServerTime = () => {}', shortCircuit: true }
+      : next(specifier, context),
+});
+
+test("the session stays in the agent's own region while the page shows another", async (t) => {
+  const location = new URL('https://agent/ui/?region=west');
+  const page = { location, document: { baseURI: 'https://agent/ui/' }, addEventListener: () => {} };
+  Object.assign(globalThis, page, { window: globalThis });
+  const urls: string[] = [];
+  t.mock.method(globalThis, 'fetch', async (url: string) => {
+    urls.push(String(url));
+    return Response.json({ AccessorID: 'a', Name: 'anna' });
+  });
+  const { signIn, signOut } = await import('./session.ts');
+  assert.equal((await signIn('secret')).name, 'anna');
+  await signOut();
+  assert.equal(urls.length, 3);
+  for (const url of urls) assert.doesNotMatch(url, /region/);
+});

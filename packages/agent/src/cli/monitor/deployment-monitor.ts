@@ -9,6 +9,7 @@ import { LiveBlock } from '../output/live-block.ts';
 import { paint, type Ui } from '../output/ui.ts';
 import { deploymentText } from '../sections/deployment.ts';
 import { allocationsText } from '../sections/job.ts';
+import { waitsForPromotion } from './promotion.ts';
 import { taskProblems } from './task-problems.ts';
 import { Timeline } from './timeline.ts';
 
@@ -54,7 +55,7 @@ export class DeploymentMonitor {
     const input = { params: { id: deploymentId } };
     const watch = { route: routes.deployments.get, input, everyMs: this.#everyMs };
     return await this.#timeline.follow(this.#api, watch, async (deployment) => {
-      const waits = waitsForPromotion(deployment);
+      const waits = await waitsForPromotion(deployment, () => this.#allocations(deployment));
       await this.#refreshTaskProblems(deployment);
       if (screen) await this.#draw(screen, deployment, waits);
       else this.#print(deployment, waits);
@@ -146,12 +147,6 @@ function endText({ ID, Status }: Deployment, waits: boolean): string {
 
 function isOver({ Status }: Deployment): boolean {
   return ['successful', 'failed', 'cancelled', 'blocked'].includes(Status);
-}
-
-/** Whether all canaries are healthy and require manual promotion. */
-function waitsForPromotion({ TaskGroups }: Deployment): boolean {
-  const open = Object.values(TaskGroups ?? {}).filter((g) => g.DesiredCanaries > 0 && !g.Promoted);
-  return open.length > 0 && open.every((g) => !g.AutoPromote && g.HealthyAllocs >= g.DesiredCanaries);
 }
 
 function progress({ TaskGroups }: Deployment): readonly string[] {

@@ -22,6 +22,7 @@ import {
   changedProcessSettings,
   changedVariables,
   leftBehindByMigration,
+  portsAddedByMigration,
   portsOpenedByMigration,
   sameServiceOnSameData,
 } from './left-behind.ts';
@@ -240,6 +241,9 @@ async function checkMigration(
     ...leftBehindByMigration(local.containers, tasksOf(of.job), canonical),
     ...portsOpenedByMigration(local.containers, of.job.TaskGroups ?? []),
   ];
+  // Only a note, because Docker lists no ports for a container that is restarting.
+  for (const note of portsAddedByMigration(local.containers, of.job.TaskGroups ?? []))
+    ui.output(`note  ${note}`);
   for (const [service, [container]] of Map.groupBy(local.containers, (each) => each.service)) {
     const variables = of.stack.environments.get(service);
     if (!container || !variables) continue;

@@ -6,6 +6,7 @@ import {
   changedProcessSettings,
   changedVariables,
   leftBehindByMigration,
+  portsAddedByMigration,
   portsOpenedByMigration,
   privilegesLostByMigration,
   removedServiceNotes,
@@ -127,4 +128,16 @@ test('a migration names a command or user that differs from the file and the ima
   assert.deepEqual(changed({ command: ['work'], user: '0' }, { command: ['work'], user: '0' }), []);
   assert.deepEqual(changed({ entrypoint: ['sh'], command: [] }, { entrypoint: ['sh'] }), []);
   assert.deepEqual(changed({ command: ['work'], user: '0' }, {}), ['command', 'user']);
+});
+
+test('a migration names a port that the running container does not publish', () => {
+  const Networks = [{ Mode: 'bridge', ReservedPorts: [{ Label: 'sql', Value: 5432 }] }];
+  const groups = [{ Networks, Tasks: [{ Name: 'db', Config: { ports: ['sql'] } }] }] as never;
+  const notes = (isRunning: boolean, ...ports: number[]): string[] =>
+    portsAddedByMigration(
+      [{ service: 'db', isRunning, publishedPorts: ports.map((port) => ({ address: '', port })) }],
+      groups,
+    );
+  assert.deepEqual(notes(true), ['db: the job publishes port 5432, which its container does not']);
+  assert.deepEqual([notes(true, 5432), notes(false)], [[], []]);
 });

@@ -102,6 +102,28 @@ export function portsOpenedByMigration(
   });
 }
 
+/** Describes the ports that the job publishes for a running service, although Compose does not publish them at all. */
+export function portsAddedByMigration(
+  containers: readonly Pick<ComposeContainer, 'service' | 'isRunning' | 'publishedPorts'>[],
+  groups: readonly Pick<TaskGroup, 'Networks' | 'Tasks'>[],
+): string[] {
+  const published = new Set(
+    containers.flatMap(({ publishedPorts }) => publishedPorts.map(({ port }) => port)),
+  );
+  return groups.flatMap(({ Networks, Tasks }) => {
+    const ports = (Networks ?? []).flatMap(({ Mode, ReservedPorts }) =>
+      Mode === 'bridge' ? (ReservedPorts ?? []) : [],
+    );
+    return (Tasks ?? [])
+      .filter(({ Name }) => containers.some(({ service, isRunning }) => isRunning && service === Name))
+      .flatMap(({ Name, Config }) =>
+        ports
+          .filter(({ Label, Value }) => [Config?.['ports']].flat().includes(Label) && !published.has(Value))
+          .map(({ Value }) => `${Name}: the job publishes port ${Value}, which its container does not`),
+      );
+  });
+}
+
 /** Describes the services that have more running containers than their job has instances, as after `--scale`. */
 export function scaledDownByMigration(
   containers: readonly Pick<ComposeContainer, 'service' | 'isRunning'>[],

@@ -543,6 +543,7 @@ export const Task = struct('Task', {
   Schedule: opt(ptr(TaskSchedule)),
   Secrets: opt(list(TaskSecret)),
   PreStop: opt(ptr(TaskPreStop)),
+  WaitForHealthy: opt(list(str)),
 });
 export interface Task extends Static<typeof Task> {}
 

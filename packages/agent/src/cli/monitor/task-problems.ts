@@ -4,22 +4,24 @@
 import type { AllocListStub, TaskEvent } from '@serai/api';
 import { shortId } from '../output/format.ts';
 
+/** A task waits for a variable or a secret, or for another task or job. */
+const waits: readonly string[] = ['Template', 'Waiting for Dependency'];
+
 const problems: readonly string[] = [
   'Setup Failure',
   'Driver Failure',
   'Failed Validation',
   'Failed Artifact Download',
   'Task hook failed',
-  // The task is waiting for a variable or a secret.
-  'Template',
+  ...waits,
   'Not Restarting',
   'Alloc Unhealthy',
 ];
 
-/** Drops the template events from before the task's last start, since its templates have rendered by then. */
+/** Drops the waits from before the task's last start, which have ended by then. */
 function withoutEndedWaits(events: readonly TaskEvent[]): TaskEvent[] {
   const started = events.findLastIndex(({ Type }) => Type === 'Started');
-  return events.filter(({ Type }, i) => Type !== 'Template' || i > started);
+  return events.filter(({ Type }, i) => !waits.includes(Type) || i > started);
 }
 
 /** Returns one line for each distinct task failure in the events of the allocations. */

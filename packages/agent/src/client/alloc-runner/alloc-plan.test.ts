@@ -24,7 +24,7 @@ const ended = { state: 'dead', started: true, released: true } as const;
 
 /** Returns the steps as a string, such as "start a, kill b (Leader Task Dead)". */
 function steps(tasks: readonly TaskView[], stopping = false): string {
-  return allocSteps({ tasks, stopping })
+  return allocSteps({ tasks, stopping, passesChecks: (name) => name !== 'sick' })
     .map((step: AllocStep) =>
       step.kind === 'start'
         ? `start ${step.task}`
@@ -189,7 +189,7 @@ function play(tasks: TaskView[], outcome: (name: string) => boolean): { order: s
   const order: string[] = [];
   let now = tasks;
   for (let round = 0; round < 100; round++) {
-    const todo = allocSteps({ tasks: now, stopping: false });
+    const todo = allocSteps({ tasks: now, stopping: false, passesChecks: () => true });
     if (todo.length === 0) {
       // The first task that can exit on its own does so.
       const next = now.find((task) => task.state === 'running' && !task.sidecar);
@@ -250,5 +250,17 @@ test('a task with "after" waits until those tasks have succeeded or, if they are
   assert.doesNotMatch(
     steps([seed, { ...init, ...ended, failed: true }, { ...log, ...running }, main]),
     /start/,
+  );
+});
+
+test('a task with wait_for_healthy starts once the checks of the named tasks pass, and delays no other task', () => {
+  const app = (...waitForHealthy: string[]): TaskView => view('app', { waitForHealthy });
+  assert.equal(steps([view('db'), app('db')]), 'start db');
+  assert.equal(steps([view('db', running), app('db')]), 'start app');
+  assert.equal(steps([view('db', running), view('sick', running), app('db', 'sick'), other]), 'start other');
+  assert.equal(steps([view('sick', ended), app('sick')]), 'start app');
+  assert.equal(
+    steps([view('sick', { ...ended, failed: true }), app('sick')]),
+    'kill app (Sibling Task Failed)',
   );
 });

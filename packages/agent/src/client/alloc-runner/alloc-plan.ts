@@ -18,14 +18,20 @@ export interface AllocView {
   readonly tasks: readonly TaskView[];
   /** Whether the allocation must stop. */
   readonly stopping: boolean;
+  /** Whether all checks of a task's services pass. */
+  readonly passesChecks: (task: string) => boolean;
 }
 
 /** Returns the tasks of an allocation to start or kill now, following their lifecycle order. */
-export function allocSteps({ tasks, stopping }: AllocView): AllocStep[] {
+export function allocSteps({ tasks, stopping, passesChecks }: AllocView): AllocStep[] {
   const cause = stopping ? { event: undefined } : endCause(tasks);
   if (cause) return endSteps(tasks, cause.event);
+  // A task that has completed has no checks left to wait for.
+  const isHealthy = ({ name, state, started }: TaskView): boolean =>
+    state === 'dead' || (started && passesChecks(name));
   return tasks
     .filter((task) => !task.released && task.state === 'pending' && mayStart(task, tasks))
+    .filter((task) => tasks.every((other) => !task.waitForHealthy?.includes(other.name) || isHealthy(other)))
     .map((task) => ({ kind: 'start', task: task.name }));
 }
 

@@ -306,6 +306,7 @@ export class AllocRunner {
     }
     this.#ready = true;
     for (const task of this.#tasks.all) this.#runTask(task);
+    this.#tasks.reportHealthWaits();
     this.#startWatch();
     this.#rolling.update();
     this.#advance();
@@ -343,7 +344,9 @@ export class AllocRunner {
       return;
     }
     const skipShutdownDelay = this.#alloc.DesiredTransition.NoShutdownDelay === true;
-    this.#tasks.carryOut(allocSteps({ tasks: this.#tasks.views, stopping: wanted }), { skipShutdownDelay });
+    const passesChecks = (task: string): boolean => this.#services.passesChecks(task);
+    const steps = allocSteps({ tasks: this.#tasks.views, stopping: wanted, passesChecks });
+    this.#tasks.carryOut(steps, { skipShutdownDelay });
     this.#services.evaluate();
   }
 
@@ -443,7 +446,10 @@ export class AllocRunner {
       dir: this.dir,
       alloc: () => ({ ...this.#alloc, NetworkStatus: this.#setup.networkStatus }),
       tasks: this.#tasks.byName,
-      onCheck: () => this.#changed.notify(),
+      onCheck: () => {
+        this.#changed.notify();
+        if (this.#tasks.awaitingHealth.length > 0) this.#advance();
+      },
     });
     return new AllocServices(served, { registry: services, clock, log: this.#log });
   }

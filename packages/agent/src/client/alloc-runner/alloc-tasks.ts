@@ -5,7 +5,7 @@ import type { TaskState } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import { exceededRunLimit } from '#model';
 import type { TaskRecord } from '../store/alloc-record.ts';
-import type { TaskEventDraft } from '../task/task-events.ts';
+import { type TaskEventDraft, taskEvents } from '../task/task-events.ts';
 import type { TaskView } from '../task/task-view.ts';
 import type { TaskRunner } from '../task-runner/task-runner.ts';
 import type { HookedTask } from './alloc-hook.ts';
@@ -50,6 +50,19 @@ export class AllocTasks {
       const { name, phase, sidecar } = task.view;
       return { name, phase, sidecar, state: task.state, isAlive: task.isAlive };
     });
+  }
+
+  /** The tasks that have not started, and have a `wait_for_healthy`. */
+  get awaitingHealth(): readonly TaskRunner[] {
+    return this.all.filter(
+      ({ view }) => view.waitForHealthy?.length && !view.released && !view.killed && view.state === 'pending',
+    );
+  }
+
+  /** Records in the events of those tasks what they wait for. */
+  reportHealthWaits(): void {
+    for (const task of this.awaitingHealth)
+      task.addEvent(taskEvents.waitingForChecks(task.view.waitForHealthy ?? []));
   }
 
   /** Returns a task's runner. @throws AppError with Nomad's message */

@@ -275,6 +275,13 @@ export class AllocServices {
       });
   }
 
+  /** Whether all checks of a task's own services pass. */
+  passesChecks(task: string): boolean {
+    return this.#planned
+      .flatMap(({ checks }) => checks)
+      .every((check) => check.task !== task || this.#checks.get(check.id)?.status === 'passing');
+  }
+
   #handOver(ready: readonly PlannedService[]): void {
     const before = this.#registered;
     this.#registered = withCheckHandover(ready, before, (id) => this.#checks.get(id)?.status === 'passing');

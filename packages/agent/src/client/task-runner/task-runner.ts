@@ -98,6 +98,7 @@ export class TaskRunner {
       name: this.name,
       ...phaseOf(task ?? { Lifecycle: null }),
       after: task?.Lifecycle?.After,
+      waitForHealthy: task?.WaitForHealthy,
       leader: task?.Leader ?? false,
       state: this.#machine.kind,
       failed: this.state.Failed,

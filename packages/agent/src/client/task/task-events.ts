@@ -33,6 +33,10 @@ export const taskEvents = {
     return draft('Waiting for Servers', Message, { Message });
   },
   waitingForDependency: (message: string) => draft('Waiting for Dependency', message, { Message: message }),
+  waitingForChecks: (tasks: readonly string[]) => {
+    const Message = `Waiting for the health checks of ${tasks.map((name) => JSON.stringify(name)).join(', ')} to pass`;
+    return draft('Waiting for Dependency', Message, { Message });
+  },
   downloading: (text: string) =>
     draft('Downloading Artifacts', text, { Message: text, Details: { message: text } }),
   downloadFailed: (error: string) =>

@@ -17,6 +17,8 @@ export interface TaskView {
   readonly sidecar: boolean;
   /** The tasks of its phase that it waits for. */
   readonly after?: readonly string[] | null | undefined;
+  /** The tasks whose checks must pass before it starts. */
+  readonly waitForHealthy?: readonly string[] | null | undefined;
   readonly leader: boolean;
   readonly state: 'pending' | 'running' | 'dead';
   readonly failed: boolean;

@@ -49,6 +49,7 @@ export const taskSpec: BlockSpec = blockSpec(Task, {
     leader: 'Leader',
     shutdown_delay: 'ShutdownDelay',
     kind: 'Kind',
+    wait_for_healthy: 'WaitForHealthy',
   },
   maps: { env: 'Env', meta: 'Meta' },
   free: { config: 'Config' },

@@ -78,6 +78,7 @@ const inPlaceObjects: ReadonlySet<string> = new Set([
   'Action',
   'Schedule',
   'PreStop',
+  'WaitForHealthy',
 ]);
 
 function isDestructive(task: TaskDiff): boolean {

@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mockTask } from '#testing';
+import { make, ServiceCheck } from '@serai/api';
+import { mockService, mockTask } from '#testing';
 import { ErrorList } from './error-list.ts';
 import { validateTaskOrder } from './task-order.ts';
 
@@ -22,4 +23,30 @@ test('a task can wait only for tasks with the same hook, and not in a cycle', ()
   assert.match(problems({ a: [], b: ['a'] }, 'poststop'), /needs the hook prestart or poststart/);
   assert.match(problems({ a: ['a'] }), /never start: a$/);
   assert.match(problems({ a: [], b: ['a', 'c'], c: ['b'] }), /never start: b, c$/);
+});
+
+test('wait_for_healthy needs a task with a check that can start earlier', () => {
+  const Services = [mockService({ Checks: [make(ServiceCheck, {})] })];
+  const check = (...tasks: [name: string, hook: string, awaited?: string][]): string => {
+    const errors = new ErrorList();
+    const all = tasks.map(([Name, Hook, awaited]) =>
+      mockTask({
+        Name,
+        Services: Name === 'plain' ? [] : Services,
+        Lifecycle: Hook === '' ? null : { Hook, Sidecar: true },
+        WaitForHealthy: awaited === undefined ? [] : [awaited],
+      }),
+    );
+    validateTaskOrder(errors, all);
+    return errors.messages.join('\n');
+  };
+  assert.equal(
+    check(['db', 'prestart'], ['api', '', 'db'], ['web', '', 'api'], ['ping', 'poststart', 'web']),
+    '',
+  );
+  assert.match(check(['api', '', 'typo']), /"typo", which is not a task of its group/);
+  assert.match(check(['plain', ''], ['api', '', 'plain']), /"plain", which has no check/);
+  assert.match(check(['db', ''], ['init', 'prestart', 'db']), /"db", whose lifecycle starts it later/);
+  assert.match(check(['db', ''], ['clean', 'poststop', 'db']), /cannot be used with the hook poststop/);
+  assert.match(check(['a', '', 'b'], ['b', '', 'a']), /never start: a, b$/);
 });

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Validates the order that `lifecycle { after }` gives to the tasks of a group.
+// Validates the order that `lifecycle { after }` and `wait_for_healthy` give to the tasks of a group.
 
 import type { Task } from '@serai/api';
 import { type ErrorList, quote } from './error-list.ts';
 
-/** Checks that every task can start: it waits only for tasks with the same hook, and not in a cycle. */
+/** Checks that every task can start: it waits only for tasks that can run before it, and not in a cycle. */
 export function validateTaskOrder(errors: ErrorList, tasks: readonly Task[]): void {
   const hooks = new Map(tasks.map(({ Name, Lifecycle }) => [Name, Lifecycle?.Hook]));
   const waiting = new Map<string, readonly string[]>();
@@ -17,12 +17,32 @@ export function validateTaskOrder(errors: ErrorList, tasks: readonly Task[]): vo
       errors.add(`Task ${Name}: "after" names ${quote(unknown)}, which is not a ${hook} task of its group`);
     else waiting.set(Name, [...new Set(after)]);
   }
+  for (const task of tasks) {
+    const awaited = task.WaitForHealthy ?? [];
+    const problem = awaited.map((name) => healthWaitProblem(task, name, tasks)).find(Boolean);
+    if (problem) errors.add(`Task ${task.Name}: "wait_for_healthy" ${problem}`);
+    else if (awaited.length > 0) waiting.set(task.Name, [...(waiting.get(task.Name) ?? []), ...awaited]);
+  }
   for (let size = -1; size !== waiting.size; ) {
     size = waiting.size;
     for (const [name, after] of waiting) if (!after.some((other) => waiting.has(other))) waiting.delete(name);
   }
   errors.addIf(
     waiting.size > 0,
-    `"after" has a cycle, so these tasks never start: ${[...waiting.keys()].join(', ')}`,
+    `"after" or "wait_for_healthy" has a cycle, so these tasks never start: ${[...waiting.keys()].join(', ')}`,
   );
+}
+
+const stageOf = ({ Lifecycle }: Task): number =>
+  ['prestart', undefined, 'poststart', 'poststop'].indexOf(Lifecycle?.Hook);
+
+/** Returns why a task cannot wait for the checks of the task `name`, or undefined if it can. */
+function healthWaitProblem(task: Task, name: string, tasks: readonly Task[]): string | undefined {
+  if (task.Lifecycle?.Hook === 'poststop') return 'cannot be used with the hook poststop';
+  const other = tasks.find(({ Name }) => Name === name);
+  if (!other) return `names ${quote(name)}, which is not a task of its group`;
+  if (stageOf(other) > stageOf(task)) return `names ${quote(name)}, whose lifecycle starts it later`;
+  if (!other.Services?.some(({ Checks }) => Checks?.length))
+    return `names ${quote(name)}, which has no check: put a service with a check in that task`;
+  return undefined;
 }

@@ -703,6 +703,11 @@ job "everything" {
       }
     }
 
+    task "report" {
+      driver           = "exec"
+      wait_for_healthy = ["main"]
+    }
+
     task "init" {
       driver = "exec"
       lifecycle {

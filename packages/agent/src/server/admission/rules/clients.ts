@@ -116,7 +116,7 @@ function missingDevices(
   return [`group ${JSON.stringify(group.Name)} waits for a client with ${wanted}: ${offered}`];
 }
 
-/** Warns if a group may be placed on a Nomad 1.x client, which knows neither `max_run_duration` nor `after`. */
+/** Warns if a group may be placed on a Nomad 1.x client, which lacks one of its settings. */
 function ignoredByNomad(
   group: TaskGroup,
   { job, state }: { readonly job: Job; readonly state: StateReader },
@@ -124,6 +124,7 @@ function ignoredByNomad(
   const settings = [
     ...(group.MaxRunDuration ? ['max_run_duration'] : []),
     ...(group.Tasks?.some(({ Lifecycle }) => Lifecycle?.After?.length) ? ['lifecycle.after'] : []),
+    ...(group.Tasks?.some(({ WaitForHealthy }) => WaitForHealthy?.length) ? ['wait_for_healthy'] : []),
   ];
   if (settings.length === 0) return [];
   const constraints = [...(job.Constraints ?? []), ...(group.Constraints ?? [])];

@@ -22,7 +22,7 @@ x-service: &base
 services:
   db:
     <<: *base
-    command: ["sh", "-c", "echo row > /data/rows; exec busybox nc -ll -p 5432 -e cat /run/secrets/password"]
+    command: ["sh", "-c", "echo row > /data/rows; sleep 2; exec busybox nc -ll -p 5432 -e cat /run/secrets/password"]
     secrets: [password]
     volumes: [data:/data]
     healthcheck:
@@ -38,7 +38,7 @@ services:
     <<: *base
     environment:
       GREETING: \${GREETING:-hello}
-    command: ["sh", "-c", "exec busybox nc -ll -p 3000 -e sh -c 'echo $$GREETING; busybox nc db 5432 < /dev/null; busybox nc cache 6379 < /dev/null'"]
+    command: ["sh", "-c", "busybox nc db 5432 < /dev/null || export GREETING=early; exec busybox nc -ll -p 3000 -e sh -c 'echo $$GREETING; busybox nc db 5432 < /dev/null; busybox nc cache 6379 < /dev/null'"]
     depends_on:
       db:
         condition: service_healthy

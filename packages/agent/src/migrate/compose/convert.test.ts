@@ -185,10 +185,12 @@ test('a service can extend an empty one', () => {
   assert.equal(tasks[0]?.Config?.['image'], 'a:1');
 });
 
-test('a missing bind source with create_host_path: false is an error', () => {
+test('with create_host_path: false, the node does not create a missing bind source', () => {
   const bind = (create: boolean): string =>
     `services: { a: { image: a, volumes: [{ type: bind, source: ./nas, target: /d, bind: { create_host_path: ${create} } }] } }`;
-  assert.throws(() => convert(bind(false), { files: filesOf({}) }), /\.\/nas does not exist/);
+  const { tasks, notes } = convert(bind(false), { files: filesOf({}) });
+  assert.deepEqual(tasks[0]?.Config?.['mount'], [{ type: 'bind', source: '/srv/nas', target: '/d' }]);
+  assert.match(notes, /\.\/nas does not exist on this machine: the service fails to start/);
   assert.match(convert(bind(true), { files: filesOf({}) }).notes, /creates an empty directory/);
 });
 
@@ -495,4 +497,31 @@ test("the external network named host is the host's network, as in Swarm", () =>
     assert.equal(tasks[0]?.Config?.['network_mode'], 'host');
     assert.doesNotMatch(notes, /network/);
   }
+});
+
+test('the other networks of a service on the network named host are reported', () => {
+  const { notes } = convert(
+    'services: { a: { image: a, networks: [host, back] } }\nnetworks: { host: { external: true }, back: }',
+  );
+  assert.match(notes, /a: uses the host's network, and does not join back/);
+});
+
+test('service_healthy waits for the health check of the dependency, or a note says why not', () => {
+  const { tasks, notes, parsed } = convert(`
+services:
+  db: { image: db, healthcheck: { test: ready, start_period: 2m } }
+  cache: { image: cache }
+  migrate: { image: app, depends_on: { db: { condition: service_healthy } } }
+  api:
+    image: app
+    healthcheck: { test: ready, start_period: 1m }
+    depends_on: { migrate: { condition: service_completed_successfully }, cache: { condition: service_healthy } }
+  web: { image: web, depends_on: { api: { condition: service_healthy } } }`);
+  assert.deepEqual(
+    tasks.flatMap(({ Name, WaitForHealthy }) => (WaitForHealthy ? `${Name} ${WaitForHealthy}` : [])),
+    ['migrate db', 'web api'],
+  );
+  assert.match(notes, /api: does not wait until cache is healthy/);
+  assert.doesNotMatch(notes, /starts together/);
+  assert.equal(parsed.TaskGroups?.[0]?.Update?.HealthyDeadline, 8 * 60e9);
 });

@@ -4,7 +4,7 @@
 import { formatDuration, parseDuration } from '@serai/api';
 import { AppError } from '#base';
 import { attribute, block, type HclNode } from './hcl.ts';
-import { isRunOnce } from './lifecycle.ts';
+import { dependenciesOf, isRunOnce } from './lifecycle.ts';
 import type { ComposeService } from './service-context.ts';
 import { mappingOf, scalarString, stringList, type YamlMapping } from './values.ts';
 
@@ -114,7 +114,7 @@ export function groupUpdate(
   { remarks, isExclusive }: { readonly remarks: string[]; readonly isExclusive: boolean },
 ): HclNode[] {
   const service = group.find(({ raw }) => mappingOf(raw['deploy'])['update_config']);
-  const startNs = group.reduce((most, each) => Math.max(most, startPeriodNs(each)), 0);
+  const startNs = groupStartNs(group);
   // A job is invalid if a task's kill timeout exceeds the progress deadline.
   const stopNs = group.reduce((most, each) => Math.max(most, gracePeriodNs(each)), 0);
   const slowNs = startNs + (stopNs > 10 * minuteNs ? stopNs : 0);
@@ -152,6 +152,18 @@ const deadlines = (extraNs: number): HclNode[] => [
 /** Returns the time that a service's health check allows it for starting. */
 const startPeriodNs = ({ section }: ComposeService): number =>
   parseDuration(scalarString(mappingOf(section['healthcheck'])['start_period']) ?? '') ?? 0;
+
+/** Returns the time that a group's health checks allow for starting. Services that wait for each other start in turn. */
+function groupStartNs(group: readonly ComposeService[]): number {
+  const awaited = new Set(
+    group
+      .flatMap(({ raw }) => dependenciesOf(raw))
+      .flatMap(([name, condition]) => (condition === 'service_healthy' ? name : [])),
+  );
+  const periods = (isAwaited: boolean): number[] =>
+    group.filter(({ name }) => awaited.has(name) === isAwaited).map(startPeriodNs);
+  return periods(true).reduce((sum, ns) => sum + ns, Math.max(0, ...periods(false)));
+}
 
 const gracePeriodNs = ({ raw }: ComposeService): number =>
   parseDuration(scalarString(raw['stop_grace_period']) ?? '') ?? 0;

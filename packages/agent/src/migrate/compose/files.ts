@@ -192,21 +192,47 @@ function addBind(
       'invalid',
       `a job would read "\${" in the path ${source} as a variable: use a symbolic link with another name`,
     );
-  const options = [...(readOnly ? ['ro'] : []), ...mount.options.filter((each) => bindOptions.test(each))];
-  mounts.binds.push(
-    [context.absolute(source), target, ...(options.length > 0 ? [options.join()] : [])].join(':'),
-  );
+  const options = mount.options.filter((each) => bindOptions.test(each));
+  // Only the short form can relabel, and only a mount block fails if its source is missing.
+  const isStrict = mount.mustExist === true && !options.some((each) => /^z$/i.test(each));
+  if (isStrict) mounts.blocks.push(strictBind({ ...mount, source: context.absolute(source), options }));
+  else {
+    const mode = [...(readOnly ? ['ro'] : []), ...options].join();
+    mounts.binds.push([context.absolute(source), target, ...(mode === '' ? [] : [mode])].join(':'));
+  }
   if (isSystem) return;
-  if (mount.mustExist && !context.localFile(source))
-    throw new AppError(
-      'invalid',
-      `${source} does not exist on this machine, and "create_host_path" is false: create or mount it first`,
-    );
   context.usesLocalData();
+  if (mount.mustExist && !isStrict)
+    context.remark(
+      `"create_host_path: false" of ${target} is left out: it cannot be combined with "selinux"`,
+    );
+  const ifMissing = isStrict
+    ? 'the service fails to start without it'
+    : 'Docker creates an empty directory there';
   context.remark(
     context.localFile(source)
       ? `${source} stays on this machine and is mounted from there`
-      : `${source} does not exist on this machine: Docker creates an empty directory there`,
+      : `${source} does not exist on this machine: ${ifMissing}`,
+  );
+}
+
+/** Returns a bind mount whose source Docker does not create, so that an unmounted disk is not replaced by an empty directory. */
+function strictBind({
+  source,
+  target,
+  readOnly,
+  options: [propagation],
+}: Pick<ComposeMount, 'source' | 'target' | 'readOnly' | 'options'>): HclNode {
+  return block(
+    'mount',
+    [],
+    [
+      ...attribute('type', 'bind'),
+      ...attribute('source', source),
+      ...attribute('target', target),
+      ...attribute('readonly', readOnly ? true : undefined),
+      ...(propagation ? [block('bind_options', [], attribute('propagation', propagation))] : []),
+    ],
   );
 }
 

@@ -2,7 +2,14 @@
 // Converts the `depends_on` and `restart` of Compose services to task lifecycles.
 
 import type { ComposeLifecycle, ComposeService } from './service-context.ts';
-import { isYamlMapping, mappingOf, scalarString, stringList, type YamlMapping } from './values.ts';
+import {
+  isYamlMapping,
+  isYamlTrue,
+  mappingOf,
+  scalarString,
+  stringList,
+  type YamlMapping,
+} from './values.ts';
 
 /** Reads when Compose restarts a service: `kind` is undefined if the file does not say. */
 export function composeRestart(service: YamlMapping): {
@@ -29,6 +36,14 @@ export const dependenciesOf = ({
   isYamlMapping(needs)
     ? Object.entries(needs).map(([other, how]) => [other, scalarString(mappingOf(how)['condition']) ?? ''])
     : stringList(needs).map((other) => [other, '']);
+
+/** Returns the command of a service's health check, which is empty if it has none, or undefined if it is disabled. */
+export function healthTestOf(service: YamlMapping): string[] | undefined {
+  const { test, disable } = mappingOf(service['healthcheck']);
+  const [kind, ...rest] = typeof test === 'string' ? ['CMD-SHELL', test] : stringList(test);
+  if (isYamlTrue(disable) || kind === 'NONE') return undefined;
+  return kind === 'CMD-SHELL' ? ['/bin/sh', '-c', rest.join(' ')] : rest;
+}
 
 const isServer = ({ raw, listens, routes }: ComposeService): boolean =>
   listens.length > 0 || Boolean(routes?.length || raw['healthcheck']);
@@ -64,8 +79,6 @@ export function composeLifecycles(
   for (const { name, other, condition } of all)
     if (!here.has(other)) remarks.push(`${name}: does not wait for ${other}, which is not in its group`);
     else if (condition === 'service_completed_successfully') found.set(other, 'first');
-    else if (condition === 'service_healthy')
-      remarks.push(`${name}: starts once ${other} runs, not once it is healthy; it has to try again`);
   const oneOffs = (isBatch ? [] : oneOffsOf(group)).filter((name) => !found.has(name));
   // A group needs at least one main task.
   if (found.size + oneOffs.length < group.length)
@@ -76,9 +89,16 @@ export function composeLifecycles(
   const needs = all.filter(({ name, other }) => here.has(other) && found.get(name) !== 'after');
   addPrestartSidecars(found, needs, group.length);
   const stage = (name: string): number => (found.get(name) === 'after' ? 2 : found.has(name) ? 0 : 1);
-  const unordered = needs.filter(
-    ({ name, other }) => stage(name) < stage(other) || (!found.has(name) && !found.has(other)),
-  );
+  const checked = new Set(group.filter(({ raw }) => healthTestOf(raw)?.length).map(({ name }) => name));
+  const onHealth = all.filter(({ other, condition }) => here.has(other) && condition === 'service_healthy');
+  const awaited = onHealth.filter(({ name, other }) => checked.has(other) && stage(other) <= stage(name));
+  for (const { name, other } of onHealth.filter((each) => !checked.has(each.other)))
+    remarks.push(
+      `${name}: does not wait until ${other} is healthy, because the file has no "healthcheck.test" for ${other}`,
+    );
+  const unordered = needs
+    .filter((each) => !awaited.includes(each))
+    .filter(({ name, other }) => stage(name) < stage(other) || (!found.has(name) && !found.has(other)));
   for (const name of new Set(unordered.map((each) => each.name)))
     remarks.push(`${name}: starts together with what it depends on`);
   const restarted = group.filter(
@@ -91,7 +111,14 @@ export function composeLifecycles(
     );
   const after = (name: string): string[] =>
     all.flatMap((each) => (each.name === name && stage(each.other) === stage(name) ? each.other : []));
-  return new Map([...found].map(([name, kind]) => [name, { kind, after: after(name) }]));
+  const healthy = (name: string): string[] =>
+    awaited.flatMap((each) => (each.name === name ? each.other : []));
+  return new Map(
+    [...here].map((name) => [
+      name,
+      { kind: found.get(name) ?? 'main', after: after(name), healthy: healthy(name) },
+    ]),
+  );
 }
 
 /** Makes the long-running services that others depend on prestart sidecars, as long as a main task remains. */

@@ -59,6 +59,9 @@ interface Inspected {
   } | null;
 }
 
+/** Timeout in milliseconds for Docker to list a container's changed files. After it, `-migrate` refuses a running one. */
+const listChangesTimeoutMs = 300_000;
+
 const projectLabel = 'com.docker.compose.project';
 const stackLabel = 'com.docker.stack.namespace';
 
@@ -205,7 +208,7 @@ export class LocalComposeProject {
       readonly { readonly Path: string; readonly Kind: number }[] | null
     >('GET', `/containers/${id}/changes`, {
       what: `listing the changed files of ${service}`,
-      responseTimeoutMs: 0,
+      responseTimeoutMs: listChangesTimeoutMs,
     });
     return (changes ?? []).filter(({ Kind }) => Kind !== deleted).map(({ Path }) => Path);
   }

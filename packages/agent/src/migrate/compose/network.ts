@@ -246,7 +246,7 @@ export function withNetworkOwners(services: ComposeFile['services']): ComposeFil
 }
 
 /** Rewrites Swarm's form of host networking, an external network named `host`, to `network_mode: host`. */
-export function withHostNetwork(file: ComposeFile): ComposeFile {
+export function withHostNetwork(file: ComposeFile, remarks: string[]): ComposeFile {
   const isHost = (key: string): boolean => {
     const { external, name } = mappingOf(file.networks[key]);
     const isExternal = isYamlTrue(external) || isYamlMapping(external);
@@ -254,7 +254,11 @@ export function withHostNetwork(file: ComposeFile): ComposeFile {
   };
   const services = Object.entries(file.services).map(([name, service]) => {
     const { networks: _, ...rest } = service;
-    return [name, networkNames(service).some(isHost) ? { ...rest, network_mode: 'host' } : service];
+    if (!networkNames(service).some(isHost)) return [name, service];
+    const others = networkNames(service).filter((key) => !isHost(key));
+    if (others.length > 0)
+      remarks.push(`${name}: uses the host's network, and does not join ${others.join(', ')}`);
+    return [name, { ...rest, network_mode: 'host' }];
   });
   const networks = Object.entries(file.networks).filter(([key]) => !isHost(key));
   return { ...file, services: Object.fromEntries(services), networks: Object.fromEntries(networks) };

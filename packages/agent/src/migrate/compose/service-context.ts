@@ -92,12 +92,14 @@ export interface ComposeService {
   readonly network: 'bridge' | 'host' | 'none' | 'internal';
 }
 
-/** When a Compose service's task runs, if it is not a main task. */
+/** When a Compose service's task runs. */
 export interface ComposeLifecycle {
-  /** To completion before the others, as a prestart sidecar, or once after them. */
-  readonly kind: 'first' | 'beside' | 'after';
+  /** To completion before the others, as a prestart sidecar, as a main task, or once after them. */
+  readonly kind: 'first' | 'beside' | 'main' | 'after';
   /** The services with the same hook that it waits for. */
   readonly after: readonly string[];
+  /** The services whose health checks it waits for. */
+  readonly healthy: readonly string[];
 }
 
 /**

@@ -6,7 +6,7 @@ import { AppError } from '#base';
 import { ServiceEnvironment } from './environment.ts';
 import { mountedFiles } from './files.ts';
 import { attribute, block, type HclNode, type HclValue } from './hcl.ts';
-import { composeRestart } from './lifecycle.ts';
+import { composeRestart, healthTestOf } from './lifecycle.ts';
 import { withExtraHosts } from './network.ts';
 import type { ComposeService, ProcessSettings, ServiceContext } from './service-context.ts';
 import {
@@ -93,13 +93,15 @@ function labelsOf({ section, routes }: ComposeService, { envFile }: ServiceConte
 
 function lifecycleOf(lifecycle: ServiceContext['lifecycle']): HclNode[] {
   if (lifecycle === undefined) return [];
-  const { kind, after } = lifecycle;
+  const { kind, after, healthy } = lifecycle;
+  const waits = attribute('wait_for_healthy', healthy);
+  if (kind === 'main') return [...waits];
   const body = [
     ...attribute('hook', kind === 'after' ? 'poststart' : 'prestart'),
     ...attribute('sidecar', kind === 'beside'),
     ...attribute('after', after),
   ];
-  return [block('lifecycle', [], body)];
+  return [...waits, block('lifecycle', [], body)];
 }
 
 function commandOf(
@@ -262,7 +264,7 @@ const dependencyRestart = [
 
 function restartOf(service: YamlMapping, lifecycle: ServiceContext['lifecycle']): HclNode[] {
   const { kind, attempts: count } = composeRestart(service);
-  const runsOnce = lifecycle !== undefined && lifecycle.kind !== 'beside';
+  const runsOnce = lifecycle?.kind === 'first' || lifecycle?.kind === 'after';
   if (runsOnce && service['depends_on'] && count === undefined)
     return [block('restart', [], dependencyRestart)];
   const policy = mappingOf(mappingOf(service['deploy'])['restart_policy']);
@@ -325,14 +327,6 @@ function gpusOf(service: YamlMapping, { remark }: ServiceContext): HclNode[] {
     remark(`reserves ${count} of the node's GPUs for itself`);
     return [block('device', ['nvidia/gpu'], attribute('count', count))];
   });
-}
-
-/** Returns the command of a service's health check, which is empty if it has none, or undefined if it is disabled. */
-function healthTestOf(service: YamlMapping): string[] | undefined {
-  const { test, disable } = mappingOf(service['healthcheck']);
-  const [kind, ...rest] = typeof test === 'string' ? ['CMD-SHELL', test] : stringList(test);
-  if (isYamlTrue(disable) || kind === 'NONE') return undefined;
-  return kind === 'CMD-SHELL' ? ['/bin/sh', '-c', rest.join(' ')] : rest;
 }
 
 /** Returns a health check's interval or timeout. Docker reads 0 as its default, and a check needs at least a second. */

@@ -104,7 +104,8 @@ interface StackContext extends StackOptions {
 
 /** Converts a Compose file to a job file. @throws AppError `invalid` that names the services that cannot be converted */
 export function convertStack(file: ComposeFile, options: StackOptions): ConvertedStack {
-  const source = withHostNetwork({ ...file, services: withNetworkOwners(file.services) });
+  const remarks: string[] = [];
+  const source = withHostNetwork({ ...file, services: withNetworkOwners(file.services) }, remarks);
   const { services: sections, volumes, configs, secrets, networks } = source;
   const tracked = trackKeyReads({ services: sections, volumes, configs, secrets, networks });
   const secretVariables = new Map(source.expanded.filter(([name, value]) => isSecretVariable(name, value)));
@@ -117,13 +118,13 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
       configs: Object.keys(configs),
     }),
     secretVariables,
-    remarks: [],
+    remarks,
     hostNetworks: new Map(),
     hostVolumes: new Set(),
     requiredVolumes: new Set(),
     local: new Set(),
   };
-  const { remarks, job } = context;
+  const { job } = context;
   const services = servicesOf(source, context);
   const type = composeJobType(services, remarks);
   const groups = groupServices(services, remarks);

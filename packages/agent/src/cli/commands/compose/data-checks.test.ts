@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkProjectData } from './data-checks.ts';
+import { checkJobType, checkProjectData } from './data-checks.ts';
 
 /** Checks `compose up -project-name=shop` while a container of `project` writes to the volume of its database. */
 function checkBeside(project: string): Promise<void> {
@@ -29,4 +29,16 @@ function checkBeside(project: string): Promise<void> {
 test('-project-name allows sharing data with another project, but not with a one-off container of its own', async () => {
   await checkBeside('other');
   await assert.rejects(checkBeside('shop'), /"docker compose run" is running db on the same data/);
+});
+
+test('the advice to purge a job names the anonymous volumes that only the job remembers', () => {
+  const change = (source: string) => (): void => {
+    const Tasks = [{ Name: 'db', Config: { mount: [{ type: 'volume', source, target: '/data' }] } }];
+    checkJobType(
+      { ID: 'shop', Type: 'batch', TaskGroups: [{ Tasks }] } as never,
+      { Type: 'service' } as never,
+    );
+  };
+  assert.throws(change('shop_data'), /To change that, run "serai job stop -purge/);
+  assert.throws(change('a'.repeat(64)), /first declare .* external .*\(a{64} at \/data of db\)\. Then run/);
 });

@@ -12,6 +12,8 @@ import type { Flags } from '../../flags.ts';
 import { tasksOf } from './converted-job.ts';
 import {
   dataHosts,
+  dockerVolumesOf,
+  isAnonymousVolume,
   movedFromData,
   replacedAnonymousVolume,
   replicasOnAnonymousVolume,
@@ -68,6 +70,25 @@ export async function checkProjectData(
   for (const conflict of conflicts) context.ui.output(`note  ${conflict}`);
 }
 
+/** Throws if a Compose project now needs another type of job, which an update cannot change. */
+export function checkJobType(previous: Job | undefined, next: Job): void {
+  if (previous && previous.Type !== next.Type)
+    throw new AppError(
+      'conflict',
+      `the project runs as a ${previous.Type} job, but its "restart" and "deploy.mode" settings now make it a ${next.Type} job. To change that, ${purgeAdvice(previous)}`,
+    );
+}
+
+/** Explains how to purge a job without losing the anonymous volumes that only it remembers, other than `unwanted`. */
+function purgeAdvice(job: Job, unwanted?: string): string {
+  const purge = `run "serai job stop -purge -namespace ${job.Namespace} ${job.ID}", which keeps named volumes and secrets`;
+  const remembered = dockerVolumesOf(tasksOf(job))
+    .filter(({ name }) => isAnonymousVolume(name) && name !== unwanted)
+    .map(({ service, name, target }) => `${name} at ${target} of ${service}`);
+  if (remembered.length === 0) return purge;
+  return `first declare the job's anonymous volumes as external volumes in the Compose file, or their services may start empty (${remembered.join('; ')}). Then ${purge}`;
+}
+
 /** Throws if the previous job and a Compose container have different anonymous volumes, so either could be the current one. */
 function checkReplacedVolumes(
   job: Job,
@@ -85,7 +106,7 @@ function checkReplacedVolumes(
   throw new AppError(
     'conflict',
     `${service} has two anonymous volumes for ${target}, so nothing was changed:
-  Compose's container has ${replacement}. To use it, run "serai job stop -purge -namespace ${previous.Namespace} ${previous.ID}", which keeps volumes and secrets.
+  Compose's container has ${replacement}. To use it, ${purgeAdvice(previous, name)}.
   The job has ${name}. To use it, remove the container with "docker compose rm -s ${service}".`,
   );
 }

@@ -95,6 +95,14 @@ function writableSources({ Config }: Pick<Task, 'Config'>): string[] {
   return mountSources({ Config: writable });
 }
 
+/** Returns the Docker volumes that tasks mount by name. */
+export const dockerVolumesOf = (tasks: readonly Pick<Task, 'Name' | 'Config'>[]): AnonymousVolume[] =>
+  tasks.flatMap((task) =>
+    mountsOf(task).flatMap(({ source, target }) =>
+      source.includes('/') ? [] : { service: task.Name, name: source, target },
+    ),
+  );
+
 /** Reports whether a Docker volume has a generated name. */
 export const isAnonymousVolume = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
 

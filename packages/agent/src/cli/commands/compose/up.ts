@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { hasApiReason, type Job, routes } from '@serai/api';
+import { hasApiReason, routes } from '@serai/api';
 import { AppError, counted, UsageError } from '#base';
 import type { AnonymousVolume, ConvertedStack, LocalComposeProject } from '#migrate';
 import { noIngressNodeWarning } from '#model';
@@ -14,8 +14,8 @@ import { monitorExit } from '../../monitor/evaluation-monitor.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 import { failedGroups } from '../../sections/placement-failures.ts';
 import { type ComposeJob, composeJobOf, tasksOf } from './converted-job.ts';
-import { checkProjectData, type ExistingProject } from './data-checks.ts';
-import { forgottenVolumeNotes, isAnonymousVolume } from './data-mounts.ts';
+import { checkJobType, checkProjectData, type ExistingProject } from './data-checks.ts';
+import { dockerVolumesOf, forgottenVolumeNotes, isAnonymousVolume } from './data-mounts.ts';
 import { imageVolumeNotes } from './image-volumes.ts';
 import { privilegesLostByMigration, removedServiceNotes, scaledDownByMigration } from './left-behind.ts';
 import {
@@ -137,25 +137,6 @@ an option that no node allows.`,
   },
 };
 
-/** Throws if the project now needs another type of job, which an update cannot change. */
-function checkJobType(previous: Job | undefined, { ID, Type }: Job): void {
-  if (previous && previous.Type !== Type)
-    throw new AppError(
-      'conflict',
-      `the project runs as a ${previous.Type} job, but its "restart" and "deploy.mode" settings now make it a ${Type} job. Run "serai job stop -purge -namespace ${previous.Namespace} ${ID}" first, which keeps volumes and secrets`,
-    );
-}
-
-/** Returns the Docker volumes that a job's tasks mount by name. */
-function dockerVolumesOf(job: Job | undefined): AnonymousVolume[] {
-  return tasksOf(job).flatMap(({ Name: service, Config }) =>
-    ((Config?.['mount'] ?? []) as readonly Readonly<Record<string, unknown>>[]).flatMap(
-      ({ source, target }) =>
-        typeof source === 'string' ? [{ service, name: source, target: String(target) }] : [],
-    ),
-  );
-}
-
 /** Decides where named volumes are. Existing data is never replaced by empty volumes unless the user asks for it. */
 function volumeMode(
   flags: Flags,
@@ -183,7 +164,7 @@ function volumeMode(
 /** Returns the anonymous volumes of Compose's containers, and those that the job took over from them earlier. */
 function anonymousVolumesOf({ job, local }: ExistingProject): AnonymousVolume[] {
   return [
-    ...dockerVolumesOf(job).filter(({ name }) => isAnonymousVolume(name)),
+    ...dockerVolumesOf(tasksOf(job)).filter(({ name }) => isAnonymousVolume(name)),
     ...(local?.containers ?? []).flatMap(({ anonymousVolumes }) => anonymousVolumes),
   ];
 }
@@ -217,7 +198,7 @@ async function prepareCluster(
     } catch (error) {
       if (!(error instanceof Error && hasApiReason(error.cause, 'privilege-denied'))) throw error;
       if (converted.requirements !== '') context.ui.error(converted.requirements);
-      if (dockerVolumesOf(converted.job).length > 0)
+      if (dockerVolumesOf(tasksOf(converted.job)).length > 0)
         context.ui.error('With -volumes=host, named volumes need no node setting, but start empty.');
       throw error;
     }

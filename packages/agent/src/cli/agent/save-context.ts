@@ -60,7 +60,7 @@ export async function saveAgentContext(
   const token = found?.token;
   if (given && token && given.reveal() !== token.reveal())
     context.ui.warn(
-      "==> NOMAD_TOKEN was not saved, because this server's own token works or the cluster does not know it. The context keeps a token that works.",
+      '==> NOMAD_TOKEN was not saved: the context has another token, which works. Unset NOMAD_TOKEN to use that one.',
     );
   const { region, serverName } = agent;
   const wanted = { directory, address, region, serverName, dataDir: layout.dataDir };

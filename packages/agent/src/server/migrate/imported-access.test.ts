@@ -18,10 +18,12 @@ const withoutAcls = { token: [], policy: [], service: [] };
 const withAcls = { ...withoutAcls, token: [make(ACLToken, {})] };
 
 function grantsOf(job: Job): string[] {
-  return importedAccess(withoutAcls, { jobs: [job], versions: [] }).policies.flatMap(({ Name, Rules }) => {
-    parsePolicy(Rules, { name: Name });
-    return [...Rules.matchAll(/"([^"]*)"/g)].map(([, word = '']) => word);
-  });
+  return importedAccess(withoutAcls, { jobs: [job], versions: [] }, []).policies.flatMap(
+    ({ Name, Rules }) => {
+      parsePolicy(Rules, { name: Name });
+      return [...Rules.matchAll(/"([^"]*)"/g)].map(([, word = '']) => word);
+    },
+  );
 }
 
 test('a job from a cluster without ACLs keeps the variables that it uses, and gets no others', () => {
@@ -55,20 +57,22 @@ test('a job gains no access to the variables that the new cluster already has', 
 test('jobs of one name in two namespaces get separate policies, and none if the old cluster had ACLs', () => {
   const job = rendering('{{ nomadVar "a" }}');
   const prepared = { jobs: [job, { ...job, Namespace: 'prod' }], versions: [] };
-  const { policies } = importedAccess(withoutAcls, prepared);
+  const { policies } = importedAccess(withoutAcls, prepared, []);
   assert.equal(new Set(policies.map(({ Name }) => Name)).size, 2);
   assert.deepEqual(
     policies.map(({ JobACL }) => `${JobACL?.Namespace}/${JobACL?.JobID}`),
     ['default/web', 'prod/web'],
   );
-  assert.deepEqual(importedAccess(withAcls, prepared), { policies: [], remarks: [] });
+  assert.deepEqual(importedAccess(withAcls, prepared, []), { policies: [], remarks: [] });
 });
 
 test('identities that lose the services of other namespaces, and the anonymous policy, are reported', () => {
   const jobs = ['default', 'prod'].map((namespace) => jobWith({ Identity: { Env: true } }, namespace));
   const service = [make(ServiceRegistration, { Namespace: 'default' })];
   const policy = [make(ACLPolicy, { Name: 'anonymous' })];
-  const text = importedAccess({ ...withAcls, service, policy }, { jobs, versions: [] }).remarks.join('\n');
+  const text = importedAccess({ ...withAcls, service, policy }, { jobs, versions: [] }, []).remarks.join(
+    '\n',
+  );
   assert.match(text, /services of other namespaces .*\(prod\/web\)/);
   assert.match(text, /"anonymous" is copied/);
 });

@@ -46,7 +46,7 @@ function remarkOn(what: string, jobs: readonly Job[], advice: string): string[] 
 export function importedAccess(
   { token, policy, service }: Pick<ImportedObjects, 'token' | 'policy' | 'service'>,
   { jobs, versions }: { readonly jobs: readonly Job[]; readonly versions: readonly Job[] },
-  existing: readonly VariablePlace[] = [],
+  existing: readonly VariablePlace[],
 ): ImportedAccess {
   const active = jobs.filter(({ Stop }) => !Stop);
   const withToken = active.filter((job) =>

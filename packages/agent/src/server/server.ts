@@ -249,6 +249,7 @@ export class Server {
       calls,
       servers: new RegionServers(options, { ...shared, peers, stopping: this.#stopping.signal }),
       selfCheck: new SelfCheck({ engine, clock, log, machine }),
+      aclReplication: { failure: undefined },
       events,
       clock,
       random,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { VaultClusters } from '#vault';
+import type { ReplicationStatus } from '../acl/regions/replication-status.ts';
 import type { ApplyContext } from '../apply/context.ts';
 import type { ServerGossip } from '../cluster/gossip-view.ts';
 import type { SelfCheck } from '../cluster/leadership/self-check.ts';
@@ -30,6 +31,7 @@ export interface LeaderContext extends NotifyContext, ApplyContext {
   readonly servers: RegionServers;
   readonly calls: ServerCalls;
   readonly selfCheck: SelfCheck;
+  readonly aclReplication: ReplicationStatus;
   /** Members of the managed etcd; undefined for a single server or an external etcd. */
   readonly stateMembers: StateMembers | undefined;
   /** Undefined when this server does not gossip. */

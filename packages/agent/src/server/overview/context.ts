@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { LoggedCall } from '#audit';
+import type { ReplicationStatus } from '../acl/regions/replication-status.ts';
 import type { SelfCheck } from '../cluster/leadership/self-check.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';
@@ -11,6 +12,7 @@ export interface OverviewContext extends CoreContext {
   readonly servers: RegionServers;
   readonly calls: ServerCalls;
   readonly selfCheck: SelfCheck;
+  readonly aclReplication: ReplicationStatus;
   /** Returns the calls that the agent remembers, newest first. */
   readonly recentCalls: (() => readonly LoggedCall[]) | undefined;
 }

@@ -8,9 +8,12 @@ import { describe, test } from 'node:test';
 import {
   ACL_Bootstrap,
   ACL_DeletePolicies,
+  ACL_DeleteTokens,
   ACL_ListPolicies,
   ACL_UpsertPolicies,
+  ACL_UpsertTokens,
   ACLPolicy,
+  ACLToken,
   ClientStats_Stats,
   Job_GetJob,
   Job_List,
@@ -28,6 +31,7 @@ import {
   Operator_RaftRemovePeerByID,
   Operator_ServerHealth,
   Operator_TransferLeadershipToPeer,
+  Overview_Attention,
   Quota_UpsertQuotaSpecs,
   QuotaLimit,
   QuotaSpec,
@@ -337,4 +341,18 @@ test('policies and global tokens of the authoritative region apply in the other 
   await east.call(first, Namespace_DeleteNamespaces, { AuthToken, Namespaces: ['used', 'empty'] });
   await eventually(() => state().namespace('empty') === undefined, 'what nobody uses is gone');
   assert.ok(state().namespace('used'));
+
+  // Without its token, replication fails, which needs attention once it has lasted.
+  const { Tokens: created } = await west.call(other, ACL_UpsertTokens, {
+    AuthToken,
+    Tokens: [make(ACLToken, { Type: 'management' })],
+  });
+  const issues = async (): Promise<string> =>
+    JSON.stringify(await west.call(other, Overview_Attention, { AuthToken: created?.[0]?.SecretID ?? '' }));
+  await east.call(first, ACL_DeleteTokens, { AuthToken, AccessorIDs: [Tokens?.[0]?.AccessorID ?? ''] });
+  const status = other.server.context.aclReplication;
+  await eventually(() => status.failure !== undefined, 'replication fails');
+  assert.doesNotMatch(await issues(), /replicate/);
+  status.failure = status.failure && { ...status.failure, sinceMs: 1 };
+  assert.match(await issues(), /cannot replicate ACLs from region east/);
 });

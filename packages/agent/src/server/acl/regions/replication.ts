@@ -9,8 +9,10 @@ import type { CoreContext } from '../../core/context.ts';
 import type { AclContext } from '../context.ts';
 import { fetchGlobalAclFromNomad, type RegionCall } from './nomad-replication.ts';
 import { withEncryptedSecrets } from './replicated-secrets.ts';
+import type { ReplicationStatus } from './replication-status.ts';
 
-type Context = CoreContext & Pick<AclContext, 'keyring' | 'servers'>;
+type Context = CoreContext &
+  Pick<AclContext, 'keyring' | 'servers'> & { readonly aclReplication: ReplicationStatus };
 
 /** Delay after a failed ACL replication request, in milliseconds. */
 const retryMs = 5_000;
@@ -20,11 +22,19 @@ const nomadPollMs = 10_000;
 
 /** Replicates global ACL objects from the authoritative region until `signal` aborts. Runs on the leader of every other region. */
 export async function replicateFromAuthoritativeRegion(context: Context, signal: AbortSignal): Promise<void> {
-  const { options, servers, store, writes, keyring, clock, log } = context;
+  const { options, servers, store, writes, keyring, clock, log, aclReplication: status } = context;
   const { authoritativeRegion: region = '', replicationToken: token } = options.acl;
   if (!options.acl.enabled || region === '' || region === options.region) return;
+  const recordFailure = (reason: string): void => {
+    status.failure = { region, reason, sinceMs: status.failure?.sinceMs ?? clock.nowMs() };
+  };
+  // The next leader reports its own result.
+  signal.addEventListener('abort', () => {
+    status.failure = undefined;
+  });
   if (!token) {
     const reason = 'acl.replication_token is not set';
+    recordFailure(reason);
     log.error('failed to replicate ACLs from the authoritative region', { region, reason });
     return;
   }
@@ -39,11 +49,13 @@ export async function replicateFromAuthoritativeRegion(context: Context, signal:
       const acl = withEncryptedSecrets(reply.acl, { state: store.snapshot(), sealer: keyring });
       const { result: changed } = await writes.write('replicate ACLs', (tx) => replaceGlobalAcl(tx, acl));
       index = reply.index;
+      status.failure = undefined;
       if (changed > 0) log.info('replicated ACLs from the authoritative region', { region, changed });
       if (index === 0) await clock.sleep(nomadPollMs, signal);
     } catch (error) {
       if (signal.aborted) return;
       const reason = AppError.from(error).message;
+      recordFailure(reason);
       log.warn('failed to replicate ACLs from the authoritative region', { region, reason });
       index = 0;
       await clock.sleep(retryMs, signal);

@@ -2,8 +2,12 @@
 // Attention issues for servers.
 
 import { shellQuote } from '#base';
+import type { ReplicationFailure } from '../../acl/regions/replication-status.ts';
 import type { Peer } from '../../cluster/peers.ts';
 import type { Issue } from './issue.ts';
+
+/** How long ACL replication may fail before it is reported, in milliseconds. An election in the other region takes less. */
+const replicationGraceMs = 30_000;
 
 /** The status of the region's servers, as the attention checks inspect it. */
 interface ServersView {
@@ -52,5 +56,28 @@ export function serverIssues({ self, others, conditions, since }: ServersView): 
         sinceMs: 0,
       }),
     ),
+  ];
+}
+
+/** Returns the problem of a leader that can't replicate ACLs from the authoritative region, if it has it. */
+export function replicationIssues(
+  self: ServersView['self'],
+  failure: ReplicationFailure | undefined,
+): readonly Issue[] {
+  if (!failure) return [];
+  const { region, reason, sinceMs } = failure;
+  return [
+    {
+      kind: 'acl-replication-failing',
+      object: 'server',
+      severity: 'high',
+      ...self,
+      what: `Server ${self.name} cannot replicate ACLs from region ${region}`,
+      why: `${reason}. Tokens that were deleted there still work here`,
+      next: 'check that the region is reachable, and that acl.replication_token is a valid global management token on every server',
+      command: 'serai server members',
+      sinceMs,
+      fromMs: sinceMs + replicationGraceMs,
+    },
   ];
 }

@@ -11,7 +11,7 @@ import { ingressHostIssues, suppliedCertificateIssues } from './ingress.ts';
 import type { DetailSource, Issue } from './issue.ts';
 import { jobIssues } from './jobs.ts';
 import { PlacementExplainer } from './placement-explainer.ts';
-import { serverIssues } from './servers.ts';
+import { replicationIssues, serverIssues } from './servers.ts';
 
 /** A kind of object, other than jobs, whose problems a caller sees with one permission. */
 export interface Category {
@@ -75,6 +75,7 @@ function issuesOf(...of: Parameters<typeof jobIssues>): readonly Issue[] | undef
 }
 
 function otherParts(context: OverviewContext, nodeIssues: FindNodeIssues): readonly Category[] {
+  const self = { id: context.options.serverId, name: context.options.name };
   return [
     {
       name: 'nodes',
@@ -96,13 +97,15 @@ function otherParts(context: OverviewContext, nodeIssues: FindNodeIssues): reado
     {
       name: 'servers',
       needs: 'agent:read',
-      issues: () =>
-        serverIssues({
-          self: { id: context.options.serverId, name: context.options.name },
+      issues: () => [
+        ...serverIssues({
+          self,
           others: context.servers.members,
           conditions: context.selfCheck.conditions,
           since: (id) => context.servers.stableSince(id),
         }),
+        ...replicationIssues(self, context.aclReplication.failure),
+      ],
     },
   ];
 }

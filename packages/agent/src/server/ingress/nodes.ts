@@ -15,6 +15,8 @@ interface Report {
   /** The keys of the backends that the node may still send to, and of the challenges that it serves. */
   readonly inUse: ReadonlySet<string>;
   readonly problem: string;
+  /** Since when the node has reported any problem without a break, in Unix milliseconds. */
+  readonly failingSinceMs: number;
   /** The state index of the routes that the node serves, or 0. */
   readonly routesIndex: number;
   readonly atMs: number;
@@ -48,10 +50,12 @@ export class IngressNodes {
 
   record({ NodeID, InUse, Problem, RoutesIndex }: Args<typeof Ingress_Report>): void {
     for (const id of this.#reports.keys()) if (!this.get(id)) this.#reports.delete(id);
+    const before = this.#reports.get(NodeID);
     this.#reports.set(NodeID, {
       inUse: new Set(InUse),
       routesIndex: RoutesIndex,
       problem: Problem.slice(0, 1_000),
+      failingSinceMs: before?.problem ? before.failingSinceMs : this.#clock.nowMs(),
       atMs: this.#clock.monotonicMs(),
     });
     this.#changed.notify();

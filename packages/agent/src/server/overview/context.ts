@@ -6,12 +6,14 @@ import type { SelfCheck } from '../cluster/leadership/self-check.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';
 import type { CoreContext } from '../core/context.ts';
+import type { IngressNodes } from '../ingress/nodes.ts';
 
 /** Server dependencies of the Overview.* RPC endpoints, which return aggregated views of the cluster. */
 export interface OverviewContext extends CoreContext {
   readonly servers: RegionServers;
   readonly calls: ServerCalls;
   readonly selfCheck: SelfCheck;
+  readonly ingressNodes: IngressNodes;
   readonly aclReplication: ReplicationStatus;
   /** Returns the calls that the agent remembers, newest first. */
   readonly recentCalls: (() => readonly LoggedCall[]) | undefined;

@@ -1,14 +1,40 @@
 // SPDX-License-Identifier: MPL-2.0
-// Attention issues for the ingress's certificates.
+// Attention issues for the ingress's nodes and certificates.
 
 import { shellQuote } from '#base';
 import { backdateMs } from '#pki';
 import type { IngressCertificateRow, StateReader } from '#state';
 import { type SecureHost, secureHosts, suppliedCertificateId } from '../../ingress/certificates.ts';
+import { activeIngressNodes, type IngressNodes } from '../../ingress/nodes.ts';
 import { ingressRoutes } from '../../ingress/routes.ts';
 import type { Issue } from './issue.ts';
 
 const dayMs = 86_400_000;
+/** How long an ingress node may have a problem before it is reported, in milliseconds. A restart of its agent takes less. */
+const ingressGraceMs = 30_000;
+
+/** Returns problems for the attention list: ingress nodes that are up but report a failure, such as a port that is in use. */
+export function ingressNodeIssues(state: StateReader, reports: Pick<IngressNodes, 'get'>): readonly Issue[] {
+  return activeIngressNodes(state).flatMap(({ ID, Name }): Issue[] => {
+    const report = reports.get(ID);
+    if (!report?.problem) return [];
+    return [
+      {
+        kind: 'ingress-failing',
+        object: 'node',
+        severity: 'high',
+        id: ID,
+        name: Name,
+        what: `The ingress on ${Name} has a problem`,
+        why: report.problem,
+        next: "fix the cause on that node; its agent's log has the details",
+        command: 'serai ingress status',
+        sinceMs: report.failingSinceMs,
+        fromMs: report.failingSinceMs + ingressGraceMs,
+      },
+    ];
+  });
+}
 
 /** Splits an issue into a warning and, for the last sixth of the certificate's lifetime or its last week, an alarm. */
 function escalating(

@@ -7,7 +7,7 @@ import type { OverviewContext } from '../context.ts';
 import { PerJobCache } from '../per-job-cache.ts';
 import { certificateIssues, tokenIssues } from './expiry.ts';
 import { gitSourceIssues } from './git-sources.ts';
-import { ingressHostIssues, suppliedCertificateIssues } from './ingress.ts';
+import { ingressHostIssues, ingressNodeIssues, suppliedCertificateIssues } from './ingress.ts';
 import type { DetailSource, Issue } from './issue.ts';
 import { jobIssues } from './jobs.ts';
 import { PlacementExplainer } from './placement-explainer.ts';
@@ -75,12 +75,13 @@ function issuesOf(...of: Parameters<typeof jobIssues>): readonly Issue[] | undef
 }
 
 function otherParts(context: OverviewContext, nodeIssues: FindNodeIssues): readonly Category[] {
+  const ofNodes = cachedByTables((state) => nodeIssues(state.nodes()), 'nodes');
   const self = { id: context.options.serverId, name: context.options.name };
   return [
     {
       name: 'nodes',
       needs: 'node:read',
-      issues: cachedByTables((state) => nodeIssues(state.nodes()), 'nodes'),
+      issues: (state) => [...ofNodes(state), ...ingressNodeIssues(state, context.ingressNodes)],
     },
     {
       name: 'certificates',

@@ -27,7 +27,7 @@ import {
   portsAddedByMigration,
   portsOpenedByMigration,
   sameServiceOnSameData,
-} from './left-behind.ts';
+} from './migration-changes.ts';
 
 /** What exists of a Compose project before `compose up`. */
 export interface ExistingProject {

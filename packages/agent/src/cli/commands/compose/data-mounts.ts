@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds the data that the tasks of a Compose project's job write to, and how an update moves it. Pure.
 
+import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Constraint, Task } from '@serai/api';
 import type { AnonymousVolume } from '#migrate';
@@ -10,14 +11,25 @@ export const mountSources = (task: Pick<Task, 'Config'>): string[] =>
   mountsOf(task).map(({ source }) => source);
 
 /** Returns the same volumes and paths, each with its path in the container. */
-export function mountsOf({ Config }: Pick<Task, 'Config'>): { source: string; target: string }[] {
+export const mountsOf = (task: Pick<Task, 'Config'>): { source: string; target: string }[] =>
+  configuredMounts(task).filter(({ source }) => source !== '');
+
+/** Returns all paths in a task's container at which something is mounted. */
+export const mountTargets = (task: Pick<Task, 'Config' | 'VolumeMounts'>): string[] =>
+  [
+    ...configuredMounts(task).map(({ target }) => target),
+    ...(task.VolumeMounts ?? []).map(({ Destination }) => Destination),
+  ].map((path) => posix.resolve('/', path));
+
+/** The source of a tmpfs or a new anonymous volume is empty. */
+function configuredMounts({ Config }: Pick<Task, 'Config'>): { source: string; target: string }[] {
   const mounts = (Config?.['mount'] ?? []) as readonly {
     readonly source?: string;
     readonly target?: string;
   }[];
   const binds = ((Config?.['volumes'] ?? []) as readonly string[]).map((bind) => bind.split(':'));
   return [
-    ...mounts.flatMap(({ source, target = '' }) => (source === undefined ? [] : { source, target })),
+    ...mounts.map(({ source = '', target = '' }) => ({ source, target })),
     ...binds.map(([source = '', target = '']) => ({ source, target })),
   ];
 }

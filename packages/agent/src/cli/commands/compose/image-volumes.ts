@@ -2,22 +2,11 @@
 // Finds the volumes that an image declares and the Compose file does not. Compose keeps their data when it replaces a
 // container, and the docker driver does not.
 
+import { posix } from 'node:path';
 import type { Task } from '@serai/api';
+import { mountTargets } from './data-mounts.ts';
 
 type Service = Pick<Task, 'Name' | 'Config' | 'VolumeMounts'>;
-
-const withoutSlash = (path: string): string => path.replace(/(?<=.)\/$/, '');
-
-/** Returns the paths in a task's container at which something is mounted. */
-export function mountTargets({ Config, VolumeMounts }: Service): string[] {
-  const mounts = (Config?.['mount'] ?? []) as readonly { readonly target: string }[];
-  const binds = (Config?.['volumes'] ?? []) as readonly string[];
-  return [
-    ...mounts.map(({ target }) => target),
-    ...binds.map((bind) => bind.split(':')[1] ?? ''),
-    ...(VolumeMounts ?? []).map(({ Destination }) => Destination),
-  ].map(withoutSlash);
-}
 
 /** Returns notes on data that an update would delete. `volumesOf` returns undefined for an image that it does not know. */
 export async function imageVolumeNotes(
@@ -32,7 +21,7 @@ export async function imageVolumeNotes(
     if (!declared) unknown.push(task.Name);
     const mounted = mountTargets(task);
     for (const path of declared ?? [])
-      if (!mounted.includes(withoutSlash(path)))
+      if (!mounted.includes(posix.resolve('/', path)))
         notes.push(`${task.Name}: the image's volume ${path} ${lost}`);
   }
   if (unknown.length > 0)

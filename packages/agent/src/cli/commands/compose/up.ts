@@ -17,7 +17,11 @@ import { type ComposeJob, composeJobOf, tasksOf } from './converted-job.ts';
 import { checkJobType, checkProjectData, type ExistingProject } from './data-checks.ts';
 import { dockerVolumesOf, forgottenVolumeNotes, isAnonymousVolume } from './data-mounts.ts';
 import { imageVolumeNotes } from './image-volumes.ts';
-import { privilegesLostByMigration, removedServiceNotes, scaledDownByMigration } from './left-behind.ts';
+import {
+  privilegesLostByMigration,
+  removedServiceNotes,
+  scaledDownByMigration,
+} from './migration-changes.ts';
 import {
   checkComposeOwner,
   composeConversionFlags,

@@ -12,7 +12,7 @@ import {
   removedServiceNotes,
   sameServiceOnSameData,
   scaledDownByMigration,
-} from './left-behind.ts';
+} from './migration-changes.ts';
 
 test('a migration names the volumes, paths and running services that the job lacks', () => {
   const tasks = [

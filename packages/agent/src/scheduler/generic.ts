@@ -24,6 +24,7 @@ import { reconcile, type UpdateVerdict } from './reconcile/reconciler.ts';
 import { nextRescheduleTracker } from './reconcile/reschedule.ts';
 import type { Placement, ReconcileResult } from './reconcile/result.ts';
 import { taintedNodes } from './reconcile/taint.ts';
+import { unreplacedMigrations } from './reconcile/unreplaced.ts';
 
 /** Runs one scheduling attempt for a service or batch job. */
 export function attemptGeneric(input: AttemptInput): AttemptRun {
@@ -144,7 +145,7 @@ class GenericAttempt {
     const adding = wanted.place.filter((placement) => placement.stopPrevious === undefined);
     let sinceYield = 0;
     let group: string | undefined;
-    for (const placement of this.#withOldVersions([...replacing, ...adding])) {
+    for (const placement of this.#withInheritedDisks(this.#withOldVersions([...replacing, ...adding]))) {
       const evicted = this.#place(placement, wanted.activeDeploymentId);
       sinceYield += evicted > 0 ? preemptionCost : placement.group.Name === group ? 1 : newGroupCost;
       group = placement.group.Name;
@@ -166,6 +167,19 @@ class GenericAttempt {
     );
     const withOldVersion = oldVersionReplacer(job, this.#allocs);
     return [...ready, ...waiting.flatMap((it) => withOldVersion(it) ?? []), ...waiting];
+  }
+
+  /** Links the late replacement of a drained allocation to it, if it has an ephemeral disk on a node that is up. */
+  #withInheritedDisks(placements: readonly Placement[]): readonly Placement[] {
+    const mayInherit = (it: Placement): boolean =>
+      keepsFiles(it.group) && !it.previous && !it.canary && !it.surge;
+    if (!this.#job || !placements.some(mayInherit)) return placements;
+    const unreplaced = unreplacedMigrations(this.#job, this.#allocs);
+    return placements.map((placement) => {
+      const previous = mayInherit(placement) ? unreplaced.get(placement.name) : undefined;
+      const isUp = previous && this.#input.state.node(previous.NodeID)?.Status === 'ready';
+      return isUp ? { ...placement, previous } : placement;
+    });
   }
 
   /** Number of allocations that had to go for it. */

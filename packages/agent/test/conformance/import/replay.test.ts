@@ -95,6 +95,7 @@ test('the checks pass, and name the jobs that will behave differently', () => {
     '1 dynamic host volume',
     'at a Consul agent (exporter on n3)',
     'configuration entries (service-defaults/ldap)',
+    'set catalog.acl.tokens.default',
   ])
     assert.ok(text.includes(expected), `${expected}\n${text}`);
   assert.doesNotMatch(text, /-keystore|Serai does not know/);
@@ -112,6 +113,30 @@ test('the client configuration allows what the jobs use, on the nodes that can r
     /plugin "docker" \{\s+config \{\s+# default.edge\s+allow_host_network = true\s+\}.+replace_consul = true/s,
   );
   assert.match(findings[0]?.text ?? '', /network_mode = "host" \(default\/edge\)/);
+});
+
+test("the client configuration keeps the Consul agent's domain, ports and recursors", async () => {
+  const DebugConfig = {
+    DNSDomain: 'corp.',
+    DNSAltDomain: 'x"\nenabled = false',
+    DNSPort: 53,
+    HTTPPort: 8500,
+    HTTPSPort: -1,
+    DNSRecursors: ['10.0.0.2', '[fd00::1]:53'],
+    DNSOnlyPassing: true,
+  };
+  const { facts, consul } = await replay({
+    'consul /v1/agent/self': { Config: { Version: '1.7.3', Datacenter: 'dc1' }, DebugConfig },
+  });
+  assert.deepEqual(consul.settings, [
+    'domain = "corp"',
+    'recursors = ["10.0.0.2","[fd00::1]:53"]',
+    'ports = { dns = 53 }',
+    'dns_config { only_passing = true }',
+  ]);
+  assert.match(JSON.stringify(consul.findings), /settings of the Consul agent.+dns = 53/);
+  const { files } = clientConfigs(facts, { withConsul: true, consulSettings: consul.settings });
+  assert.match(files.get('n3.hcl') ?? '', /^catalog \{.+^ {2}domain = "corp"$.+^\}/ms);
 });
 
 test('Podman tasks get their settings under the name of the plugin that Nomad configures', () => {

@@ -105,7 +105,7 @@ async function migrate(
     : [];
   const withConsul = flags.has('consul');
   const readConsul = async ({ jobs }: Pick<Parameters<typeof migration.exportConsul>[1], 'jobs'>) => {
-    if (!withConsul) return { objects: [], findings: [] };
+    if (!withConsul) return { objects: [], findings: [], settings: [] };
     const headers = { 'x-consul-token': flags.text('consul-token') || (env['CONSUL_HTTP_TOKEN'] ?? '') };
     const api = new migration.NomadApi(clientOf(consulSettings(context, flags)), { headers });
     return await migration.exportConsul(api, { jobs, targetHasAcls: own.facts.acls });
@@ -132,10 +132,12 @@ async function migrate(
   const reach = await migration.checkClientReachability(old);
   const choices = { byHand: flags.bool('by-hand'), hasRootKeys: rootKeys.length > 0, withConsul };
   const stem = journal.path.replace(/\.json$/, '');
+  const consul = await readConsul(old.facts);
+  const configs = migration.clientConfigs(old.facts, { withConsul, consulSettings: consul.settings });
   const findings = [
     ...migration.preflightFindings(old.facts, own.facts, reach, choices),
-    ...(await readConsul(old.facts)).findings,
-    ...(await migration.writeClientConfigs(`${stem}-clients`, migration.clientConfigs(old.facts, choices))),
+    ...consul.findings,
+    ...(await migration.writeClientConfigs(`${stem}-clients`, configs)),
   ];
   const options = {
     findings,

@@ -43,7 +43,10 @@ export interface ClientConfigs {
 /** Returns the configuration that keeps a Nomad cluster's jobs working on Serai clients. */
 export function clientConfigs(
   old: NomadInventory,
-  { withConsul }: { readonly withConsul: boolean },
+  {
+    withConsul,
+    consulSettings = [],
+  }: { readonly withConsul: boolean; readonly consulSettings?: readonly string[] },
 ): ClientConfigs {
   const needs = activeJobs(old.jobs).flatMap((job) => needsOf(job, old));
   const uses = activeJobs(old.jobs).flatMap(pluginUsesOf);
@@ -52,7 +55,7 @@ export function clientConfigs(
   for (const node of old.nodes) {
     const own = needs.filter(({ nodes }) => nodes.has(node.id));
     const hasConsul = node.attributes['consul.version'] !== undefined;
-    const block = withConsul ? catalogBlock : keptBlock;
+    const block = withConsul ? catalogBlock(consulSettings) : keptBlock;
     const discovery = hasConsul ? block : undefined;
     const plugins = uses.filter(({ plugin }) => node.attributes[secretPluginAttribute(plugin)] !== undefined);
     if (own.length === 0 && plugins.length === 0 && !discovery) continue;
@@ -173,10 +176,15 @@ const header = `# Written by "serai import nomad". Pass it after this client's N
 const consulBlock = `# Unlike Nomad, Serai uses this machine's Consul agent only with a consul block. The settings of an earlier one are kept.
 consul {}
 `;
-const catalogBlock = `# The built-in catalog replaces this machine's Consul agent and takes its ports: stop that agent first.
+const catalogBlock = (
+  settings: readonly string[],
+): string => `# The built-in catalog replaces this machine's Consul agent and takes its ports: stop that agent first.
 catalog {
   enabled        = true
   replace_consul = true
+${settings.map((line) => `  ${line}\n`).join('')}
+  # With ACLs, the DNS port and requests without a token need a default token, such as that of the Consul agent:
+  # acl { tokens { default = "<SecretID>" } }
 }
 `;
 

@@ -3,6 +3,7 @@
 
 import { ApiError, type ImportKind } from '@serai/api';
 import { AppError, counted } from '#base';
+import { catalogSettings } from './consul-agent-settings.ts';
 import { note, noteOn, ok, type PreflightFinding } from './finding.ts';
 import type { NomadInventory } from './inventory.ts';
 import { meshNamespaces } from './job-checks.ts';
@@ -12,6 +13,8 @@ import { inParallel, type Json, listOf, memberOf, type NomadApi, stringOf, urlSe
 export interface ConsulExport {
   readonly objects: (readonly [ImportKind, unknown])[];
   readonly findings: PreflightFinding[];
+  /** Lines for the `catalog` block of each client, from the configuration of the agent that was read. */
+  readonly settings: readonly string[];
 }
 
 /** The IDs of Consul's built-in policies and of its anonymous token. */
@@ -36,19 +39,26 @@ export async function exportConsul(
   const self = await api.find<Json>('agent/self');
   const version = stringOf(memberOf(memberOf(self, 'Config'), 'Version'));
   if (version === '') throw new AppError('invalid', '-consul is not the HTTP address of a Consul agent');
+  const debug = memberOf(self, 'DebugConfig');
+  const settings = catalogSettings(debug);
   const out: ConsulExport = {
     objects: [],
+    settings,
     findings: [
       ok(`Consul ${version}`),
       note('Consul is copied once and stays as it is: later changes to it are not migrated'),
       note(
         "the catalog's HTTP and DNS ports listen on loopback only: if containers or other machines reach a Consul agent at another address (client_addr), set catalog.addresses on the Serai agent that replaces it",
       ),
+      ...noteOn(
+        'settings of the Consul agent at -consul',
+        settings,
+        'the written configuration has them for every client, so edit it where an agent differs. Add them to the catalog block of the new servers too, where those answer DNS queries',
+      ),
     ],
   };
   await addKeys(api, out);
   await addServices(api, out);
-  const debug = memberOf(self, 'DebugConfig');
   const policy =
     memberOf(debug, 'ACLDefaultPolicy') ??
     memberOf(memberOf(debug, 'ACLResolverSettings'), 'ACLDefaultPolicy');
@@ -56,7 +66,13 @@ export async function exportConsul(
   if (targetHasAcls && allowsByDefault)
     out.findings.push(
       note(
-        "Consul allows requests without a token, and the catalog denies them: give Consul's clients a token",
+        "Consul allows requests without a token, and the catalog denies them: give Consul's clients a token, and set catalog.acl.tokens.default for DNS",
+      ),
+    );
+  else if (targetHasAcls)
+    out.findings.push(
+      note(
+        "Consul does not reveal its agents' default and DNS tokens: if an agent has one, set catalog.acl.tokens.default to the same secret before you replace its client. Otherwise the DNS port returns NXDOMAIN, and requests without a token get empty lists",
       ),
     );
   await addIntentions(api, out, {

@@ -18,6 +18,10 @@ const files: Readonly<Record<string, string>> = {
   './site.conf': 'listen ${port};\n{{ x }}\n',
   './start.sh': '#!/bin/sh\nexec app\n',
   './acme.json': '{}',
+  './db.txt': 'correct-horse-battery\n',
+  './pin.txt': 'x7q2z\n',
+  './app.ini': 'login correct-horse-battery\n',
+  './owner.sh': 'exec app',
   './private.txt': 'only for root',
   './tls.pem': '-----BEGIN PRIVATE KEY-----',
   './base.yaml': 'services: { app: { image: a:1, ports: ["1:1"] } }',
@@ -25,6 +29,7 @@ const files: Readonly<Record<string, string>> = {
 
 const modes: Readonly<Record<string, number>> = {
   './start.sh': 0o755,
+  './owner.sh': 0o744,
   './private.txt': 0o600,
   './www': 0o755,
 };
@@ -585,6 +590,41 @@ secrets: { private: { file: ./private.txt }, script: { file: ./start.sh }, publi
   assert.deepEqual([script?.Perms, open?.Perms], ['0755', '0644']);
   assert.notEqual(open?.Uid, 999);
   assert.match(remarks.join('\n'), /private.txt keeps its owner and its mode 0600/);
+});
+
+test('the value of a top-level secret stays out of the job wherever else the project uses it', () => {
+  const { hcl, secrets } = convert(
+    `
+services:
+  db:
+    image: d:1
+    secrets: [db, pin, license]
+    environment: { SEED: "\${LICENSE}", LOGIN: correct-horse-battery, PLAIN: visible }
+    labels: { seed: "\${LICENSE}" }
+    command: [run, "\${LICENSE}"]
+  app:
+    image: a:1
+    volumes: ["./db.txt:/db:ro", "./pin.txt:/pin:ro", "./app.ini:/app.ini:ro"]
+    configs: [inline, same]
+secrets: { db: { file: ./db.txt }, pin: { file: ./pin.txt }, license: { environment: LICENSE } }
+configs: { inline: { content: "license \${LICENSE}" }, same: { file: ./db.txt } }
+`,
+    { LICENSE: 'k9w4m1' },
+  );
+  assert.doesNotMatch(hcl, /correct-horse|x7q2z|k9w4m1/);
+  assert.match(hcl, /PLAIN += "visible"/);
+  assert.match(hcl, /"\/srv\/pin.txt:\/pin:ro"/);
+  const { db__SEED, db__LOGIN, inline } = JSON.parse(secrets ?? '').Items;
+  assert.deepEqual([db__SEED, db__LOGIN, inline], ['k9w4m1', 'correct-horse-battery', 'license k9w4m1']);
+});
+
+test('a copied script that only its owner may execute keeps that owner', () => {
+  const { job } = convert(
+    'services: { a: { image: a:1, volumes: ["./owner.sh:/a:ro", "./start.sh:/b:ro"] } }',
+  );
+  const [restricted, open] = tasksOf(job)[0]?.Templates ?? [];
+  assert.deepEqual([restricted?.Perms, restricted?.Uid, restricted?.Gid], ['0744', 999, 70]);
+  assert.notEqual(open?.Uid, 999);
 });
 
 test('a health check with a long interval runs again before the healthy deadline', () => {

@@ -3,7 +3,7 @@
 
 import { AppError } from '#base';
 import { attribute, block, type HclNode, isNormalized } from './hcl.ts';
-import { containsCredential } from './secrets.ts';
+import { containsCredential, holdsKnownSecret } from './secrets.ts';
 import type { ComposeService, LocalFile, ServiceContext } from './service-context.ts';
 import {
   type ComposeMount,
@@ -171,7 +171,7 @@ function addBind(
 ): void {
   const { source, target, readOnly } = mount;
   const { context } = mounts;
-  const { text, mode = 0 } = (readOnly ? context.localFile(source) : undefined) ?? {};
+  const { text, mode = 0, uid, gid } = (readOnly ? context.localFile(source) : undefined) ?? {};
   const isPublic =
     (mode & 0o004) !== 0 && !/\.(key|env)$|htpasswd|userlist|secret|password|token/i.test(source);
   const isSystem = systemPath.test(source);
@@ -181,9 +181,12 @@ function addBind(
     isPublic &&
     !isSystem &&
     !containsCredential(text) &&
+    !holdsKnownSecret(text, context.declaredSecrets, context.secretVariables) &&
     !isWrittenByProject(source, context)
   ) {
-    embed({ path: target, options: mode === 0o644 ? {} : { mode } }, text, mounts);
+    // The owner matters only if it decides who may execute the file.
+    const owner = (mode & 0o110) !== 0 && (mode & 0o001) === 0 && (uid || gid) ? { uid, gid } : {};
+    embed({ path: target, options: mode === 0o644 ? {} : { mode, ...owner } }, text, mounts);
     context.remark(`${source} is copied into the job`);
     return;
   }

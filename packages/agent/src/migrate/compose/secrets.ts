@@ -4,6 +4,7 @@
 import { createHash } from 'node:crypto';
 import { shellQuote } from '#base';
 import { attribute, block, type HclNode } from './hcl.ts';
+import { mappingOf, scalarString, type YamlMapping } from './values.ts';
 
 const secretName =
   /PASS(WORD|WD|PHRASE|CODE)|(?<!BY|COM|PROXY_?)PASS$|PWD$|(^|_)(PW|SALT|PSK|PAT)$|SENTRY_DSN$|^PLEX_CLAIM$|(ERLANG|RELEASE)_COOKIE$|SECRET|TOKEN|PRIVATE|CREDENTIAL|KEY(_BASE)?$/i;
@@ -65,6 +66,57 @@ export function sharedSecrets(
     .filter(([name, value]) => /^\w+$/.test(name) && isSecretVariable(name, value))
     .filter(([, value]) => value.length >= minSharedLength || fromFile.has(value));
 }
+
+/** The value of a top-level Compose secret, without surrounding white space. */
+export interface DeclaredSecret {
+  /** Usable as the name of an environment variable. */
+  readonly name: string;
+  readonly value: string;
+  /** Whether to search for it in the services' settings. A short file's text would match by chance. */
+  readonly isSearched: boolean;
+}
+
+/** Returns the values of the top-level `secrets` that are known here, whatever their names look like. */
+export function declaredSecrets(
+  section: YamlMapping,
+  files: {
+    readonly variable: (name: string) => string | undefined;
+    readonly localFile: (path: string) => { readonly text: string | undefined } | undefined;
+  },
+): DeclaredSecret[] {
+  return Object.entries(section).flatMap(([name, declaration]) => {
+    const path = scalarString(mappingOf(declaration)['file']);
+    const from = scalarString(mappingOf(declaration)['environment']) ?? '';
+    const value = (path === undefined ? files.variable(from) : files.localFile(path)?.text)?.trim();
+    if (!value) return [];
+    return [{ name: wordOf(name), value, isSearched: path === undefined || value.length >= minSharedLength }];
+  });
+}
+
+/** Adds the shared and top-level secrets to `searched`, the values to keep out of every service's settings. */
+export function addSearchedSecrets(
+  searched: Map<string, string>,
+  shared: readonly (readonly [name: string, value: string])[],
+  declared: readonly DeclaredSecret[],
+): void {
+  const add = (name: string, value: string): void => {
+    if ([...searched.values()].includes(value)) return;
+    let unused = name;
+    while (searched.has(unused)) unused += '_';
+    searched.set(unused, value);
+  };
+  for (const [name, value] of shared) if (!searched.has(name)) searched.set(name, value);
+  for (const { name, value, isSearched } of declared) if (isSearched) add(name, value);
+}
+
+/** Whether a file's text is a top-level secret, or contains a secret that is too long to match by chance. */
+export const holdsKnownSecret = (
+  text: string,
+  declared: readonly DeclaredSecret[],
+  variables: ReadonlyMap<string, string>,
+): boolean =>
+  declared.some(({ value }) => value === text.trim()) ||
+  [...variables.values()].some((value) => value.length >= minSharedLength && text.includes(value));
 
 /** Where the value of a Compose secret is: known now, in a file, or in a shell variable that the user must set. */
 export type ComposeSecretSource =

@@ -2,7 +2,7 @@
 // What converting one Compose service needs from the conversion of the whole file.
 
 import type { ComposeFile } from './document.ts';
-import type { ComposeSecrets } from './secrets.ts';
+import type { ComposeSecrets, DeclaredSecret } from './secrets.ts';
 import type { PortMapping, YamlMapping } from './values.ts';
 
 /** A file or directory that a Compose file refers to. */
@@ -114,8 +114,9 @@ export interface ServiceContext extends ComposeFileAccess, ComposeVolumeOptions 
   readonly project: string;
   readonly file: ComposeFile;
   readonly secrets: ComposeSecrets;
-  /** The secret variables that were interpolated into the file, by name. */
+  /** The project's secret values to keep out of every service's settings, by name. */
   readonly secretVariables: ReadonlyMap<string, string>;
+  readonly declaredSecrets: readonly DeclaredSecret[];
   /** The `name:address` of each service that it reaches by name. */
   readonly hosts: readonly string[];
   /** The group's tasks share a network namespace. */

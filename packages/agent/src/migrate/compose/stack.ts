@@ -18,7 +18,15 @@ import {
   withHostNetwork,
   withNetworkOwners,
 } from './network.ts';
-import { type ComposeSecretSource, ComposeSecrets, isSecretVariable, sharedSecrets } from './secrets.ts';
+import {
+  addSearchedSecrets,
+  type ComposeSecretSource,
+  ComposeSecrets,
+  type DeclaredSecret,
+  declaredSecrets,
+  isSecretVariable,
+  sharedSecrets,
+} from './secrets.ts';
 import { convertService, processSettingsOf } from './service.ts';
 import type {
   ComposeFileAccess,
@@ -94,6 +102,7 @@ interface StackContext extends StackOptions {
   readonly file: ComposeFile;
   readonly secrets: ComposeSecrets;
   readonly secretVariables: ReadonlyMap<string, string>;
+  readonly declaredSecrets: readonly DeclaredSecret[];
   readonly remarks: string[];
   readonly hostNetworks: Map<string, string>;
   readonly hostVolumes: Set<string>;
@@ -118,6 +127,7 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
       configs: Object.keys(configs),
     }),
     secretVariables,
+    declaredSecrets: declaredSecrets(secrets, options.files),
     remarks,
     hostNetworks: new Map(),
     hostVolumes: new Set(),
@@ -128,14 +138,9 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
   const services = servicesOf(source, context);
   const type = composeJobType(services, remarks);
   const groups = groupServices(services, remarks);
-  const environments = new Map(
-    services.map(({ name, raw }) => [
-      name,
-      inService(name, () => serviceVariables(raw, { ...options.files, remark: () => {} })),
-    ]),
-  );
-  for (const [name, value] of sharedSecrets([...environments.values()], source.expanded))
-    if (!secretVariables.has(name)) secretVariables.set(name, value);
+  const environments = environmentsOf(services, options);
+  const shared = sharedSecrets([...environments.values()], source.expanded);
+  addSearchedSecrets(secretVariables, shared, context.declaredSecrets);
   const settingsOf = ({ name, raw }: ComposeService): string =>
     [
       ...(environments.get(name)?.values() ?? []),
@@ -179,6 +184,18 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
     groups: groups.map(groupMembers),
   };
 }
+
+/** Returns the variables of each service, without adding notes. */
+const environmentsOf = (
+  services: readonly ComposeService[],
+  { files }: StackOptions,
+): Map<string, Map<string, string>> =>
+  new Map(
+    services.map(({ name, raw }) => [
+      name,
+      inService(name, () => serviceVariables(raw, { ...files, remark: () => {} })),
+    ]),
+  );
 
 function servicesOf(source: ComposeFile, context: StackContext): readonly ComposeService[] {
   const entries = Object.entries(context.file.services);

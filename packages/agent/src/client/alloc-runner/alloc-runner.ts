@@ -17,7 +17,6 @@ import { AllocDir } from '../task/alloc-dir.ts';
 import { taskEvents } from '../task/task-events.ts';
 import { TaskRunner } from '../task-runner/task-runner.ts';
 import type { AllocHookContext } from './alloc-hook.ts';
-import { allocSteps } from './alloc-plan.ts';
 import type { AllocRunnerDependencies, AllocRunnerOptions } from './alloc-runner-options.ts';
 import { AllocTasks } from './alloc-tasks.ts';
 import type { ClientStatus } from './client-status.ts';
@@ -141,8 +140,9 @@ export class AllocRunner {
   }
   /** Whether its main tasks have a process and its checks pass right now. */
   get isHealthy(): boolean {
-    const passes = this.#services.health.every(({ healthySinceMs }) => healthySinceMs !== undefined);
-    return passes && this.#tasks.all.every((task) => task.isRunning || task.view.phase !== 'main');
+    return (
+      this.#tasks.areMainsRunning && this.#services.health.every((it) => it.healthySinceMs !== undefined)
+    );
   }
   /** The rolling restart that it requests or has carried out. */
   get restartReport(): AllocRestart | undefined {
@@ -277,11 +277,7 @@ export class AllocRunner {
   }
 
   #restartAll(reason: string): void {
-    for (const task of this.#tasks.all) {
-      const wasDead = task.state.State === 'dead';
-      task.requeue(reason);
-      if (wasDead) this.#runTask(task);
-    }
+    this.#tasks.requeueAll(reason, (task) => this.#runTask(task));
     this.#report(true);
     this.#advance();
   }
@@ -343,10 +339,7 @@ export class AllocRunner {
       this.#beginStop();
       return;
     }
-    const skipShutdownDelay = this.#alloc.DesiredTransition.NoShutdownDelay === true;
-    const passesChecks = (task: string): boolean => this.#services.passesChecks(task);
-    const steps = allocSteps({ tasks: this.#tasks.views, stopping: wanted, passesChecks });
-    this.#tasks.carryOut(steps, { skipShutdownDelay });
+    this.#tasks.advance(this.#alloc, { stopping: wanted, services: this.#services });
     this.#services.evaluate();
   }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Manages an allocation's task runners as a group.
 
-import type { TaskState } from '@serai/api';
+import type { Allocation, TaskState } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import { exceededRunLimit } from '#model';
 import type { TaskRecord } from '../store/alloc-record.ts';
@@ -9,7 +9,7 @@ import { type TaskEventDraft, taskEvents } from '../task/task-events.ts';
 import type { TaskView } from '../task/task-view.ts';
 import type { TaskRunner } from '../task-runner/task-runner.ts';
 import type { HookedTask } from './alloc-hook.ts';
-import { type AllocStep, isAllocFinished } from './alloc-plan.ts';
+import { allocSteps, isAllocFinished } from './alloc-plan.ts';
 import { type ClientStatus, clientStatusOf } from './client-status.ts';
 
 /** How long a restart request waits for the new processes, in milliseconds. After it, it returns and the restart goes on. */
@@ -32,6 +32,9 @@ export class AllocTasks {
   /** Whether all tasks are dead. */
   get areOver(): boolean {
     return isAllocFinished(this.views);
+  }
+  get areMainsRunning(): boolean {
+    return this.all.every((task) => task.isRunning || task.view.phase !== 'main');
   }
   get status(): ClientStatus {
     const status = clientStatusOf(this.hooked);
@@ -98,8 +101,26 @@ export class AllocTasks {
     for (const task of this.all) task.kill(event, { skipShutdownDelay: true });
   }
 
-  carryOut(steps: readonly AllocStep[], options: { readonly skipShutdownDelay: boolean }): void {
-    for (const step of steps) {
+  /** Makes all tasks start again in lifecycle order. `run` gets those whose loop has ended. */
+  requeueAll(reason: string, run: (task: TaskRunner) => void): void {
+    for (const task of this.all) {
+      const wasDead = task.state.State === 'dead';
+      task.requeue(reason);
+      if (wasDead) run(task);
+    }
+  }
+
+  /** Starts and kills the tasks whose turn has come. */
+  advance(
+    { DesiredTransition }: Allocation,
+    {
+      stopping,
+      services,
+    }: { readonly stopping: boolean; readonly services: { passesChecks(task: string): boolean } },
+  ): void {
+    const options = { skipShutdownDelay: DesiredTransition.NoShutdownDelay === true };
+    const passesChecks = (task: string): boolean => services.passesChecks(task);
+    for (const step of allocSteps({ tasks: this.views, stopping, passesChecks })) {
       const task = this.byName.get(step.task);
       if (step.kind === 'start') task?.release();
       else task?.kill(step.event, options);

@@ -72,7 +72,7 @@ export async function exportConsul(
   else if (targetHasAcls)
     out.findings.push(
       note(
-        "Consul does not reveal its agents' default and DNS tokens: if an agent has one, set catalog.acl.tokens.default to the same secret before you replace its client. Otherwise the DNS port returns NXDOMAIN, and requests without a token get empty lists",
+        "the default and DNS tokens of Consul's agents are not copied into the client configuration: if an agent has one, set catalog.acl.tokens.default to the same secret before you replace its client. Otherwise the DNS port returns NXDOMAIN, and requests without a token get empty lists",
       ),
     );
   await addIntentions(api, out, {

@@ -6,6 +6,7 @@ export * from './devices/device.ts';
 export * from './devices/device-detector.ts';
 export { parsePluginConfig as parseDockerPlugin } from './docker/config/plugin-config.ts';
 export { allocIdLabel } from './docker/container/labels.ts';
+export { containerMemoryOf } from './docker/container/usage.ts';
 export * from './docker/docker-driver.ts';
 export { adoptedContainer } from './docker/docker-handle.ts';
 export { localEndpoint, parseDockerEndpoint } from './docker/engine/endpoint.ts';

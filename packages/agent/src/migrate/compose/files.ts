@@ -173,7 +173,7 @@ function addBind(
   const { context } = mounts;
   const { text, mode = 0, uid, gid } = (readOnly ? context.localFile(source) : undefined) ?? {};
   const isPublic =
-    (mode & 0o004) !== 0 && !/\.(key|env)$|htpasswd|userlist|secret|password|token/i.test(source);
+    (mode & 0o004) !== 0 && !/\.(key|env)$|htpasswd|userlist|\busers\.|secret|password|token/i.test(source);
   const isSystem = systemPath.test(source);
   const isEmbeddable = text && isNormalized(text);
   if (

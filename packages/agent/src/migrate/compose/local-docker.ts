@@ -2,7 +2,7 @@
 // The containers and volumes that Docker Compose has created for a project on this machine.
 
 import { AppError, type Clock } from '#base';
-import { allocIdLabel, EngineClient, localEndpoint, parseDockerEndpoint } from '#drivers';
+import { allocIdLabel, containerMemoryOf, EngineClient, localEndpoint, parseDockerEndpoint } from '#drivers';
 import type { AnonymousVolume, ProcessSettings } from './service-context.ts';
 
 /** The fields of Docker's container list that are used here. */
@@ -199,6 +199,21 @@ export class LocalComposeProject {
       process: processOf(container),
       imageProcess: processOf(image),
     };
+  }
+
+  /** Returns the bytes of memory that a running container uses besides its file cache, or 0 if the daemon can't tell. */
+  async memoryOf({ id, service }: ComposeContainer): Promise<number> {
+    const stats = await this.#engine
+      .call<{ readonly memory_stats?: Parameters<typeof containerMemoryOf>[0] }>(
+        'GET',
+        `/containers/${id}/stats`,
+        {
+          what: `reading the memory usage of ${service}`,
+          query: { stream: false, 'one-shot': true },
+        },
+      )
+      .catch(() => undefined);
+    return containerMemoryOf(stats?.memory_stats)?.RSS ?? 0;
   }
 
   /** Returns the paths added to or changed in a container's writable layer. */

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { containsCredential } from './secrets.ts';
+import { containsCredential, isSecretVariable } from './secrets.ts';
 
 test('passwords in SQL, PHP, XML, MongoDB scripts, Redis ACLs and PgBouncer user lists are recognized', () => {
   for (const text of [
@@ -37,4 +37,12 @@ test('prefixed tokens and passwords in connection strings, .pgpass and .netrc ar
     '2001:4860:4860:0:0:0:0:8888',
   ])
     assert.ok(!containsCredential(text), text);
+});
+
+test('lists of users with their passwords and authorization headers are secrets, but a user and group is not', () => {
+  assert.ok(isSecretVariable('SFTP_USERS', 'ann:x1:1001'));
+  assert.ok(isSecretVariable('USER', 'ann;x1'));
+  assert.ok(isSecretVariable('OTEL_EXPORTER_OTLP_HEADERS', 'Authorization=Basic%20eDp5'));
+  for (const value of ['ann', '1000:1000', 'ann:1000'])
+    assert.ok(!isSecretVariable('RUN_USER', value), value);
 });

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkJobType, checkProjectData } from './data-checks.ts';
+import { checkJobType, checkMemory, checkProjectData } from './data-checks.ts';
 
 /** Checks `compose up -project-name=shop` while a container of `project` writes to the volume of its database. */
 function checkBeside(project: string): Promise<void> {
@@ -41,4 +41,16 @@ test('the advice to purge a job names the anonymous volumes that only the job re
   };
   assert.throws(change('shop_data'), /To change that, run "serai job stop -purge/);
   assert.throws(change('a'.repeat(64)), /first declare .* external .*\(a{64} at \/data of db\)\. Then run/);
+});
+
+test('a migration refuses a running container that uses more memory than its task may', async () => {
+  const job = { TaskGroups: [{ Tasks: [{ Name: 'db', Resources: { MemoryMB: 512 } }] }] } as never;
+  const check = (usedMb: number, isRunning = true): Promise<void> =>
+    checkMemory(job, {
+      containers: [{ service: 'db', isRunning } as never],
+      memoryOf: () => Promise.resolve(usedMb * 2 ** 20),
+    });
+  await check(512);
+  await check(602, false);
+  await assert.rejects(check(602), /db uses 602 MB of memory, but its task would be killed above 512 MB/);
 });

@@ -57,6 +57,7 @@ export async function checkProjectData(
   checkSimilarVolumes(job, existing);
   if (!flags.has('hostname')) checkDataHost(job, existing, flags.bool('migrate'));
   if (flags.bool('migrate')) await checkMigration(context, { stack, job, existing });
+  if (flags.bool('migrate') && existing.local) await checkMemory(job, existing.local);
   if (stack.usesLocalData) await checkOneOffContainers(job, existing, project);
   if (stack.usesLocalData && !flags.has('project-name')) await checkOtherProjects(job, existing);
   if (stack.usesLocalData && !flags.bool('share-data')) await checkOtherJobs(api, job, existing);
@@ -290,4 +291,21 @@ async function checkMigration(
       'conflict',
       `the containers differ from the Compose file, so nothing was changed:\n  ${leftBehind.join('\n  ')}\nUse the same -f files, -profile flags and variables as for "docker compose up". If the file is right, apply it with "docker compose up -d --remove-orphans" first`,
     );
+}
+
+/** Throws if a running container uses more memory than its task may, so that the task would be killed. */
+export async function checkMemory(
+  job: Job,
+  local: Pick<LocalComposeProject, 'containers' | 'memoryOf'>,
+): Promise<void> {
+  for (const container of local.containers.filter(({ isRunning }) => isRunning)) {
+    const { service } = container;
+    const limitMb = tasksOf(job).find(({ Name }) => Name === service)?.Resources?.MemoryMB ?? Infinity;
+    const usedMb = Math.floor((await local.memoryOf(container)) / 2 ** 20);
+    if (usedMb > limitMb)
+      throw new AppError(
+        'conflict',
+        `${service} uses ${usedMb} MB of memory, but its task would be killed above ${limitMb} MB, so nothing was changed. Set a higher "mem_limit" in the Compose file`,
+      );
+  }
 }

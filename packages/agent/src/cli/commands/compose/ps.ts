@@ -44,12 +44,13 @@ export const command: Command = {
     );
     const instances: ServiceInstance[] = [];
     for (const alloc of allocs) instances.push(...(await instancesOf(api, job, alloc)));
+    instances.push(...unplacedServices(job, allocs));
     instances.sort((a, b) => a.Service.localeCompare(b.Service));
     if (await printData(context, flags, { value: instances })) return 0;
     const rows = instances.map(({ Service, Allocation, Node, State, Health, Restarts, Ports }) => [
       Service,
-      shortId(Allocation),
-      Node,
+      shortId(Allocation) || '-',
+      Node || '-',
       Health === '' ? State : `${State} (${Health})`,
       String(Restarts),
       Ports.join(', ') || '-',
@@ -59,6 +60,26 @@ export const command: Command = {
     return 0;
   },
 };
+
+/** Returns a row for each long-running service whose group should run but has no allocation. */
+export function unplacedServices(
+  job: Job,
+  allocs: readonly Pick<AllocListStub, 'TaskGroup'>[],
+): ServiceInstance[] {
+  if (job.Stop || job.Type.endsWith('batch')) return [];
+  return (job.TaskGroups ?? [])
+    .filter(({ Name, Count }) => Count > 0 && !allocs.some(({ TaskGroup }) => TaskGroup === Name))
+    .flatMap(({ Tasks }) => Tasks ?? [])
+    .map(({ Name }) => ({
+      Service: Name,
+      Allocation: '',
+      Node: '',
+      State: 'not placed',
+      Health: '',
+      Restarts: 0,
+      Ports: [],
+    }));
+}
 
 async function instancesOf({ client }: Api, job: Job, alloc: AllocListStub): Promise<ServiceInstance[]> {
   const input = { params: { id: alloc.ID } };

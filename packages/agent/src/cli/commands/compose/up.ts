@@ -213,7 +213,9 @@ async function prepareCluster(
     failed = await plan();
   }
   for (const { title, reasons } of failed) context.ui.error([title, ...reasons].join('\n  '));
-  if (failed.length > 0 && converted.requirements !== '') context.ui.error(converted.requirements);
+  // If a node was only short of resources, its settings are fine.
+  const isUnfit = failed.some(({ reasons }) => !reasons.some((reason) => reason.includes('exhausted')));
+  if (isUnfit && converted.requirements !== '') context.ui.error(converted.requirements);
   return failed.length === 0;
 }
 

@@ -55,13 +55,13 @@ export function containerUsageOf(
       ThrottledTime: throttling.throttled_time ?? 0,
       Measured: measuredCpu,
     }),
-    MemoryStats: memoryOf(stats.memory_stats),
+    MemoryStats: containerMemoryOf(stats.memory_stats),
   });
   return { usage: make(TaskResourceUsage, { ResourceUsage: usage, Timestamp: nowNs }), sample };
 }
 
-/** Reads memory statistics, whose names differ between cgroups v1 and v2. */
-function memoryOf({
+/** Reads a container's memory statistics, whose names differ between cgroups v1 and v2. */
+export function containerMemoryOf({
   usage = 0,
   max_usage = 0,
   stats,

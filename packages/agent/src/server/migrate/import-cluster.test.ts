@@ -184,7 +184,7 @@ test('an import does not overwrite existing state, and one from another region i
   const own = await TestCluster.start(t);
   await own.run(mockJob({ ID: 'web' }));
   const { index } = own.state;
-  await assert.rejects(send(own, lines), /has them already: job "web"/);
+  await assert.rejects(send(own, lines), /has them already: job "web" in namespace "/);
   const [, ...rest] = lines;
   await assert.rejects(send(own, [['cluster', { Region: 'eu', Index: 1 }], ...rest]), /region "eu"/);
   await assert.rejects(send(own, [['wat', {}]]), /line 1 of the import has an unknown kind of object/);

@@ -81,12 +81,17 @@ function* pluginTasks(
   for (const group of job.TaskGroups ?? []) {
     for (const { CSIPluginConfig: config } of group.Tasks ?? []) {
       if (!config) continue;
-      const expected = isSystemLike(job.Type)
-        ? state.allocsByJob(job.Namespace, job.ID).filter((alloc) => !isServerTerminal(alloc)).length
-        : group.Count;
-      yield { config, expected };
+      yield { config, expected: isSystemLike(job.Type) ? nodeCount(state, job, group.Name) : group.Count };
     }
   }
+}
+
+/** Returns on how many nodes a system job's group should run. Failed allocations can remain beside their replacement. */
+function nodeCount(state: StateReader, job: Job, group: string): number {
+  const wanted = state
+    .allocsByJob(job.Namespace, job.ID)
+    .filter((alloc) => alloc.TaskGroup === group && !isServerTerminal(alloc));
+  return new Set(wanted.map(({ NodeID }) => NodeID)).size;
 }
 
 function expect(jobs: JobList, { Namespace, ID }: Job, expected: number): void {

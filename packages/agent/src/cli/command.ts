@@ -43,6 +43,11 @@ export interface Command {
   /** Flags may follow arguments. */
   readonly flagsAnywhere?: boolean;
   /**
+   * Rejects an argument that looks like a flag, unless the arguments follow `--`. Set it if the command changes state and
+   * takes any number of arguments: it would otherwise act without a misplaced flag, for example in the wrong namespace.
+   */
+  readonly rejectsLateFlags?: boolean;
+  /**
    * Whether it continues when its output is closed, as by `| head`. Set it if the exit code is the result of a deployment
    * or a check, or if stopping halfway would leave a migration incomplete.
    */

@@ -87,6 +87,30 @@ test('a flag after the arguments is reported', async () => {
   assert.match(exec.ui.err, /Flags come before arguments: -task was found after "web"/);
 });
 
+test('a command that changes state does nothing if a flag follows its arguments', async () => {
+  for (const [line, flag] of [
+    ['var put app/db password=new -namespace=prod', '-namespace'],
+    ['var put app/db password=new --ns=prod', '--ns'],
+    ['var put app/db a=b -check-index 0', '-check-index'],
+    ['node meta apply rack=r1 -node-id=abcd', '-node-id'],
+    ['job stop web -namespace=prod', '-namespace'],
+    ['node config -update-servers 10.0.0.1 -region=west', '-region'],
+    ['server join 10.0.0.1 -region=west', '-region'],
+    ['eval delete abcd -yes', '-yes'],
+  ] as const) {
+    const { code, ui, transport } = await run(line);
+    assert.equal(code, 1, line);
+    assert.ok(ui.err.includes(`Flags come before arguments: ${flag} was found`), ui.err);
+    assert.equal(transport.requests.length, 0, line);
+  }
+});
+
+test('arguments after -- may look like flags', async () => {
+  const { ui, transport } = await run('var put -- app/db -k=v');
+  assert.doesNotMatch(ui.err, /Flags come before arguments/);
+  assert.ok(transport.requests.some((request) => request.path.startsWith('/v1/var/app/db')));
+});
+
 test('general flags reach the request', async () => {
   const { transport } = await run('job status -region=r -namespace n -token t', {
     'GET /v1/jobs': { body: [] },

@@ -129,11 +129,24 @@ async function runCommand(
   try {
     const { flags, args } = parseFlags(specs, argv, { anywhere: command.flagsAnywhere ?? false });
     positional = args;
+    if (command.rejectsLateFlags) rejectLateFlags(argv, args);
     if (command.flags['t']?.kind === 'text') await (await import('./output/data.ts')).checkDataFlags(flags);
     return await command.run(context, flags, args);
   } catch (error) {
     return await reportError(error, { entry, command, args: positional, ui: context.ui });
   }
+}
+
+/** Throws if one of `args`, the arguments at the end of `argv`, looks like a flag and they don't follow `--`. */
+function rejectLateFlags(argv: readonly string[], args: readonly string[]): void {
+  if (argv[argv.length - args.length - 1] === '--') return;
+  const late = args.find((arg) => /^--?[^-=]/.test(arg));
+  if (late === undefined) return;
+  // The value may be a secret.
+  const [name] = late.split('=');
+  throw new FlagError(
+    `Flags come before arguments: ${name} was found after the first argument. If it is not a flag, put -- before the arguments.`,
+  );
 }
 
 /** Whether a help flag appears before the first argument or `--`. */

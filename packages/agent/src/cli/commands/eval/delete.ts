@@ -18,6 +18,7 @@ Deletes evaluations by ID or by filter. Pause the eval broker first with "operat
     yes: { kind: 'bool', help: 'Skip the confirmation prompt.' },
   },
   usesApi: true,
+  rejectsLateFlags: true,
   run: async (context, flags, args) => {
     const Filter = flags.text('filter');
     if (Filter === '' && args.length === 0)

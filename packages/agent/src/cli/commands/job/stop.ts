@@ -28,6 +28,7 @@ Stops jobs and their allocations. A stopped job remains visible and can be start
     yes: { kind: 'bool', help: 'Skip the confirmation prompt for an ID prefix.' },
   },
   usesApi: true,
+  rejectsLateFlags: true,
   run: async (context, flags, args) => {
     if (args.length === 0) throw new UsageError('this command takes at least one argument: the job to stop');
     const api = connect(context, flags);

@@ -18,6 +18,7 @@ Shows or updates the server list of the client that the CLI connects to. An upda
     },
   },
   usesApi: true,
+  rejectsLateFlags: true,
   run: async (context, flags, args) => {
     if (flags.bool('servers') === flags.bool('update-servers'))
       throw new UsageError('The -servers or -update-servers flag must be set');

@@ -11,6 +11,7 @@ export const command: Command = {
   help: 'Joins the server that the CLI connects to with the servers at the given addresses.',
   flags: {},
   usesApi: true,
+  rejectsLateFlags: true,
   run: async (context, flags, args) => {
     if (args.length === 0)
       throw new UsageError('this command takes at least one argument: the address of a server');

@@ -35,6 +35,7 @@ since. -force skips this check.`,
     ...variableOutputFlags,
   },
   usesApi: true,
+  rejectsLateFlags: true,
   flagsAnywhere: false,
   run: async (context, flags, args) => {
     const format = flags.text('in');

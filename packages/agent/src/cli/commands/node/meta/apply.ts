@@ -26,6 +26,7 @@ can be used in job constraints.`,
     },
   },
   usesApi: true,
+  rejectsLateFlags: true,
   run: async (context, flags, args) => {
     const Meta = changes(args, flags.text('unset'));
     if (Object.keys(Meta).length === 0) {

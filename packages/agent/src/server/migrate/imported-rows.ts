@@ -62,7 +62,9 @@ export function importRows(tx: Tx, of: ImportedObjects, prepared: PreparedRows):
 /** Rejects objects that would overwrite existing ones. */
 function refuseKnown(tx: Tx, { node, alloc }: ImportedObjects, { jobs }: PreparedRows): void {
   const known = [
-    ...jobs.flatMap(({ Namespace, ID }) => (tx.job(Namespace, ID) ? [`job "${ID}" in namespace "${Namespace}"`] : [])),
+    ...jobs.flatMap(({ Namespace, ID }) =>
+      tx.job(Namespace, ID) ? [`job "${ID}" in namespace "${Namespace}"`] : [],
+    ),
     ...node.flatMap(({ ID, Name }) => (tx.node(ID) ? [`node "${Name}"`] : [])),
     ...alloc.flatMap(({ ID }) => (tx.alloc(ID) ? [`allocation ${ID}`] : [])),
   ];

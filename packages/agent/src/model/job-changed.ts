@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decides whether a submitted job is a new version of the stored one.
 
-import type { Job, TaskGroup } from '@serai/api';
+import type { Constraint, Job, TaskGroup } from '@serai/api';
 import { equalObjects } from './equality.ts';
 
 /** Fields that the servers set, which are not part of the desired state. */
@@ -31,8 +31,21 @@ export function jobSpecChanged(a: Job, b: Job): boolean {
   );
 }
 
-/** Returns a group without the server-assigned ID and indexes of its scaling policy. */
+/**
+ * Returns a group without the server-assigned ID and indexes of its scaling policy, and with sorted constraints: in an
+ * imported job, the implied constraints are in Nomad's order.
+ */
 function userPart(group: TaskGroup): TaskGroup {
-  const scaling = group.Scaling;
-  return scaling ? { ...group, Scaling: { ...scaling, ID: '', CreateIndex: 0, ModifyIndex: 0 } } : group;
+  const { Scaling, Constraints } = group;
+  return {
+    ...group,
+    ...(Scaling && { Scaling: { ...Scaling, ID: '', CreateIndex: 0, ModifyIndex: 0 } }),
+    ...(Constraints && { Constraints: Constraints.toSorted(compareConstraints) }),
+  };
+}
+
+function compareConstraints(a: Constraint, b: Constraint): number {
+  const key = (['LTarget', 'Operand', 'RTarget'] as const).find((name) => a[name] !== b[name]);
+  if (key === undefined) return 0;
+  return a[key] < b[key] ? -1 : 1;
 }

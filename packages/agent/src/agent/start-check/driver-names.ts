@@ -25,6 +25,14 @@ const otherOptions: readonly string[] = [
   'disk_pressure.evict',
 ];
 const knownOptions = [...restrictions, ...otherOptions];
+/** The plugin settings that replace the most common deprecated options, with `%` for the value. */
+const replacements: ReadonlyMap<string, string> = new Map([
+  ['driver.raw_exec.enable', 'enabled = %'],
+  ['docker.privileged.enabled', 'allow_privileged = %'],
+  ['docker.volumes.enabled', 'volumes { enabled = % }'],
+  ['docker.cleanup.image', 'gc { image = % }'],
+  ['docker.cleanup.container', 'gc { container = % }'],
+]);
 
 /**
  * Returns warnings about unknown plugins and options; configurations written for Nomad may contain them.
@@ -33,10 +41,13 @@ const knownOptions = [...restrictions, ...otherOptions];
 export function checkDriverNames({ drivers, client }: Pick<AgentOptions, 'drivers' | 'client'>): string[] {
   if (!client) return [];
   // A warning, because the map also carries options of other plugins.
-  const misspelledKeys = Object.keys(client.options).flatMap((key) => {
+  const misspelledKeys = Object.entries(client.options).flatMap(([key, value]) => {
     // Nomad still maps these deprecated options to plugin settings.
     const plugin = /^(docker)\.|^driver\.(raw_exec)\./.exec(key)?.slice(1).find(Boolean);
-    if (plugin) return [`client.options "${key}" has no effect; use plugin "${plugin}" { config { … } }`];
+    if (plugin) {
+      const setting = replacements.get(key)?.replace('%', String(/^(1|t|true)$/i.test(value))) ?? '…';
+      return [`client.options "${key}" has no effect; use plugin "${plugin}" { config { ${setting} } }`];
+    }
     const meant = knownOptions.includes(key) ? undefined : closestMatch(key, knownOptions);
     return meant === undefined ? [] : [`client.options "${key}" has no effect; did you mean "${meant}"?`];
   });

@@ -27,6 +27,8 @@ test('a typo that would leave a driver enabled is an error, and Nomad plugins ca
     ['client { options = { "user.allowlist" = "app", "disk_pressure.evict" = "false" } }', /^$/, /^$/],
     ['client { options = { "user.allow_list" = "app" } }', /^$/, /did you mean "user\.allowlist"/],
     ['client { options = { "docker.caps.whitelist" = "CHOWN" } }', /^$/, /no effect; use plugin "docker"/],
+    ['client { options = { "driver.raw_exec.enable" = "1" } }', /^$/, /"raw_exec" .+ enabled = true /],
+    ['client { options = { "docker.cleanup.image" = "false" } }', /^$/, /gc \{ image = false \}/],
     ['client { chroot_env { "/usr" = "/" } }', /^$/, /will be unhealthy: .* can't be mounted at \//],
     ['plugin "nomad-driver-virt" {}\nplugin "exec2" {}', /^$/, /virt" has no effect.*exec2" has no/],
     ['plugin "nomad-driver-podman" { config { recover_stopped = true } }', /^$/, /^"recover_stopped" of/],

@@ -73,7 +73,9 @@ Options are those of "serai agent".`,
     const directories = { dataDir, stateDir, allocRoot: client.allocDir || join(dataDir, 'alloc') };
     const { agentOptions, checkStart, offlineDrivers } = await import('#agent');
     const options = agentOptions(config, agentBuildContext);
-    requireStartableAgent(await checkStart(options, systemClock));
+    const startCheck = await checkStart(options, systemClock);
+    requireStartableAgent(startCheck);
+    for (const each of startCheck.warnings) context.ui.warn(each);
     const drivers = offlineDrivers(options, dataDir, systemClock);
     const migration = await NomadClientMigration.inspect(directories, drivers, {
       checkOnly,
@@ -90,7 +92,7 @@ Options are those of "serai agent".`,
       migration.running.some((task) => task.hasConsulService)
     )
       throw new UsageError(
-        'this client has services in Consul, which Serai uses only with a consul block: add "consul {}" to the configuration, or pass the file that "serai import nomad" wrote for it with -config',
+        'this client has services in Consul, which Serai uses only with a consul block: add "consul {}" to the configuration, add "catalog { enabled = true }" to use the built-in catalog instead, or pass the file that "serai import nomad" wrote for it with -config',
       );
     const blocked = migration.running.filter(({ problem }) => problem !== undefined);
     for (const task of migration.running) context.ui.output(lineOf(task, restart));

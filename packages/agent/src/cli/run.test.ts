@@ -97,6 +97,7 @@ test('a command that changes state does nothing if a flag follows its arguments'
     ['node config -update-servers 10.0.0.1 -region=west', '-region'],
     ['server join 10.0.0.1 -region=west', '-region'],
     ['eval delete abcd -yes', '-yes'],
+    ['volume snapshot create db -namespace=prod', '-namespace'],
   ] as const) {
     const { code, ui, transport } = await run(line);
     assert.equal(code, 1, line);

@@ -19,6 +19,7 @@ export const command: Command = {
     parameter: { kind: 'list', hint: 'key=value', help: 'Parameter for the plugin.' },
   },
   usesApi: true,
+  rejectsLateFlags: true,
   run: async (context, flags, args) => {
     if (args.length < 1 || args.length > 2)
       throw new UsageError('this command takes the volume ID and an optional snapshot name');

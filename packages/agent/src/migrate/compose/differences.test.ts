@@ -81,3 +81,12 @@ test('text that a job file would change is kept out of it, or rejected', () => {
   assert.throws(() => convert({ a: { volumes: [`/srv/${decomposed}:/d`] } }), /normal form C/);
   assert.throws(() => convert({ a: { volumes: ['/srv/$${NOMAD_TASK_NAME}:/d'] } }), /as a variable/);
 });
+
+test('a service that shares a network does not get another replica count silently', () => {
+  const notesFor = (scale: number): string =>
+    convert({ vpn: { restart: 'always' }, app: { restart: 'always', network_mode: 'service:vpn', scale } })
+      .notes;
+  assert.match(notesFor(3), /app: has the replica count of vpn, .*: 1 instead of 3/);
+  assert.doesNotMatch(notesFor(1), /replica count/);
+  assert.throws(() => notesFor(0), /"app" has no replicas/);
+});

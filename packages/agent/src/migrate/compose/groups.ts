@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Divides Compose services into task groups. Services that can share a network become tasks of one group. Pure.
 
+import { AppError } from '#base';
 import { placementKey } from './deploy.ts';
 import { networkOwnerOf } from './network.ts';
 import type { ComposeService } from './service-context.ts';
@@ -81,8 +82,24 @@ export function groupServices(services: readonly ComposeService[], remarks: stri
       services.filter(({ raw }) => networkOwnerOf(raw) === name).map((each) => ({ ...each, network })),
     ),
   ]);
-  remarks.push(...groups.flatMap(twinRemarks));
+  remarks.push(...groups.flatMap(twinRemarks), ...groups.flatMap(sharedCountRemarks));
   return groups;
+}
+
+/** Reports services that share another's network, and so run as often as it does. Throws if that would start a disabled one. */
+function sharedCountRemarks(group: readonly ComposeService[]): string[] {
+  return group.flatMap(({ name, raw, count }) => {
+    const owner = group.find((each) => each.name === networkOwnerOf(raw));
+    if (!owner || owner.count === count) return [];
+    if (count === 0)
+      throw new AppError(
+        'invalid',
+        `service "${name}" has no replicas, but would run with ${owner.name}, whose network it shares: disable it with "profiles" instead`,
+      );
+    return [
+      `${name}: has the replica count of ${owner.name}, whose network it shares: ${owner.count} instead of ${count}`,
+    ];
+  });
 }
 
 /** `twin` is another well-known server on the same port. */

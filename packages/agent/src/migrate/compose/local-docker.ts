@@ -49,6 +49,7 @@ export interface ContainerSettings {
 /** The fields of an inspected container or image that are used here. */
 interface Inspected {
   readonly Id: string;
+  readonly HostConfig?: { readonly RestartPolicy?: { readonly Name?: string } };
   readonly Config?: {
     readonly Env?: readonly string[] | null;
     readonly Entrypoint?: readonly string[] | null;
@@ -57,6 +58,26 @@ interface Inspected {
     readonly Volumes?: object | null;
     readonly ExposedPorts?: object | null;
   } | null;
+}
+
+/** The fields of Docker's list of Swarm services that are used here. */
+interface ListedService {
+  readonly ID: string;
+  readonly Spec: {
+    readonly Name: string;
+    readonly Labels?: Readonly<Record<string, string>>;
+    readonly Mode?: { readonly Replicated?: { readonly Replicas?: number } };
+    readonly TaskTemplate?: {
+      readonly ContainerSpec?: {
+        readonly Mounts?: readonly {
+          readonly Type: string;
+          readonly Source?: string;
+          readonly Target: string;
+          readonly ReadOnly?: boolean;
+        }[];
+      };
+    };
+  };
 }
 
 /** Timeout in milliseconds for Docker to list a container's changed files. After it, `-migrate` refuses a running one. */
@@ -138,13 +159,23 @@ export class LocalComposeProject {
     return listed.filter(({ Id }) => !this.containers.some(({ id }) => id === Id)).map(containerOf);
   }
 
-  /** Returns the running containers of Swarm stacks. Their `project` is the name of the stack. */
+  /** Returns the containers that Swarm stacks run or are about to run. Their `project` is the name of the stack. */
   async swarmStacks(): Promise<ComposeContainer[]> {
     const listed = await this.#engine.call<readonly ListedContainer[]>('GET', '/containers/json', {
       what: 'listing the containers of Swarm stacks',
-      query: { filters: JSON.stringify({ label: [stackLabel] }) },
+      query: { all: true, filters: JSON.stringify({ label: [stackLabel] }) },
     });
-    return listed.map((container) => {
+    // A service has no running container between two tasks. Only a manager can list services.
+    const services = await this.#engine
+      .call<readonly ListedService[]>('GET', '/services', {
+        what: 'listing the services of Swarm stacks',
+        query: { filters: JSON.stringify({ label: [stackLabel] }) },
+      })
+      .catch(() => []);
+    return [
+      ...listed.filter(({ State }) => State !== 'exited' && State !== 'dead'),
+      ...services.filter(({ Spec }) => Spec.Mode?.Replicated?.Replicas !== 0).map(nextContainerOf),
+    ].map((container) => {
       const project = container.Labels?.[stackLabel] ?? '';
       const service = container.Labels?.['com.docker.swarm.service.name']?.slice(project.length + 1) ?? '';
       return { ...containerOf(container), project, service };
@@ -228,6 +259,25 @@ export class LocalComposeProject {
     return (changes ?? []).filter(({ Kind }) => Kind !== deleted).map(({ Path }) => Path);
   }
 
+  /**
+   * Changes the restart policy `always` of the project's stopped containers to `unless-stopped`, and returns their
+   * services. Docker would otherwise start them at its next start, on the data that the job uses.
+   */
+  async keepStopped(): Promise<string[]> {
+    const changed = new Set<string>();
+    for (const { id, service } of this.containers) {
+      const what = `changing the restart policy of the container of ${service}`;
+      const { HostConfig } = await this.#engine.call<Inspected>('GET', `/containers/${id}/json`, { what });
+      if (HostConfig?.RestartPolicy?.Name !== 'always') continue;
+      await this.#engine.call('POST', `/containers/${id}/update`, {
+        what,
+        body: { RestartPolicy: { Name: 'unless-stopped' } },
+      });
+      changed.add(service);
+    }
+    return [...changed];
+  }
+
   /** Stops or starts containers, as `docker compose stop` and `start` do. Nothing is removed. */
   async change(action: 'stop' | 'start', containers: readonly ComposeContainer[]): Promise<void> {
     // The order of the list is newest first, and Compose creates a service after those that it depends on.
@@ -236,6 +286,23 @@ export class LocalComposeProject {
       await this.#engine.call('POST', `/containers/${id}/${action}`, { what, responseTimeoutMs: 0 });
     }
   }
+}
+
+/** Describes the container that Swarm would start for a service. */
+function nextContainerOf({ ID, Spec }: ListedService): ListedContainer {
+  return {
+    Id: ID,
+    State: 'created',
+    Labels: { ...Spec.Labels, 'com.docker.swarm.service.name': Spec.Name },
+    Mounts: (Spec.TaskTemplate?.ContainerSpec?.Mounts ?? []).map(
+      ({ Type, Source = '', Target, ReadOnly }) => ({
+        Type,
+        Source,
+        Destination: Target,
+        RW: !ReadOnly,
+      }),
+    ),
+  };
 }
 
 function containerOf({ Id, ImageID = '', State, Labels, Mounts, Ports }: ListedContainer): ComposeContainer {

@@ -134,7 +134,10 @@ an option that no node allows.`,
     await storeSecrets();
     if (existing.job) await releaseComposeData(api, context, { previous: existing.job, next: converted.job });
     const { local } = existing;
-    if (!flags.bool('migrate') || !local) return await runJob(api, context, { flags, converted });
+    if (!flags.bool('migrate') || !local) {
+      if (local && stack.usesLocalData) await keepStopped(context, local);
+      return await runJob(api, context, { flags, converted });
+    }
     return await withHangupAsInterrupt(context.signal, (signal) =>
       migrate(api, { ...context, signal }, { local, flags, converted }),
     );
@@ -244,6 +247,21 @@ async function runJob(
   return await awaitComposeStart(api, context, converted.job.ID);
 }
 
+/** Keeps Docker from starting Compose's stopped containers beside the job, or warns if it can't. */
+async function keepStopped({ ui }: CommandContext, local: LocalComposeProject): Promise<void> {
+  try {
+    const services = await local.keepStopped();
+    if (services.length > 0)
+      ui.output(
+        `note  ${services.join(', ')}: Compose's stopped containers now have "restart: unless-stopped", so that a reboot does not start them beside the job`,
+      );
+  } catch (error) {
+    ui.warn(
+      `${AppError.from(error).message}\nDocker starts containers with "restart: always" at its next start, on the job's data. Remove them with "docker compose down", without -v.`,
+    );
+  }
+}
+
 /** Replaces the containers of Docker Compose with the job, and restores them if it does not become healthy. */
 async function migrate(
   api: Api,
@@ -276,9 +294,9 @@ async function migrate(
       ui.error('==> The migration failed. The containers of Docker Compose are running again.');
     }
   }
-  if (code === monitorExit.ok)
-    ui.output(
-      '==> Migrated. Remove the stopped containers with "docker compose down", without -v: Docker starts those with "restart: always" again at its next start.',
-    );
+  if (code === monitorExit.ok) {
+    await keepStopped(context, local);
+    ui.output('==> Migrated. Remove the stopped containers with "docker compose down", without -v.');
+  }
   return code;
 }

@@ -68,7 +68,10 @@ use "serai compose up".`,
     for (const remark of [...stack.remarks, ...imageVolumes]) say(`note  ${remark}`);
     if (stack.secrets !== undefined)
       say(`note  ${secretsFile} holds secret values: delete it after "serai var put"`);
-    if (stack.usesLocalData) say('note  stop the Compose stack first, without removing its volumes');
+    if (stack.usesLocalData)
+      say(
+        'note  run "docker compose down" first, without -v: a reboot would start stopped containers with "restart: always" on the same data',
+      );
     if (requirements !== '') say(`\n${requirements}`);
     if (stack.before.length > 0)
       say(`\nBefore it runs:\n${stack.before.map((line) => `  ${line}`).join('\n')}`);

@@ -24,18 +24,30 @@ async function projectOf(t: TestContext, answers: Readonly<Record<string, unknow
 }
 
 test('only containers that Docker would start after a reboot get another restart policy', async (t) => {
+  const onFailure = { Name: 'on-failure', MaximumRetryCount: 3 };
   const stopped = (Id: string): object => ({
     Id,
     State: 'exited',
     Labels: { 'com.docker.compose.service': Id },
   });
   const { project, writes } = await projectOf(t, {
-    '/containers/json': [stopped('db'), stopped('seed')],
+    '/containers/json': [stopped('db'), stopped('seed'), stopped('api'), stopped('done')],
     '/containers/db/json': { HostConfig: { RestartPolicy: { Name: 'always' } } },
     '/containers/seed/json': { HostConfig: { RestartPolicy: { Name: 'no' } } },
+    '/containers/api/json': { State: { ExitCode: 143 }, HostConfig: { RestartPolicy: onFailure } },
+    '/containers/done/json': { State: { ExitCode: 0 }, HostConfig: { RestartPolicy: onFailure } },
   });
-  assert.deepEqual(await project.keepStopped(), ['db']);
-  assert.deepEqual(writes, [['/containers/db/update', { RestartPolicy: { Name: 'unless-stopped' } }]]);
+  assert.deepEqual(
+    (await project.keepStopped()).map(({ service }) => service),
+    ['db', 'api'],
+  );
+  await project.restoreRestartPolicies();
+  assert.deepEqual(writes, [
+    ['/containers/db/update', { RestartPolicy: { Name: 'unless-stopped' } }],
+    ['/containers/api/update', { RestartPolicy: { Name: 'no' } }],
+    ['/containers/db/update', { RestartPolicy: { Name: 'always' } }],
+    ['/containers/api/update', { RestartPolicy: onFailure }],
+  ]);
 });
 
 test('a Swarm service counts as a writer between two tasks, unless it has no replicas', async (t) => {

@@ -46,10 +46,16 @@ export interface ContainerSettings {
   readonly imageProcess: ProcessSettings;
 }
 
+interface RestartPolicy {
+  readonly Name: string;
+  readonly MaximumRetryCount?: number;
+}
+
 /** The fields of an inspected container or image that are used here. */
 interface Inspected {
   readonly Id: string;
-  readonly HostConfig?: { readonly RestartPolicy?: { readonly Name?: string } };
+  readonly State?: { readonly ExitCode?: number };
+  readonly HostConfig?: { readonly RestartPolicy?: RestartPolicy };
   readonly Config?: {
     readonly Env?: readonly string[] | null;
     readonly Entrypoint?: readonly string[] | null;
@@ -94,6 +100,7 @@ export class LocalComposeProject {
   /** The names of all volumes of the daemon. */
   readonly allVolumes: ReadonlySet<string>;
   readonly #engine: EngineClient;
+  readonly #formerPolicies = new Map<ComposeContainer, RestartPolicy>();
 
   private constructor(
     engine: EngineClient,
@@ -260,22 +267,38 @@ export class LocalComposeProject {
   }
 
   /**
-   * Changes the restart policy `always` of the project's stopped containers to `unless-stopped`, and returns their
-   * services. Docker would otherwise start them at its next start, on the data that the job uses.
+   * Changes the restart policy of the project's stopped containers that Docker would start at its next start, on the data
+   * that the job uses. Returns each one's service and new policy.
    */
-  async keepStopped(): Promise<string[]> {
-    const changed = new Set<string>();
-    for (const { id, service } of this.containers) {
-      const what = `changing the restart policy of the container of ${service}`;
-      const { HostConfig } = await this.#engine.call<Inspected>('GET', `/containers/${id}/json`, { what });
-      if (HostConfig?.RestartPolicy?.Name !== 'always') continue;
-      await this.#engine.call('POST', `/containers/${id}/update`, {
-        what,
-        body: { RestartPolicy: { Name: 'unless-stopped' } },
+  async keepStopped(): Promise<{ readonly service: string; readonly policy: string }[]> {
+    const changed = [];
+    for (const container of this.containers) {
+      const { id, service } = container;
+      const { HostConfig, State } = await this.#engine.call<Inspected>('GET', `/containers/${id}/json`, {
+        what: `reading the restart policy of the container of ${service}`,
       });
-      changed.add(service);
+      const before = HostConfig?.RestartPolicy;
+      // To Docker, a container that the stop signal ended has failed.
+      const hasFailed = before?.Name === 'on-failure' && State?.ExitCode !== 0;
+      if (!before || !(before.Name === 'always' || hasFailed)) continue;
+      const policy = hasFailed ? 'no' : 'unless-stopped';
+      await this.#setRestartPolicy(container, { Name: policy });
+      this.#formerPolicies.set(container, before);
+      changed.push({ service, policy });
     }
-    return [...changed];
+    return changed;
+  }
+
+  /** Undoes `keepStopped`. */
+  async restoreRestartPolicies(): Promise<void> {
+    for (const [container, policy] of this.#formerPolicies) await this.#setRestartPolicy(container, policy);
+  }
+
+  async #setRestartPolicy({ id, service }: ComposeContainer, policy: RestartPolicy): Promise<void> {
+    await this.#engine.call('POST', `/containers/${id}/update`, {
+      what: `changing the restart policy of the container of ${service}`,
+      body: { RestartPolicy: policy },
+    });
   }
 
   /** Stops or starts containers, as `docker compose stop` and `start` do. Nothing is removed. */

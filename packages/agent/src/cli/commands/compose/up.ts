@@ -250,14 +250,13 @@ async function runJob(
 /** Keeps Docker from starting Compose's stopped containers beside the job, or warns if it can't. */
 async function keepStopped({ ui }: CommandContext, local: LocalComposeProject): Promise<void> {
   try {
-    const services = await local.keepStopped();
-    if (services.length > 0)
+    for (const [policy, changed] of Map.groupBy(await local.keepStopped(), (each) => each.policy))
       ui.output(
-        `note  ${services.join(', ')}: Compose's stopped containers now have "restart: unless-stopped", so that a reboot does not start them beside the job`,
+        `note  ${[...new Set(changed.map(({ service }) => service))].join(', ')}: Compose's stopped containers now have "restart: ${policy}", so that a reboot does not start them beside the job. A rollback keeps that policy`,
       );
   } catch (error) {
     ui.warn(
-      `${AppError.from(error).message}\nDocker starts containers with "restart: always" at its next start, on the job's data. Remove them with "docker compose down", without -v.`,
+      `${AppError.from(error).message}\nDocker starts containers with "restart: always" or "on-failure" at its next start, on the job's data. Remove them with "docker compose down", without -v.`,
     );
   }
 }
@@ -278,6 +277,7 @@ async function migrate(
   let code: number = monitorExit.error;
   try {
     await local.change('stop', running);
+    await keepStopped(context, local);
     context.signal.throwIfAborted();
     const result = await runJob(api, context, { flags, converted });
     if (result === monitorExit.ok) await checkSameDaemon(api, converted.job, local);
@@ -291,12 +291,11 @@ async function migrate(
         findComposeJob(api, job).then((found) => found && stopComposeJob(api, restoring, job)),
       );
       await local.change('start', running);
+      await local.restoreRestartPolicies();
       ui.error('==> The migration failed. The containers of Docker Compose are running again.');
     }
   }
-  if (code === monitorExit.ok) {
-    await keepStopped(context, local);
+  if (code === monitorExit.ok)
     ui.output('==> Migrated. Remove the stopped containers with "docker compose down", without -v.');
-  }
   return code;
 }

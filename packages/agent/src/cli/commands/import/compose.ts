@@ -70,7 +70,7 @@ use "serai compose up".`,
       say(`note  ${secretsFile} holds secret values: delete it after "serai var put"`);
     if (stack.usesLocalData)
       say(
-        'note  run "docker compose down" first, without -v: a reboot would start stopped containers with "restart: always" on the same data',
+        'note  run "docker compose down" first, without -v: a reboot can start stopped containers on the same data',
       );
     if (requirements !== '') say(`\n${requirements}`);
     if (stack.before.length > 0)

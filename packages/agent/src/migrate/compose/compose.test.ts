@@ -22,6 +22,7 @@ const files: Readonly<Record<string, string>> = {
   './pin.txt': 'x7q2z\n',
   './app.ini': 'login correct-horse-battery\n',
   './owner.sh': 'exec app',
+  './app.log': 'started',
   './private.txt': 'only for root',
   './tls.pem': '-----BEGIN PRIVATE KEY-----',
   './base.yaml': 'services: { app: { image: a:1, ports: ["1:1"] } }',
@@ -634,4 +635,9 @@ test('a health check with a long interval runs again before the healthy deadline
   assert.equal(intervalOf(withInterval('45s')), 45e9);
   assert.equal(intervalOf(withInterval('5m')), 60e9);
   assert.match(withInterval('5m').remarks.join('\n'), /runs every 1m, not every 5m/);
+});
+
+test('a read-only log file stays mounted, so that it grows', () => {
+  const { hcl } = convert('services: { a: { image: a:1, volumes: ["./app.log:/app.log:ro"] } }');
+  assert.match(hcl, /"\/srv\/app.log:\/app.log:ro"/);
 });

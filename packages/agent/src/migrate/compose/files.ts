@@ -162,7 +162,7 @@ function isWrittenByProject(path: string, { file, absolute }: ServiceContext): b
 }
 
 /**
- * Embeds a small read-only file that everyone may read, that holds no secret and that no service can change. Anything
+ * Embeds a small read-only file that everyone may read, that holds no secret or log and that no service can change. Anything
  * else remains a bind mount.
  */
 function addBind(
@@ -173,7 +173,8 @@ function addBind(
   const { context } = mounts;
   const { text, mode = 0, uid, gid } = (readOnly ? context.localFile(source) : undefined) ?? {};
   const isPublic =
-    (mode & 0o004) !== 0 && !/\.(key|env)$|htpasswd|userlist|\busers\.|secret|password|token/i.test(source);
+    (mode & 0o004) !== 0 &&
+    !/\.(key|env|log)$|^\/var\/log\/|htpasswd|userlist|\busers\.|secret|password|token/i.test(source);
   const isSystem = systemPath.test(source);
   const isEmbeddable = text && isNormalized(text);
   if (

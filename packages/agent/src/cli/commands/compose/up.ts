@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { hasApiReason, routes } from '@serai/api';
+import { type AllocMetric, hasApiReason, routes } from '@serai/api';
 import { AppError, counted, UsageError } from '#base';
 import type { AnonymousVolume, ConvertedStack, LocalComposeProject } from '#migrate';
 import { noIngressNodeWarning } from '#model';
@@ -190,7 +190,7 @@ async function prepareCluster(
   const { stack, converted } = of;
   const existing = of.existing.hostVolumes ?? [];
   const input = { params: { id: stack.job }, body: { Job: converted.spec, Diff: false } };
-  const plan = async (): Promise<ReturnType<typeof failedGroups>> => {
+  const plan = async (): Promise<Readonly<Record<string, AllocMetric>>> => {
     try {
       const { FailedTGAllocs, Warnings } = await attempting(
         'Error planning job',
@@ -201,7 +201,7 @@ async function prepareCluster(
           'conflict',
           `the containers keep running, because their sites would be unreachable: ${noIngressNodeWarning}. To keep Traefik instead, pass -ingress=false`,
         );
-      return failedGroups(FailedTGAllocs, converted.spec);
+      return FailedTGAllocs ?? {};
     } catch (error) {
       if (!(error instanceof Error && hasApiReason(error.cause, 'privilege-denied'))) throw error;
       if (converted.requirements !== '') context.ui.error(converted.requirements);
@@ -215,11 +215,12 @@ async function prepareCluster(
     await createComposeVolumes(api, context, { job: converted.job, existing });
     failed = await plan();
   }
-  for (const { title, reasons } of failed) context.ui.error([title, ...reasons].join('\n  '));
+  for (const { title, reasons } of failedGroups(failed, converted.spec))
+    context.ui.error([title, ...reasons].join('\n  '));
   // If a node was only short of resources, its settings are fine.
-  const isUnfit = failed.some(({ reasons }) => !reasons.some((reason) => reason.includes('exhausted')));
+  const isUnfit = Object.values(failed).some(({ NodesExhausted }) => NodesExhausted === 0);
   if (isUnfit && converted.requirements !== '') context.ui.error(converted.requirements);
-  return failed.length === 0;
+  return Object.keys(failed).length === 0;
 }
 
 async function runJob(

@@ -525,3 +525,16 @@ services:
   assert.doesNotMatch(notes, /starts together/);
   assert.equal(parsed.TaskGroups?.[0]?.Update?.HealthyDeadline, 8 * 60e9);
 });
+
+test('a service without dependencies does not wait for the health check that another one waits for', () => {
+  const { tasks } = convert(`
+services:
+  cache: { image: cache }
+  api: { image: api, healthcheck: { test: ping cache } }
+  web: { image: web, depends_on: { api: { condition: service_healthy } } }
+  proxy: { image: proxy, depends_on: [web] }`);
+  assert.deepEqual(
+    tasks.filter(({ Lifecycle }) => !Lifecycle).map(({ Name }) => Name),
+    ['proxy'],
+  );
+});

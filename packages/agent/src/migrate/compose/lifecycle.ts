@@ -88,6 +88,8 @@ export function composeLifecycles(
     }
   const needs = all.filter(({ name, other }) => here.has(other) && found.get(name) !== 'after');
   addPrestartSidecars(found, needs, group.length);
+  if (needs.some(({ name, condition }) => condition === 'service_healthy' && found.has(name)))
+    startIndependentFirst(found, needs, group);
   const stage = (name: string): number => (found.get(name) === 'after' ? 2 : found.has(name) ? 0 : 1);
   const checked = new Set(group.filter(({ raw }) => healthTestOf(raw)?.length).map(({ name }) => name));
   const onHealth = all.filter(({ other, condition }) => here.has(other) && condition === 'service_healthy');
@@ -135,4 +137,18 @@ function addPrestartSidecars(
       if (!found.has(other) && (!waiting.has(other) || found.has(name))) found.set(other, 'beside');
   }
   if (found.size === services) for (const [name, kind] of found) if (kind === 'beside') found.delete(name);
+}
+
+/**
+ * Makes the services without dependencies prestart sidecars. As main tasks, they would start only after a prestart task
+ * has waited for a health check, which may need them although no `depends_on` says so.
+ */
+function startIndependentFirst(
+  found: Map<string, ComposeLifecycle['kind']>,
+  needs: readonly { readonly name: string }[],
+  group: readonly ComposeService[],
+): void {
+  const mains = group.map(({ name }) => name).filter((name) => !found.has(name));
+  const independent = mains.filter((main) => !needs.some(({ name }) => name === main));
+  if (independent.length < mains.length) for (const name of independent) found.set(name, 'beside');
 }

@@ -18,10 +18,13 @@ export function validateTaskOrder(errors: ErrorList, tasks: readonly Task[]): vo
     else waiting.set(Name, [...new Set(after)]);
   }
   for (const task of tasks) {
-    const awaited = task.WaitForHealthy ?? [];
-    const problem = awaited.map((name) => healthWaitProblem(task, name, tasks)).find(Boolean);
+    const awaited = new Set(task.WaitForHealthy);
+    const problem = awaited
+      .values()
+      .map((name) => healthWaitProblem(task, name, tasks))
+      .find(Boolean);
     if (problem) errors.add(`Task ${task.Name}: "wait_for_healthy" ${problem}`);
-    else if (awaited.length > 0) waiting.set(task.Name, [...(waiting.get(task.Name) ?? []), ...awaited]);
+    else if (awaited.size > 0) waiting.set(task.Name, [...(waiting.get(task.Name) ?? []), ...awaited]);
   }
   for (let size = -1; size !== waiting.size; ) {
     size = waiting.size;

@@ -3,7 +3,7 @@
 // audit log.
 
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -102,10 +102,11 @@ test('the policy that a token needs is generated from its audit log', async (t) 
   const path = await closeLog();
   const own = await run(`acl policy generate -token=${reader.AccessorID.slice(0, 8)} ${path}`);
   assert.deepEqual(
-    [own.code, own.out, own.err],
-    [0, 'namespace "default" {\n  capabilities = ["list-jobs", "read-job"]\n}\n', ''],
+    [own.code, own.out],
+    [0, 'namespace "default" {\n  capabilities = ["list-jobs", "read-job"]\n}\n'],
     'what was refused is no part of it',
   );
+  assert.match(own.err, /^The audit log omits metrics scrapes.*agent \{ policy = "read" \}\.\n$/);
   const all = await run(`acl policy generate -token= ${path}`);
   assert.match(all.err, /Must specify the accessor ID/);
   const nobody = await run(`acl policy generate -token=xyz ${path}`);
@@ -122,4 +123,14 @@ test('a request for all namespaces is reported, and grants nothing in a generate
   assert.equal(code, 0);
   assert.doesNotMatch(out, /namespace/);
   assert.match(err, /Not covered.*job\.list.*\n.*Not covered.*namespace\.list/);
+});
+
+test('catalog requests are reported as not covered by a generated policy', async (t) => {
+  const { reader, run, closeLog } = await stage(t);
+  await run(`job status -token=${reader.SecretID}`);
+  const path = await closeLog();
+  await writeFile(path, (await readFile(path, 'utf8')).replaceAll('"job.list"', '"consul.catalog.services"'));
+  const { out, err } = await run(`acl policy generate -token=${reader.AccessorID} ${path}`);
+  assert.match(out, /No rule can be derived/);
+  assert.match(err, /Not covered.*requests to the catalog/);
 });

@@ -14,7 +14,8 @@ Generates a least-privilege policy from the requests of a token in the audit log
 exercise all of its features, then replace its policy with the generated one.
 
 Without files, it reads the log of the agent that "serai up" started. You can pass the logs of several agents. Review
-the policy before you use it: it allows everything that the token did, intended or not.`,
+the policy before you use it: it allows everything that the token did, intended or not. Warnings name the requests that
+it does not cover.`,
   flags: {
     token: {
       kind: 'text',
@@ -38,6 +39,13 @@ the policy before you use it: it allows everything that the token did, intended 
       if (!call || !isAllowedCallOf(call, accessor)) continue;
       calls += 1;
       accessors.add(call.accessorId);
+      // The catalog authorizes each result itself, so its log entries name no capability.
+      if (call.operation.startsWith('consul.')) {
+        unclear.add(
+          'requests to the catalog (services of jobs need read-job; other data needs a catalog policy)',
+        );
+        continue;
+      }
       const permissions = permissionsOfAuditLine(call);
       if (permissions?.some((each) => each.on === 'management')) managing.add(call.operation);
       const known = permissions?.filter((each) => !spansNamespaces(each, call));
@@ -60,6 +68,9 @@ the policy before you use it: it allows everything that the token did, intended 
       context.ui.warn(`These operations require a management token: ${[...managing].sort().join(', ')}`);
     for (const each of unclear)
       context.ui.warn(`Not covered, because the log does not identify the object: ${each}`);
+    context.ui.warn(
+      'The audit log omits metrics scrapes and requests that match its filters. If this token reads /v1/metrics, add agent { policy = "read" }.',
+    );
     return 0;
   },
 };

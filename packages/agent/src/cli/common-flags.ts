@@ -11,6 +11,10 @@ export const verboseFlag: FlagSpecs = { verbose: { kind: 'bool', help: 'Show ful
 export const detachFlag: FlagSpecs = {
   detach: { kind: 'bool', help: 'Print the evaluation ID and return immediately instead of monitoring it.' },
 };
+/** The `-policy-override` flag of commands whose request is checked against Sentinel policies. */
+export const policyOverrideFlag: FlagSpecs = {
+  'policy-override': { kind: 'bool', help: 'Override soft-mandatory Sentinel policies.' },
+};
 /** The CLI's `-json` flag, which prints the API object as JSON. */
 export const jsonFlag: FlagSpecs = { json: { kind: 'bool', help: 'Print the API object as JSON.' } };
 

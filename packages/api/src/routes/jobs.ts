@@ -139,6 +139,8 @@ export const JobDispatchBody = struct('', {
   Meta: map(str),
   IdPrefixTemplate: str,
   Priority: int,
+  /** Serai extension: overrides soft-mandatory Sentinel policies. */
+  PolicyOverride: opt(bool),
 });
 
 /** Request body that tags a job version. */

@@ -253,6 +253,7 @@ export const Job_Dispatch = method('Job.Dispatch', writes('dispatch-job'), {
     Meta: map(str),
     IdPrefixTemplate: str,
     Priority: int,
+    PolicyOverride: opt(bool),
     ...writeRequest,
   }),
   reply: JobDispatchResponse,

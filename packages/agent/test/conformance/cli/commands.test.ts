@@ -120,6 +120,10 @@ test('exit codes other than 0 and 1 are documented in the help text', async () =
 /** Commands and flags that Nomad 1.6 does not have, each for a reason. */
 const ours: Readonly<Record<string, string>> = {
   'job dispatch -priority': 'Nomad 1.10',
+  'job dispatch -policy-override': 'Sentinel policies are checked, as in job run',
+  'job revert -policy-override': 'Sentinel policies are checked, as in job run',
+  'job scale -policy-override': 'Sentinel policies are checked, as in job run',
+  'job start -policy-override': 'Sentinel policies are checked, as in job run',
   'job run -preserve-resources': 'Nomad 1.11',
   'job plan -json-output': 'Nomad 2.0',
   'operator debug -log-file-export': 'Nomad 1.10',

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { routes } from '@serai/api';
 import { UsageError } from '#base';
 import type { Command, CommandContext } from '../../command.ts';
-import { detachFlag, verboseFlag } from '../../common-flags.ts';
+import { detachFlag, policyOverrideFlag, verboseFlag } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { findJobId, jobTarget } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
@@ -30,6 +30,7 @@ Exits with 0 if all allocations were placed, 2 on a placement failure, and 1 on 
   flags: {
     ...detachFlag,
     ...verboseFlag,
+    ...policyOverrideFlag,
     meta: { kind: 'list', hint: 'key=value', help: 'Metadata of the dispatched job.' },
     'id-prefix-template': {
       kind: 'text',
@@ -63,6 +64,7 @@ Exits with 0 if all allocations were placed, 2 on a placement failure, and 1 on 
           Meta,
           IdPrefixTemplate: flags.text('id-prefix-template'),
           Priority: flags.int('priority'),
+          PolicyOverride: flags.bool('policy-override'),
         },
       }),
     );

@@ -3,7 +3,7 @@
 import { type JobListStub, routes } from '@serai/api';
 import { UsageError } from '#base';
 import type { Command } from '../../command.ts';
-import { detachFlag, exactArgs, verboseFlag } from '../../common-flags.ts';
+import { detachFlag, exactArgs, policyOverrideFlag, verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { findJob, jobTarget } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
@@ -18,6 +18,7 @@ Reverts a job by submitting an earlier version as a new version, and monitors th
 version numbers and tags.`,
   flags: {
     ...verboseFlag,
+    ...policyOverrideFlag,
     ...detachFlag,
     'consul-token': { kind: 'text', help: 'Consul token of the submitter.', hidden: true },
     'vault-token': { kind: 'text', help: 'Vault token of the submitter.' },
@@ -37,6 +38,7 @@ version numbers and tags.`,
           JobID: job.ID,
           JobVersion: version,
           EnforcePriorVersion: null,
+          PolicyOverride: flags.bool('policy-override'),
           ConsulToken: flags.text('consul-token'),
           VaultToken: flags.text('vault-token') || (context.env['VAULT_TOKEN'] ?? ''),
         },

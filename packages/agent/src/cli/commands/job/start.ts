@@ -2,7 +2,7 @@
 
 import { type Job, type JobSubmission, routes } from '@serai/api';
 import type { Command } from '../../command.ts';
-import { detachFlag, exactArgs, verboseFlag } from '../../common-flags.ts';
+import { detachFlag, exactArgs, policyOverrideFlag, verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { findJob, jobTarget, undefinedIfNotFound } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
@@ -20,6 +20,7 @@ with "job stop -purge" cannot be started.
 Exits with 0 if all allocations were placed, 2 on a placement failure, and 1 on any other error.`,
   flags: {
     ...verboseFlag,
+    ...policyOverrideFlag,
     ...detachFlag,
     'consul-token': { kind: 'text', help: 'Consul token of the submitter.', hidden: true },
     'vault-token': { kind: 'text', help: 'Vault token of the submitter.' },
@@ -46,6 +47,7 @@ Exits with 0 if all allocations were placed, 2 on a placement failure, and 1 on 
           // The stored region is outdated after a rename, and would send the job elsewhere.
           Job: withVaultToken({ ...before, Region: '', Stop: false }, context, flags),
           ...(Submission ? { Submission } : {}),
+          PolicyOverride: flags.bool('policy-override'),
         },
       }),
     );

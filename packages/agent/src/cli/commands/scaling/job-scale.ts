@@ -3,7 +3,7 @@
 import { routes } from '@serai/api';
 import { UsageError } from '#base';
 import type { Command } from '../../command.ts';
-import { detachFlag, verboseFlag } from '../../common-flags.ts';
+import { detachFlag, policyOverrideFlag, verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { findJobId, type JobId, jobTarget } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
@@ -18,6 +18,7 @@ active deployment.`,
   flags: {
     ...detachFlag,
     ...verboseFlag,
+    ...policyOverrideFlag,
     'check-index': { kind: 'int', help: 'Scale only if the job has this modify index. 0 skips the check.' },
   },
   usesApi: true,
@@ -33,7 +34,7 @@ active deployment.`,
       Message: 'submitted using the Serai CLI',
       Error: false,
       Meta: null,
-      PolicyOverride: false,
+      PolicyOverride: flags.bool('policy-override'),
       ...(flags.int('check-index') > 0 && { JobModifyIndex: flags.int('check-index') }),
     };
     const response = await attempting(

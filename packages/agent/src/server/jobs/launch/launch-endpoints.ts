@@ -13,7 +13,7 @@ import { namespaceOf } from '../../core/query.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { jobEvaluation } from '../../evals/evaluations.ts';
 import type { JobContext } from '../context.ts';
-import { submitterOf } from '../job-permissions.ts';
+import { requireSentinelOverride, submitterOf } from '../job-permissions.ts';
 import { dispatchedChild } from './child-job.ts';
 import { checkDispatch, requireDispatchable } from './dispatch-check.ts';
 import { launchChild, launchErrors } from './periodic-launch.ts';
@@ -22,7 +22,10 @@ import { wholeSecond } from './periodic-schedule.ts';
 /** Returns the RPC endpoints that launch child jobs: Job.Dispatch and Periodic.Force. */
 export function launchEndpoints(context: JobContext): readonly Endpoint[] {
   return [
-    endpoint(Job_Dispatch, (args, { guard }) => dispatch(context, args, submitterOf(guard))),
+    endpoint(Job_Dispatch, (args, { guard }) => {
+      if (args.PolicyOverride) requireSentinelOverride(guard, namespaceOf(args));
+      return dispatch(context, args, submitterOf(guard, args.PolicyOverride));
+    }),
     endpoint(Periodic_Force, (args) => force(context, args)),
   ];
 }

@@ -25,9 +25,10 @@ export function sitePath(path: string): string {
 }
 
 /** Matches code first, so that comments and links inside code stay as they are. */
-const codeCommentOrLink = /^\s*```[\s\S]*?^\s*```|`[^`\n]*`|(<!--[\s\S]*?-->)|\]\(([^)\s#]+)(#[^)\s]*)?\)/gm;
+const codeCommentOrLink =
+  /^\s*```[\s\S]*?^\s*```|`[^`\n]*`|(<!--[\s\S]*?-->|<\/?sub>)|\]\(([^)\s#]+)(#[^)\s]*)?\)/gm;
 
-/** Rewrites a page's relative links for the site's layout, and drops its comments. `fileOf` resolves a link target to a file. */
+/** Rewrites a page's relative links for the site's layout, and drops its comments and `<sub>` tags. `fileOf` resolves a link target to a file. */
 export function sitePage(path: string, text: string, fileOf: (path: string) => string): SitePage {
   const files = new Map<string, string>();
   const here = posix.dirname(sitePath(path));

@@ -120,7 +120,7 @@ async function runCommand(
 ): Promise<number> {
   const command = await entry.load();
   const specs = specsOf(command);
-  if (wantsHelp(argv)) {
+  if (wantsHelp(argv, specs)) {
     context.ui.output(commandHelp(command));
     return exitCode.ok;
   }
@@ -150,10 +150,13 @@ function rejectLateFlags(argv: readonly string[], args: readonly string[]): void
 }
 
 /** Whether a help flag appears before the first argument or `--`. */
-function wantsHelp(argv: readonly string[]): boolean {
+function wantsHelp(argv: readonly string[], specs: FlagSpecs): boolean {
+  let valueFollows = false;
   for (const arg of argv) {
     if (helpFlags.has(arg)) return true;
-    if (!arg.startsWith('-') || arg === '--') return false;
+    if (!valueFollows && (!arg.startsWith('-') || arg === '--')) return false;
+    const spec = specs[arg.replace(/^--?/, '')];
+    valueFollows = !valueFollows && spec !== undefined && spec.kind !== 'bool';
   }
   return false;
 }

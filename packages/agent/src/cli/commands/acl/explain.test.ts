@@ -134,3 +134,8 @@ test('catalog requests are reported as not covered by a generated policy', async
   assert.match(out, /No rule can be derived/);
   assert.match(err, /Not covered.*requests to the catalog/);
 });
+
+test('-help works after a flag with a separate value', async (t) => {
+  const { run } = await stage(t);
+  assert.match((await run('acl policy generate -token abc -help')).out, /^Usage: serai acl policy generate/);
+});

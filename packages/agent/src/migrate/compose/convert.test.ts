@@ -292,6 +292,35 @@ test('a host is not published if Traefik protects any part of it in a way that t
   assert.deepEqual(routesOf(convert(labeled(...open).replace('enable=true', 'enable=false'))), []);
 });
 
+test('the ingress does not replace a Traefik that is not reachable on all addresses', () => {
+  const web = `web: { image: web, expose: [3000], labels: [traefik.enable=true, "traefik.http.routers.r.rule=Host(\`a.test\`)"] }`;
+  const behind = (settings: string): Result =>
+    convert(`services: { ${web}, proxy: { image: "traefik:v3", ${settings} } }`);
+  for (const [settings, reason] of [
+    ['ports: ["127.0.0.1:8088:80"]', /published only on 127\.0\.0\.1/],
+    ['ports: ["80:80", "100.64.0.5:443:443"]', /published only on 100\.64\.0\.5/],
+    ['ports: ["8080:8080"]', /publishes no HTTP port/],
+    ['restart: always', /publishes no HTTP port/],
+    ['network_mode: host, command: ["--entryPoints.web.address=[::1]:80"]', /listens only on \[::1\]/],
+    [
+      'network_mode: host, environment: { TRAEFIK_ENTRYPOINTS_WEB_ADDRESS: "10.0.0.1:80" }',
+      /listens only on 10/,
+    ],
+    ['ports: ["80:80"], command: ["--providers.docker.constraints=x"]', /provider constraints/],
+  ] as const) {
+    const result = behind(settings);
+    assert.deepEqual(routesOf(result), [], settings);
+    assert.match(result.notes, reason);
+    assert.ok(result.tasks.some(({ Name }) => Name === 'proxy'));
+  }
+  for (const settings of [
+    'ports: ["80:80", "0.0.0.0:443:443", "127.0.0.1:8080:8080"]',
+    'ports: ["80:8080", "127.0.0.1:9100:9100"], command: ["--entrypoints.web.address=:8080"]',
+    'network_mode: host',
+  ])
+    assert.deepEqual(routesOf(behind(settings)), ['3000 host=a.test'], settings);
+});
+
 test("Swarm's deploy section sets the count, placement, updates and devices", () => {
   const { parsed, tasks, notes } = convert(`
 services:

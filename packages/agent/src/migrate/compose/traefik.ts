@@ -30,6 +30,8 @@ interface Router {
 
 /** Maximum number of middlewares of one Traefik router, including those of chains. With more, it is not published. */
 const maxMiddlewares = 64;
+/** The default port of Traefik's API and dashboard. */
+const dashboardPort = 8080;
 const plainEntrypoint = /^(web|http|insecure|web-?insecure)$/i;
 const secureEntrypoint = /^(web-?secured?|https|secure|web-?tls)$/i;
 /** Middlewares whose absence denies nobody less. */
@@ -67,17 +69,12 @@ export function applyTraefikLabels(
   remarks: string[],
 ): readonly ComposeService[] {
   const middlewares = new Map(services.flatMap((each) => [...objectsOf(labelsOf(each), 'middlewares')]));
-  const proxy = services.find(isTraefik);
-  const isGuarded = /entrypoints[._][\w-]+[._]http[._](middlewares|tls[._]options)/i.test(
-    JSON.stringify([proxy?.raw['command'], proxy?.raw['environment']]),
-  );
+  const restriction = services.filter(isTraefik).map(restrictionOf).find(Boolean);
   const all = services.filter((each) => !isTraefik(each)).flatMap((each) => routersOf(each, middlewares));
   // The ingress redirects HTTP to HTTPS itself.
   const secure = new Set(all.filter(({ isPlain }) => !isPlain).map(({ rule }) => rule));
   const routers = all.filter(({ isPlain, rule }) => !isPlain || !secure.has(rule));
-  if (isGuarded)
-    for (const router of routers)
-      router.problem ??= `an entry point of ${proxy?.name} has middlewares or TLS options`;
+  for (const router of routers) router.problem ??= restriction;
   rejectOutranked(routers);
   rejectOverlaps(routers);
   for (const { owner, name, problem, notes } of routers)
@@ -98,6 +95,38 @@ export function applyTraefikLabels(
         remarks.push(`${service.name}: the label traefik.${key} is left out`);
     return [{ ...service, routes: routesOf(published.filter(({ owner }) => owner === service.name)) }];
   });
+}
+
+const isAnyAddress = (address: string): boolean => ['', '0.0.0.0', '::', '[::]'].includes(address);
+
+/** Returns how a Traefik service restricts access to its routers in a way that the ingress would not, if it does. */
+function restrictionOf({ name, raw, ports, network }: ComposeService): string | undefined {
+  const settings = JSON.stringify([raw['command'], raw['environment']]);
+  if (/entrypoints[._][\w-]+[._]http[._](middlewares|tls[._]options)/i.test(settings))
+    return `an entry point of ${name} has middlewares or TLS options`;
+  if (/providers[._](docker|swarm)[._]constraints/i.test(settings))
+    return `the provider constraints of ${name} may exclude it`;
+  const entrypoints = [
+    ...settings.matchAll(/entrypoints[._]([\w-]+)[._]address(?:=|"[:,]"| )([^"\s]*):(\d+)/gi),
+  ]
+    .map(([, id = '', address = '', port]) => ({ id, address, port: Number(port) }))
+    .filter(({ id }) => plainEntrypoint.test(id) || secureEntrypoint.test(id));
+  const bound = entrypoints.find(({ address }) => !isAnyAddress(address));
+  if (bound) return `${name} listens only on ${bound.address}, but the ingress would serve all addresses`;
+  if (network === 'host') return undefined;
+  // Without entry points in the Compose file, any port but the dashboard's may serve the routers.
+  const serving = ports.filter(({ target }) =>
+    entrypoints.length > 0 ? entrypoints.some(({ port }) => port === target) : target !== dashboardPort,
+  );
+  if (serving.length === 0)
+    return `${name} publishes no HTTP port, but the ingress would serve all addresses`;
+  const restricted = serving.find(
+    ({ target }) => !serving.some((each) => each.target === target && isAnyAddress(each.address)),
+  );
+  return (
+    restricted &&
+    `${name} is published only on ${restricted.address}, but the ingress would serve all addresses`
+  );
 }
 
 function routersOf(service: ComposeService, middlewares: ReadonlyMap<string, Options>): Router[] {

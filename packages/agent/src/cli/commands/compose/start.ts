@@ -32,6 +32,27 @@ export async function awaitComposeStart(
   return monitorExit.error;
 }
 
+type AllocState = Pick<AllocListStub, 'ID' | 'DesiredStatus' | 'NextAllocation' | 'TaskStates'>;
+
+/**
+ * Describes the services that had exited before `compose up` and that it did not run again, because it kept their
+ * allocation. Compose starts such containers again.
+ */
+export function notRerunNotes(before: readonly AllocState[], after: readonly AllocState[]): string[] {
+  const names = after
+    .filter(({ DesiredStatus, NextAllocation }) => DesiredStatus === 'run' && !NextAllocation)
+    .flatMap(({ ID, TaskStates }) => {
+      const previous = before.find((alloc) => alloc.ID === ID)?.TaskStates;
+      return Object.entries(TaskStates ?? {})
+        .filter(([name, { State }]) => State === 'dead' && previous?.[name]?.State === 'dead')
+        .map(([name]) => name);
+    });
+  if (names.length === 0) return [];
+  return [
+    `${[...new Set(names)].join(', ')}: exited earlier and did not run again, unlike in Compose. To run all services again, use "serai compose down" and then "serai compose up"`,
+  ];
+}
+
 function hasFailed({ ClientStatus, DesiredStatus, NextAllocation, TaskStates }: AllocListStub): boolean {
   if (DesiredStatus !== 'run' || NextAllocation) return false;
   const keepsRestarting = Object.values(TaskStates ?? {}).some(({ Restarts }) => Restarts > maxStartRestarts);

@@ -33,7 +33,7 @@ import {
 import { checkSameDaemon } from './same-daemon.ts';
 import { prepareComposeSecrets } from './secrets.ts';
 import { imageIdsToRecord, readImageFacts } from './stale-images.ts';
-import { awaitComposeStart } from './start.ts';
+import { awaitComposeStart, notRerunNotes } from './start.ts';
 import { releaseComposeData, stopComposeJob } from './stop.ts';
 import { composeHostVolumes, createComposeVolumes } from './volumes.ts';
 import { checkWritableLayers } from './writable-layer.ts';
@@ -230,6 +230,8 @@ async function runJob(
 ): Promise<number> {
   const { flags, converted } = of;
   const { spec, hcl } = converted;
+  const ofJob = { params: { id: converted.job.ID } };
+  const before = (await api.client.value(routes.jobs.allocations, ofJob)) ?? [];
   // A secret or an image may have been fixed since a failure, although the job is unchanged.
   const body = { Job: spec, Submission: { Source: hcl, Format: 'hcl2' }, RetryFailed: true };
   const { EvalID, Warnings } = await attempting(
@@ -245,7 +247,14 @@ async function runJob(
     done,
   });
   if (code !== monitorExit.ok || flags.bool('detach')) return code;
-  return await awaitComposeStart(api, context, converted.job.ID);
+  const result = await awaitComposeStart(api, context, converted.job.ID);
+  if (result === monitorExit.ok && before.length > 0)
+    for (const remark of notRerunNotes(
+      before,
+      (await api.client.value(routes.jobs.allocations, ofJob)) ?? [],
+    ))
+      context.ui.output(`note  ${remark}`);
+  return result;
 }
 
 /** Keeps Docker from starting Compose's stopped containers beside the job, or warns if it can't. */

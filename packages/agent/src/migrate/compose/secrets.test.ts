@@ -41,9 +41,11 @@ test('prefixed tokens and passwords in connection strings, .pgpass and .netrc ar
 
 test('lists of users with their passwords and authorization headers are secrets, but a user and group is not', () => {
   assert.ok(isSecretVariable('SFTP_USERS', 'ann:x1:1001'));
-  for (const name of ['LDAP_BINDPW', 'PEPPER', 'JWT']) assert.ok(isSecretVariable(name, 'x1'), name);
+  for (const name of ['LDAP_BINDPW', 'PEPPER', 'JWT', 'REDISCLI_AUTH', 'ALERT_WEBHOOK_URL'])
+    assert.ok(isSecretVariable(name, 'x1'), name);
   assert.ok(containsCredential('proxy_set_header Authorization "Basic eDp5";'));
   assert.ok(containsCredential('{ "auths": { "r": { "auth": "YW5uOngx" } } }'));
+  assert.ok(containsCredential('https://maps.example.com/api?key=x1x1x1x1'));
   assert.ok(isSecretVariable('USER', 'ann;x1'));
   assert.ok(isSecretVariable('OTEL_EXPORTER_OTLP_HEADERS', 'Authorization=Basic%20eDp5'));
   for (const value of ['ann', '1000:1000', 'ann:1000'])

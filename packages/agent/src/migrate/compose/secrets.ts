@@ -7,9 +7,9 @@ import { attribute, block, type HclNode } from './hcl.ts';
 import { mappingOf, scalarString, type YamlMapping } from './values.ts';
 
 const secretName =
-  /PASS(WORD|WD|PHRASE|CODE)|(?<!BY|COM|PROXY_?)PASS$|PWD$|PW$|(^|_)(SALT|PSK|PAT|PEPPER|MNEMONIC|JWT)$|SENTRY_DSN$|^PLEX_CLAIM$|(ERLANG|RELEASE)_COOKIE$|SECRET|TOKEN|PRIVATE|CREDENTIAL|KEY(_BASE)?$/i;
+  /PASS(WORD|WD|PHRASE|CODE)|(?<!BY|COM|PROXY_?)PASS$|PWD$|PW$|(^|_)(SALT|PSK|PAT|PEPPER|MNEMONIC|JWT)$|SENTRY_DSN$|REDIS(CLI)?_AUTH$|WEBHOOK(_URL)?$|^PLEX_CLAIM$|(ERLANG|RELEASE)_COOKIE$|SECRET|TOKEN|PRIVATE|CREDENTIAL|KEY(_BASE)?$/i;
 const credential =
-  /PRIVATE KEY|:\/\/[^\s/:@]*:[^\s/@$][^\s/@]*@|:[^\s:@$]{1,200}@(tcp|unix)\(|(pass(word|wd)?|;\s?pwd|secret|token|(api|private|access)[_-]?key)["']?\]?[ \t]{0,40}[:=][ \t]{0,40}["']?[^\s$"']|(requirepass|--password)[ \t]["']?[^\s$"']|\bBearer(%20| )[\w.~+/-]{8}|\bAuthorization["']?[:= ] ?["']?(Basic|Bearer|Token)(%20| )[^\s$]|"auth" ?: ?"[\w+/]{8}|:\/\/[\da-f]{32}@|hooks\.slack\.com\/services\/|\/api\/webhooks\/\d|\$(apr1|2[aby])\$|SCRAM-SHA-256\$|\bmd5[\da-f]{32}\b|\beyJ[\w-]{8,200}\.[\w-]/i;
+  /PRIVATE KEY|:\/\/[^\s/:@]*:[^\s/@$][^\s/@]*@|:[^\s:@$]{1,200}@(tcp|unix)\(|(pass(word|wd)?|;\s?pwd|secret|token|(api|private|access)[_-]?key)["']?\]?[ \t]{0,40}[:=][ \t]{0,40}["']?[^\s$"']|(requirepass|--password)[ \t]["']?[^\s$"']|\bBearer(%20| )[\w.~+/-]{8}|\bAuthorization["']?[:= ] ?["']?(Basic|Bearer|Token)(%20| )[^\s$]|"auth" ?: ?"[\w+/]{8}|:\/\/[\da-f]{32}@|[?&](key|sig)=[\w%-]{8}|hooks\.slack\.com\/services\/|\/api\/webhooks\/\d|\$(apr1|2[aby])\$|SCRAM-SHA-256\$|\bmd5[\da-f]{32}\b|\beyJ[\w-]{8,200}\.[\w-]/i;
 
 /** Passwords in SQL statements, PHP constants, XML elements, MongoDB scripts and Redis ACL files. */
 const credentialInFile =

@@ -289,7 +289,7 @@ async function checkMigration(
   if (leftBehind.length > 0)
     throw new AppError(
       'conflict',
-      `the containers differ from the Compose file, so nothing was changed:\n  ${leftBehind.join('\n  ')}\nUse the same -f files, -profile flags and variables as for "docker compose up". If the file is right, apply it with "docker compose up -d --remove-orphans" first`,
+      `the containers differ from the Compose file, so nothing was changed:\n  ${leftBehind.join('\n  ')}\nUse the same -f files, -profile flags and variables as for "docker compose up". If the file is right, apply it with "docker compose up -d --remove-orphans" first. Stop a Traefik that the ingress replaces with "docker compose stop <service>"`,
     );
 }
 

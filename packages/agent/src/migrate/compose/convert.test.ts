@@ -567,3 +567,13 @@ services:
     ['proxy'],
   );
 });
+
+test('an upstream does not take the default port of a well-known server in its own group', () => {
+  const { hcl, notes } = convert(`
+services:
+  db: { image: "postgres:15" }
+  reporter: { image: "postgres:15", command: sleep 999, deploy: { replicas: 2 } }
+  web: { image: web, depends_on: [db, reporter] }`);
+  assert.doesNotMatch(hcl, /local_bind_port/);
+  assert.match(notes, /web: cannot reach reporter:5432, since db listens on that port/);
+});

@@ -43,7 +43,7 @@ const isUsualServer = (service: ComposeService): boolean =>
   usualPortsOf(service).length > 0 && serverCommand.test(commandOf(service));
 
 /** Returns the default port of a well-known server, unless its definition may select another one. */
-function defaultServerPorts(service: ComposeService): number[] {
+export function defaultServerPorts(service: ComposeService): number[] {
   if (!isUsualServer(service)) return [];
   const usual = usualPortsOf(service);
   const listed = listeningPorts(service);

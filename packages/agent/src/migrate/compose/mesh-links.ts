@@ -4,7 +4,7 @@
 
 import { allocAddressKeyword } from '@serai/api';
 import { AppError } from '#base';
-import { listeningPorts, usualPortsOf } from './groups.ts';
+import { defaultServerPorts, listeningPorts, usualPortsOf } from './groups.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import { dependenciesOf } from './lifecycle.ts';
 import { hostNamesOf, sharesComposeNetwork } from './network.ts';
@@ -49,7 +49,9 @@ export class ComposeMeshLinks {
     for (const from of bridged) {
       const settings = new Map(from.map((service) => [service, options.settingsOf(service)]));
       const taken = new Map(
-        from.flatMap((each) => listeningPorts(each).map((port) => [port, each.name] as const)),
+        from.flatMap((each) =>
+          [...listeningPorts(each), ...defaultServerPorts(each)].map((port) => [port, each.name] as const),
+        ),
       );
       for (const [at, to] of all.entries()) {
         if (from.includes(to)) continue;

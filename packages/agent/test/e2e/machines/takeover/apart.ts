@@ -3,7 +3,7 @@
 // When it exits, the kernel kills everything that it started.
 
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
@@ -12,6 +12,9 @@ import { peerProgram } from '../../stage/peers.ts';
 
 /** The environment variable that holds the test's directory. It is set only inside the namespaces. */
 const boxVariable = 'SERAI_TAKEOVER_BOX';
+
+/** The ports of the test's agents that lie in the kernel's ephemeral range. */
+const agentPorts = '34646-34648,44646-44648,54646-54648';
 
 /** Parent of the cgroups that the test's clients create. */
 export const cgroupParent = `${basename(process.env[boxVariable] ?? '')}.slice`;
@@ -27,7 +30,11 @@ export async function apart(
     const skip = nomad ? 'needs root' : 'needs Nomad: node scripts/test-programs.ts';
     test(name, { skip }, () => {});
   } else if (box === undefined) runAgain(file);
-  else await run(nomad, box);
+  else {
+    // The agents' fixed ports must not be given to an outgoing connection first. This affects only the new namespace.
+    writeFileSync('/proc/sys/net/ipv4/ip_local_reserved_ports', agentPorts);
+    await run(nomad, box);
+  }
 }
 
 function runAgain(file: string): void {

@@ -17,7 +17,12 @@ import { cniPluginDirectories } from './cni/plugin-directories.ts';
 import { KeyedMutex, settleAll, WarmUpSemaphore } from './concurrency.ts';
 import type { BridgeTraffic, IpFamily } from './firewall/bridge-traffic.ts';
 import { Firewall } from './firewall/firewall.ts';
-import { interceptTraffic, type TrafficInterception } from './firewall/interception.ts';
+import {
+  interceptTraffic,
+  type PortRedirect,
+  redirectPorts,
+  type TrafficInterception,
+} from './firewall/interception.ts';
 import { UdpFlows } from './firewall/udp-flows.ts';
 import { isolatedAddress, namesAllocAddress } from './names/hosts-file.ts';
 import {
@@ -166,6 +171,11 @@ export class AllocNetworks {
   /** Gives an allocation's network namespace the rules of a transparent proxy. @throws AppError */
   async intercept(netns: string, interception: TrafficInterception): Promise<void> {
     await interceptTraffic(this.#deps.machine, netns, interception);
+  }
+
+  /** Redirects loopback ports in an allocation's network namespace. @throws AppError */
+  async redirect(netns: string, redirects: readonly PortRedirect[]): Promise<void> {
+    await redirectPorts(this.#deps.machine, netns, redirects);
   }
 
   /** Restores the firewall rules if another program has removed or overridden them. Call it periodically. */

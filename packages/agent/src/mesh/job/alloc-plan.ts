@@ -37,7 +37,12 @@ export interface SidecarPlan {
   readonly identity: string;
   /** Absent for a service without a port, which only calls others. */
   readonly inbound?: { readonly listen: MeshAddress; readonly local: MeshAddress };
-  readonly upstreams: readonly { readonly destination: string; readonly listen: MeshAddress }[];
+  readonly upstreams: readonly {
+    readonly destination: string;
+    readonly listen: MeshAddress;
+    /** The port that tasks connect to at the listener's address, if the firewall redirects it to the listener. */
+    readonly redirectedPort?: number;
+  }[];
   /** Present with `transparent_proxy`. */
   readonly transparent?: {
     readonly listen: MeshAddress;
@@ -114,8 +119,26 @@ function localServiceAddress(service: Service, ownAddress: string): string {
   throw new AppError('invalid', `local_service_address "${address}" needs a network with an address`);
 }
 
+/** The first port of redirected upstream listeners, which is above Linux's ephemeral ports. */
+const firstRedirectPort = 61_000;
+
+/**
+ * Returns where the proxy listens for an upstream, which is one of `all` in its group. A listener on any address would
+ * keep tasks from listening on that port on all addresses, so one on a loopback address of its own uses another port.
+ */
+function upstreamListener(
+  upstream: ConsulUpstream,
+  all: readonly ConsulUpstream[],
+): Omit<SidecarPlan['upstreams'][number], 'destination'> {
+  const [address, port] = [upstream.LocalBindAddress || '127.0.0.1', upstream.LocalBindPort];
+  if (port === 0 || address === '127.0.0.1' || !address.startsWith('127.'))
+    return { listen: { address, port } };
+  return { listen: { address, port: firstRedirectPort + all.indexOf(upstream) }, redirectedPort: port };
+}
+
 /** Returns the sidecars of an allocation. @throws AppError `invalid` if it lacks one of their ports or addresses */
 export function planSidecars(alloc: Allocation, group: TaskGroup, ownAddress = ''): SidecarPlan[] {
+  const allUpstreams = (group.Services ?? []).flatMap(upstreamsOf);
   return (group.Services ?? [])
     .filter(({ Connect }) => Connect?.SidecarService)
     .map((service) => {
@@ -132,7 +155,7 @@ export function planSidecars(alloc: Allocation, group: TaskGroup, ownAddress = '
       const transparent = transparentProxyOf(service);
       const upstreams = upstreamsOf(service).map((upstream) => ({
         destination: meshKey(upstreamIdentity(upstream, alloc.Namespace)),
-        listen: { address: upstream.LocalBindAddress || '127.0.0.1', port: upstream.LocalBindPort },
+        ...upstreamListener(upstream, allUpstreams),
       }));
       return {
         identity: meshKey({ namespace: alloc.Namespace, name: service.Name }),

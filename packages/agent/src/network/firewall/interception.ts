@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The route and firewall rules inside an allocation's network namespace that give it a transparent proxy. They end with
-// the namespace.
+// The route and firewall rules inside an allocation's network namespace that send its connections to the mesh proxy.
+// They end with the namespace.
 
 import { type HostCommand, mustRun } from '../host-command.ts';
 import { setNamespaceSysctls } from '../namespaces.ts';
@@ -17,7 +17,22 @@ export interface TrafficInterception {
   readonly openPorts: readonly number[];
 }
 
+/** Sends a network namespace's own TCP connections to one port of an IPv4 loopback address to another port of it. */
+export interface PortRedirect {
+  readonly address: string;
+  readonly from: number;
+  readonly to: number;
+}
+
+type InterceptionHost = Pick<NetworkHost, 'run' | 'hasCommand' | 'exists'>;
+
 const chain = 'SERAI-MESH';
+const redirectChain = 'SERAI-UPSTREAMS';
+
+const runnerIn =
+  (host: InterceptionHost, netns: string) =>
+  ({ file, args = [], input = '' }: HostCommand): Promise<string> =>
+    mustRun(host.run, { file: 'nsenter', args: [`--net=${netns}`, file, ...args], input });
 
 /**
  * The kernel forgets a half-closed connection after a minute or two, and with it the redirection, so that a late reply or
@@ -78,12 +93,11 @@ function nftInput({ network, proxyPort, excludedUids, openPorts }: TrafficInterc
  * @throws AppError with the output of the command that failed
  */
 export async function interceptTraffic(
-  host: Pick<NetworkHost, 'run' | 'hasCommand' | 'exists'>,
+  host: InterceptionHost,
   netns: string,
   interception: TrafficInterception,
 ): Promise<void> {
-  const inside = ({ file, args = [], input = '' }: HostCommand): Promise<string> =>
-    mustRun(host.run, { file: 'nsenter', args: [`--net=${netns}`, file, ...args], input });
+  const inside = runnerIn(host, netns);
   if (await host.hasCommand('iptables-save')) {
     for (const name of (await host.exists('/proc/net/if_inet6')) ? ['iptables', 'ip6tables'] : ['iptables']) {
       if ((await inside({ file: `${name}-save` })).includes(chain)) continue;
@@ -97,4 +111,40 @@ export async function interceptTraffic(
     file: 'ip',
     args: `route replace local ${interception.network} dev lo src 127.0.0.1 table local`.split(' '),
   });
+}
+
+/**
+ * Replaces the port redirects of a network namespace, with iptables or else nft.
+ * @throws AppError with the output of the command that failed
+ */
+export async function redirectPorts(
+  host: InterceptionHost,
+  netns: string,
+  redirects: readonly PortRedirect[],
+): Promise<void> {
+  const inside = runnerIn(host, netns);
+  if (await host.hasCommand('iptables-save')) {
+    const hasJump = (await inside({ file: 'iptables-save' })).includes(`-j ${redirectChain}`);
+    const lines = [
+      ...['*nat', `:${redirectChain} - [0:0]`],
+      ...(hasJump ? [] : [`-I OUTPUT -j ${redirectChain}`]),
+      ...redirects.map(
+        ({ address, from, to }) =>
+          `-A ${redirectChain} -d ${address} -p tcp --dport ${from} -j DNAT --to-destination ${address}:${to}`,
+      ),
+      'COMMIT\n',
+    ];
+    await inside({ file: 'iptables-restore', args: ['--noflush', '--wait=30'], input: lines.join('\n') });
+  } else {
+    const lines = [
+      ...['table ip serai_upstreams', 'delete table ip serai_upstreams', 'table ip serai_upstreams {'],
+      ...['chain to_proxy {', 'type nat hook output priority -100;'],
+      ...redirects.map(
+        ({ address, from, to }) => `ip daddr ${address} tcp dport ${from} dnat to ${address}:${to}`,
+      ),
+      ...['}', '}\n'],
+    ];
+    await inside({ file: 'nft', args: ['-f', '-'], input: lines.join('\n') });
+  }
+  await setNamespaceSysctls(host.run, netns, halfClosedTimeouts);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A transparent proxy's rules in a real network namespace, with iptables and with nft.
+// The mesh proxy's rules in a real network namespace, with iptables and with nft.
 
 import assert from 'node:assert/strict';
 import { execFile, spawn, spawnSync } from 'node:child_process';
@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { networkHost } from '#network';
-import { interceptTraffic } from '../../../src/network/firewall/interception.ts';
+import { interceptTraffic, redirectPorts } from '../../../src/network/firewall/interception.ts';
 
 const missing = ['iptables', 'nft', 'busybox'].find(
   (name) => spawnSync('sh', ['-c', `PATH=$PATH:/usr/sbin command -v ${name}`]).status !== 0,
@@ -71,6 +71,20 @@ for (const tool of ['iptables', 'nft']) {
       '10.9.0.1 80',
       ...Array(4).fill('rejected'),
     ]);
+  });
+
+  test(`${tool}: a redirect takes one port of one loopback address, and replaces earlier ones`, {
+    skip,
+  }, async (t) => {
+    const own = await namespaceWith(t, servers);
+    await own.sh('ip link set lo up');
+    const host = { ...networkHost, hasCommand: async () => tool === 'iptables' };
+    await redirectPorts(host, own.path, [{ address: '127.0.1.2', from: 80, to: 81 }]);
+    await redirectPorts(host, own.path, [{ address: '127.0.1.1', from: 80, to: 15_001 }]);
+    assert.deepEqual(
+      await Promise.all(['127.0.1.1 80', '127.0.1.1 81', '127.0.1.2 80'].map((each) => own.sh(call(each)))),
+      ['127.0.1.1 15001', '127.0.1.1 81', '127.0.1.2 80'],
+    );
   });
 }
 

@@ -50,6 +50,12 @@ export const meshHook = ({ mesh, networks }: MeshHookDependencies): AllocHook =>
         openPorts,
       });
     }
+    const redirects = sidecars
+      .flatMap(({ upstreams }) => upstreams)
+      .flatMap(({ listen: { address, port }, redirectedPort: from }) =>
+        from ? [{ address, from, to: port }] : [],
+      );
+    if (isNew && redirects.length > 0) await networks?.redirect(netns, redirects);
     if (isNew) mesh.add(alloc.ID, { netns, sidecars });
     const ready = (until: AbortSignal): Promise<void> =>
       mesh.untilReady(alloc.ID, until, (reason) => emit(taskEvents.waitingForMesh(reason)));

@@ -4,16 +4,16 @@
 // about flags or terminals.
 
 export { type ComposeProject, composeNames, convertCompose } from './compose/convert.ts';
+export type { ComposeContainer } from './compose/docker-containers.ts';
 export { hostVolumePrefix } from './compose/files.ts';
 export {
-  type ComposeContainer,
   type ContainerSettings,
   LocalComposeProject,
 } from './compose/local-docker.ts';
 export { convertPastedCompose } from './compose/pasted.ts';
 export {
   composeEnvFiles,
-  defaultComposeFiles,
+  findComposeFiles,
   maxComposeBytes,
   projectFiles,
   readProjectEnv,

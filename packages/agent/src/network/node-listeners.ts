@@ -16,14 +16,26 @@ export interface HostListener {
 }
 
 /** The kernel's socket tables, and the state of a socket that accepts traffic: LISTEN for TCP, unconnected for UDP. */
-const tables = { tcp: '0A', tcp6: '0A', udp: '07', udp6: '07' };
+const tcpTables = { tcp: '0A', tcp6: '0A' };
+const udpTables = { udp: '07', udp6: '07' };
 
 /** Lists the host's listening TCP and UDP sockets from /proc/net. */
-export async function readListeners({ read }: Pick<NetworkHost, 'read'>): Promise<HostListener[]> {
+export const readListeners = (host: Pick<NetworkHost, 'read'>): Promise<HostListener[]> =>
+  readTables(host, '/proc/net', { ...tcpTables, ...udpTables });
+
+/** Lists the listening TCP sockets in the network namespace of a process. */
+export const readTcpListeners = (host: Pick<NetworkHost, 'read'>, pid: number): Promise<HostListener[]> =>
+  readTables(host, `/proc/${pid}/net`, tcpTables);
+
+async function readTables(
+  { read }: Pick<NetworkHost, 'read'>,
+  directory: string,
+  tables: Readonly<Record<string, string>>,
+): Promise<HostListener[]> {
   const found = await Promise.all(
     Object.entries(tables).map(async ([name, state]) => {
       const rows = new RegExp(`^ *\\d+: ([0-9A-F]+):([0-9A-F]{4}) \\S+ ${state} `, 'gm');
-      const text = (await read(`/proc/net/${name}`)) ?? '';
+      const text = (await read(`${directory}/${name}`)) ?? '';
       return Array.from(text.matchAll(rows), ([, address = '', port = '']) => ({
         address: addressOf(address),
         port: Number.parseInt(port, 16),

@@ -110,12 +110,13 @@ test('an imported stack of five services runs, and the services discover each ot
   await machine.ok('compose down -p five');
 });
 
+// `web` calls the port of `db` that it also listens on itself.
 const shop = `
 services:
   db:
     image: serai/test:1
     user: "1000"
-    command: [sh, -c, "echo start >>/data/rows; exec busybox nc -ll -p 5432 -e cat /data/rows /run/secrets/key"]
+    command: [sh, -c, "echo start >>/data/rows; exec busybox nc -ll -p 80 -e cat /data/rows /run/secrets/key"]
     stop_grace_period: 1s
     volumes: [data:/data]
     secrets: [key]
@@ -125,11 +126,11 @@ services:
     command:
       - sh
       - -c
-      - until busybox nc db 5432 </dev/null >/tmp/index.html; grep -q start /tmp/index.html; do sleep 1; done;
+      - until busybox nc db 80 </dev/null >/tmp/index.html; grep -q start /tmp/index.html; do sleep 1; done;
         printf %s "$$PASSWORD" >>/tmp/index.html; echo ready;
         echo D:127.0.0.1 >/tmp/deny-loopback.conf; exec busybox httpd -f -p 80 -h /tmp -c /tmp/deny-loopback.conf
     stop_grace_period: 1s
-    environment: { DB: "db:5432", PASSWORD: "\${PASSWORD}" }
+    environment: { DB: "db:80", PASSWORD: "\${PASSWORD}" }
     deploy:
       replicas: 2
       update_config: { monitor: 1s, parallelism: 2 }
@@ -220,7 +221,9 @@ test('a service starts only after its previous container has stopped, also in an
     'compose logs -p turns reader',
     /(\w+) reader \| start\n(\1 reader \| stop\n\1 reader \| start\n){2}/,
   );
-  await machine.ok('compose down -p turns -purge');
+  const other = machine.file('other.yaml', 'name: turns\nservices: { test: { image: "serai/test:1" } }');
+  assert.match(await machine.ok(`compose down -f ${other} -purge`), /kept host volume default--turns--data/);
+  assert.match(await machine.ok('compose down -p turns -purge'), /Deleted host volume default--turns--data/);
 });
 
 test('two tenants run the same project with their own secrets and data', async () => {

@@ -457,7 +457,7 @@ test('an image that would be pulled at each start is reported', () => {
   assert.deepEqual(images.filter(isReported), images.slice(0, 3));
 });
 
-test('two database servers on their default port get a group each, and their client reaches both', () => {
+test('two database servers on their default port are in separate groups, and their client reaches both', () => {
   const stack = (second: string): Result =>
     convert(`
 services:
@@ -469,8 +469,8 @@ services:
     (parsed.TaskGroups ?? []).map(({ Tasks }) => (Tasks ?? []).map(({ Name }) => Name).join(' '));
   for (const second of ['', 'expose: [6379]', 'command: "--save 60 1"']) {
     const result = stack(second);
-    assert.deepEqual(groupsOf(result), ['app', 'queue', 'cache'], second);
-    assert.match(result.hcl, /"shop-queue-6379".*"shop-cache-6379"/s);
+    assert.deepEqual(groupsOf(result), ['app queue', 'cache'], second);
+    assert.match(result.hcl, /"queue:alloc-address", "cache:127.0.1.3"/);
     assert.doesNotMatch(result.notes, /cannot reach/);
   }
   for (const second of [
@@ -566,14 +566,4 @@ services:
     tasks.filter(({ Lifecycle }) => !Lifecycle).map(({ Name }) => Name),
     ['proxy'],
   );
-});
-
-test('an upstream does not take the default port of a well-known server in its own group', () => {
-  const { hcl, notes } = convert(`
-services:
-  db: { image: "postgres:15" }
-  reporter: { image: "postgres:15", command: sleep 999, deploy: { replicas: 2 } }
-  web: { image: web, depends_on: [db, reporter] }`);
-  assert.doesNotMatch(hcl, /local_bind_port/);
-  assert.match(notes, /web: cannot reach reporter:5432, since db listens on that port/);
 });

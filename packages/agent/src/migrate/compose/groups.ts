@@ -43,7 +43,7 @@ const isUsualServer = (service: ComposeService): boolean =>
   usualPortsOf(service).length > 0 && serverCommand.test(commandOf(service));
 
 /** Returns the default port of a well-known server, unless its definition may select another one. */
-export function defaultServerPorts(service: ComposeService): number[] {
+function defaultServerPorts(service: ComposeService): number[] {
   if (!isUsualServer(service)) return [];
   const usual = usualPortsOf(service);
   const listed = listeningPorts(service);
@@ -54,20 +54,28 @@ export function defaultServerPorts(service: ComposeService): number[] {
   return mayDiffer ? [] : usual;
 }
 
+const knownPorts = (service: ComposeService): number[] => [
+  ...listeningPorts(service),
+  ...defaultServerPorts(service),
+];
+
+/** Returns the services that join the network of `owner` with `network_mode`. */
+const guestsOf = (owner: ComposeService, services: readonly ComposeService[]): ComposeService[] =>
+  services.filter(({ raw }) => networkOwnerOf(raw) === owner.name);
+
 /** Groups Compose services, and reports why a service gets a group of its own. The shared groups come first. */
 export function groupServices(services: readonly ComposeService[], remarks: string[]): ComposeService[][] {
   const shared = new Map<string, ComposeService[]>();
   const alone: ComposeService[][] = [];
   const owners = services.filter(({ raw }) => networkOwnerOf(raw) === undefined);
-  const servers = Map.groupBy(owners, (each) => `${each.network} ${defaultServerPorts(each)}`);
+  const portsOf = new Map(
+    owners.map((owner) => [owner, [owner, ...guestsOf(owner, services)].flatMap(knownPorts)]),
+  );
   for (const service of owners) {
     const others = shared.get(service.network) ?? [];
-    const ports = defaultServerPorts(service);
-    const twin =
-      ports.length > 0
-        ? servers.get(`${service.network} ${ports}`)?.find((each) => each !== service)
-        : undefined;
-    const why = reasonToSeparate(service, others, twin);
+    const ports = new Set(portsOf.get(service));
+    const rival = others.find((other) => portsOf.get(other)?.some((port) => ports.has(port)));
+    const why = reasonToSeparate(service, others, rival);
     if (why === undefined) {
       shared.set(service.network, [...others, service]);
       continue;
@@ -78,8 +86,8 @@ export function groupServices(services: readonly ComposeService[], remarks: stri
   }
   const groups = [...shared.values(), ...alone].map((group) => [
     ...group,
-    ...group.flatMap(({ name, network }) =>
-      services.filter(({ raw }) => networkOwnerOf(raw) === name).map((each) => ({ ...each, network })),
+    ...group.flatMap((owner) =>
+      guestsOf(owner, services).map((each) => ({ ...each, network: owner.network })),
     ),
   ]);
   remarks.push(...groups.flatMap(twinRemarks), ...groups.flatMap(sharedCountRemarks));
@@ -102,19 +110,16 @@ function sharedCountRemarks(group: readonly ComposeService[]): string[] {
   });
 }
 
-/** `twin` is another well-known server on the same port. */
+/** `rival` is one of the `others` that listens on the same port. */
 function reasonToSeparate(
   service: ComposeService,
   others: readonly ComposeService[],
-  twin: ComposeService | undefined,
+  rival: ComposeService | undefined,
 ): string | undefined {
   const { network, count } = service;
   if (network === 'host') return 'it uses the network of the machine';
   if (network === 'none') return 'it has no network';
   if (count !== 1) return `it runs ${count} times`;
-  const ports = listeningPorts(service);
-  // Both twins leave the shared group: its services could not call the port of one while the other listens on it there.
-  const rival = twin ?? others.find((other) => listeningPorts(other).some((port) => ports.includes(port)));
   if (rival) return `it listens on the same port as ${rival.name}`;
   const placement = placementKey(service);
   const placed = placement && others.find((other) => !['', placement].includes(placementKey(other)));

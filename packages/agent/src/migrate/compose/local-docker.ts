@@ -3,40 +3,15 @@
 
 import { AppError, type Clock } from '#base';
 import { allocIdLabel, containerMemoryOf, EngineClient, localEndpoint, parseDockerEndpoint } from '#drivers';
-import type { AnonymousVolume, ProcessSettings } from './service-context.ts';
-
-/** The fields of Docker's container list that are used here. */
-interface ListedContainer {
-  readonly Id: string;
-  readonly ImageID?: string;
-  readonly Names?: readonly string[] | null;
-  readonly State: string;
-  readonly Labels: Readonly<Record<string, string>> | null;
-  readonly Ports?: readonly { readonly IP?: string; readonly PublicPort?: number }[] | null;
-  readonly Mounts:
-    | readonly {
-        readonly Type: string;
-        readonly Name?: string;
-        readonly Source?: string;
-        readonly Destination: string;
-        readonly RW?: boolean;
-      }[]
-    | null;
-}
-
-/** A container that Docker Compose has created for a service. */
-export interface ComposeContainer {
-  readonly id: string;
-  readonly imageId: string;
-  readonly project: string;
-  readonly service: string;
-  readonly isRunning: boolean;
-  readonly anonymousVolumes: readonly AnonymousVolume[];
-  /** The named volumes and host paths that it can write to. */
-  readonly writableMounts: readonly { readonly source: string; readonly target: string }[];
-  /** The host addresses and ports that it is published on. */
-  readonly publishedPorts: readonly { readonly address: string; readonly port: number }[];
-}
+import { type HostListener, networkHost, readTcpListeners } from '#network';
+import {
+  type ComposeContainer,
+  composeContainerOf,
+  composeProjectLabel,
+  type ListedContainer,
+} from './docker-containers.ts';
+import { swarmContainers } from './local-swarm.ts';
+import type { ProcessSettings } from './service-context.ts';
 
 /** What a container was started with, and the defaults of its image. */
 export interface ContainerSettings {
@@ -54,7 +29,7 @@ interface RestartPolicy {
 /** The fields of an inspected container or image that are used here. */
 interface Inspected {
   readonly Id: string;
-  readonly State?: { readonly ExitCode?: number };
+  readonly State?: { readonly ExitCode?: number; readonly Pid?: number };
   readonly HostConfig?: { readonly RestartPolicy?: RestartPolicy };
   readonly Config?: {
     readonly Env?: readonly string[] | null;
@@ -66,31 +41,8 @@ interface Inspected {
   } | null;
 }
 
-/** The fields of Docker's list of Swarm services that are used here. */
-interface ListedService {
-  readonly ID: string;
-  readonly Spec: {
-    readonly Name: string;
-    readonly Labels?: Readonly<Record<string, string>>;
-    readonly Mode?: { readonly Replicated?: { readonly Replicas?: number } };
-    readonly TaskTemplate?: {
-      readonly ContainerSpec?: {
-        readonly Mounts?: readonly {
-          readonly Type: string;
-          readonly Source?: string;
-          readonly Target: string;
-          readonly ReadOnly?: boolean;
-        }[];
-      };
-    };
-  };
-}
-
 /** Timeout in milliseconds for Docker to list a container's changed files. After it, `-migrate` refuses a running one. */
 const listChangesTimeoutMs = 300_000;
-
-const projectLabel = 'com.docker.compose.project';
-const stackLabel = 'com.docker.stack.namespace';
 
 /** A Compose project as the Docker daemon of this machine has it. */
 export class LocalComposeProject {
@@ -127,7 +79,7 @@ export class LocalComposeProject {
       return undefined;
     }
     const filters = JSON.stringify({
-      label: [`${projectLabel}=${project}`, 'com.docker.compose.oneoff=False'],
+      label: [`${composeProjectLabel}=${project}`, 'com.docker.compose.oneoff=False'],
     });
     const listed = await engine.call<readonly ListedContainer[]>('GET', '/containers/json', {
       what: 'listing the containers of the Compose project',
@@ -137,9 +89,9 @@ export class LocalComposeProject {
       readonly Volumes: readonly (Pick<ListedContainer, 'Labels'> & { readonly Name: string })[] | null;
     }>('GET', '/volumes', { what: 'listing volumes' });
     return new LocalComposeProject(engine, {
-      containers: listed.map(containerOf),
+      containers: listed.map(composeContainerOf),
       ownVolumes: (Volumes ?? [])
-        .filter(({ Labels }) => Labels?.[projectLabel] === project)
+        .filter(({ Labels }) => Labels?.[composeProjectLabel] === project)
         .map(({ Name }) => Name),
       allVolumes: new Set(Volumes?.map(({ Name }) => Name)),
     });
@@ -161,32 +113,14 @@ export class LocalComposeProject {
   async otherProjects(): Promise<ComposeContainer[]> {
     const listed = await this.#engine.call<readonly ListedContainer[]>('GET', '/containers/json', {
       what: 'listing the containers of other Compose projects',
-      query: { filters: JSON.stringify({ label: [projectLabel] }) },
+      query: { filters: JSON.stringify({ label: [composeProjectLabel] }) },
     });
-    return listed.filter(({ Id }) => !this.containers.some(({ id }) => id === Id)).map(containerOf);
+    return listed.filter(({ Id }) => !this.containers.some(({ id }) => id === Id)).map(composeContainerOf);
   }
 
   /** Returns the containers that Swarm stacks run or are about to run. Their `project` is the name of the stack. */
   async swarmStacks(): Promise<ComposeContainer[]> {
-    const listed = await this.#engine.call<readonly ListedContainer[]>('GET', '/containers/json', {
-      what: 'listing the containers of Swarm stacks',
-      query: { all: true, filters: JSON.stringify({ label: [stackLabel] }) },
-    });
-    // A service has no running container between two tasks. Only a manager can list services.
-    const services = await this.#engine
-      .call<readonly ListedService[]>('GET', '/services', {
-        what: 'listing the services of Swarm stacks',
-        query: { filters: JSON.stringify({ label: [stackLabel] }) },
-      })
-      .catch(() => []);
-    return [
-      ...listed.filter(({ State }) => State !== 'exited' && State !== 'dead'),
-      ...services.filter(({ Spec }) => Spec.Mode?.Replicated?.Replicas !== 0).map(nextContainerOf),
-    ].map((container) => {
-      const project = container.Labels?.[stackLabel] ?? '';
-      const service = container.Labels?.['com.docker.swarm.service.name']?.slice(project.length + 1) ?? '';
-      return { ...containerOf(container), project, service };
-    });
+    return await swarmContainers(this.#engine);
   }
 
   /** Returns the running containers of jobs. Their `project` is the allocation's ID, and their `service` the task's name. */
@@ -198,7 +132,7 @@ export class LocalComposeProject {
     return listed.map((container) => {
       const project = container.Labels?.[allocIdLabel] ?? '';
       const service = container.Names?.[0]?.slice(1).replace(`-${project}`, '') ?? '';
-      return { ...containerOf(container), project, service };
+      return { ...composeContainerOf(container), project, service };
     });
   }
 
@@ -239,8 +173,8 @@ export class LocalComposeProject {
     };
   }
 
-  /** Returns the bytes of memory that a running container uses besides its file cache, or 0 if the daemon can't tell. */
-  async memoryOf({ id, service }: ComposeContainer): Promise<number> {
+  /** Returns the bytes of memory that a running container uses besides its file cache, or undefined if the daemon can't tell. */
+  async memoryOf({ id, service }: ComposeContainer): Promise<number | undefined> {
     const stats = await this.#engine
       .call<{ readonly memory_stats?: Parameters<typeof containerMemoryOf>[0] }>(
         'GET',
@@ -251,7 +185,17 @@ export class LocalComposeProject {
         },
       )
       .catch(() => undefined);
-    return containerMemoryOf(stats?.memory_stats)?.RSS ?? 0;
+    return containerMemoryOf(stats?.memory_stats)?.RSS;
+  }
+
+  /** Returns the TCP listeners in a running container's network, or undefined if this process can't see the container. */
+  async listenersOf({ id, service }: ComposeContainer): Promise<HostListener[] | undefined> {
+    const { State } = await this.#engine.call<Inspected>('GET', `/containers/${id}/json`, {
+      what: `inspecting the container of ${service}`,
+    });
+    // A daemon in a virtual machine has other process IDs.
+    const cgroups = await networkHost.read(`/proc/${State?.Pid}/cgroup`);
+    return State?.Pid && cgroups?.includes(id) ? await readTcpListeners(networkHost, State.Pid) : undefined;
   }
 
   /** Returns the paths added to or changed in a container's writable layer. */
@@ -309,44 +253,4 @@ export class LocalComposeProject {
       await this.#engine.call('POST', `/containers/${id}/${action}`, { what, responseTimeoutMs: 0 });
     }
   }
-}
-
-/** Describes the container that Swarm would start for a service. */
-function nextContainerOf({ ID, Spec }: ListedService): ListedContainer {
-  return {
-    Id: ID,
-    State: 'created',
-    Labels: { ...Spec.Labels, 'com.docker.swarm.service.name': Spec.Name },
-    Mounts: (Spec.TaskTemplate?.ContainerSpec?.Mounts ?? []).map(
-      ({ Type, Source = '', Target, ReadOnly }) => ({
-        Type,
-        Source,
-        Destination: Target,
-        RW: !ReadOnly,
-      }),
-    ),
-  };
-}
-
-function containerOf({ Id, ImageID = '', State, Labels, Mounts, Ports }: ListedContainer): ComposeContainer {
-  const service = Labels?.['com.docker.compose.service'] ?? '';
-  const anonymousVolumes = (Mounts ?? []).flatMap(({ Type, Name = '', Destination }) =>
-    Type === 'volume' && /^[0-9a-f]{64}$/.test(Name) ? [{ service, name: Name, target: Destination }] : [],
-  );
-  const writableMounts = (Mounts ?? [])
-    .filter(({ Type, RW }) => RW && (Type === 'volume' || Type === 'bind'))
-    .map(({ Name, Source = '', Destination }) => ({ source: Name || Source, target: Destination }))
-    .filter(({ source }) => !anonymousVolumes.some(({ name }) => name === source));
-  return {
-    id: Id,
-    imageId: ImageID,
-    project: Labels?.[projectLabel] ?? '',
-    service,
-    isRunning: ['running', 'restarting', 'paused'].includes(State),
-    anonymousVolumes,
-    writableMounts,
-    publishedPorts: (Ports ?? []).flatMap(({ IP = '', PublicPort }) =>
-      PublicPort ? [{ address: IP, port: PublicPort }] : [],
-    ),
-  };
 }

@@ -4,7 +4,7 @@
 
 import { allocAddressKeyword } from '@serai/api';
 import { AppError } from '#base';
-import { defaultServerPorts, listeningPorts, usualPortsOf } from './groups.ts';
+import { listeningPorts, usualPortsOf } from './groups.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import { dependenciesOf } from './lifecycle.ts';
 import { hostNamesOf, sharesComposeNetwork } from './network.ts';
@@ -16,6 +16,9 @@ type Group = readonly ComposeService[];
 /** Maximum number of mesh connections between the groups of a Compose project, one per port. More are rejected. */
 const maxLinks = 1_000;
 
+/** What separates a host from its port in `nc db 5432`, `psql -h db -p 5432` and `host=db port=5432`. */
+const portOption = String.raw` |\s(?:-[pP]|-{0,2}port)[\s=]?`;
+
 /** A connection from the tasks of one group to a port of a Compose service in another. */
 interface Link {
   readonly from: Group;
@@ -25,19 +28,27 @@ interface Link {
   readonly address: string;
 }
 
+/** A Compose service that names one in another group, and the ports on which it reaches that one. */
+export interface CrossGroupCall {
+  readonly caller: string;
+  readonly callee: string;
+  readonly ports: readonly number[];
+}
+
 /** Plans the mesh services and upstreams of the groups of a Compose stack. */
 export class ComposeMeshLinks {
+  readonly calls: CrossGroupCall[] = [];
   readonly #job: string;
   readonly #links: Link[] = [];
   readonly #names = new Map<string, string>();
 
-  /** `settingsOf` returns the text in which a service may name others: its environment and command. */
+  /** `environments` has the variables of each service. */
   constructor(
     groups: readonly Group[],
     options: {
       readonly job: string;
       readonly remarks: string[];
-      readonly settingsOf: (service: ComposeService) => string;
+      readonly environments: ReadonlyMap<string, ReadonlyMap<string, string>>;
     },
   ) {
     this.#job = options.job;
@@ -47,17 +58,19 @@ export class ComposeMeshLinks {
     if (bridged.length < 2) return;
     const all = bridged.flat();
     for (const from of bridged) {
-      const settings = new Map(from.map((service) => [service, options.settingsOf(service)]));
-      const taken = new Map(
-        from.flatMap((each) =>
-          [...listeningPorts(each), ...defaultServerPorts(each)].map((port) => [port, each.name] as const),
-        ),
+      const settings = new Map(
+        from.map((service) => [
+          service,
+          addressText(service, options.environments.get(service.name) ?? new Map()),
+        ]),
       );
       for (const [at, to] of all.entries()) {
         if (from.includes(to)) continue;
         const address = `127.0.${1 + Math.floor(at / 250)}.${1 + (at % 250)}`;
-        for (const port of portsToReach(to, { settings, taken }, options.remarks))
-          this.#links.push({ from, to, port, address });
+        const calls = callsTo(to, settings);
+        const ports = [...new Set(calls.flatMap((call) => call.ports))];
+        this.#links.push(...ports.map((port) => ({ from, to, port, address })));
+        this.calls.push(...calls.map((call) => ({ ...call, ports })));
         if (this.#links.length > maxLinks)
           throw new AppError(
             'invalid',
@@ -65,6 +78,8 @@ export class ComposeMeshLinks {
           );
       }
     }
+    for (const { caller, callee } of this.calls.filter(({ ports }) => ports.length === 0))
+      options.remarks.push(`${caller}: cannot reach ${callee}, whose port is unknown: list it in "expose"`);
     options.remarks.push(
       'a service reaches those of other groups through the service mesh, over TCP, and only if its "depends_on", "links", environment or command names them',
     );
@@ -158,37 +173,41 @@ function meshService(name: string, body: readonly HclNode[], sidecar: readonly H
   return block('service', [], [...attribute('name', name), ...body, connect]);
 }
 
-/** Returns the ports of `to` that a group needs, given its services' settings and own ports, and reports the rest. */
-function portsToReach(
-  to: ComposeService,
-  {
-    settings,
-    taken,
-  }: { readonly settings: ReadonlyMap<ComposeService, string>; readonly taken: ReadonlyMap<number, string> },
-  remarks: string[],
-): Set<number> {
-  const found = new Set<number>();
-  for (const [caller, text] of settings) {
-    if (!sharesComposeNetwork(caller, to)) continue;
+/** Returns the calls to `to` from the services of a group, given the text in which each may name others. */
+function callsTo(to: ComposeService, settings: ReadonlyMap<ComposeService, string>): CrossGroupCall[] {
+  return [...settings].flatMap(([caller, text]) => {
+    if (!sharesComposeNetwork(caller, to)) return [];
     const names = hostNamesOf(to, caller).map((name) => name.replace(/\W/g, '\\$&'));
     const mentions = [
-      ...text.matchAll(new RegExp(`(?<![\\w.-])(?:${names.join('|')})(?::(\\d{1,5}))?(?![\\w.-])`, 'g')),
+      ...text.matchAll(
+        new RegExp(`(?<![\\w.-])(?:${names.join('|')})(?:(?::|${portOption})(\\d{1,5}))?(?![\\w.-])`, 'g'),
+      ),
     ];
     const linked = stringList(caller.raw['links']).map((link) => link.split(':')[0]);
     const needed = [...dependenciesOf(caller.raw).map(([name]) => name), ...linked];
-    if (mentions.length === 0 && !needed.includes(to.name)) continue;
+    if (mentions.length === 0 && !needed.includes(to.name)) return [];
     const named = mentions.map(([, port]) => Number(port)).filter((port) => port > 0 && port <= 65_535);
-    const ports = new Set([...named, ...listeningPorts(to), ...usualPortsOf(to)]);
-    if (ports.size === 0)
-      remarks.push(`${caller.name}: cannot reach ${to.name}, whose port is unknown: list it in "expose"`);
-    for (const port of ports) {
-      const rival = taken.get(port);
-      if (!rival) found.add(port);
-      else
-        remarks.push(
-          `${caller.name}: cannot reach ${to.name}:${port}, since ${rival} listens on that port in its group: change one of the ports`,
-        );
-    }
-  }
-  return found;
+    return {
+      caller: caller.name,
+      callee: to.name,
+      ports: [...named, ...listeningPorts(to), ...usualPortsOf(to)],
+    };
+  });
+}
+
+/** Returns the text in which a service may name others, with `X_HOST` and `X_PORT` also joined to `host:port`. */
+function addressText({ raw }: ComposeService, environment: ReadonlyMap<string, string>): string {
+  const joined = [...environment].flatMap(([name, host]) => {
+    const portName = name.replace(/(HOST(?:NAME)?|SERVER|ADDR(?:ESS)?)$/i, (word) =>
+      word === word.toUpperCase() ? 'PORT' : 'port',
+    );
+    const port = portName === name ? undefined : environment.get(portName);
+    return port === undefined ? [] : `${host}:${port}`;
+  });
+  return [
+    ...environment.values(),
+    ...joined,
+    ...stringList(raw['command']),
+    ...stringList(raw['entrypoint']),
+  ].join('\n');
 }

@@ -6,6 +6,7 @@ import type { ComposeFile } from './document.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import type { ComposeService } from './service-context.ts';
 import {
+  isAnyAddress,
   isYamlMapping,
   isYamlTrue,
   mappingOf,
@@ -180,7 +181,7 @@ function sharedSettings(group: readonly ComposeService[], remarks: string[]): Hc
 
 /** Returns the `host_network` that limits a port to one address, or undefined for all addresses. */
 function hostNetworkOf({ address }: PortMapping, { hostNetworks }: NetworkReport): string | undefined {
-  if (['', '0.0.0.0', '::'].includes(address)) return undefined;
+  if (isAnyAddress(address)) return undefined;
   const name = address === '127.0.0.1' ? 'loopback' : `ip-${address.replace(/\W/g, '-')}`;
   hostNetworks.set(name, `${address}/${address.includes(':') ? 128 : 32}`);
   return name;

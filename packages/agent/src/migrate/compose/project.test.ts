@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { composeNames, convertCompose } from './convert.ts';
-import { composeEnvFiles, defaultComposeFiles, readProjectEnv } from './project.ts';
+import { composeEnvFiles, findComposeFiles, readProjectEnv } from './project.ts';
 
 test('env files are chosen and merged as Compose does', (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-env-'));
@@ -39,8 +39,8 @@ test('the Compose file is found in the nearest parent directory', (t) => {
   mkdirSync(join(directory, 'app/src'), { recursive: true });
   for (const name of ['compose.yaml', 'app/docker-compose.yml', 'app/docker-compose.override.yml'])
     writeFileSync(join(directory, name), '');
-  assert.deepEqual(defaultComposeFiles(directory, {}), ['compose.yaml']);
-  assert.deepEqual(defaultComposeFiles(join(directory, 'app/src'), {}), [
+  assert.deepEqual(findComposeFiles(directory, {}), ['compose.yaml']);
+  assert.deepEqual(findComposeFiles(join(directory, 'app/src'), {}), [
     '../docker-compose.yml',
     '../docker-compose.override.yml',
   ]);

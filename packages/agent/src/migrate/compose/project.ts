@@ -36,9 +36,9 @@ export function composeProjectName(nameInFile: string, directory: string, values
 
 /**
  * Returns the Compose files that Compose reads in `directory` without `-f`: those in COMPOSE_FILE, or else the default
- * file and its override file in the nearest directory, from there upward, that has one. @throws AppError `not-found`
+ * file and its override file in the nearest directory, from there upward, that has one. Otherwise there are none.
  */
-export function defaultComposeFiles(directory: string, variables: Variables): string[] {
+export function findComposeFiles(directory: string, variables: Variables): string[] {
   const listed = variables['COMPOSE_FILE'];
   if (listed) return listed.split(variables['COMPOSE_PATH_SEPARATOR'] || delimiter);
   for (let at = directory; ; at = dirname(at)) {
@@ -47,11 +47,7 @@ export function defaultComposeFiles(directory: string, variables: Variables): st
       const overrides = ['yml', 'yaml'].map((ending) => file.replace(/ya?ml$/, `override.${ending}`));
       return [file, ...overrides.filter(existsSync).slice(0, 1)].map((path) => relative(directory, path));
     }
-    if (at === dirname(at))
-      throw new AppError(
-        'not-found',
-        `there is no compose.yaml in ${directory} or above it: name the file with -file`,
-      );
+    if (at === dirname(at)) return [];
   }
 }
 

@@ -3,13 +3,14 @@
 
 import { allocAddressKeyword } from '@serai/api';
 import { AppError, shellQuote } from '#base';
-import { composeJobType, groupPlacement, groupUpdate, isPlacedOnHost } from './deploy.ts';
+import { composeJobType, groupPlacement, groupUpdate } from './deploy.ts';
 import type { ComposeFile } from './document.ts';
 import { serviceVariables } from './environment.ts';
 import { type GroupMember, groupMembers, groupServices } from './groups.ts';
 import { attribute, block, comment, type HclNode, writeHcl } from './hcl.ts';
+import { hasStaticPorts, hostConstraint } from './host-constraint.ts';
 import { composeLifecycles, composeRestart } from './lifecycle.ts';
-import { ComposeMeshLinks } from './mesh-links.ts';
+import { ComposeMeshLinks, type CrossGroupCall } from './mesh-links.ts';
 import {
   applyComposeNetworks,
   composeGroupNetwork,
@@ -38,18 +39,15 @@ import { applyTraefikLabels } from './traefik.ts';
 import { trackKeyReads } from './unread-keys.ts';
 import {
   checkComposePortCount,
+  isAnyAddress,
   mappingOf,
   portMappings,
   scalarString,
-  stringList,
   type YamlMapping,
 } from './values.ts';
 
 /** Maximum number of services in a Compose project. Larger projects are rejected. */
 const maxServices = 200;
-
-const isOnAllAddresses = ({ address }: { readonly address: string }): boolean =>
-  ['', '0.0.0.0', '::'].includes(address);
 
 /** How to convert a Compose file. */
 export interface StackOptions extends ComposeVolumeOptions {
@@ -58,6 +56,8 @@ export interface StackOptions extends ComposeVolumeOptions {
   readonly project: string;
   /** The host name of the machine with the project's volumes and paths, which groups that use them are constrained to. */
   readonly hostname: string;
+  /** The host name of the machine that publishes the project's ports. Default: any node. */
+  readonly portHost?: string | undefined;
   /** The path that the caller writes `ConvertedStack.secrets` to. */
   readonly secretsFile: string;
   /** Lets services of internal networks share a network that has outbound access. */
@@ -96,6 +96,7 @@ export interface ConvertedStack {
   readonly processes: ReadonlyMap<string, Partial<ProcessSettings>>;
   /** The services of each group. */
   readonly groups: readonly (readonly GroupMember[])[];
+  readonly calls: readonly CrossGroupCall[];
 }
 
 interface StackContext extends StackOptions {
@@ -141,20 +142,17 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
   const environments = environmentsOf(services, options);
   const shared = sharedSecrets([...environments.values()], source.expanded);
   addSearchedSecrets(secretVariables, shared, context.declaredSecrets);
-  const settingsOf = ({ name, raw }: ComposeService): string =>
-    [
-      ...(environments.get(name)?.values() ?? []),
-      ...stringList(raw['command']),
-      ...stringList(raw['entrypoint']),
-    ].join('\n');
-  const links = new ComposeMeshLinks(groups, { job, remarks, settingsOf });
+  const links = new ComposeMeshLinks(groups, { job, remarks, environments });
   const blocks = groups.map((group, at) => {
     const isShared = at === 0 && group.length > 1 && !Object.hasOwn(sections, 'stack');
     return groupBlock(isShared ? 'stack' : (group[0]?.name ?? ''), group, { ...context, links, type });
   });
   if (services.some(({ ports, network }) => ports.length > 0 && network === 'bridge'))
     remarks.push('each published port accepts both TCP and UDP');
-  if (context.hostNetworks.size > 0 && services.some(({ ports }) => ports.some(isOnAllAddresses)))
+  if (
+    context.hostNetworks.size > 0 &&
+    services.some(({ ports }) => ports.some(({ address }) => isAnyAddress(address)))
+  )
     remarks.push(
       "on a node with a host_network, a port without an address is published only on the node's default address, not on localhost",
     );
@@ -162,7 +160,11 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
     remarks.push(`${name}: left out, since it belongs to another profile (-profile)`);
   const unread = [...tracked.unread(), ...source.otherKeys.map((key) => [key])];
   remarks.push(...unreadRemarks(unread, new Set(services.map(({ name }) => name))));
-  const meta = { compose_project: options.project, compose_volumes: options.volumes ?? 'docker' };
+  const meta = {
+    compose_project: options.project,
+    compose_volumes: options.volumes ?? 'docker',
+    ...(options.portHost && { compose_port_host: options.portHost }),
+  };
   const head = [...attribute('type', type), ...attribute('meta', meta)];
   const hcl = writeHcl([
     comment(`From a Compose file. Run it with: serai job run <this file>`),
@@ -182,6 +184,7 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
     environments,
     processes: new Map(services.map(({ name, raw }) => [name, processSettingsOf(raw)])),
     groups: groups.map(groupMembers),
+    calls: links.calls,
   };
 }
 
@@ -336,22 +339,17 @@ function groupBlock(
   for (const source of volumes.values()) context.hostVolumes.add(source);
   const count = group[0]?.count ?? 1;
   const isLocal = group.some((service) => context.local.has(service.name));
-  const hasStaticPorts = group.some(
-    ({ ports, network }) => network === 'host' || ports.some(({ published }) => published),
-  );
-  if (count > 1 && hasStaticPorts)
+  if (count > 1 && hasStaticPorts(group))
     remarks.push(
       `${name}: each replica needs a node of its own for its published ports; to balance one port over replicas, use Traefik labels`,
     );
-  const isExclusive = isLocal || volumes.size > 0 || hasStaticPorts || type !== 'service';
+  const isExclusive = isLocal || volumes.size > 0 || hasStaticPorts(group) || type !== 'service';
   return block(
     'group',
     [name],
     [
       ...attribute('count', count === 1 ? undefined : count),
-      ...(isLocal && !type.startsWith('sys') && !group.some(isPlacedOnHost)
-        ? hostConstraint(name, context)
-        : []),
+      ...(type.startsWith('sys') ? [] : hostConstraint(name, group, { ...context, isLocal })),
       ...groupPlacement(group, remarks),
       ...(type.endsWith('batch') ? [] : groupUpdate(group, { remarks, isExclusive })),
       ...(type === 'batch' && group.every(({ raw }) => composeRestart(raw).kind === 'never')
@@ -379,21 +377,4 @@ function volumeBlock([label, source]: readonly [string, string]): HclNode {
       ...attribute('attachment_mode', 'file-system'),
     ],
   );
-}
-
-function hostConstraint(group: string, { hostname, remarks }: StackContext): HclNode[] {
-  if (hostname === '') {
-    remarks.push(
-      `group ${group} keeps data on its node: with several nodes, constrain it to the one that has the data`,
-    );
-    return [];
-  }
-  remarks.push(`group ${group} runs only on ${hostname}, where its data is`);
-  return [
-    block(
-      'constraint',
-      [],
-      [...attribute('attribute', '${attr.unique.hostname}'), ...attribute('value', hostname)],
-    ),
-  ];
 }

@@ -6,7 +6,7 @@ import { parseDuration } from '@serai/api';
 import { ingressPathPrefix, parseIngressTags } from '#ingress';
 import type { ComposeRoute, ComposeService } from './service-context.ts';
 import { traefikRuleHosts, traefikRuleMatches } from './traefik-rule.ts';
-import { isYamlTrue, mappingOf, scalarString, stringMap } from './values.ts';
+import { isAnyAddress, isYamlTrue, mappingOf, scalarString, stringMap } from './values.ts';
 
 /** The options of one router, service or middleware, by lowercase name. */
 type Options = ReadonlyMap<string, string>;
@@ -96,8 +96,6 @@ export function applyTraefikLabels(
     return [{ ...service, routes: routesOf(published.filter(({ owner }) => owner === service.name)) }];
   });
 }
-
-const isAnyAddress = (address: string): boolean => ['', '0.0.0.0', '::', '[::]'].includes(address);
 
 /** Returns how a Traefik service restricts access to its routers in a way that the ingress would not, if it does. */
 function restrictionOf({ name, raw, ports, network }: ComposeService): string | undefined {

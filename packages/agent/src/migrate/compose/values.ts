@@ -259,3 +259,6 @@ export function volumeMounts(value: unknown): ComposeMount[] {
     };
   });
 }
+
+/** Whether the host address of a published port stands for all addresses. */
+export const isAnyAddress = (address: string): boolean => ['', '0.0.0.0', '::', '[::]'].includes(address);

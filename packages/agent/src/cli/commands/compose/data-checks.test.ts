@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkJobType, checkMemory, checkProjectData } from './data-checks.ts';
+import { checkMemory } from './container-checks.ts';
+import { checkJobType, checkProjectData } from './data-checks.ts';
 
 /** Checks `compose up -project-name=shop` while a container of `project` writes to the volume of its database. */
 function checkBeside(project: string): Promise<void> {
@@ -17,10 +18,10 @@ function checkBeside(project: string): Promise<void> {
     jobContainers: none,
   };
   const mount = [{ type: 'volume', source: 'shop_data', target: '/data' }];
-  return checkProjectData({} as never, {} as never, {
+  return checkProjectData({ client: { value: none } } as never, {} as never, {
     flags: { has: (name: string) => name === 'project-name', bool: () => false } as never,
     project: 'shop',
-    stack: { usesLocalData: true, hostVolumes: [], requiredVolumes: [], groups: [] } as never,
+    stack: { usesLocalData: true, hostVolumes: [], requiredVolumes: [], groups: [], calls: [] } as never,
     job: { ID: 'shop', TaskGroups: [{ Tasks: [{ Name: 'db', Config: { mount } }] }] } as never,
     existing: { job: undefined, hostVolumes: [], local: local as never },
   });
@@ -45,12 +46,13 @@ test('the advice to purge a job names the anonymous volumes that only the job re
 
 test('a migration refuses a running container that uses more memory than its task may', async () => {
   const job = { TaskGroups: [{ Tasks: [{ Name: 'db', Resources: { MemoryMB: 512 } }] }] } as never;
-  const check = (usedMb: number, isRunning = true): Promise<void> =>
+  const check = (usedMb: number | undefined, isRunning = true): Promise<string[]> =>
     checkMemory(job, {
       containers: [{ service: 'db', isRunning } as never],
-      memoryOf: () => Promise.resolve(usedMb * 2 ** 20),
+      memoryOf: () => Promise.resolve(usedMb && usedMb * 2 ** 20),
     });
-  await check(512);
+  assert.deepEqual(await check(512), []);
+  assert.match((await check(undefined)).join(), /db: Docker does not report its memory usage/);
   await check(602, false);
   await assert.rejects(check(602), /db uses 602 MB of memory, but its task would be killed above 512 MB/);
 });

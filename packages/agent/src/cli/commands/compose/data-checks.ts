@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // The checks that keep `compose up` from starting a service without its data, or beside another writer of that data.
 
-import { existsSync, realpathSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { type HostVolumeStub, type Job, routes } from '@serai/api';
 import { AppError } from '#base';
@@ -9,6 +8,7 @@ import type { ConvertedStack, LocalComposeProject } from '#migrate';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
+import { canonicalSource, checkMigration, checkPorts } from './container-checks.ts';
 import { tasksOf } from './converted-job.ts';
 import {
   dataHosts,
@@ -19,15 +19,8 @@ import {
   replicasOnAnonymousVolume,
   similarVolume,
 } from './data-mounts.ts';
-import { imagePortConflicts } from './image-ports.ts';
-import {
-  changedProcessSettings,
-  changedVariables,
-  leftBehindByMigration,
-  portsAddedByMigration,
-  portsOpenedByMigration,
-  sameServiceOnSameData,
-} from './migration-changes.ts';
+import { sameServiceOnSameData } from './migration-changes.ts';
+import { otherJobOnData } from './other-jobs.ts';
 
 /** What exists of a Compose project before `compose up`. */
 export interface ExistingProject {
@@ -56,19 +49,13 @@ export async function checkProjectData(
   checkExisting(stack, { context, flags, existing });
   checkSimilarVolumes(job, existing);
   if (!flags.has('hostname')) checkDataHost(job, existing, flags.bool('migrate'));
-  if (flags.bool('migrate')) await checkMigration(context, { stack, job, existing });
-  if (flags.bool('migrate') && existing.local) await checkMemory(job, existing.local);
+  if (flags.bool('migrate') && existing.local)
+    await checkMigration(context, { stack, job, local: existing.local });
   if (stack.usesLocalData) await checkOneOffContainers(job, existing, project);
   if (stack.usesLocalData && !flags.has('project-name')) await checkOtherProjects(job, existing);
   if (stack.usesLocalData && !flags.bool('share-data')) await checkOtherJobs(api, job, existing);
   if (!flags.bool('share-data')) checkReplicas(job);
-  const conflicts = await imagePortConflicts(
-    stack.groups,
-    async (image) => (await existing.local?.image(image))?.ports,
-  );
-  // One service would fail to start, and the other would receive, and possibly store, what was meant for it.
-  if (conflicts.length > 0 && flags.bool('migrate')) throw new AppError('conflict', conflicts.join('\n'));
-  for (const conflict of conflicts) context.ui.output(`note  ${conflict}`);
+  await checkPorts(context, { stack, local: existing.local, isMigration: flags.bool('migrate') });
 }
 
 /** Throws if a Compose project now needs another type of job, which an update cannot change. */
@@ -172,13 +159,10 @@ function checkExisting(
     );
 }
 
-const canonical = (source: string): string =>
-  source.startsWith('/') && existsSync(source) ? realpathSync(source) : source;
-
 /** Throws if a container of `docker compose run`, which a migration does not stop, runs a service on the job's data. */
 async function checkOneOffContainers(job: Job, { local }: ExistingProject, project: string): Promise<void> {
   const oneOffs = ((await local?.otherProjects()) ?? []).filter((each) => each.project === project);
-  const found = sameServiceOnSameData(oneOffs, tasksOf(job), canonical);
+  const found = sameServiceOnSameData(oneOffs, tasksOf(job), canonicalSource);
   if (found)
     throw new AppError(
       'conflict',
@@ -188,7 +172,7 @@ async function checkOneOffContainers(job: Job, { local }: ExistingProject, proje
 
 /** Throws if Docker Compose runs the stack under another project name, on data that the job would use too. */
 async function checkOtherProjects(job: Job, { local }: ExistingProject): Promise<void> {
-  const found = sameServiceOnSameData((await local?.otherProjects()) ?? [], tasksOf(job), canonical);
+  const found = sameServiceOnSameData((await local?.otherProjects()) ?? [], tasksOf(job), canonicalSource);
   if (found)
     throw new AppError(
       'conflict',
@@ -197,28 +181,32 @@ async function checkOtherProjects(job: Job, { local }: ExistingProject): Promise
 }
 
 /** Throws if another job, such as the same project in another namespace, runs one of the services on the same data. */
-async function checkOtherJobs(
-  { client }: Api,
-  job: Job,
-  { job: previous, local }: ExistingProject,
-): Promise<void> {
+async function checkOtherJobs(api: Api, job: Job, { job: previous, local }: ExistingProject): Promise<void> {
+  const { client } = api;
   // Listed first, so that an allocation that starts in between is known as this job's.
   const containers = (await local?.jobContainers()) ?? [];
   const own =
     previous &&
     (await client.value(routes.jobs.allocations, { params: { id: job.ID }, query: { all: true } }));
   const others = containers.filter(({ project }) => !own?.some(({ ID }) => ID === project));
-  const found = sameServiceOnSameData(others, tasksOf(job), canonical);
+  // Docker shows the jobs that the token can't read, and the cluster shows the tasks that have no container right now.
+  const running = sameServiceOnSameData(others, tasksOf(job), canonicalSource);
+  const found =
+    (await otherJobOnData(api, job)) ??
+    (running && {
+      ...running,
+      owner: `allocation ${running.project.slice(0, 8)} of another job or namespace`,
+    });
   if (found)
     throw new AppError(
       'conflict',
-      `allocation ${found.project.slice(0, 8)} of another job or namespace is running ${found.service} on the same data (${found.source}). To update that project, pass its -namespace and -project-name. If both can safely write there, pass -share-data`,
+      `${found.owner} is running ${found.service} on the same data (${found.source}). To update that project, pass its -namespace and -project-name. If both can safely write there, pass -share-data`,
     );
 }
 
 /** Throws if Docker Swarm runs one of the job's services on the same data. */
 async function checkSwarmStacks(job: Job, { local }: ExistingProject): Promise<void> {
-  const found = sameServiceOnSameData((await local?.swarmStacks()) ?? [], tasksOf(job), canonical);
+  const found = sameServiceOnSameData((await local?.swarmStacks()) ?? [], tasksOf(job), canonicalSource);
   if (found)
     throw new AppError(
       'conflict',
@@ -232,13 +220,13 @@ function checkDataHost(job: Job, { job: previous, local }: ExistingProject, isMi
   const here = new Set([
     ...(local?.ownVolumes ?? []),
     ...(local?.containers ?? []).flatMap(({ writableMounts, anonymousVolumes }) => [
-      ...writableMounts.map(({ source }) => canonical(source)),
+      ...writableMounts.map(({ source }) => canonicalSource(source)),
       ...anonymousVolumes.map(({ name }) => name),
     ]),
   ]);
   const moved = movedFromData(dataHosts(job.TaskGroups ?? []), {
     before,
-    hostOf: (source) => (here.has(canonical(source)) ? hostname() : undefined),
+    hostOf: (source) => (here.has(canonicalSource(source)) ? hostname() : undefined),
   });
   if (!moved) return;
   const { service, source, host, dataHost } = moved;
@@ -250,62 +238,4 @@ function checkDataHost(job: Job, { job: previous, local }: ExistingProject, isMi
     'conflict',
     `${service} would run on ${host}, but its data (${source}) is on ${dataHost}. To keep the data, ${keep}. To use what ${host} has instead, pass -hostname=${host}${isMigration ? ' without -migrate' : ''}`,
   );
-}
-
-/** Throws if the containers were started from other files, variables or profiles than the job was converted from. */
-async function checkMigration(
-  { ui }: CommandContext,
-  of: { readonly stack: ConvertedStack; readonly job: Job; readonly existing: ExistingProject },
-): Promise<void> {
-  const { local } = of.existing;
-  if (!local) return;
-  const leftBehind = [
-    ...leftBehindByMigration(local.containers, tasksOf(of.job), canonical),
-    ...portsOpenedByMigration(local.containers, of.job.TaskGroups ?? []),
-  ];
-  // Only a note, because Docker lists no ports for a container that is restarting.
-  for (const note of portsAddedByMigration(local.containers, of.job.TaskGroups ?? []))
-    ui.output(`note  ${note}`);
-  for (const [service, [container]] of Map.groupBy(local.containers, (each) => each.service)) {
-    const variables = of.stack.environments.get(service);
-    if (!container || !variables) continue;
-    const image = String(tasksOf(of.job).find(({ Name }) => Name === service)?.Config?.['image']);
-    if ((await local.image(image))?.id !== container.imageId)
-      ui.output(
-        `note  ${service}: its container has another image than the current ${image}, which the job starts`,
-      );
-    const settings = await local.settingsOf(container);
-    for (const key of changedProcessSettings(settings, of.stack.processes.get(service) ?? {}))
-      ui.output(
-        `note  ${service}: its container has another ${key} than the Compose file, which the job follows`,
-      );
-    const names = changedVariables(settings.environment, variables);
-    if (names.length === 0) continue;
-    const text = `${service} was started with other values of ${names.join(', ')}`;
-    // A variable such as PGDATA decides which data a service uses.
-    if (container.writableMounts.length + container.anonymousVolumes.length > 0) leftBehind.push(text);
-    else ui.output(`note  ${text}`);
-  }
-  if (leftBehind.length > 0)
-    throw new AppError(
-      'conflict',
-      `the containers differ from the Compose file, so nothing was changed:\n  ${leftBehind.join('\n  ')}\nUse the same -f files, -profile flags and variables as for "docker compose up". If the file is right, apply it with "docker compose up -d --remove-orphans" first. Stop a Traefik that the ingress replaces with "docker compose stop <service>"`,
-    );
-}
-
-/** Throws if a running container uses more memory than its task may, so that the task would be killed. */
-export async function checkMemory(
-  job: Job,
-  local: Pick<LocalComposeProject, 'containers' | 'memoryOf'>,
-): Promise<void> {
-  for (const container of local.containers.filter(({ isRunning }) => isRunning)) {
-    const { service } = container;
-    const limitMb = tasksOf(job).find(({ Name }) => Name === service)?.Resources?.MemoryMB ?? Infinity;
-    const usedMb = Math.floor((await local.memoryOf(container)) / 2 ** 20);
-    if (usedMb > limitMb)
-      throw new AppError(
-        'conflict',
-        `${service} uses ${usedMb} MB of memory, but its task would be killed above ${limitMb} MB, so nothing was changed. Set a higher "mem_limit" in the Compose file`,
-      );
-  }
 }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type Job, routes } from '@serai/api';
+import { type HostVolumeStub, type Job, routes } from '@serai/api';
 import { AppError, UsageError } from '#base';
+import type { ConvertedStack } from '#migrate';
 import type { Command, CommandContext } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { undefinedIfNotFound } from '../../connection/find.ts';
@@ -10,8 +11,10 @@ import type { Flags } from '../../flags.ts';
 import { composeJobOf, tasksOf } from './converted-job.ts';
 import {
   checkComposeOwner,
+  composeProfileFlag,
   composeProjectFlags,
   findComposeJob,
+  hasComposeFile,
   readComposeProject,
   selectedComposeNames,
 } from './project.ts';
@@ -24,9 +27,13 @@ export const command: Command = {
   usage: 'compose down [options]',
   help: `
 Stops the job of a Compose project and waits until its tasks have stopped. Its volumes and secrets remain for the next
-"compose up", unless -purge deletes them. Docker volumes are never deleted.`,
+"compose up", unless -purge deletes them. Docker volumes are never deleted.
+
+-purge deletes only the host volumes that the services of the selected files and profiles use. With -project-name and
+no Compose file, it deletes all of the project's.`,
   flags: {
     ...composeProjectFlags,
+    ...composeProfileFlag,
     purge: { kind: 'bool', help: 'Also delete the job, its variable, and its host volumes with their data.' },
     rollback: {
       kind: 'bool',
@@ -54,12 +61,13 @@ Stops the job of a Compose project and waits until its tasks have stopped. Its v
         'conflict',
         `job "${id}" does not run in namespace "${api.namespace}", but its volumes are in use by ${sharing.join(', ')}: check -namespace`,
       );
+    const volumes = flags.bool('purge') ? await volumesToPurge(api, context, { flags, id }) : undefined;
     if (job) await stopComposeJob(api, context, id);
     context.ui.output(
       job ? `==> Job "${id}" is stopped` : `==> There is no job "${id}" in namespace "${api.namespace}"`,
     );
     if (local) {
-      const stopping = job ?? (await jobFromFiles(context, flags));
+      const stopping = job ?? (await jobFromFiles(api, context, flags));
       const services = { tasks: tasksOf(stopping), isBatch: stopping.Type.endsWith('batch') };
       const allocs = job && (await api.client.value(routes.jobs.allocations, { params: { id } }));
       const { start, skip } = containersToRestart(local.containers, services, allocs ?? []);
@@ -71,32 +79,58 @@ Stops the job of a Compose project and waits until its tasks have stopped. Its v
           `note  ${[...stopped].join(', ')}: not started, as they run once or are not part of the job. If needed, use "docker compose start <service>"`,
         );
     }
-    if (flags.bool('purge')) await purge(api, context, { id, hasJob: job !== undefined });
+    if (volumes) await purge(api, context, { id, hasJob: job !== undefined, ...volumes });
     return 0;
   },
 };
 
-/** Converts the Compose files, for a project whose job was never registered or has been purged. */
-async function jobFromFiles(context: CommandContext, flags: Flags): Promise<Job> {
+async function stackFromFiles(api: Api, context: CommandContext, flags: Flags): Promise<ConvertedStack> {
   const { convertCompose } = await import('#migrate');
-  return await attempting(
+  const source = await readComposeProject(context, flags, flags.list('file'));
+  const options = { profiles: flags.list('profile'), ingress: false, allowEgress: true };
+  return convertCompose({ ...source, ...options, namespace: api.namespace, volumes: 'host' });
+}
+
+/** Converts the Compose files, for a project whose job was never registered or has been purged. */
+const jobFromFiles = (api: Api, context: CommandContext, flags: Flags): Promise<Job> =>
+  attempting(
     'Run "docker compose start" instead. Error reading the services of the project',
-    readComposeProject(context, flags, flags.list('file')).then(
-      (source) =>
-        composeJobOf(convertCompose({ ...source, ingress: false, allowEgress: true }), context.cwd).job,
-    ),
+    stackFromFiles(api, context, flags).then((stack) => composeJobOf(stack, context.cwd).job),
   );
+
+/** The host volumes of a Compose project, by whether the selected services use them. */
+interface PurgedVolumes {
+  readonly used: readonly HostVolumeStub[];
+  readonly others: readonly HostVolumeStub[];
+}
+
+/** Selects the host volumes that `docker compose down -v` would delete. */
+async function volumesToPurge(
+  api: Api,
+  context: CommandContext,
+  { flags, id }: { readonly flags: Flags; readonly id: string },
+): Promise<PurgedVolumes> {
+  const all = await composeHostVolumes(api, id);
+  if (!all) context.ui.warn('This token may not list host volumes, so none is deleted.');
+  if (!all?.length) return { used: [], others: [] };
+  const stack = await attempting(
+    'Nothing was changed. Error reading which volumes the project uses',
+    (await hasComposeFile(context, flags)) ? stackFromFiles(api, context, flags) : Promise.resolve(undefined),
+  );
+  const used = all.filter(({ Name }) => stack?.hostVolumes.includes(Name) ?? true);
+  return { used, others: all.filter((volume) => !used.includes(volume)) };
 }
 
 async function purge(
-  api: Api,
+  { client, namespace }: Api,
   { ui }: CommandContext,
-  { id, hasJob }: { readonly id: string; readonly hasJob: boolean },
+  { id, hasJob, used, others }: PurgedVolumes & { readonly id: string; readonly hasJob: boolean },
 ): Promise<void> {
-  const { client } = api;
-  const volumes = await composeHostVolumes(api, id);
-  if (!volumes) ui.warn('This token may not list host volumes, so none is deleted.');
-  for (const { ID, Name } of volumes ?? []) {
+  for (const { ID, Name } of others)
+    ui.output(
+      `note  kept host volume ${Name}, which the selected services don't use. To delete it: serai volume delete -type host -namespace ${namespace} ${ID}`,
+    );
+  for (const { ID, Name } of used) {
     await attempting(
       `Error deleting volume ${Name}`,
       client.value(routes.volumes.deleteHost, { params: { id: ID } }),

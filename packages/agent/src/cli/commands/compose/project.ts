@@ -33,13 +33,18 @@ export const composeProjectFlags = {
   },
 } as const satisfies FlagSpecs;
 
+/** The flag that selects the profiles of a Compose project. */
+export const composeProfileFlag: FlagSpecs = {
+  profile: { kind: 'list', hint: 'name', help: 'Include the services of this profile; * for all.' },
+};
+
 /** The flags that decide how a Compose project is converted to a job. */
 export const composeConversionFlags: FlagSpecs = {
-  profile: { kind: 'list', hint: 'name', help: 'Include the services of this profile; * for all.' },
+  ...composeProfileFlag,
   hostname: {
     kind: 'text',
     hint: 'name',
-    help: "Host name of the node that has the project's Docker volumes and paths. Default: this machine's.",
+    help: "Host name of the node that has the project's Docker volumes and paths, and publishes its ports. Default for volumes and paths: this machine's.",
   },
   ingress: { kind: 'bool', default: true, help: 'Convert Traefik labels to ingress tags.' },
   'open-internal-networks': {
@@ -62,15 +67,21 @@ export async function readComposeProject(
   flags: Pick<Flags, 'declares' | 'list' | 'text'>,
   paths: readonly string[],
 ): Promise<ComposeProject> {
-  const { composeEnvFiles, defaultComposeFiles, maxComposeBytes, projectFiles, readProjectEnv } =
-    await import('#migrate');
+  const { composeEnvFiles, findComposeFiles, maxComposeBytes, projectFiles, readProjectEnv } = await import(
+    '#migrate'
+  );
   const cwd = await logicalCwd(context);
   const envFiles = composeEnvFiles(cwd, flags.list('env-file'), context.env);
   const given = flags.declares('project-name') ? flags.text('project-name') : '';
   const env = given ? { ...context.env, COMPOSE_PROJECT_NAME: given } : context.env;
   // Without -f, Compose reads the .env of the working directory first, and it overrides that of the project.
   const outer = paths.length > 0 ? env : readProjectEnv(cwd, envFiles, env);
-  const names = paths.length > 0 ? paths : defaultComposeFiles(cwd, outer);
+  const names = paths.length > 0 ? paths : findComposeFiles(cwd, outer);
+  if (names.length === 0)
+    throw new AppError(
+      'not-found',
+      `there is no compose.yaml in ${cwd} or above it: name the file with -file`,
+    );
   const texts = [];
   for (const name of names)
     try {
@@ -86,11 +97,20 @@ export async function readComposeProject(
   return { ...first, overrides, variables, files, directoryName: basename(directory) };
 }
 
+/** Whether the flags, the environment or the working directory select a Compose file. */
+export async function hasComposeFile(context: CommandContext, flags: Flags): Promise<boolean> {
+  const { composeEnvFiles, findComposeFiles, readProjectEnv } = await import('#migrate');
+  const cwd = await logicalCwd(context);
+  const env = readProjectEnv(cwd, composeEnvFiles(cwd, flags.list('env-file'), context.env), context.env);
+  return flags.list('file').length > 0 || findComposeFiles(cwd, env).length > 0;
+}
+
 /** Returns the options of a Compose conversion that `composeConversionFlags` set. */
 export function composeConversionOptions(flags: Flags): Omit<ComposeProject, 'text'> {
   return {
     profiles: flags.list('profile'),
     hostname: flags.text('hostname') || hostname(),
+    portHost: flags.text('hostname'),
     ingress: flags.bool('ingress'),
     allowEgress: flags.bool('open-internal-networks'),
   };

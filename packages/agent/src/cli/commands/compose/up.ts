@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type AllocMetric, hasApiReason, routes } from '@serai/api';
+import { hostname } from 'node:os';
+import { type AllocMetric, hasApiReason, type Job, routes } from '@serai/api';
 import { AppError, counted, UsageError } from '#base';
-import type { AnonymousVolume, ConvertedStack, LocalComposeProject } from '#migrate';
+import type { AnonymousVolume, ComposeContainer, ConvertedStack, LocalComposeProject } from '#migrate';
 import { noIngressNodeWarning } from '#model';
 import type { Command, CommandContext } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
@@ -80,16 +81,25 @@ an option that no node allows.`,
     const source = await readComposeProject(context, flags, flags.list('file'));
     const names = composeNames(source);
     const api = connect(context, flags);
+    const isRemote = ![hostname(), ''].includes(flags.text('hostname'));
+    if (isRemote && flags.bool('migrate'))
+      throw new UsageError(
+        '-migrate takes over containers of this machine, so -hostname cannot name another',
+      );
     const existing: ExistingProject = {
       job: await findComposeJob(api, names.job),
       hostVolumes: await composeHostVolumes(api, names.job),
-      local: flags.has('hostname') ? undefined : await LocalComposeProject.find(names.project, context),
+      local: isRemote ? undefined : await LocalComposeProject.find(names.project, context),
     };
     checkComposeOwner(existing.job, names.project);
     const volumes = volumeMode(flags, api.namespace, existing);
     const project = {
       ...source,
       ...composeConversionOptions(flags),
+      // Clients keep finding the ports of a migrated stack on this machine, also after later updates.
+      portHost: flags.bool('migrate')
+        ? hostname()
+        : flags.text('hostname') || existing.job?.Meta?.['compose_port_host'],
       namespace: api.namespace,
       volumes,
       anonymousVolumes: volumes === 'docker' ? anonymousVolumesOf(existing) : [],
@@ -101,19 +111,8 @@ an option that no node allows.`,
     const stack = convertCompose({ ...project, imageIds });
     const converted = composeJobOf(stack, context.cwd);
     checkJobType(existing.job, converted.job);
-    const lost = await imageVolumeNotes(
-      tasksOf(converted.job),
-      async (image) => (await existing.local?.image(image))?.volumes,
-    );
     const migrated = flags.bool('migrate') ? (existing.local?.containers ?? []) : [];
-    const scaled = scaledDownByMigration(migrated, converted.job.TaskGroups ?? []);
-    const privileges = flags.bool('migrate') ? privilegesLostByMigration(tasksOf(converted.job)) : [];
-    const forgotten = forgottenVolumeNotes(tasksOf(existing.job), tasksOf(converted.job));
-    const removed = removedServiceNotes(
-      existing.job?.Stop ? [] : tasksOf(existing.job),
-      tasksOf(converted.job),
-    );
-    for (const remark of [...stack.remarks, ...lost, ...removed, ...forgotten, ...scaled, ...privileges])
+    for (const remark of [...stack.remarks, ...(await changeNotes(converted.job, existing, migrated))])
       context.ui.output(`note  ${remark}`);
     await checkProjectData(api, context, {
       flags,
@@ -143,6 +142,22 @@ an option that no node allows.`,
     );
   },
 };
+
+/** Describes what `job` changes or loses, compared with the previous job and the `migrated` containers. */
+async function changeNotes(
+  job: Job,
+  { job: previous, local }: ExistingProject,
+  migrated: readonly ComposeContainer[],
+): Promise<string[]> {
+  const tasks = tasksOf(job);
+  return [
+    ...(await imageVolumeNotes(tasks, async (image) => (await local?.image(image))?.volumes)),
+    ...removedServiceNotes(previous?.Stop ? [] : tasksOf(previous), tasks),
+    ...forgottenVolumeNotes(tasksOf(previous), tasks),
+    ...scaledDownByMigration(migrated, job.TaskGroups ?? []),
+    ...(migrated.length > 0 ? privilegesLostByMigration(tasks) : []),
+  ];
+}
 
 /** Decides where named volumes are. Existing data is never replaced by empty volumes unless the user asks for it. */
 function volumeMode(
@@ -301,8 +316,8 @@ async function migrate(
         findComposeJob(api, job).then((found) => found && stopComposeJob(api, restoring, job)),
       );
       await local.change('start', running);
-      await local.restoreRestartPolicies();
       ui.error('==> The migration failed. The containers of Docker Compose are running again.');
+      await attempting('Error restoring the restart policies', local.restoreRestartPolicies());
     }
   }
   if (code === monitorExit.ok)

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { convertCompose } from './convert.ts';
+
+const portsCalled = (caller: string): readonly number[] | undefined =>
+  convertCompose({
+    text: `services: { web: { image: "web:1", ${caller} }, api: { image: "api:1", scale: 2 } }`,
+  }).calls[0]?.ports;
+
+test("the port of a call to another group comes from the caller's environment or command", () => {
+  for (const caller of [
+    'environment: { URL: "http://api:3000/" }',
+    'environment: { API_HOST: api, API_PORT: 3000, OTHER_PORT: 1 }',
+    'command: "nc api 3000"',
+    'command: "client -h api -p 3000"',
+    'command: [client, --host, api, --port, "3000"]',
+    'environment: { DSN: "host=api port=3000" }',
+    'expose: [3000], environment: { URL: "http://api:3000/" }',
+  ])
+    assert.deepEqual(portsCalled(caller), [3000], caller);
+  assert.deepEqual(portsCalled('environment: { A: api, B: "3000" }'), []);
+  assert.equal(portsCalled('environment: { A: my-api }'), undefined);
+});
+
+test('a service also listens on the ports of those that join its network', () => {
+  const { groups } = convertCompose({
+    text: `
+services:
+  web: { image: "web:1", expose: [80] }
+  vpn: { image: "vpn:1" }
+  client: { image: "client:1", expose: [80], network_mode: "service:vpn" }`,
+  });
+  assert.deepEqual(
+    groups.map((group) => group.map(({ name }) => name)),
+    [['web'], ['vpn']],
+  );
+});

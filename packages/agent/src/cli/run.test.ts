@@ -71,6 +71,12 @@ test('an unknown command is reported on standard error', async () => {
   assert.match(ui.err, /^unknown command "jobs"; did you mean "job"\?/);
 });
 
+test('-help also works after the value of a short flag', async () => {
+  const { code, ui } = await run('compose up -f prod.yaml -help');
+  assert.equal(code, 0);
+  assert.match(ui.out, /^Usage: serai compose up/);
+});
+
 test('an unknown flag exits with 1 and points to the help', async () => {
   const { code, ui, transport } = await run('job status -vrebose');
   assert.equal(code, 1);

@@ -155,7 +155,8 @@ function wantsHelp(argv: readonly string[], specs: FlagSpecs): boolean {
   for (const arg of argv) {
     if (helpFlags.has(arg)) return true;
     if (!valueFollows && (!arg.startsWith('-') || arg === '--')) return false;
-    const spec = specs[arg.replace(/^--?/, '')];
+    const name = arg.replace(/^--?/, '');
+    const spec = specs[name] ?? Object.values(specs).find(({ alias }) => alias === name);
     valueFollows = !valueFollows && spec !== undefined && spec.kind !== 'bool';
   }
   return false;

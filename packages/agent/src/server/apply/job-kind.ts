@@ -93,7 +93,11 @@ async function compareJob(
   const isRunning = stored !== undefined && !stored.Stop;
   return {
     Action: isRunning ? 'update' : 'create',
-    Details: isRetry ? ['unchanged, but its deployment failed; it is deployed again'] : null,
+    Details: isRetry
+      ? ['unchanged, but its deployment failed; it is deployed again']
+      : stored?.Stop
+        ? ['it is stopped; it is started again']
+        : null,
     Diff:
       isRunning && !isRetry
         ? await runCooperatively(diffInSlices(stored, withServerFields(admitted.job, stored), false))

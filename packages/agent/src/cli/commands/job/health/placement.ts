@@ -57,7 +57,7 @@ function print({ ui }: CommandContext, group: GroupPlacement, more: number): voi
     if (more === 0) ui.output('There is capacity for another allocation.');
     return;
   }
-  ui.output(`No capacity for another allocation: ${Why}.`);
+  ui.output(`Another allocation can't be placed: ${Why}.`);
   for (const change of group.Changes ?? []) ui.output(`  * ${change}`);
   const rows = (group.Obstacles ?? []).map(({ Kind, Text, Nodes: all, Only }) => [
     Kind,

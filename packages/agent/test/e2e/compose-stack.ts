@@ -201,6 +201,22 @@ services:
   await machine.ok('compose down -p closed -purge');
 });
 
+test('a service that runs once and fails is not repeated, and the others keep running', async () => {
+  const file = machine.file(
+    'seeded.yaml',
+    `name: seeded
+services:
+  db: { image: "serai/test:1", command: sleep 999, init: true, restart: always, deploy: { update_config: { monitor: 3s } } }
+  seed: { image: "serai/test:1", command: sh -c "exit 3", depends_on: [db] }
+  web: { image: "serai/test:1", command: sleep 999, init: true, restart: always }`,
+  );
+  await machine.ok(`compose up -f ${file}`);
+  const listed = await machine.until('compose ps -p seeded', /^seed .* failed +0 /m);
+  assert.match(listed, /^db .* running +0 .*\nseed .*\nweb .* running +0 /m);
+  assert.match((await machine.serai(`compose up -f ${file}`)).stderr, /seed exited with code 3/);
+  await machine.ok('compose down -p seeded -purge');
+});
+
 test('a service starts only after its previous container has stopped, also in another group or after job stop', async () => {
   const up = async (more: string): Promise<void> => {
     const db = `

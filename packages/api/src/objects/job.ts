@@ -425,6 +425,7 @@ export const TaskLifecycleConfig = struct('TaskLifecycleConfig', {
   Hook: str,
   Sidecar: bool,
   After: opt(list(str)),
+  IgnoreFailure: opt(bool),
 });
 export interface TaskLifecycleConfig extends Static<typeof TaskLifecycleConfig> {}
 

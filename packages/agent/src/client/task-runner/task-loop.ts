@@ -230,8 +230,9 @@ export class TaskLoop {
     });
     if (decision.kind === 'end') {
       const plainSuccess = outcome.kind === 'exited' && outcome.success && !decision.failed;
-      if (!plainSuccess) machine.add(taskEvents.notRestarting(decision.reason, decision.failed));
-      await this.#die(decision.failed);
+      const failed = decision.failed && !(outcome.kind === 'exited' && task?.Lifecycle?.IgnoreFailure);
+      if (!plainSuccess) machine.add(taskEvents.notRestarting(decision.reason, failed));
+      await this.#die(failed);
       return false;
     }
     this.#restarts = decision.history;

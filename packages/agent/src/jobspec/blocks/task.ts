@@ -19,7 +19,7 @@ import { serviceSpec } from './service.ts';
 import { csiPluginSpec, volumeMountSpec } from './volume.ts';
 
 const lifecycleSpec: BlockSpec = blockSpec(TaskLifecycleConfig, {
-  attributes: { hook: 'Hook', sidecar: 'Sidecar', after: 'After' },
+  attributes: { hook: 'Hook', sidecar: 'Sidecar', after: 'After', ignore_failure: 'IgnoreFailure' },
 });
 
 const preStopSpec: BlockSpec = blockSpec(TaskPreStop, {

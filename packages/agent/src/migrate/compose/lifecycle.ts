@@ -84,7 +84,7 @@ export function composeLifecycles(
   if (found.size + oneOffs.length < group.length)
     for (const name of oneOffs) {
       found.set(name, 'after');
-      remarks.push(`${name}: starts after the others and may exit; if it fails for good, the group stops`);
+      remarks.push(`${name}: starts after the others and may exit`);
     }
   const needs = all.filter(({ name, other }) => here.has(other) && found.get(name) !== 'after');
   addPrestartSidecars(found, needs, group.length);
@@ -115,10 +115,17 @@ export function composeLifecycles(
     all.flatMap((each) => (each.name === name && stage(each.other) === stage(name) ? each.other : []));
   const healthy = (name: string): string[] =>
     awaited.flatMap((each) => (each.name === name ? each.other : []));
+  const startsEarly = (name: string): boolean =>
+    all.some((each) => each.name === name && !here.has(each.other));
   return new Map(
     [...here].map((name) => [
       name,
-      { kind: found.get(name) ?? 'main', after: after(name), healthy: healthy(name) },
+      {
+        kind: found.get(name) ?? 'main',
+        after: after(name),
+        healthy: healthy(name),
+        startsEarly: startsEarly(name),
+      },
     ]),
   );
 }

@@ -51,3 +51,14 @@ test('lists of users with their passwords and authorization headers are secrets,
   for (const value of ['ann', '1000:1000', 'ann:1000'])
     assert.ok(!isSecretVariable('RUN_USER', value), value);
 });
+
+test('a long random value is a secret under any name', () => {
+  for (const value of ['9f86d081884c7d659a2feaa0c55ad015', 'base64Zm9vYmFyQmF6cXV4MTIzNDU2Nzg5MA=='])
+    assert.ok(isSecretVariable('LICENSE', value), value);
+  for (const value of [
+    'my-long-service-name-for-production-2',
+    '/srv/9f86d081884c7d659a2feaa0c55ad015',
+    '9f86d08',
+  ])
+    assert.ok(!isSecretVariable('LICENSE', value), value);
+});

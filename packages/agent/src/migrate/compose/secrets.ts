@@ -41,6 +41,11 @@ export const containsCredential = (text: string): boolean =>
     pattern.test(text),
   ) || commandLinePasswords(text).length > 0;
 
+/** Whether a value looks generated, like a key in hexadecimal or Base64, whatever its variable is called. */
+const looksRandom = (value: string): boolean =>
+  /^[\w+][\w+/=-]{23,511}$/.test(value) &&
+  (value.match(/[a-z\d]{16,}/gi) ?? []).some((run) => (run.match(/\d[a-z]|[a-z]\d/gi) ?? []).length > 1);
+
 /** Whether an environment variable of a Compose project appears to be a secret, by its name or value. */
 export function isSecretVariable(name: string, value: string): boolean {
   const isSetting = /^(|true|false|yes|no|0|1)$/i.test(value) || /_(FILE|PATH|DIR)$/i.test(name);
@@ -49,7 +54,7 @@ export function isSecretVariable(name: string, value: string): boolean {
     /:\/\/[^\s/:@]*:[^\s/@]+@/.test(value) ||
     (/(^|_)AUTH$/i.test(name) && /^[^\s/:]+[/:][^\s/]/.test(value)) ||
     (/(^|_)(USERS?|ACCOUNTS)$/i.test(name) && /^[a-z_][\w.-]*[:;|](?!\d*$)[^\s/]/i.test(value)) ||
-    (secretName.test(name) && !isSetting)
+    ((secretName.test(name) || (/^\w+$/.test(name) && looksRandom(value))) && !isSetting)
   );
 }
 

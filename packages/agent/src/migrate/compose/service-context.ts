@@ -100,6 +100,8 @@ export interface ComposeLifecycle {
   readonly after: readonly string[];
   /** The services whose health checks it waits for. */
   readonly healthy: readonly string[];
+  /** Whether it depends on a service of another group, which it does not wait for. */
+  readonly startsEarly: boolean;
 }
 
 /**

@@ -100,6 +100,7 @@ function lifecycleOf(lifecycle: ServiceContext['lifecycle']): HclNode[] {
     ...attribute('hook', kind === 'after' ? 'poststart' : 'prestart'),
     ...attribute('sidecar', kind === 'beside'),
     ...attribute('after', after),
+    ...attribute('ignore_failure', kind === 'after' || undefined),
   ];
   return [...waits, block('lifecycle', [], body)];
 }
@@ -263,9 +264,11 @@ const dependencyRestart = [
 ];
 
 function restartOf(service: YamlMapping, lifecycle: ServiceContext['lifecycle']): HclNode[] {
-  const { kind, attempts: count } = composeRestart(service);
-  const runsOnce = lifecycle?.kind === 'first' || lifecycle?.kind === 'after';
-  if (runsOnce && service['depends_on'] && count === undefined)
+  const { kind: given, attempts: count } = composeRestart(service);
+  const isOneOff = lifecycle?.kind === 'after';
+  const kind = given ?? (isOneOff && count === undefined ? 'never' : undefined);
+  const isRetried = isOneOff ? lifecycle.startsEarly || kind === 'on-failure' : lifecycle?.kind === 'first';
+  if (isRetried && service['depends_on'] && count === undefined)
     return [block('restart', [], dependencyRestart)];
   const policy = mappingOf(mappingOf(service['deploy'])['restart_policy']);
   // Swarm's default condition is `any`.

@@ -50,3 +50,15 @@ test('wait_for_healthy needs a task with a check that can start earlier', () => 
   assert.match(check(['db', ''], ['clean', 'poststop', 'db']), /cannot be used with the hook poststop/);
   assert.match(check(['a', '', 'b'], ['b', '', 'a']), /never start: a, b$/);
 });
+
+test('only a poststart task that runs once can ignore its failure', () => {
+  const isValid = (Hook: string, Sidecar: boolean): boolean => {
+    const errors = new ErrorList();
+    validateTaskOrder(errors, [mockTask({ Lifecycle: { Hook, Sidecar, IgnoreFailure: true } })]);
+    return errors.messages.length === 0;
+  };
+  assert.deepEqual(
+    [isValid('poststart', false), isValid('poststart', true), isValid('prestart', false)],
+    [true, false, false],
+  );
+});

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Validates the order that `lifecycle { after }` and `wait_for_healthy` give to the tasks of a group.
+// Validates how the tasks of a group depend on each other: `after`, `ignore_failure` and `wait_for_healthy`.
 
 import type { Task } from '@serai/api';
 import { type ErrorList, quote } from './error-list.ts';
@@ -9,6 +9,8 @@ export function validateTaskOrder(errors: ErrorList, tasks: readonly Task[]): vo
   const hooks = new Map(tasks.map(({ Name, Lifecycle }) => [Name, Lifecycle?.Hook]));
   const waiting = new Map<string, readonly string[]>();
   for (const { Name, Lifecycle } of tasks) {
+    if (Lifecycle?.IgnoreFailure && (Lifecycle.Hook !== 'poststart' || Lifecycle.Sidecar))
+      errors.add(`Task ${Name}: "ignore_failure" needs the hook poststart, without sidecar`);
     if (!Lifecycle?.After?.length) continue;
     const { Hook: hook, After: after } = Lifecycle;
     const unknown = after.find((other) => hooks.get(other) !== hook);

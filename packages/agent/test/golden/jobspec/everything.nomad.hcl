@@ -715,6 +715,13 @@ job "everything" {
         after = ["sidecar"]
       }
     }
+    task "seed" {
+      driver = "exec"
+      lifecycle {
+        hook           = "poststart"
+        ignore_failure = true
+      }
+    }
   }
 
   task "alone" {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type AllocListStub, type Job, routes } from '@serai/api';
+import { type AllocListStub, type Job, routes, type TaskState } from '@serai/api';
 import { UsageError } from '#base';
 import type { Command } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
@@ -8,6 +8,7 @@ import { dataFlags, printData } from '../../output/data.ts';
 import { shortId } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 import { composeProjectFlags, requireComposeJob, selectedComposeNames } from './project.ts';
+import { errorExitCode } from './start.ts';
 
 /** One instance of a Compose service, as `-json` prints it. */
 interface ServiceInstance {
@@ -81,6 +82,14 @@ export function unplacedServices(
     }));
 }
 
+/** Describes how a dead task ended. */
+function endOf(state: TaskState): string {
+  if (state.Failed || errorExitCode(state) !== undefined) return 'failed';
+  return state.Events?.some(({ Type }) => Type === 'Started' || Type === 'Terminated')
+    ? 'exited'
+    : 'not started';
+}
+
 async function instancesOf({ client }: Api, job: Job, alloc: AllocListStub): Promise<ServiceInstance[]> {
   const input = { params: { id: alloc.ID } };
   const isRunning = alloc.ClientStatus === 'running';
@@ -93,7 +102,8 @@ async function instancesOf({ client }: Api, job: Job, alloc: AllocListStub): Pro
     ? Object.keys(alloc.TaskStates)
     : (group?.Tasks ?? []).map(({ Name }) => Name);
   return names.map((name) => {
-    const { State = 'pending', Failed = false, Restarts = 0 } = alloc.TaskStates?.[name] ?? {};
+    const state = alloc.TaskStates?.[name];
+    const { State = 'pending', Restarts = 0 } = state ?? {};
     const statuses = Object.values(checks ?? {}).flatMap(({ Task, Status }) =>
       Task === name ? [Status] : [],
     );
@@ -110,8 +120,7 @@ async function instancesOf({ client }: Api, job: Job, alloc: AllocListStub): Pro
       Service: name,
       Allocation: alloc.ID,
       Node: alloc.NodeName,
-      State:
-        alloc.ClientStatus === 'lost' ? 'lost' : State === 'dead' ? (Failed ? 'failed' : 'exited') : State,
+      State: alloc.ClientStatus === 'lost' ? 'lost' : state?.State === 'dead' ? endOf(state) : State,
       Health: checks === undefined ? 'unknown' : statuses.length === 0 || State !== 'running' ? '' : health,
       Restarts,
       Ports: ports.map(({ HostIP, Value, To }) => `${HostIP}:${Value}->${To > 0 ? To : Value}`),

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Waits for the tasks of a Compose project's job. An evaluation can succeed without a deployment that would report them.
 
-import { type AllocListStub, routes } from '@serai/api';
+import { type AllocListStub, routes, type TaskState } from '@serai/api';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import { monitorExit } from '../../monitor/evaluation-monitor.ts';
@@ -12,12 +12,12 @@ const maxStartRestarts = 3;
 
 /**
  * Waits until no current allocation of a Compose project's job is pending, and returns the exit code. If one has failed,
- * as when its node denies an option, it prints why.
+ * as when its node denies an option, it prints why. Of the services that may exit, only the `required` ones count.
  */
 export async function awaitComposeStart(
   { client }: Api,
   { ui, signal }: CommandContext,
-  id: string,
+  { id, required }: { readonly id: string; readonly required: readonly string[] },
 ): Promise<number> {
   const { Version } = await client.value(routes.jobs.get, { params: { id } });
   for await (const { value } of client.follow(routes.jobs.allocations, { params: { id }, signal })) {
@@ -27,9 +27,30 @@ export async function awaitComposeStart(
       ui.error([`==> Job "${id}" failed to start`, ...taskProblems(failed)].join('\n    '));
       return monitorExit.error;
     }
-    if (!current.some(({ ClientStatus }) => ClientStatus === 'pending')) return monitorExit.ok;
+    if (current.some(({ ClientStatus }) => ClientStatus === 'pending')) continue;
+    const exited = exitedWithError(current);
+    for (const { name, code } of exited)
+      ui.warn(`${name} exited with code ${code}: see "serai compose logs ${name}"`);
+    return exited.some(({ name }) => required.includes(name)) ? monitorExit.error : monitorExit.ok;
   }
   return monitorExit.error;
+}
+
+/** Returns the exit code of a task that has ended by itself with an error, or else undefined. */
+export function errorExitCode({ State, Events }: Pick<TaskState, 'State' | 'Events'>): number | undefined {
+  const last = Events?.findLast(({ Type }) => ['Terminated', 'Killed', 'Started'].includes(Type));
+  return State === 'dead' && last?.Type === 'Terminated' ? last.ExitCode || undefined : undefined;
+}
+
+/** Returns the services that may exit and have done so with an error, which does not fail their group. */
+function exitedWithError(allocs: readonly AllocState[]): { name: string; code: number }[] {
+  return allocs
+    .filter(({ DesiredStatus, NextAllocation }) => DesiredStatus === 'run' && !NextAllocation)
+    .flatMap(({ TaskStates }) => Object.entries(TaskStates ?? {}))
+    .flatMap(([name, state]) => {
+      const code = errorExitCode(state);
+      return code === undefined ? [] : { name, code };
+    });
 }
 
 type AllocState = Pick<AllocListStub, 'ID' | 'DesiredStatus' | 'NextAllocation' | 'TaskStates'>;

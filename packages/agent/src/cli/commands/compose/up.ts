@@ -241,9 +241,9 @@ async function prepareCluster(
 async function runJob(
   api: Api,
   context: CommandContext,
-  of: { readonly flags: Flags; readonly converted: ComposeJob },
+  of: { readonly flags: Flags; readonly converted: ComposeJob; readonly required?: readonly string[] },
 ): Promise<number> {
-  const { flags, converted } = of;
+  const { flags, converted, required = [] } = of;
   const { spec, hcl } = converted;
   const ofJob = { params: { id: converted.job.ID } };
   const before = (await api.client.value(routes.jobs.allocations, ofJob)) ?? [];
@@ -262,7 +262,7 @@ async function runJob(
     done,
   });
   if (code !== monitorExit.ok || flags.bool('detach')) return code;
-  const result = await awaitComposeStart(api, context, converted.job.ID);
+  const result = await awaitComposeStart(api, context, { id: converted.job.ID, required });
   if (result === monitorExit.ok && before.length > 0)
     for (const remark of notRerunNotes(
       before,
@@ -304,7 +304,11 @@ async function migrate(
     await local.change('stop', running);
     await keepStopped(context, local);
     context.signal.throwIfAborted();
-    const result = await runJob(api, context, { flags, converted });
+    const result = await runJob(api, context, {
+      flags,
+      converted,
+      required: running.map(({ service }) => service),
+    });
     if (result === monitorExit.ok) await checkSameDaemon(api, converted.job, local);
     code = result;
   } finally {

@@ -124,6 +124,7 @@ function ignoredByNomad(
   const settings = [
     ...(group.MaxRunDuration ? ['max_run_duration'] : []),
     ...(group.Tasks?.some(({ Lifecycle }) => Lifecycle?.After?.length) ? ['lifecycle.after'] : []),
+    ...(group.Tasks?.some(({ Lifecycle }) => Lifecycle?.IgnoreFailure) ? ['lifecycle.ignore_failure'] : []),
     ...(group.Tasks?.some(({ WaitForHealthy }) => WaitForHealthy?.length) ? ['wait_for_healthy'] : []),
   ];
   if (settings.length === 0) return [];

@@ -82,6 +82,10 @@ const expectedPages = {
   'rotate secret': 'guides/variables',
   alerting: 'guides/notifications',
   'rate limiting': ['guides/audit', 'guides/ingress'],
+  'clock skew': 'guides/troubleshooting',
+  ntp: 'guides/troubleshooting',
+  'lost sealing key': 'guides/variables',
+  tailscale: 'guides/operating',
   NOMAD_ALLOC_DIR: 'guides/jobs',
 };
 

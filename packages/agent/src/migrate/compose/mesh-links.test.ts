@@ -37,3 +37,16 @@ services:
     [['web'], ['vpn']],
   );
 });
+
+test('a mounted configuration file can name a service and its port, but a log cannot', () => {
+  const callsWith = (target: string) =>
+    convertCompose({
+      text: `services: { web: { image: "web:1", volumes: ["/srv/f:${target}"] }, api: { image: "api:1", scale: 2 } }`,
+      files: {
+        absolute: (path: string) => path,
+        localFile: () => ({ mode: 0o644, text: 'proxy_pass http://api:3000;' }),
+      } as never,
+    }).calls;
+  assert.deepEqual(callsWith('/etc/nginx/nginx.conf'), [{ caller: 'web', callee: 'api', ports: [3000] }]);
+  assert.deepEqual(callsWith('/var/log/access.log'), []);
+});

@@ -42,13 +42,13 @@ export class ComposeMeshLinks {
   readonly #links: Link[] = [];
   readonly #names = new Map<string, string>();
 
-  /** `environments` has the variables of each service. */
+  /** `addressTextOf` returns the text in which a service may name others. */
   constructor(
     groups: readonly Group[],
     options: {
       readonly job: string;
       readonly remarks: string[];
-      readonly environments: ReadonlyMap<string, ReadonlyMap<string, string>>;
+      readonly addressTextOf: (service: ComposeService) => string;
     },
   ) {
     this.#job = options.job;
@@ -58,12 +58,7 @@ export class ComposeMeshLinks {
     if (bridged.length < 2) return;
     const all = bridged.flat();
     for (const from of bridged) {
-      const settings = new Map(
-        from.map((service) => [
-          service,
-          addressText(service, options.environments.get(service.name) ?? new Map()),
-        ]),
-      );
+      const settings = new Map(from.map((service) => [service, options.addressTextOf(service)]));
       for (const [at, to] of all.entries()) {
         if (from.includes(to)) continue;
         const address = `127.0.${1 + Math.floor(at / 250)}.${1 + (at % 250)}`;
@@ -81,7 +76,7 @@ export class ComposeMeshLinks {
     for (const { caller, callee } of this.calls.filter(({ ports }) => ports.length === 0))
       options.remarks.push(`${caller}: cannot reach ${callee}, whose port is unknown: list it in "expose"`);
     options.remarks.push(
-      'a service reaches those of other groups through the service mesh, over TCP, and only if its "depends_on", "links", environment or command names them',
+      'a service reaches those of other groups through the service mesh, over TCP, and only if its "depends_on", "links", environment, command or a mounted configuration file names them',
     );
   }
 
@@ -193,21 +188,4 @@ function callsTo(to: ComposeService, settings: ReadonlyMap<ComposeService, strin
       ports: [...named, ...listeningPorts(to), ...usualPortsOf(to)],
     };
   });
-}
-
-/** Returns the text in which a service may name others, with `X_HOST` and `X_PORT` also joined to `host:port`. */
-function addressText({ raw }: ComposeService, environment: ReadonlyMap<string, string>): string {
-  const joined = [...environment].flatMap(([name, host]) => {
-    const portName = name.replace(/(HOST(?:NAME)?|SERVER|ADDR(?:ESS)?)$/i, (word) =>
-      word === word.toUpperCase() ? 'PORT' : 'port',
-    );
-    const port = portName === name ? undefined : environment.get(portName);
-    return port === undefined ? [] : `${host}:${port}`;
-  });
-  return [
-    ...environment.values(),
-    ...joined,
-    ...stringList(raw['command']),
-    ...stringList(raw['entrypoint']),
-  ].join('\n');
 }

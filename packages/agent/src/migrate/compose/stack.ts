@@ -3,6 +3,7 @@
 
 import { allocAddressKeyword } from '@serai/api';
 import { AppError, shellQuote } from '#base';
+import { addressText } from './address-text.ts';
 import { composeJobType, groupPlacement, groupUpdate } from './deploy.ts';
 import type { ComposeFile } from './document.ts';
 import { serviceVariables } from './environment.ts';
@@ -142,20 +143,20 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
   const environments = environmentsOf(services, options);
   const shared = sharedSecrets([...environments.values()], source.expanded);
   addSearchedSecrets(secretVariables, shared, context.declaredSecrets);
-  const links = new ComposeMeshLinks(groups, { job, remarks, environments });
+  const addressTextOf = (service: ComposeService): string =>
+    inService(service.name, () =>
+      addressText(service, {
+        ...options.files,
+        configs,
+        environment: environments.get(service.name) ?? new Map(),
+      }),
+    );
+  const links = new ComposeMeshLinks(groups, { job, remarks, addressTextOf });
   const blocks = groups.map((group, at) => {
     const isShared = at === 0 && group.length > 1 && !Object.hasOwn(sections, 'stack');
     return groupBlock(isShared ? 'stack' : (group[0]?.name ?? ''), group, { ...context, links, type });
   });
-  if (services.some(({ ports, network }) => ports.length > 0 && network === 'bridge'))
-    remarks.push('each published port accepts both TCP and UDP');
-  if (
-    context.hostNetworks.size > 0 &&
-    services.some(({ ports }) => ports.some(({ address }) => isAnyAddress(address)))
-  )
-    remarks.push(
-      "on a node with a host_network, a port without an address is published only on the node's default address, not on localhost",
-    );
+  addPortRemarks(services, context);
   for (const name of source.leftOut)
     remarks.push(`${name}: left out, since it belongs to another profile (-profile)`);
   const unread = [...tracked.unread(), ...source.otherKeys.map((key) => [key])];
@@ -186,6 +187,18 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
     groups: groups.map(groupMembers),
     calls: links.calls,
   };
+}
+
+function addPortRemarks(services: readonly ComposeService[], { remarks, hostNetworks }: StackContext): void {
+  if (services.some(({ ports, network }) => ports.length > 0 && network === 'bridge'))
+    remarks.push('each published port accepts both TCP and UDP');
+  if (
+    hostNetworks.size > 0 &&
+    services.some(({ ports }) => ports.some(({ address }) => isAnyAddress(address)))
+  )
+    remarks.push(
+      "on a node with a host_network, a port without an address is published only on the node's default address, not on localhost",
+    );
 }
 
 /** Returns the variables of each service, without adding notes. */

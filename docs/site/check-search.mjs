@@ -64,7 +64,7 @@ const expectedPages = {
   namespace: 'guides/namespaces',
   'node pool': 'guides/namespaces',
   RBAC: 'guides/acl',
-  'CI/CD': 'guides/acl',
+  'CI/CD': ['guides/trust', 'guides/acl'],
   'air-gapped': 'guides/installing',
   kubectl: 'guides/coming-from-kubernetes',
   'change IP address': 'guides/clients',

@@ -510,6 +510,22 @@ test('job plan prints a job run command with the same variables and scope, and w
   assert.ok(ui.out.includes(expected), ui.out + ui.err);
 });
 
+test('job plan exits with 1 only if submitting the job would create or stop allocations', async () => {
+  for (const [block, Type, updates, expected] of [
+    ['', 'Edited', { InPlaceUpdate: 1 }, 0],
+    ['', 'Edited', { DestructiveUpdate: 1 }, 1],
+    ['', 'None', { Place: 1 }, 1],
+    ['periodic { crons = ["@daily"] }', 'None', { Place: 1 }, 0],
+    ['periodic { crons = ["@daily"] }', 'Edited', { Place: 1 }, 1],
+    ['parameterized {}', 'None', { Place: 1 }, 0],
+  ] as const) {
+    const body = { Diff: { Type, ID: 'web' }, Annotations: { DesiredTGUpdates: { web: updates } } };
+    const readInput = async (): Promise<string> => `job "web" {\n${block}\n}`;
+    const { code, ui } = await run('job plan -', { 'PUT /v1/job/web/plan': { body } }, { readInput });
+    assert.equal(code, expected, `${block} ${Type} ${ui.err}`);
+  }
+});
+
 test('job plan exits with 255 for an invalid flag, because 1 means that allocations would change', async () => {
   assert.equal((await run('job plan -preserve-counts web.nomad.hcl')).code, 255);
 });

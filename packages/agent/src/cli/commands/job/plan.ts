@@ -24,7 +24,7 @@ type Plan = Static<typeof JobPlanResult>;
 /** Number of preempted allocations at which `job plan` summarizes them by job instead of listing each. */
 const maxPreemptionsShown = 10;
 
-/** Nomad's exit codes for `job plan`: 0 for no allocation changes, 1 for changes, 255 for an error. */
+/** Nomad's exit codes for `job plan`: 1 if allocations would be created or stopped, 0 if not, 255 for an error. */
 const exit = { same: 0, changes: 1, error: 255 } as const;
 
 /** The `serai job plan` command. */
@@ -34,7 +34,8 @@ export const command: Command = {
 Performs a dry run of a job. It shows the diff against the running version, the allocations that would be placed,
 updated or stopped, and any placement failures.
 
-Exits with 0 if no allocation would change, 1 if some would, and 255 on an error.`,
+Exits with 1 if allocations would be created or stopped, 0 if not, and 255 on an error. An in-place update also
+exits with 0, so 0 does not mean that the job is unchanged.`,
   flags: {
     ...jobFileFlags,
     ...verboseFlag,
@@ -67,7 +68,9 @@ Exits with 0 if no allocation would change, 1 if some would, and 255 on an error
           }),
         ),
       );
-      const code = changes(response) ? exit.changes : exit.same;
+      // The dry run of a periodic or parameterized job always places the allocations of one launch.
+      const isUnchangedParent = (job.Periodic || job.ParameterizedJob) && response.Diff?.Type === 'None';
+      const code = !isUnchangedParent && changes(response) ? exit.changes : exit.same;
       // Here, -json describes the job file.
       if (flags.has('t')) await printData(context, flags, { value: response, schema: JobPlanResult });
       else if (flags.bool('json-output')) context.ui.output(formatJson(response));

@@ -22,10 +22,14 @@ export async function measureAlloc(
   const stats = await Promise.all(runner.tasks.values().map((task) => task.stats().catch(() => undefined)));
   const pids = stats.flatMap((usage) => Object.keys(usage?.Pids ?? {}).map(Number));
   const deleted = await deletedFileUsage(pids, { device, signal });
+  // A daemon that fails must not exempt the allocation's other files.
+  const layers = await Promise.all(
+    runner.tasks.values().map((task) => task.layerBytes(device).catch(() => 0)),
+  );
   return {
     id: runner.id,
     sizeMb,
-    bytes: tree.bytes + deleted.bytes,
+    bytes: layers.reduce((sum, bytes) => sum + bytes, tree.bytes + deleted.bytes),
     inodes: tree.inodes + deleted.inodes,
     complete: tree.complete,
   };

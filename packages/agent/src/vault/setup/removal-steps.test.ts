@@ -28,3 +28,26 @@ test('the removal deletes the auth method and policies, or nothing if the method
     `sys/policies/acl/${keySyncPolicyName('m')}`,
   ]);
 });
+
+test("the removal keeps a policy that another cluster's auth method uses", async () => {
+  const remove = async (accessors: readonly string[]): Promise<string[]> => {
+    const deleted: string[] = [];
+    const policy = accessors
+      .map((each) => `path "s/{{identity.entity.aliases.${each}.metadata.x}}" {}`)
+      .join('\n');
+    const stored: Readonly<Record<string, unknown>> = {
+      'sys/auth': { 'm/': { type: 'jwt', accessor: 'own' }, 'west/': { type: 'jwt', accessor: 'other' } },
+      'sys/policies/acl/r': { policy },
+    };
+    const call = async ({ path, method }: { path: string; method?: string }) => {
+      if (method === 'DELETE') deleted.push(path);
+      return { data: stored[path] };
+    };
+    const names = { mount: 'm', role: 'r' };
+    for await (const { write } of identityRemoval({ call } as unknown as VaultCaller, new Secret('t'), names))
+      await write?.();
+    return deleted;
+  };
+  assert.deepEqual(await remove(['own', 'other']), ['sys/auth/m']);
+  assert.deepEqual(await remove(['own', 'deleted']), ['sys/auth/m', 'sys/policies/acl/r']);
+});

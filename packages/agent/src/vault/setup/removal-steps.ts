@@ -3,12 +3,13 @@
 
 import { AppError, type Secret } from '#base';
 import { vaultKeySyncName } from '../servers/key-sync.ts';
-import { stringsOrEmpty, type VaultCaller } from '../vault-client.ts';
+import { stringOrEmpty, stringsOrEmpty, type VaultCaller } from '../vault-client.ts';
 import { keySyncPolicyName } from './key-steps.ts';
 import { type SetupStep, VaultAdmin, type VaultFields, type VaultSetup } from './setup-step.ts';
 
 /**
- * Yields the steps that delete Vault's auth method and policies for workload identity.
+ * Yields the steps that delete Vault's auth method and policies for workload identity. The tasks' policy is kept
+ * while it has rules for another auth method, such as another cluster's.
  * @throws AppError before the first step if the auth method also serves something else
  */
 export async function* identityRemoval(
@@ -23,7 +24,8 @@ export async function* identityRemoval(
     done: 'deleted',
     write: async () => void (await caller.call({ path, method: 'DELETE', token })),
   });
-  const method = (await vault.read('sys/auth'))?.[`${mount}/`] as VaultFields | undefined;
+  const methods = (await vault.read('sys/auth')) ?? {};
+  const method = methods[`${mount}/`] as VaultFields | undefined;
   if (method) {
     if (method['type'] !== 'jwt')
       throw new AppError('invalid', `auth method ${mount} is not of type jwt: check -auth-path`);
@@ -38,6 +40,21 @@ export async function* identityRemoval(
   }
   for (const name of [role, keySyncPolicyName(mount)]) {
     const path = `sys/policies/acl/${name}`;
-    if (await vault.read(path)) yield step(`policy ${name}`, path);
+    const found = await vault.read(path);
+    if (!found) continue;
+    const sharing = methodsNamedIn(stringOrEmpty(found['policy']), methods).filter((each) => each !== mount);
+    const warning = `Kept the policy ${name}, because it has rules for the auth method ${sharing.join(', ')}.`;
+    yield sharing.length === 0
+      ? step(`policy ${name}`, path)
+      : { what: `policy ${name}`, lacks: '', write: undefined, warning };
   }
+}
+
+/** Returns the mount paths of the auth methods whose accessor a policy's templated paths use. */
+function methodsNamedIn(policy: string, methods: VaultFields): string[] {
+  return Object.entries(methods)
+    .filter(([, method]) =>
+      policy.includes(`.aliases.${stringOrEmpty((method as VaultFields | null)?.['accessor'])}.`),
+    )
+    .map(([path]) => path.replace(/\/$/, ''));
 }

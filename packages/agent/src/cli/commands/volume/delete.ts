@@ -6,7 +6,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import { csiSecretFlag, csiSecretHeaders, findCsiVolume } from './csi.ts';
-import { findHostVolume, volumeType } from './find.ts';
+import { findHostVolume, ignoreCsiDenial, volumeType } from './find.ts';
 
 /** The `serai volume delete` command. */
 export const command: Command = {
@@ -32,7 +32,8 @@ Deletes a volume and its data. The directory of a registered host volume is pres
     const { client } = connect(context, flags);
     const arg = args[0] ?? '';
     const type = volumeType(flags);
-    const volume = type === 'host' ? undefined : await findCsiVolume(client, arg);
+    const volume =
+      type === 'host' ? undefined : await findCsiVolume(client, arg).catch(ignoreCsiDenial(type));
     if (volume && (type === 'csi' || volume.ID === arg)) {
       const { ID, Namespace } = volume;
       const input = {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds a host volume by name or ID prefix.
 
-import { type ApiClient, type HostVolumeStub, routes } from '@serai/api';
+import { type ApiClient, ApiError, type HostVolumeStub, routes } from '@serai/api';
 import { UsageError } from '#base';
 import type { Flags } from '../../flags.ts';
 
@@ -10,6 +10,17 @@ export function volumeType(flags: Flags): '' | 'host' | 'csi' {
   const type = flags.text('type');
   if (type !== '' && type !== 'host' && type !== 'csi') throw new UsageError('-type must be host or csi');
   return type;
+}
+
+/**
+ * Returns an error handler for a CSI lookup. Without `-type`, a denial counts as no result, so that a token that may
+ * only use host volumes can go on to those.
+ */
+export function ignoreCsiDenial(type: ReturnType<typeof volumeType>): (error: unknown) => undefined {
+  return (error) => {
+    if (type === '' && error instanceof ApiError && error.status === 403) return undefined;
+    throw error;
+  };
 }
 
 /** Finds a dynamic host volume by name or ID prefix. Throws if none or several match. */

@@ -9,7 +9,7 @@ import { formatBytes, shortId } from '../../output/format.ts';
 import { formatKeyValue, formatList } from '../../output/ui.ts';
 import { heading } from '../../sections/job.ts';
 import { csiStatusFlags, csiVolumesText, findCsiVolume, listCsiVolumes, showCsiVolume } from './csi.ts';
-import { findHostVolume, volumeType } from './find.ts';
+import { findHostVolume, ignoreCsiDenial, volumeType } from './find.ts';
 
 /** The `serai volume status` command. */
 export const command: Command = {
@@ -32,7 +32,8 @@ volumes, or only CSI volumes with -type=csi.`,
     const short = (id: string): string => shortId(id, flags.bool('verbose'));
     const type = volumeType(flags);
     if (args[0] !== undefined) {
-      const volume = type === 'host' ? undefined : await findCsiVolume(client, args[0]);
+      const volume =
+        type === 'host' ? undefined : await findCsiVolume(client, args[0]).catch(ignoreCsiDenial(type));
       if (volume && (type === 'csi' || volume.ID === args[0]))
         return await showCsiVolume(context, flags, { client, volume });
       if (type === 'csi') throw new Error(`No CSI volume with the id ${JSON.stringify(args[0])}`);
@@ -64,7 +65,7 @@ volumes, or only CSI volumes with -type=csi.`,
     ]);
     const head = ['ID', 'Name', 'Namespace', 'Plugin ID', 'Node ID', 'Node Pool', 'State'];
     context.ui.output(rows.length === 0 ? 'No dynamic host volumes' : formatList([head, ...rows]));
-    if (type === '') await addCsiVolumes(context, client);
+    if (type === '') await addCsiVolumes(context, client).catch(ignoreCsiDenial(type));
     return 0;
   },
 };

@@ -85,6 +85,7 @@ test('an NVIDIA GPU without its driver is detected from the kernel, and ignored 
   ]);
   const nomads = { 'nvidia-gpu': { ignored_gpu_ids: ['GPU-fef8089b-0001'], fingerprint_period: '5s' } };
   assert.deepEqual(await ids(nomads, tesla), ['0000:0a:00.0']);
+  assert.deepEqual(await ids({ devices: { ignored: ['0000:3b:00.0'] } }, tesla), ['0000:0a:00.0']);
   assert.deepEqual(await ids({ 'nvidia-gpu': { enabled: false } }, tesla), ['0000:0a:00.0']);
   assert.deepEqual(await ids({ devices: { cards: false } }, tesla), []);
 });

@@ -19,7 +19,7 @@ const nvidiaTimeoutMs = 10_000;
 const fields = {
   /** Whether to detect GPUs and accelerators. */
   cards: boolField(true),
-  /** IDs of devices that are never assigned to tasks. */
+  /** IDs or PCI addresses of devices that are never assigned to tasks. */
   ignored: stringListField(),
   /** `/dev/ttyUSB0`, `/dev/video*` */
   nodes: stringListField(),
@@ -70,7 +70,9 @@ export class DeviceDetector implements DeviceSource {
     // nvidia-smi reports more about these cards than the kernel does.
     const others = cards.filter(({ vendor }) => vendor !== 'nvidia' || (this.#nvidia && nvidia.length === 0));
     const named = await Promise.all(this.#nodes.map((path) => namedNodes(machine, path)));
-    const all = [...nvidia, ...others, ...named.flat()].filter(({ id }) => !this.#ignored.has(id));
+    const all = [...nvidia, ...others, ...named.flat()].filter(
+      ({ id, busId }) => !this.#ignored.has(id) && !this.#ignored.has(busId),
+    );
     if (all.length !== this.#last.length)
       this.#log.info('devices found', { ids: all.map(({ id }) => id).join() });
     this.#last = all;

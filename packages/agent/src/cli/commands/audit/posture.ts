@@ -34,7 +34,7 @@ For CI and scheduled runs, it exits with 1 if a finding outside the baseline has
     severity: {
       kind: 'text',
       hint: 'severity',
-      help: 'Minimum severity to show: high, medium or low.',
+      help: 'Minimum severity to show, and to consider for -fail and -fix: high, medium or low.',
     },
     fail: {
       kind: 'text',

@@ -49,7 +49,7 @@ export function readDeclaredObjects(root: string, access: DirectoryAccess): Decl
   const objects: ApplyObject[] = [];
   const warnings: string[] = [];
   const errors: string[] = [];
-  const { paths, emptyDirectories } = listFiles(root, warnings);
+  const { paths, emptyDirectories } = listFiles(root, warnings, access);
   const { isSubmodule = isInGitmodules } = access;
   const submodules = emptyDirectories.filter((path) => isSubmodule(resolve(root, path)));
   for (const path of submodules)
@@ -99,7 +99,11 @@ const whyIgnored = (path: string): string =>
     ? `there is no job file ${path.replace(/vars\.hcl$/, 'nomad.hcl')}`
     : 'its name does not end in .nomad.hcl, .namespace.hcl, .policy.hcl, .volume.hcl or .intentions.hcl';
 
-function listFiles(root: string, warnings: string[]): { paths: string[]; emptyDirectories: string[] } {
+function listFiles(
+  root: string,
+  warnings: string[],
+  { filesAt }: DirectoryAccess,
+): { paths: string[]; emptyDirectories: string[] } {
   const emptyDirectories: string[] = [];
   const files: string[] = [];
   const directories = [''];
@@ -110,8 +114,9 @@ function listFiles(root: string, warnings: string[]): { paths: string[]; emptyDi
       if (entry.name.startsWith('.')) continue;
       const path = join(directory, entry.name);
       (entry.isDirectory() ? directories : files).push(path);
-      if (entry.isSymbolicLink() && !entry.name.includes('.'))
-        warnings.push(`${path} is ignored: links to directories are not followed`);
+      // Checked through `filesAt`, so that a repository's links reveal nothing about the server's files.
+      if (entry.isSymbolicLink() && !filesAt(join(root, directory)).exists(`./${entry.name}`))
+        warnings.push(`${path} is ignored: only links to files are followed`);
     }
     if (files.length + directories.length > maxApplyEntries)
       throw new AppError('invalid', `the directory has more than ${maxApplyEntries} files`);

@@ -36,6 +36,20 @@ test("a repository's files can read each other, but no other file and no environ
   assert.throws(() => evaluate('1'), /leak\.policy\.hcl/);
 });
 
+test('a link to a directory causes a warning whatever its name, and a link to a file does not', (t) => {
+  const checkout = mkdtempSync(join(tmpdir(), 'serai-repository-'));
+  t.after(() => rmSync(checkout, { recursive: true }));
+  for (const name of ['jobs', 'shared']) mkdirSync(join(checkout, name));
+  writeFileSync(join(checkout, 'jobs/a.nomad.hcl'), 'job "a" {}');
+  writeFileSync(join(checkout, 'LICENSE'), '');
+  symlinkSync('../LICENSE', join(checkout, 'jobs/LICENSE'));
+  for (const name of ['more', 'more.d']) symlinkSync('../shared', join(checkout, 'jobs', name));
+  assert.deepEqual(readRepository({ checkout, path: 'jobs', seed: 'a' }).warnings.toSorted(), [
+    'more is ignored: only links to files are followed',
+    'more.d is ignored: only links to files are followed',
+  ]);
+});
+
 test('random functions depend only on the seed', (t) => {
   const checkout = mkdtempSync(join(tmpdir(), 'serai-repository-'));
   t.after(() => rmSync(checkout, { recursive: true }));

@@ -68,6 +68,8 @@ test('logs outlive their allocation and job, and only their own namespace can se
     return globSync(`${data}/**/alloc/logs`).length === 0;
   });
 
+  const { stderr: hint } = await run('job logs -namespace=shop report');
+  assert.match(await ok(/: serai (job logs .*)/.exec(hint)?.[1] ?? ''), /Failure in shop/);
   const found = await ok('job logs -namespace=shop -since=1h -grep=failure report', reader);
   assert.match(found, /^\d{4}-\S+Z [0-9a-f]{8} app \| Failure in shop\n$/);
   assert.equal(await ok('job logs -namespace=shop -until=1h report', reader), '');

@@ -57,7 +57,10 @@ times. It exits with 2 if a node could not be searched.`,
     const api = connect(context, flags);
     const id = args[0] ?? '';
     if (searchFlags.some((name) => flags.has(name))) return await search(context, flags, { api, id });
-    const hint = `To search the logs of garbage-collected allocations: serai job logs -since 72h ${shellQuote(id)}`;
+    // A search takes one namespace.
+    const scope =
+      api.namespaceGiven && api.namespace !== '*' ? ` -namespace=${shellQuote(api.namespace)}` : '';
+    const hint = `To search the logs of garbage-collected allocations: serai job logs${scope} -since 72h ${shellQuote(id)}`;
     const job = await findJob(api, id).catch((error: unknown) => {
       context.ui.warn(hint);
       throw error;

@@ -63,6 +63,8 @@ function consulCheck(planned: PlannedCheck): object {
     Interval: formatDuration(check.Interval),
     Timeout: formatDuration(check.Timeout),
     TLSSkipVerify: check.TLSSkipVerify,
+    // Older versions of Consul reject fields that they don't know.
+    ...(check.TLSServerName ? { TLSServerName: check.TLSServerName } : {}),
   };
   if (check.Type === 'tcp') return { ...asked, TCP: host };
   if (check.Type === 'grpc')

@@ -69,6 +69,18 @@ test('a periodic full sync restores registrations that the servers lost', async 
   assert.equal(server.serviceCalls.length, said, 'who has nothing to say is silent');
 });
 
+test('frequent check results do not postpone the full sync', async (t) => {
+  const { clock, server, sync, until } = await setUp(t);
+  sync.set(alloc.ID, [one('a')]);
+  await until(() => server.services.size === 1);
+  server.services.clear();
+  for (let ms = 0; ms <= 2 * fullSyncIntervalMs; ms += 30_000) {
+    sync.set(alloc.ID, [one('a')]);
+    await clock.advance(30_000);
+  }
+  assert.equal(server.services.size, 1);
+});
+
 test('a service that is added and removed before the sync is only deregistered', async (t) => {
   const { server, sync, until } = await setUp(t);
   sync.set(alloc.ID, [one('a')]);

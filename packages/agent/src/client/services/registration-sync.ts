@@ -66,6 +66,8 @@ export class RegistrationSync {
   #onChange: () => void = () => {};
   /** Incremented by each full resync. */
   #round = 0;
+  /** When the next full resync is due, in monotonic milliseconds. Every check result wakes the loop, and must not postpone it. */
+  #fullSyncAtMs: number | undefined;
 
   constructor(options: RegistrationSyncOptions, dependencies: RegistrationSyncDependencies) {
     this.#options = options;
@@ -122,6 +124,7 @@ export class RegistrationSync {
   /** Sends all registrations again, since the servers may have lost them. */
   repeat(): void {
     this.#round += 1;
+    this.#fullSyncAtMs = undefined;
     this.#settled.clear();
     this.#wake.notify();
   }
@@ -157,13 +160,13 @@ export class RegistrationSync {
   async #rest(signal: AbortSignal): Promise<void> {
     const { clock, random } = this.#deps;
     if (this.#wanted.size === 0) return await this.#wake.next(signal);
+    this.#fullSyncAtMs ??= clock.monotonicMs() + jitteredMs(fullSyncIntervalMs, random);
+    const leftMs = this.#fullSyncAtMs - clock.monotonicMs();
+    if (leftMs <= 0) return this.repeat();
     const end = new AbortController();
     const either = AbortSignal.any([signal, end.signal]);
     try {
-      await Promise.race([
-        this.#wake.next(either),
-        clock.sleep(jitteredMs(fullSyncIntervalMs, random), either).then(() => this.repeat()),
-      ]);
+      await Promise.race([this.#wake.next(either), clock.sleep(leftMs, either).then(() => this.repeat())]);
     } finally {
       end.abort();
     }

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ServiceCheck } from '@serai/api';
+import { mockAlloc, mockCheck, mockRegistration, mockService } from '#testing';
+import { consulRegistration } from './registration.ts';
+
+function definitionOf(given: Partial<ServiceCheck>): object {
+  const place = { service: 'api', provider: 'consul', group: 'web', task: '', target: '' };
+  const [definition] = consulRegistration({
+    registration: mockRegistration(mockAlloc()),
+    service: mockService(),
+    task: undefined,
+    obstacle: undefined,
+    checks: [{ ...place, id: 'c1', check: mockCheck(given), address: '192.0.2.1', port: 443 }],
+  }).Checks;
+  assert.ok(definition);
+  return definition;
+}
+
+test("a check's tls_server_name is passed to Consul only if it is set", () => {
+  for (const Type of ['http', 'grpc']) {
+    const TLSServerName = 'api.example.com';
+    assert.partialDeepStrictEqual(definitionOf({ Type, TLSServerName }), { TLSServerName });
+    assert.equal('TLSServerName' in definitionOf({ Type }), false);
+  }
+});

@@ -144,6 +144,12 @@ function refuseOtherState(options: EngineOptions, directory: string): void {
     options.kind === 'embedded' ? !has(managedDirectory) || has(embeddedDirectory) : !has(embeddedDirectory)
   )
     return;
+  if (options.kind === 'external') {
+    throw new AppError(
+      'invalid',
+      `the state of this server is in the embedded engine ("${directory}"), and the configuration asks for an external etcd: remove server.state.endpoints, or see "Migrate between engines" in docs/guides/state.md`,
+    );
+  }
   const [there, asked] = options.kind === 'embedded' ? ['etcd', 'embedded'] : ['embedded', 'etcd'];
   throw new AppError(
     'invalid',

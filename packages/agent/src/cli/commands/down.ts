@@ -52,6 +52,11 @@ rejoins the cluster.`,
     const tasks = flags.bool('stop-tasks') || leaves;
     if (!running) {
       context.ui.output(`==> No agent is running for ${layout.dataDir}`);
+      if (leaves && existsSync(layout.memberFile) && !hasLeft(layout)) {
+        context.ui.warn(
+          '==> The server did not leave the cluster, because it is not running. Start it and repeat this command, or run "serai operator raft remove-peer" on another server.',
+        );
+      }
       if (tasks) await stopLeft(context, layout);
       return 0;
     }

@@ -3,7 +3,7 @@
 
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { LogHub, nullMetrics, systemClock, systemRandom } from '#base';
+import { AppError, LogHub, nullMetrics, systemClock, systemRandom } from '#base';
 import { currentDataDirectory, dataDirLayout } from '#bootstrap';
 import { compileConfig, loadConfig, systemNetwork } from '#config';
 import type { CommandContext } from '../../command.ts';
@@ -44,6 +44,13 @@ export function loadStoppedServer(context: CommandContext, flags: Flags) {
     environment: context.env,
   });
   const { config } = compileConfig(raw, { network: systemNetwork() });
+  // A migration would fill a local etcd, and the agent would then start with the external one's empty state.
+  if (config.server.state.endpoints.length > 0) {
+    throw new AppError(
+      'invalid',
+      'this command does not work with an external etcd (server.state.endpoints): move the state with "serai operator snapshot save" and "restore"',
+    );
+  }
   const hub = new LogHub(systemClock, 'error');
   hub.addSink(({ message, fields }) => context.ui.warn(`${message} ${JSON.stringify(fields)}`));
   const log = hub.logger('state');

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { systemClock } from '#base';
+import { dataDirLayout } from '#bootstrap';
+import { FakeTerminal } from '#testing';
+import { dispatch } from '../run.ts';
+
+async function dataDirectory(t: TestContext): Promise<string> {
+  const directory = await mkdtemp(join(tmpdir(), 'serai-down-'));
+  t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
+  return directory;
+}
+
+async function run(home: string, argv: readonly string[]): Promise<{ code: number; err: string }> {
+  const ui = new FakeTerminal();
+  const code = await dispatch([...argv], {
+    ui,
+    env: { HOME: home },
+    cwd: home,
+    clock: systemClock,
+    signal: new AbortController().signal,
+    readInput: async () => '',
+    readBytes: async () => new Uint8Array(0),
+    stdinIsPiped: false,
+  });
+  return { code, err: ui.err };
+}
+
+test('-leave warns that a stopped server is still a member', async (t) => {
+  const dataDir = await dataDirectory(t);
+  const leave = async (): Promise<string> =>
+    (await run(dataDir, ['down', '-leave', `-data-dir=${dataDir}`])).err;
+  assert.equal(await leave(), '', 'a client has nothing to leave');
+  const { memberFile } = dataDirLayout(dataDir);
+  await mkdir(dirname(memberFile), { recursive: true });
+  await writeFile(memberFile, '{"peerUrl":"https://10.0.0.1:4650"}');
+  assert.match(await leave(), /did not leave the cluster, because it is not running/);
+  await writeFile(memberFile, '{"lost":true}');
+  assert.equal(await leave(), '', 'it has already left');
+});
+
+test('the commands for a stopped server refuse an external etcd', async (t) => {
+  const dataDir = await dataDirectory(t);
+  const config = join(dataDir, 'agent.json');
+  const address = '127.0.0.1';
+  await writeFile(
+    config,
+    JSON.stringify({
+      data_dir: dataDir,
+      advertise: { http: address, rpc: address, serf: address },
+      server: { enabled: true, state: { endpoints: ['https://etcd.invalid:2379'] } },
+    }),
+  );
+  for (const command of [
+    ['migrate-state', '-to=etcd'],
+    ['recover-state', '-alone'],
+  ]) {
+    const { code, err } = await run(dataDir, ['server', ...command, `-config=${config}`]);
+    assert.equal(code, 1);
+    assert.match(err, /does not work with an external etcd/);
+  }
+});

@@ -54,7 +54,7 @@ function standing(node: Node): Issue | undefined {
       severity: 'high',
       what: `Node ${node.Name} is down`,
       why: node.StatusDescription || 'it stopped sending heartbeats',
-      next: 'restart the machine or its agent; a decommissioned node is removed automatically after a day',
+      next: 'restart the machine or its agent; a decommissioned node is eventually garbage collected',
       sinceMs,
     };
   if (node.Status === 'disconnected')

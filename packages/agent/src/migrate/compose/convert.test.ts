@@ -419,6 +419,26 @@ test('a restart policy keeps its meaning with a limit of 0, a long delay, or no 
   assert.equal(once.parsed.TaskGroups?.[0]?.ReschedulePolicy?.Attempts, 0);
 });
 
+test('a service that must complete first is not restarted in place once its dependencies are healthy', () => {
+  const convertWith = (migrate: object, db: object = {}): Result =>
+    convert(
+      JSON.stringify({
+        services: {
+          migrate: { image: 'm', depends_on: { db: { condition: 'service_healthy' } }, ...migrate },
+          db: { image: 'd', healthcheck: { test: 'true' }, ...db },
+          app: { image: 'a', depends_on: { migrate: { condition: 'service_completed_successfully' } } },
+        },
+      }),
+    );
+  const policyOf = ({ tasks }: Result) => tasks.find(({ Name }) => Name === 'migrate')?.RestartPolicy;
+  for (const migrate of [{}, { restart: 'no' }, { deploy: { restart_policy: { condition: 'none' } } }])
+    assert.equal(policyOf(convertWith(migrate))?.Attempts, 0, JSON.stringify(migrate));
+  const limited = policyOf(convertWith({ restart: 'on-failure:2' }));
+  assert.deepEqual([limited?.Attempts, limited?.Interval], [2, 8760 * 3600e9]);
+  assert.equal(policyOf(convertWith({}, { scale: 2 }))?.Attempts, 20, 'it does not wait for another group');
+  assert.match(convertWith({}).notes, /migrate: runs again after a failure/);
+});
+
 test('Swarm templates are reported, and pre-shared keys and Erlang cookies stay out of the job', () => {
   const environment = {
     NAME: 'n{{ .Task.Slot }}',

@@ -79,6 +79,10 @@ export function composeLifecycles(
   for (const { name, other, condition } of all)
     if (!here.has(other)) remarks.push(`${name}: does not wait for ${other}, which is not in its group`);
     else if (condition === 'service_completed_successfully') found.set(other, 'first');
+  if (found.size > 0 && !isBatch)
+    remarks.push(
+      `${[...found.keys()].join(', ')}: runs again after a failure, unlike in Compose, so it must be safe to repeat`,
+    );
   const oneOffs = (isBatch ? [] : oneOffsOf(group)).filter((name) => !found.has(name));
   // A group needs at least one main task.
   if (found.size + oneOffs.length < group.length)

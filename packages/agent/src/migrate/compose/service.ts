@@ -6,7 +6,7 @@ import { AppError } from '#base';
 import { ServiceEnvironment } from './environment.ts';
 import { mountedFiles } from './files.ts';
 import { attribute, block, type HclNode, type HclValue } from './hcl.ts';
-import { composeRestart, healthTestOf } from './lifecycle.ts';
+import { composeRestart, dependenciesOf, healthTestOf } from './lifecycle.ts';
 import { withExtraHosts } from './network.ts';
 import type { ComposeService, ProcessSettings, ServiceContext } from './service-context.ts';
 import {
@@ -263,11 +263,20 @@ const dependencyRestart = [
   ...attribute('mode', 'fail'),
 ];
 
+/** The restart interval that makes a limit on attempts a total, as it is in Docker, rather than a rate. */
+const lifetimeInterval = '8760h';
+
 function restartOf(service: YamlMapping, lifecycle: ServiceContext['lifecycle']): HclNode[] {
   const { kind: given, attempts: count } = composeRestart(service);
-  const isOneOff = lifecycle?.kind === 'after';
-  const kind = given ?? (isOneOff && count === undefined ? 'never' : undefined);
-  const isRetried = isOneOff ? lifecycle.startsEarly || kind === 'on-failure' : lifecycle?.kind === 'first';
+  const runsOnce = lifecycle?.kind === 'after' || lifecycle?.kind === 'first';
+  const kind = given ?? (runsOnce && count === undefined ? 'never' : undefined);
+  // A failed prestart task restarts its dependencies too, so without retries it might never find them ready.
+  const mayRace =
+    lifecycle?.kind === 'first' &&
+    dependenciesOf(service).some(
+      ([name, how]) => how !== 'service_completed_successfully' && !lifecycle.healthy.includes(name),
+    );
+  const isRetried = runsOnce && (lifecycle.startsEarly || mayRace || kind !== 'never');
   if (isRetried && service['depends_on'] && count === undefined)
     return [block('restart', [], dependencyRestart)];
   const policy = mappingOf(mappingOf(service['deploy'])['restart_policy']);
@@ -286,7 +295,7 @@ function restartOf(service: YamlMapping, lifecycle: ServiceContext['lifecycle'])
       [],
       [
         ...attribute('attempts', attempts),
-        ...attribute('interval', `${minutes}m`),
+        ...attribute('interval', runsOnce && !isEndless && count ? lifetimeInterval : `${minutes}m`),
         ...attribute('delay', delay),
         ...attribute('mode', isEndless ? 'delay' : 'fail'),
       ],

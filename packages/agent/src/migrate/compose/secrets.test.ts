@@ -6,6 +6,7 @@ import { containsCredential, isSecretVariable } from './secrets.ts';
 
 test('passwords in SQL, PHP, XML, MongoDB scripts, Redis ACLs and PgBouncer user lists are recognized', () => {
   for (const text of [
+    '"app" "plain text"',
     "CREATE USER app IDENTIFIED BY 'x1';",
     "CREATE ROLE app WITH LOGIN PASSWORD 'x1';",
     "define( 'DB_PASSWORD', 'x1' );",

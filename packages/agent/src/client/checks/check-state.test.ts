@@ -127,3 +127,10 @@ describe('check_restart', () => {
     assert.equal(evaluateCheckRestart(state, { check, taskStartedMs: undefined, nowMs: 1 }).restart, false);
   });
 });
+
+test('a failing check is a warning from failures_before_warning until failures_before_critical', () => {
+  assert.deepEqual(
+    states('pccc', { FailuresBeforeWarning: 2, FailuresBeforeCritical: 3 }).map(({ kind }) => kind),
+    ['passing', 'passing', 'warning', 'critical'],
+  );
+});

@@ -56,8 +56,7 @@ export function nextCheckState(
   outcome: Pick<CheckOutcome, 'status'>,
   { check, nowMs }: { readonly check: Thresholds; readonly nowMs: number },
 ): CheckState {
-  // `failures_before_warning` does not apply to the checks that a client runs.
-  const rules = { thresholds: { ...check, FailuresBeforeWarning: 0 }, conventions: nomadConventions };
+  const rules = { thresholds: check, conventions: nomadConventions };
   const { streak, status: kind = state.kind } = applyThresholds(state.streak, outcome.status, rules);
   const healthySinceMs = countsAsHealthy(kind, check) ? (state.healthySinceMs ?? nowMs) : undefined;
   return { ...state, kind, streak, healthySinceMs };

@@ -25,3 +25,10 @@ test("a check's tls_server_name is passed to Consul only if it is set", () => {
     assert.equal('TLSServerName' in definitionOf({ Type }), false);
   }
 });
+
+test('failures_before_warning is passed to Consul only if it precedes the critical state', () => {
+  const has = (FailuresBeforeWarning: number): boolean =>
+    'FailuresBeforeWarning' in
+    definitionOf({ Type: 'tcp', FailuresBeforeWarning, FailuresBeforeCritical: 3 });
+  assert.deepEqual([0, 2, 4].map(has), [false, true, false]);
+});

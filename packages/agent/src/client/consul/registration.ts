@@ -58,12 +58,16 @@ function consulCheck(planned: PlannedCheck): object {
   };
   const { SuccessBeforePassing: _s, FailuresBeforeCritical: _f, ...plain } = common;
   if (check.Type === 'script') return { ...plain, TTL: formatDuration(check.Interval + ttlSlackNs) };
+  const warnsAfter = check.FailuresBeforeWarning ?? 0;
   const asked = {
     ...common,
     Interval: formatDuration(check.Interval),
     Timeout: formatDuration(check.Timeout),
     TLSSkipVerify: check.TLSSkipVerify,
     // Older versions of Consul reject fields that they don't know.
+    ...(warnsAfter > 0 && warnsAfter < check.FailuresBeforeCritical
+      ? { FailuresBeforeWarning: warnsAfter }
+      : {}),
     ...(check.TLSServerName ? { TLSServerName: check.TLSServerName } : {}),
   };
   if (check.Type === 'tcp') return { ...asked, TCP: host };

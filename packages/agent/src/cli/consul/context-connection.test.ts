@@ -90,3 +90,10 @@ test("a token that the user sets is never replaced by the context's", async (t) 
   await run(own.url, { CONSUL_HTTP_TOKEN: 'mine' });
   assert.ok(!own.tokens.includes('operator'));
 });
+
+test("NOMAD_TOKEN replaces the context's token, and is sent only to the context's agent", async (t) => {
+  const [run, own, plain] = [await operator(t), await agent(t, ca), await agent(t)];
+  await run(own.url, { NOMAD_TOKEN: 'reader' });
+  await run(plain.url, { NOMAD_TOKEN: 'reader' });
+  assert.deepEqual([own.tokens, plain.tokens], [['reader'], [undefined]]);
+});

@@ -20,8 +20,8 @@ export interface ConsulConnection {
 }
 
 /**
- * Connects a `consul` command with the certificate and token that `serai up` saved for the CLI. Returns undefined if
- * none were saved, or if a different agent responds at the address.
+ * Connects a `consul` command with the certificate and token that `serai up` saved for the CLI, or with
+ * NOMAD_TOKEN instead of that token, as other commands do. Returns undefined if none were saved, or if a different agent responds at the address.
  * @param address the URL that the user set, or undefined for this machine's Consul-compatible API
  */
 export async function connectWithContext(
@@ -34,7 +34,7 @@ export async function connectWithContext(
   const localNames = address === localHttpsAddress ? [saved.serverName.replace(/^server\./, 'client.')] : [];
   for (const serverName of new Set([saved.serverName, ...localNames])) {
     const send = await verifiedTransport(context, { saved, address, serverName });
-    if (send) return { send, token: saved.token.reveal() };
+    if (send) return { send, token: context.env['NOMAD_TOKEN'] || saved.token.reveal() };
   }
   return undefined;
 }

@@ -178,3 +178,12 @@ test('the catalog of "up" keeps its DNS token across a restart', async (t) => {
   );
   assert.match(text, /catalog \{[^}]*acl \{[^}]*enable_token_persistence = true/);
 });
+
+test('the audit log of "up" outlasts the 30 days that the check for unused permissions needs', async (t) => {
+  const at = await layout(t);
+  await makeDataDirectory(at);
+  const text = serverConfigHcl({ ...place, client: true, gossipKey, uiAddress: '' }, at);
+  await writeFileAtomic(at.configFile, text);
+  const [sink] = Object.values(readLocalAgent(at, {}).config.audit.sink);
+  assert.ok(sink && sink.rotateDurationMs * sink.rotateMaxFiles > 30 * 86_400_000);
+});

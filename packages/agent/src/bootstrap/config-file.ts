@@ -149,6 +149,7 @@ audit {
   enabled = true
   sink "file" {
     rotate_bytes     = ${auditBytes}
+    rotate_duration  = "168h" # "serai audit posture" needs 30 days of log to find unused permissions
     rotate_max_files = ${auditFiles}
   }
 }

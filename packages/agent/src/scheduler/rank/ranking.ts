@@ -149,7 +149,8 @@ export class Ranking implements ProposalListener {
     this.#setLeaving(options.leaving);
     this.#refreshDirty();
     const top = this.#top();
-    const chosen = options.accept ? this.#bestAccepted(options.accept) : this.#chosen(top, options.preferred);
+    const chosen =
+      this.#preferred(options) ?? (options.accept ? this.#bestAccepted(options.accept) : top[0]?.row);
     const selection =
       chosen === undefined ? undefined : { row: chosen, scores: top.map((place) => this.#scoreMeta(place)) };
     for (const row of this.#penalised) this.#dirty.add(row);
@@ -399,10 +400,12 @@ export class Ranking implements ProposalListener {
     best[at] = place;
   }
 
-  #chosen(top: readonly RankedRow[], preferred: number | undefined): number | undefined {
-    if (preferred !== undefined && this.#standing[preferred] === ranked && !this.#isRefused(preferred))
-      return preferred;
-    return top[0]?.row;
+  /** Returns the preferred row if the allocation can be placed there. */
+  #preferred({ preferred, accept }: SelectOptions): number | undefined {
+    if (preferred === undefined || this.#standing[preferred] !== ranked || this.#isRefused(preferred))
+      return undefined;
+    const node = this.#node(preferred);
+    return node && accept?.(node) === undefined ? preferred : undefined;
   }
 
   #isRefused(row: number): boolean {

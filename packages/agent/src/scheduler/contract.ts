@@ -80,6 +80,8 @@ export interface SchedulerDeps {
   readonly nowNs: () => number;
   /** Kept by the caller from evaluation to evaluation, so that only changed nodes are read again. */
   readonly fleet?: Fleet;
+  /** The server's region, which selects a quota's limit. Defaults to the job's, which may be `global` or a former name. */
+  readonly region?: string;
 }
 
 /**

@@ -95,7 +95,11 @@ export class Placer {
     this.proposal = new Proposal(this.fleet, (address) =>
       portsWithheldFrom(options.namespace, address, options.state),
     );
-    this.quota = QuotaBudget.of(options.state, options.namespace, this.proposal);
+    this.quota = QuotaBudget.of(
+      options.state,
+      { namespace: options.namespace, region: options.deps.region },
+      this.proposal,
+    );
     this.#tieSeed = options.deps.random.int(2 ** 31);
     this.#picks = seededRandom(this.#tieSeed);
   }

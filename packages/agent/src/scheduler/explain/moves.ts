@@ -16,7 +16,7 @@ import { type CapacityReport, explainNextPlacement } from './capacity.ts';
  */
 export interface MoveRequest {
   readonly state: StateView;
-  readonly deps: Pick<SchedulerDeps, 'random' | 'nowNs'>;
+  readonly deps: Pick<SchedulerDeps, 'random' | 'nowNs' | 'region'>;
   readonly allocs: readonly Allocation[];
   /** IDs of the nodes that accept no new allocations. */
   readonly leaving: ReadonlySet<string>;

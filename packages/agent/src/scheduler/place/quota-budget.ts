@@ -18,20 +18,26 @@ import type { Proposal } from './proposal.ts';
 export class QuotaBudget {
   readonly #state: StateView;
   readonly #quota: QuotaState;
+  readonly #region: string | undefined;
   #use: QuotaUsage;
   #reached = false;
 
-  private constructor(state: StateView, quota: QuotaState) {
+  private constructor(state: StateView, quota: QuotaState, region: string | undefined) {
+    this.#region = region;
     this.#state = state;
     this.#quota = quota;
     this.#use = quota.use;
   }
 
   /** Returns a budget that tracks the proposal, or undefined if the namespace has no quota. */
-  static of(state: StateView, namespace: string, proposal: Proposal): QuotaBudget | undefined {
+  static of(
+    state: StateView,
+    { namespace, region }: { readonly namespace: string; readonly region: string | undefined },
+    proposal: Proposal,
+  ): QuotaBudget | undefined {
     const quota = state.quotaOf?.(namespace);
     if (!quota) return undefined;
-    const budget = new QuotaBudget(state, quota);
+    const budget = new QuotaBudget(state, quota, region);
     proposal.listen({ changed: (_row, alloc, change) => budget.#count(alloc, change) });
     return budget;
   }
@@ -43,7 +49,7 @@ export class QuotaBudget {
 
   /** Returns the quota dimensions that one more allocation of this size would exceed, or undefined if it fits. */
   lacks(job: Job, total: ComparableResources): readonly string[] | undefined {
-    const limit = quotaLimitOf(this.#quota.spec, job.Region);
+    const limit = quotaLimitOf(this.#quota.spec, this.#region ?? job.Region);
     if (!limit) return undefined;
     const exhausted = quotaExhausted(limit, this.#use, quotaUsageOf(total));
     if (exhausted.length === 0) return undefined;

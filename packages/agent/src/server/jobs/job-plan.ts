@@ -58,6 +58,7 @@ async function plan(
     state: view,
     random: context.random,
     nowNs: () => context.clock.nowNs(),
+    region: context.options.region,
     submit: async (proposed) => ({ result: acceptPlan(proposed), state: view }),
   });
   const diff = args.Diff

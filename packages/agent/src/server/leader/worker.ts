@@ -143,6 +143,7 @@ export class SchedulerWorker {
       random,
       nowNs: () => clock.nowNs(),
       fleet: this.#fleet,
+      region: this.#context.options.region,
       submit: async (plan) => {
         this.#workload = 'Submitting';
         const result = await submitPlan(this.#context, plan);

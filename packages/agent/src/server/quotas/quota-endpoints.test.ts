@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import {
   type Job,
+  Job_Evaluate,
   make,
   Namespace,
   Namespace_UpsertNamespaces,
@@ -107,6 +108,18 @@ describe('a quota', () => {
       counts.push(cluster.live('web').length);
     }
     assert.deepEqual(counts, [2, 3, 0]);
+  });
+
+  test("applies the limit of the server's region, whichever region the job names", async (t) => {
+    const cluster = await under(t, { count: 1 });
+    const stored = await cluster.run(job('web', 3));
+    await cluster.server.context.writes.write('rename region', (tx) =>
+      tx.put('jobs', { ...stored, Region: 'former' }),
+    );
+    await cluster.call(Job_Evaluate, { JobID: 'web' });
+    await cluster.settle();
+    assert.equal(cluster.live('web').length, 1);
+    assert.equal(waiting(cluster, 'web')?.QuotaLimitReached, 'small');
   });
 
   test('that is raised unblocks waiting evaluations', async (t) => {

@@ -73,7 +73,9 @@ class World {
   }
 
   apply(plan: Plan, place: Partial<SlicePosition> = {}): AppliedPlan {
-    return this.state.write((tx) => applyPlan(tx, plan, { stamp, at: 0, count: 1, ...place }));
+    return this.state.write((tx) =>
+      applyPlan(tx, plan, { stamp, at: 0, count: 1, region: 'global', ...place }),
+    );
   }
 
   /** Occupies the node with an already committed allocation of another job. */
@@ -193,7 +195,8 @@ describe('a plan that fits', () => {
   test('writes nothing if it is empty', () => {
     const world = new World();
     assert.equal(
-      world.state.dryRun((tx) => applyPlan(tx, world.plan({}), { stamp, at: 0, count: 1 })).size,
+      world.state.dryRun((tx) => applyPlan(tx, world.plan({}), { stamp, at: 0, count: 1, region: 'global' }))
+        .size,
       0,
     );
   });

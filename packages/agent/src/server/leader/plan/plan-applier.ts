@@ -27,13 +27,18 @@ export async function submitPlan(context: CoreContext, plan: Plan): Promise<Plan
   const startMs = clock.monotonicMs();
   const stamp = stampFor(context);
   const slices = splitPlan(plan, writes.maxAllocs);
+  const { region } = context.options;
   const bulk = slices.length > 1;
   // Queue all slices together, so that no other large plan is interleaved.
   const written = await Promise.all(
     slices.map((slice, at) =>
-      writes.write('apply plan', (tx) => applyPlan(tx, slice, { stamp: stamp(), at, count: slices.length }), {
-        bulk,
-      }),
+      writes.write(
+        'apply plan',
+        (tx) => applyPlan(tx, slice, { stamp: stamp(), at, count: slices.length, region }),
+        {
+          bulk,
+        },
+      ),
     ),
   );
   const result = together(written.map((slice) => slice.result));
@@ -55,6 +60,8 @@ export interface SlicePosition {
   readonly stamp: Stamp;
   readonly at: number;
   readonly count: number;
+  /** The server's region, which selects a quota's limit. */
+  readonly region: string;
 }
 
 /**
@@ -62,9 +69,9 @@ export interface SlicePosition {
  * transaction.
  */
 export function applyPlan(tx: Tx, plan: Plan, place: SlicePosition): AppliedPlan {
-  const { stamp, at, count } = place;
+  const { stamp, at, count, region } = place;
   const isVoid = at === 0 ? isStale(tx, plan) : !wasBegun(tx, plan);
-  const accepted = isVoid ? nothing([]) : checkPlan(tx, plan);
+  const accepted = isVoid ? nothing([]) : checkPlan(tx, plan, region);
   const followups = followupsOf(plan, accepted).filter(({ ID }) => at === 0 || !tx.evaluation(ID));
   // The first of several slices is always written, since the others detect it by the evaluation's index.
   const isFirstOfMany = at === 0 && count > 1 && !isVoid;
@@ -139,9 +146,9 @@ function together(slices: readonly AppliedPlan[]): AppliedPlan {
   };
 }
 
-function checkPlan(state: StateReader, plan: Plan): AppliedPlan {
+function checkPlan(state: StateReader, plan: Plan, region: string): AppliedPlan {
   // Another job used the quota in the meantime.
-  if (!fitsQuota(state, plan)) return nothing([...plan.nodeAllocation.keys()]);
+  if (!fitsQuota(state, plan, region)) return nothing([...plan.nodeAllocation.keys()]);
   const part = acceptedPart(
     plan,
     (changes, nodeId) =>

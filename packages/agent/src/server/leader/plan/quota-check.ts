@@ -12,11 +12,11 @@ import {
 } from '#model';
 import type { StateReader } from '#state';
 
-/** Whether a scheduler plan's new allocations fit in its namespace's quota. */
-export function fitsQuota(state: StateReader, plan: Plan): boolean {
+/** Whether a scheduler plan's new allocations fit in its namespace's quota for this region. */
+export function fitsQuota(state: StateReader, plan: Plan, region: string): boolean {
   const namespace = plan.job?.Namespace;
   const quota = namespace === undefined ? undefined : state.quotaOf(namespace);
-  const limit = quota && quotaLimitOf(quota.spec, plan.job?.Region ?? '');
+  const limit = quota && quotaLimitOf(quota.spec, region);
   if (!quota || !limit) return true;
   let change = noQuotaUsage;
   for (const alloc of each(plan.nodeAllocation))

@@ -21,11 +21,11 @@ interface Reason {
 
 /** Explains why task groups can't be placed. Results are cached briefly, since each one scans every node. */
 export class PlacementExplainer {
-  readonly #context: Pick<CoreContext, 'clock' | 'random' | 'store'>;
+  readonly #context: Pick<CoreContext, 'clock' | 'options' | 'random' | 'store'>;
   readonly #cache = new Map<string, { readonly job: Job; readonly atMs: number; readonly reason: Reason }>();
   #fleet = newFleet();
 
-  constructor(context: Pick<CoreContext, 'clock' | 'random' | 'store'>) {
+  constructor(context: Pick<CoreContext, 'clock' | 'options' | 'random' | 'store'>) {
     this.#context = context;
     context.store.onCommit(({ reset }) => {
       if (reset) this.#fleet = newFleet();
@@ -59,7 +59,12 @@ export class PlacementExplainer {
     const group = job.TaskGroups?.find(({ Name }) => Name === name);
     if (!group) return { why: `group ${name} no longer exists`, next: '' };
     const { clock, random } = this.#context;
-    const deps = { random, nowNs: () => clock.nowNs(), fleet: this.#fleet };
+    const deps = {
+      random,
+      nowNs: () => clock.nowNs(),
+      fleet: this.#fleet,
+      region: this.#context.options.region,
+    };
     const room = runToCompletion(explainCapacity({ state, deps, job, group, most: 0 }));
     this.#fleet.rest();
     if (room.waitingFor) return { why: room.waitingFor.Message, next: `check job ${room.waitingFor.JobID}` };

@@ -39,7 +39,11 @@ export function impactEndpoint(context: CoreContext): Endpoint {
     const question = parseImpactQuery(state, args, guard);
     const seen = guard.filterByCapability(question.allocs, 'read-job');
     const showsNodes = guard.has('node:read');
-    const deps = { random: context.random, nowNs: () => context.clock.nowNs() };
+    const deps = {
+      random: context.random,
+      nowNs: () => context.clock.nowNs(),
+      region: context.options.region,
+    };
     const moving = seen.filter((alloc) => needsRescheduling(question, alloc));
     const { leaving } = question;
     const moves = await runCooperatively(simulateMoves({ state, deps, allocs: moving, leaving }));

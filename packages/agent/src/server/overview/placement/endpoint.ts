@@ -28,7 +28,11 @@ export function placementEndpoint(context: CoreContext): Endpoint {
       );
     const showsNodes = guard.has('node:read');
     const Groups: GroupPlacement[] = [];
-    const deps = { random: context.random, nowNs: () => context.clock.nowNs() };
+    const deps = {
+      random: context.random,
+      nowNs: () => context.clock.nowNs(),
+      region: context.options.region,
+    };
     for (const group of groups) {
       const room = await runCooperatively(explainCapacity({ state, deps, job, group, most: args.More }));
       Groups.push(groupPlacement({ job, group, state }, room, { showsNodes }));

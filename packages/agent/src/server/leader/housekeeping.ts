@@ -2,7 +2,7 @@
 // The leader's once-per-second housekeeping.
 
 import type { Evaluation } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, type Metrics } from '#base';
 import { isTerminalEval } from '#model';
 import { dependencyWaitMessage } from '#scheduler';
 import { jobKey, upsertEvals } from '#state';
@@ -12,6 +12,14 @@ import type { LeaderContext } from './context.ts';
 const maxPerWrite = 1_000;
 /** ACL tokens that expire within this time count in the `expires_soon` metric, in milliseconds. */
 const expiresSoonMs = 24 * 3_600_000;
+
+/** The gauges that `Housekeeping` publishes. */
+const leaderGauges = /^nomad\.(nomad\.(broker|blocked_evals|heartbeat|plan)|acl\.token)\./;
+
+/** Removes the leader's gauges from a server that has stepped down, which would otherwise report their last values forever. */
+export function removeLeaderGauges(metrics: Metrics): void {
+  metrics.remove(({ name }, kind) => kind === 'gauge' && leaderGauges.test(name));
+}
 
 /**
  * The leader's once-per-second task that marks superseded evaluations as canceled in the state, unblocks those whose job

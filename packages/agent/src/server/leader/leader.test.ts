@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Namespace, Node_UpdateDrain, zeroTime } from '@serai/api';
-import { AppError, must } from '#base';
+import { AppError, MetricsRegistry, must } from '#base';
 import { GatedEngine, mockJob, mockTaskGroup, mockUpdate, TestCluster, VirtualClock } from '#testing';
 import { Leader } from './leader.ts';
 
@@ -115,6 +115,18 @@ test('leadership can be established and revoked repeatedly', async (t) => {
   await cluster.settle();
   assert.equal(cluster.live('web').length, 1, 'the last term works');
   await leader.stop();
+});
+
+test('a server that steps down no longer reports the gauges of a leader', async (t) => {
+  const cluster = await TestCluster.start(t);
+  const metrics = new MetricsRegistry({ nowMs: () => cluster.clock.nowMs() });
+  const leader = new Leader({ ...cluster.server.context, metrics });
+  const names = (): string[] => metrics.totals().gauges.map(({ name }) => name);
+  await leader.establish();
+  await cluster.advance(2 * second);
+  assert.ok(names().includes('nomad.nomad.heartbeat.active'));
+  await leader.stop();
+  assert.deepEqual(names(), []);
 });
 
 test('a server that fails to start closes its storage engine and leaves no timers', async (t) => {

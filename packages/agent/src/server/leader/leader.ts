@@ -40,7 +40,7 @@ import { VaultRevoker } from '../vault/revoker.ts';
 import { CsiClaimWatcher } from '../volumes/csi/claim-watcher.ts';
 import { GarbageCollector } from './collector.ts';
 import type { LeaderContext } from './context.ts';
-import { Housekeeping } from './housekeeping.ts';
+import { Housekeeping, removeLeaderGauges } from './housekeeping.ts';
 import { WorkerPool } from './workers.ts';
 
 /** How often canceled and duplicate evaluations are written back and the gauges are set. Milliseconds. */
@@ -168,6 +168,7 @@ export class Leader {
     term.drainer.stop();
     term.periodic.stop();
     this.workers.stopped();
+    removeLeaderGauges(this.#context.metrics);
     await term.tasks.stop();
   }
 
@@ -319,6 +320,7 @@ export class Leader {
         this.#context.blocked.unblockAll(at.index);
         return;
       case 'csiClaims':
+      case 'volumeClaims':
       case 'ingressPorts':
         if (!change.after) this.#context.blocked.unblockAll(at.index);
         return;

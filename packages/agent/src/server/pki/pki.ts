@@ -107,6 +107,7 @@ export class Pki {
     const { leader } = this.#dependencies;
     // Only the leader cleans up the shared state.
     if (!leader || leader.isSelf()) await this.#tidyState();
+    this.#gauges();
     this.#running?.own?.renewIfInvalid();
   }
 
@@ -122,7 +123,6 @@ export class Pki {
     }
     if (activeCa(store.snapshot(), 'signing')) await this.rotation.renewSigning();
     await this.#signElsewhere();
-    this.#gauges();
   }
 
   /** Renews the CA through the external signer. If that fails, the current CA stays in use. */

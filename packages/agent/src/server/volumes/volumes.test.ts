@@ -23,8 +23,10 @@ import {
   Namespace_DeleteNamespaces,
   Namespace_UpsertNamespaces,
   Node_Register,
+  Node_UpdateEligibility,
   Node_UpdateStatus,
   TaskGroup,
+  TaskGroupHostVolumeClaim_Delete,
   TaskGroupHostVolumeClaim_List,
 } from '@serai/api';
 import { AppError } from '#base';
@@ -284,6 +286,43 @@ test('a group with a sticky volume is placed on the same volume again', async (t
   );
   await cluster.stopJob('db', { purge: true });
   assert.equal((await cluster.call(TaskGroupHostVolumeClaim_List, {})).Claims?.length ?? 0, 0);
+});
+
+test('deleting its sticky claim lets a waiting group move', async (t) => {
+  const { cluster, create, register } = await scene(t);
+  await create({});
+  await create({});
+  await register();
+  await cluster.run(user('db', { Sticky: true }));
+  const home = cluster.live('db')[0]?.NodeID ?? '';
+  await cluster.stopJob('db');
+  await cluster.call(Node_UpdateEligibility, { NodeID: home, Eligibility: 'ineligible' });
+  await cluster.run(user('db', { Sticky: true }));
+  assert.equal(cluster.live('db').length, 0);
+  const { Claims } = await cluster.call(TaskGroupHostVolumeClaim_List, { JobID: 'db' });
+  await cluster.call(TaskGroupHostVolumeClaim_Delete, { ClaimID: Claims?.[0]?.ID ?? '' });
+  await cluster.settle();
+  assert.equal(cluster.live('db').length, 1);
+});
+
+test('an allocation with a sticky ephemeral disk stays on its node if it also has a volume', async (t) => {
+  const { cluster, create, register } = await scene(t);
+  await create({});
+  await create({});
+  await register();
+  const plain = user('db', {});
+  const EphemeralDisk = { Sticky: true, Migrate: false, SizeMB: 300 };
+  const job = {
+    ...plain,
+    TaskGroups: (plain.TaskGroups ?? []).map((group) => ({ ...group, EphemeralDisk })),
+  };
+  await cluster.run(job);
+  const home = cluster.live('db')[0]?.NodeID;
+  for (const version of ['2', '3', '4', '5', '6', '7']) {
+    await cluster.run({ ...job, Meta: { version } });
+    await cluster.advance(60_000);
+    assert.equal(cluster.live('db')[0]?.NodeID, home, `version ${version}`);
+  }
 });
 
 test('an allocation with a sticky or migrating ephemeral disk stays on its node if there is capacity', async (t) => {

@@ -28,9 +28,7 @@ export function keyringOptions(config: CompiledConfig, dataDir: string): Keyring
 
 function wrappingOptions(config: CompiledConfig, file: string): SealingKeyOptions {
   const { sealingKey } = config.server;
-  // A single block is active by default.
-  const blocks = Object.entries(config.keyring);
-  const active = blocks.filter(([, block]) => block.active ?? blocks.length === 1);
+  const active = Object.entries(config.keyring).filter(([, block]) => block.active);
   const [[kind, block] = ['aead', undefined], ...more] = active;
   if (more.length > 0) {
     throw new AppError('invalid', `keyring: only one may be active, these are: ${names(active)}`);

@@ -36,6 +36,7 @@ export const checks: readonly Check[] = [
   checkServer,
   checkReplication,
   checkEncryption,
+  checkKeyring,
   checkClient,
   checkPorts,
   checkVolumes,
@@ -171,6 +172,18 @@ function checkEncryption(settings: AgentSettings, problems: ConfigProblems): voi
     problems.error(
       path,
       `failed to configure keyring: Invalid key: key size must be 16, 24 or 32 bytes, this one has ${bytes}`,
+    );
+  }
+}
+
+function checkKeyring({ keyring }: AgentSettings, problems: ConfigProblems): void {
+  if (Object.values(keyring).some(({ active }) => active)) return;
+  for (const name of Object.keys(keyring)) {
+    if (name === 'aead' || problems.setKeys('keyring.<name>.active').includes(`keyring.${name}.active`))
+      continue;
+    problems.warning(
+      `keyring.${name}.key_name`,
+      `keyring ${JSON.stringify(name)} is not used, so a local sealing key wraps the root keys: set active = true in the block`,
     );
   }
 }

@@ -404,6 +404,14 @@ test('warnings do not fail the configuration', () => {
   assert.deepEqual(config?.client.template.functionDenylist, ['x']);
 });
 
+test('a keyring block that is not marked active causes a warning', () => {
+  const warned = (active: string): boolean =>
+    compile(`keyring "transit" {\n key_name = "k"\n ${active}\n}\n`)
+      .warnings.map(formatHeadline)
+      .some((text) => text.includes('keyring "transit" is not used'));
+  assert.deepEqual(['', 'active = true', 'active = false'].map(warned), [true, false, false]);
+});
+
 test('a client accepts bootstrap_expect in a shared configuration, as in Nomad', () => {
   const text = 'server {\n enabled = false\n bootstrap_expect = 3\n}\n';
   const { warnings, config } = compile(text, { client: true, 'data-dir': '/d' });

@@ -81,18 +81,28 @@ function typeOf(suffix: string, initial: unknown): string {
 
 function defaultText(suffix: string, initial: unknown): string {
   if (suffix === 'Ms') return initial === 0 ? '' : durationText(Number(initial));
-  if (suffix === 'Bytes') return bytesText(Number(initial));
+  if (suffix === 'Bytes') return sizeText(Number(initial));
   if (initial === null || initial === '') return '';
   if (Array.isArray(initial)) return initial.map((each) => `\`${String(each)}\``).join(', ');
   if (typeof initial === 'object') return '';
   return `\`${String(initial)}\``;
 }
 
+/** Formats a size, in decimal units if it is a whole number of them. */
+function sizeText(bytes: number): string {
+  if (bytes === 0 || bytes % 1e6 !== 0) return bytesText(bytes);
+  return bytes % 1e9 === 0 ? `${bytes / 1e9} GB` : `${bytes / 1e6} MB`;
+}
+
 /** Derives a description of a key's constraint from the error that its validator returns for an invalid value. */
 function boundsOf(field: Extract<AnyField, { kind: 'value' }>): string {
   const wrong = { number: -1, string: '?' }[typeof field.default as string];
   const said = wrong === undefined ? undefined : field.check?.(wrong as never);
-  return said !== undefined && /^must (be|not)/.test(said) ? `${said.replace(/^m/, 'M')}.` : '';
+  if (said === undefined || !/^must (be|not)/.test(said)) return '';
+  // Validators state the bounds of durations and sizes in milliseconds and bytes.
+  const withUnit = (bound: string): string =>
+    field.suffix === '' ? bound : defaultText(field.suffix, Number(bound));
+  return `${said.replace(/^m/, 'M').replace(/(?<=at least )[1-9]\d*$/, withUnit)}.`;
 }
 
 /** Returns the generated sections of the configuration reference. */

@@ -48,7 +48,8 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'server.root_key_gc_interval': 'Interval between checks for root keys to rotate or remove.',
   'server.root_key_gc_threshold': 'How long an unused root key is kept after it was rotated.',
   'server.root_key_rotation_threshold': 'Age at which the active root key is rotated automatically.',
-  'keyring.<name>.active': 'Use this provider to wrap root keys. A single block is active by default.',
+  'keyring.<name>.active':
+    'Use this provider to wrap root keys. Without it, the block is ignored, even if it is the only one.',
   'keyring.<name>.address': '`transit`: Vault address. Default: `vault.address`.',
   'keyring.<name>.token': '`transit`: Vault token. Default: `vault.token`.',
   'keyring.<name>.key_name': '`transit`: name of the key.',
@@ -99,7 +100,8 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'server.min_heartbeat_ttl': 'Minimum heartbeat TTL of a client.',
   'server.max_heartbeats_per_second': 'Target for the maximum rate of heartbeats per second.',
   'server.failover_heartbeat_ttl': 'Heartbeat TTL of all clients after a server start or leader change.',
-  'server.job_default_priority': 'Priority of jobs that do not specify one.',
+  'server.job_default_priority':
+    'Priority of jobs that do not specify one. Must be between 50 and `job_max_priority`.',
   'server.job_max_priority': 'Maximum job priority.',
   'server.job_max_source_size': 'Maximum size of a stored job source. 0: sources are not stored.',
   'server.job_tracked_versions': 'Number of versions kept per job.',
@@ -127,9 +129,10 @@ export const keyNotes: Readonly<Record<string, string>> = {
     'Maximum number of matching objects of each type that a fuzzy search considers.',
   'server.search.limit_results': 'Maximum number of results of each type that a fuzzy search returns.',
   'server.search.min_term_length': 'Minimum length of a search term in characters.',
-  'server.start_join': 'Servers to join, in this or another region.',
-  'server.retry_join': 'Servers to join, in this or another region.',
-  'server.server_join.start_join': 'Servers to join, in this or another region.',
+  'server.start_join':
+    'Older form of `server_join.start_join`. The older forms cannot be combined with that block.',
+  'server.retry_join': 'Older form of `server_join.retry_join`.',
+  'server.server_join.start_join': 'Servers to join at startup. Cannot be combined with `retry_join`.',
   'server.retry_max': 'Older form of `server_join.retry_max`.',
   'server.retry_interval': 'Older form of `server_join.retry_interval`.',
   'server.server_join.retry_max': 'Number of attempts to join, after which the server gives up. 0: no limit.',
@@ -139,7 +142,7 @@ export const keyNotes: Readonly<Record<string, string>> = {
     'On SIGINT, a server leaves the cluster gracefully and gives up its membership in the state store.',
   leave_on_terminate: 'Like `leave_on_interrupt`, for SIGTERM.',
   'server.gossip_key_rotation_threshold':
-    'Age at which the leader rotates the gossip key of all servers. At least `1h`. 0: never.',
+    'Age at which the leader rotates the gossip key of all servers. 0: never.',
   'server.rejoin_after_leave':
     'Rejoin previously known servers even after a graceful leave. A server that uses a managed etcd always rejoins.',
   'ingress.enabled':
@@ -228,7 +231,7 @@ export const keyNotes: Readonly<Record<string, string>> = {
     'Set the truncated flag on incomplete UDP responses, so that clients retry over TCP.',
   'catalog.dns_config.disable_compression': 'Disable name compression in responses.',
   'catalog.dns_config.udp_answer_limit':
-    'Maximum number of records in a UDP response to clients limited to 512 bytes.',
+    'Maximum number of records in a UDP response to clients limited to 512 bytes. Values above 8 count as 8.',
   'catalog.dns_config.a_record_limit': 'Maximum number of addresses in a response. 0: no limit.',
   'catalog.dns_config.recursor_timeout': 'Time to wait for a recursor before trying the next.',
   'catalog.dns_config.recursor_strategy': 'Order in which recursors are tried: `sequential` or `random`.',
@@ -267,7 +270,7 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'client.enabled': 'Run as a client.',
   'client.servers':
     'Servers that a client-only agent connects to, as `host` or `host:port`. Default port: 4647.',
-  'client.server_join.start_join': 'Additional servers, in the format of `client.servers`.',
+  'client.server_join.start_join': 'Not supported on clients: setting it is an error. Use `retry_join`.',
   'client.server_join.retry_join': 'Additional servers, in the format of `client.servers`.',
   'client.intro_token':
     'Introduction token from `serai node intro create`, for servers that require one. Prefer `NOMAD_CLIENT_INTRO_TOKEN` or the file `intro_token.jwt` in `state_dir`.',
@@ -475,20 +478,20 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'telemetry.prometheus_metrics': 'Enable `/v1/metrics?format=prometheus`. Enabled by `-dev`.',
   'ui.address':
     'The `host:port` of a separate listener for browsers. It serves the same UI and API without requesting a client certificate, and every request needs a token regardless of the anonymous policy. Requires ACLs and HTTPS. Empty: disabled. Serai extension.',
-  'ui.enabled': 'Serve the web UI at /ui/.',
+  'ui.enabled': 'Serve the web UI at /ui/. `false` also closes the port of `ui.address`.',
   'ui.label.text': 'A label that the web UI shows on every page, such as `Production`.',
   'ui.label.background_color': 'The CSS color behind the label.',
   'ui.label.text_color': 'The CSS color of the label.',
   'limits.https_handshake_timeout': 'Timeout of a TLS handshake on the HTTP port. 0: use the default.',
   'limits.rpc_handshake_timeout': 'Timeout for a new RPC connection to identify its protocol. 0: no limit.',
   'limits.rate_per_token':
-    'Rate limit per token in units per second, with bursts of ten times that. A read costs 1, a write 5, and a search or a whole job 20. Excess requests get a 429 with `Retry-After`. 0: no limit.',
+    'Rate limit per token in units per second, with bursts of ten times that. A read costs 1, a list 2, a write or a stream 5, and a search or a whole job 20. Excess requests get a 429 with `Retry-After`. 0: no limit.',
   'limits.rate_per_address': 'Like `rate_per_token`, per non-local address. An invalid token costs 100.',
   'limits.rate_exempt_management': 'Exempt management tokens from rate limits.',
   'limits.http_max_conns_per_client': 'Maximum HTTP connections per address. 0: no limit.',
   'limits.rpc_max_conns_per_client': 'Maximum RPC connections per address. 0: no limit.',
   'rpc.accept_backlog': 'Maximum number of unacknowledged streams per connection. Further streams wait.',
-  'rpc.keep_alive_interval': 'Interval between keep-alive pings. At least 100 ms.',
+  'rpc.keep_alive_interval': 'Interval between keep-alive pings.',
   'rpc.connection_write_timeout':
     'Timeout for a write or a ping, after which the connection is considered broken.',
   'rpc.stream_open_timeout': 'Timeout for the peer to acknowledge a stream.',

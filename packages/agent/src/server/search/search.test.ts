@@ -15,6 +15,7 @@ import {
 } from '@serai/api';
 import { upsertJob } from '#state';
 import {
+  aclCluster,
   mockAlloc,
   mockEval,
   mockJob,
@@ -239,6 +240,20 @@ describe('the endpoints', () => {
     assert.ok(found.Index > 0 && found.KnownLeader);
     const fuzzy = await cluster.call(Search_FuzzySearch, { Text: 'web', Context: 'nodes' });
     assert.deepEqual(fuzzy.Matches, { nodes: [{ ID: 'host-web', Scope: [node.id] }] });
+  });
+
+  test('find nothing in an unsupported context, also with ACLs', async (t) => {
+    const { value, root } = await aclCluster(t);
+    for (const [path, term] of [
+      ['search', { Prefix: 'db' }],
+      ['search/fuzzy', { Text: 'db' }],
+    ] as const) {
+      const found = await value<{ Matches: object }>(root, `POST /v1/${path}`, {
+        ...term,
+        Context: 'volumes',
+      });
+      assert.deepEqual(found.Matches, {});
+    }
   });
 
   test('reject invalid searches', async (t) => {

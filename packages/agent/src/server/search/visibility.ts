@@ -43,13 +43,15 @@ export function searchableContexts(
   contexts: readonly SearchContext[],
   state: StateReader,
 ): readonly SearchContext[] {
+  // Checked first, because a search in a context without objects, such as `volumes`, checks nothing else.
+  const isManagement = guard.allows({ on: 'management' });
   const sees = searchFilterFor(guard, '*');
   const allowed = contexts.filter((context) => {
     if (context === 'node_pools') return some(state.nodePools(), ({ Name: id }) => sees(context, { id }));
     if (context === 'namespaces') return some(state.namespaces(), ({ Name: id }) => sees(context, { id }));
     if (context === 'vars') {
       // A management token may search even if there are no variables.
-      if (guard.allows({ on: 'management' })) return true;
+      if (isManagement) return true;
       return some(state.list('variables'), ({ Namespace: namespace, Path: id }) =>
         sees(context, { id, namespace }),
       );

@@ -2,7 +2,7 @@
 // Maps state operations to event types. Another server's writes have no operation name, so the row change decides.
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Allocation, Deployment, Job } from '@serai/api';
+import type { Allocation, Deployment, Job, Node } from '@serai/api';
 import type { RowChange, VariableRow } from '#state';
 import { aclEventNames } from './acl-events.ts';
 
@@ -84,7 +84,7 @@ function typeOfRow(change: RowChange): string | undefined {
     case 'deployments':
       return typeOfDeployment(change.before as Deployment | undefined, change.after as Deployment);
     case 'nodes':
-      return change.before === undefined ? 'NodeRegistration' : 'NodeStreamEvent';
+      return typeOfNode(change.before as Node | undefined, change.after as Node);
     case 'services':
       return 'ServiceRegistration';
     case 'nodePools':
@@ -98,6 +98,13 @@ function typeOfRow(change: RowChange): string | undefined {
 function typeOfVariable({ before, after }: RowChange): string | undefined {
   const visible = (row: unknown): object => ({ ...(row as VariableRow | undefined), Sealed: '' });
   return isDeepStrictEqual(visible(before), visible(after)) ? undefined : 'VariableUpdated';
+}
+
+function typeOfNode(before: Node | undefined, after: Node): string {
+  if (before === undefined) return 'NodeRegistration';
+  // A drain changes the eligibility too.
+  if (!isDeepStrictEqual(before.DrainStrategy, after.DrainStrategy)) return 'NodeDrain';
+  return before.SchedulingEligibility === after.SchedulingEligibility ? 'NodeStreamEvent' : 'NodeEligibility';
 }
 
 function typeOfJob(before: Job | undefined, after: Job): string {

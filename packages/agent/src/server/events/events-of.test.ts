@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import { Deployment, DeploymentState, type Job, make, type Node, NodePool } from '@serai/api';
+import { Deployment, DeploymentState, DrainStrategy, type Job, make, type Node, NodePool } from '@serai/api';
 import {
   type CommittedOperation,
   type Tx,
@@ -195,6 +195,19 @@ describe('event types of unnamed operations', () => {
     assert.equal(write({ TaskGroups: group(false, 1) }), 'Deployment DeploymentAllocHealth d');
     assert.equal(write({ TaskGroups: group(true, 1) }), 'Deployment DeploymentPromotion d');
     assert.equal(write({ Status: 'successful' }), 'Deployment DeploymentStatusUpdate d');
+  });
+
+  test('are inferred for the drain and the eligibility of a node', () => {
+    const state = new TestState();
+    const node = mockNode({ ID: 'n' });
+    const write = (fields: Partial<Node>): string | undefined =>
+      unnamed(state, (tx) => tx.put('nodes', { ...(tx.node('n') ?? node), ...fields }))[0];
+    write({});
+    const drain = make(DrainStrategy, {});
+    assert.equal(write({ DrainStrategy: drain, SchedulingEligibility: 'ineligible' }), 'Node NodeDrain n');
+    assert.equal(write({ DrainStrategy: { ...drain }, Status: 'down' }), 'Node NodeStreamEvent n');
+    assert.equal(write({ DrainStrategy: null }), 'Node NodeDrain n');
+    assert.equal(write({ SchedulingEligibility: 'eligible' }), 'Node NodeEligibility n');
   });
 
   test('are inferred for nodes and node pools', () => {

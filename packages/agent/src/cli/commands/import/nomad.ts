@@ -21,7 +21,7 @@ apply to the old cluster. The new servers are those that other commands use, or 
 
 Checks run first, and -check stops after them. They list what will behave differently, and write the configuration that Serai clients
 need next to the journal. If a step fails or is interrupted, the migration is rolled back. If the command is killed, run it again,
-or roll back with -undo.`,
+or roll back with -undo. A run that resumes a migration never rolls back by itself.`,
   flags: {
     check: {
       kind: 'bool',
@@ -79,6 +79,8 @@ or roll back with -undo.`,
   finishesWithoutReader: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
+    if (flags.bool('undo') && flags.bool('check'))
+      throw new UsageError('-undo has no dry run, so nothing was changed: remove -check to roll back');
     const settings = apiSettings(flags, context.env);
     if (settings.anyServer) throw new UsageError('name a server of the old cluster with -address');
     const own = ownSettings(context, flags);

@@ -192,7 +192,7 @@ function driverFindings(using: NoteOnJobs): PreflightFinding[] {
     ...using(
       'with raw_exec',
       withDriver((name) => name === 'raw_exec'),
-      "tasks that a Serai client starts inherit only PATH from the agent's environment, and their memory and cores are not enforced",
+      "tasks that a Serai client starts inherit nothing from the agent's environment, not even PATH, and their memory and cores are not enforced",
     ),
     ...using(
       'with exec or java',

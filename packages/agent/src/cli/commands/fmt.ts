@@ -25,7 +25,10 @@ path, it formats the current directory. "-" reads standard input and writes to s
   usesApi: false,
   run: async (context, flags, args) => {
     if (args.length === 1 && args[0] === '-') {
-      await context.ui.write(formatHcl(await context.readInput('-'), 'stdin'));
+      const before = await context.readInput('-');
+      const after = formatHcl(before, 'stdin');
+      if (flags.bool('check')) return after === before ? 0 : 1;
+      await context.ui.write(after);
       return 0;
     }
     const files: string[] = [];

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { routes } from '@serai/api';
+import { ApiError, routes } from '@serai/api';
 import { UsageError } from '#base';
 import type { Command, CommandContext } from '../command.ts';
 import { type Api, connect } from '../connection/api.ts';
@@ -102,8 +102,19 @@ export async function findObjectsByPrefix(
   api: Api,
   input: string,
 ): Promise<readonly { readonly name: string; readonly ids: readonly string[] }[]> {
-  const all = await Promise.all(kinds.map(async ({ name, find }) => ({ name, ids: await find(api, input) })));
-  return all.filter(({ ids }) => ids.length > 0);
+  const denials: ApiError[] = [];
+  // A token that may read jobs but not nodes must still find its jobs.
+  const skipDenied = (error: unknown): readonly string[] => {
+    if (!(error instanceof ApiError) || error.status !== 403) throw error;
+    denials.push(error);
+    return [];
+  };
+  const all = await Promise.all(
+    kinds.map(async ({ name, find }) => ({ name, ids: await find(api, input).catch(skipDenied) })),
+  );
+  const found = all.filter(({ ids }) => ids.length > 0);
+  if (found.length === 0 && denials[0]) throw denials[0];
+  return found;
 }
 
 /** Runs the status command for the kind. Its additional flags take their defaults. */

@@ -13,7 +13,7 @@ interface Options {
   readonly ignoreSystem: boolean;
 }
 
-/** Prints what happens to each allocation of a draining node until all have stopped. */
+/** Prints what happens to each allocation of a draining node until the drain has ended. */
 export class DrainMonitor {
   readonly #api: Api;
   readonly #context: CommandContext;
@@ -38,16 +38,27 @@ export class DrainMonitor {
     const id = JSON.stringify(this.#options.nodeId);
     let draining = true;
     const watch = { route: routes.nodes.allocations, input: this.#of() };
-    await this.#timeline.follow(this.#api, watch, async (allocs) => {
-      const node = await this.#api.client.value(routes.nodes.get, this.#of());
-      const left = this.#printChanges(allocs ?? []);
-      if (draining && node.DrainStrategy === null) {
+    const { client } = this.#api;
+    const staying = await this.#timeline.follow(this.#api, watch, async (allocs) => {
+      const hasEnded = draining && (await client.value(routes.nodes.get, this.#of())).DrainStrategy === null;
+      // The allocations were read before the node, so they may be from before the end of the drain.
+      const live = this.#printChanges(
+        (hasEnded ? await client.value(watch.route, watch.input) : allocs) ?? [],
+      );
+      if (hasEnded) {
         draining = false;
         this.#timeline.headline(`Drain complete for node ${id}`);
       }
-      return !draining && left === 0 ? true : undefined;
+      // Nothing will stop what a canceled drain, or one that ignores system jobs, has left running.
+      return !draining && live.every(({ DesiredStatus }) => DesiredStatus === 'run')
+        ? live.length
+        : undefined;
     });
-    this.#timeline.headline(`All allocations on node ${id} have stopped`);
+    this.#timeline.headline(
+      staying === 0
+        ? `All allocations on node ${id} have stopped`
+        : `${staying} allocation(s) keep running on node ${id}`,
+    );
     return 0;
   }
 
@@ -55,12 +66,12 @@ export class DrainMonitor {
     return { params: { id: this.#options.nodeId }, signal: this.#context.signal };
   }
 
-  /** Prints changes since the last poll. Returns the number of allocations that have not stopped. */
-  #printChanges(all: readonly Allocation[]): number {
+  /** Prints changes since the last poll. Returns the allocations that have not stopped. */
+  #printChanges(all: readonly Allocation[]): readonly Allocation[] {
     const allocs = all.filter((alloc) => !this.#options.ignoreSystem || !isSystem(alloc));
     for (const alloc of allocs) this.#show(alloc, this.#seen.get(alloc.ID));
     this.#seen = new Map(allocs.map((alloc) => [alloc.ID, alloc]));
-    return allocs.filter(isLive).length;
+    return allocs.filter(isLive);
   }
 
   #show(alloc: Allocation, before: Allocation | undefined): void {

@@ -10,7 +10,7 @@ import {
   routes,
 } from '@serai/api';
 import type { CommandContext } from '../../command.ts';
-import { pageOptions, verboseFlag } from '../../common-flags.ts';
+import { nextPageText, pageOptions, verboseFlag } from '../../common-flags.ts';
 import { attempting } from '../../failure.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 import { printData } from '../../output/data.ts';
@@ -155,10 +155,11 @@ export async function listCsiVolumes(
   client: ApiClient,
 ): Promise<number> {
   const query = { type: 'csi', node_id: flags.text('node'), plugin_id: flags.text('plugin-id') };
-  const found = await client.value(routes.volumes.list, { query, options: pageOptions(flags) });
-  const volumes = (found ?? []) as CSIVolListStub[];
+  const { value, meta } = await client.request(routes.volumes.list, { query, options: pageOptions(flags) });
+  const volumes = (value ?? []) as CSIVolListStub[];
   if (await printData(context, flags, { value: volumes, schema: list(CSIVolListStub) })) return 0;
   context.ui.output(csiVolumesText(volumes));
+  if (meta.NextToken !== '') context.ui.output(nextPageText('volume status -type=csi', meta.NextToken));
   return 0;
 }
 

@@ -2,8 +2,9 @@
 
 import { type ApiClient, type CSIVolListStub, HostVolume, HostVolumeStub, list, routes } from '@serai/api';
 import type { Command, CommandContext } from '../../command.ts';
-import { pageFlags, pageOptions } from '../../common-flags.ts';
+import { nextPageText, pageFlags, pageOptions } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
+import type { Flags } from '../../flags.ts';
 import { dataFlags, printData } from '../../output/data.ts';
 import { formatBytes, shortId } from '../../output/format.ts';
 import { formatKeyValue, formatList } from '../../output/ui.ts';
@@ -23,7 +24,7 @@ volumes, or only CSI volumes with -type=csi.`,
     ...csiStatusFlags,
     type: { kind: 'text', hint: 'host|csi', help: 'Type of the volumes.' },
     node: { kind: 'text', hint: 'id', help: 'Only volumes of this node.' },
-    'node-pool': { kind: 'text', hint: 'name', help: 'Only volumes of this node pool.' },
+    'node-pool': { kind: 'text', hint: 'name', help: 'Only host volumes of this node pool.' },
     'plugin-id': { kind: 'text', hint: 'name', help: 'Only volumes of this plugin.' },
   },
   usesApi: true,
@@ -51,8 +52,8 @@ volumes, or only CSI volumes with -type=csi.`,
       node_pool: flags.text('node-pool'),
       plugin_id: flags.text('plugin-id'),
     };
-    const found = await client.value(routes.volumes.list, { query, options: pageOptions(flags) });
-    const volumes = (found ?? []) as HostVolumeStub[];
+    const { value, meta } = await client.request(routes.volumes.list, { query, options: pageOptions(flags) });
+    const volumes = (value ?? []) as HostVolumeStub[];
     if (await printData(context, flags, { value: volumes, schema: list(HostVolumeStub) })) return 0;
     const rows = volumes.map((volume) => [
       short(volume.ID),
@@ -65,14 +66,17 @@ volumes, or only CSI volumes with -type=csi.`,
     ]);
     const head = ['ID', 'Name', 'Namespace', 'Plugin ID', 'Node ID', 'Node Pool', 'State'];
     context.ui.output(rows.length === 0 ? 'No dynamic host volumes' : formatList([head, ...rows]));
-    if (type === '') await addCsiVolumes(context, client).catch(ignoreCsiDenial(type));
+    if (meta.NextToken !== '') context.ui.output(nextPageText('volume status -type=host', meta.NextToken));
+    // CSI volumes belong to no node pool.
+    if (type === '' && !flags.has('node-pool'))
+      await addCsiVolumes(context, flags, client).catch(ignoreCsiDenial(type));
     return 0;
   },
 };
 
 /** Prints the CSI volumes, if there are any. */
-async function addCsiVolumes({ ui }: CommandContext, client: ApiClient): Promise<void> {
-  const query = { type: 'csi' };
+async function addCsiVolumes({ ui }: CommandContext, flags: Flags, client: ApiClient): Promise<void> {
+  const query = { type: 'csi', node_id: flags.text('node'), plugin_id: flags.text('plugin-id') };
   const found = ((await client.value(routes.volumes.list, { query })) ?? []) as CSIVolListStub[];
   if (found.length > 0)
     ui.output(`\n${heading(ui, 'Container Storage Interface')}\n${csiVolumesText(found)}`);

@@ -2,7 +2,7 @@
 
 import { routes } from '@serai/api';
 import type { Command } from '../../../command.ts';
-import { exactArgs, pageFlags, pageOptions, verboseFlag } from '../../../common-flags.ts';
+import { exactArgs, nextPageText, pageFlags, pageOptions, verboseFlag } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { shortId } from '../../../output/format.ts';
@@ -29,7 +29,11 @@ export const command: Command = {
       task_group: flags.text('group'),
       volume_name: flags.text('volume-name'),
     };
-    const claims = (await client.value(routes.volumes.claims, { query, options: pageOptions(flags) })) ?? [];
+    const { value, meta } = await client.request(routes.volumes.claims, {
+      query,
+      options: pageOptions(flags),
+    });
+    const claims = value ?? [];
     if (await printData(context, flags, { value: claims, schema: schemaOf(routes.volumes.claims) })) return 0;
     const short = (id: string): string => shortId(id, flags.bool('verbose'));
     const rows = claims.map((claim) => [
@@ -42,6 +46,7 @@ export const command: Command = {
     ]);
     const head = ['ID', 'Namespace', 'Job ID', 'Task Group', 'Volume Name', 'Volume ID'];
     context.ui.output(rows.length === 0 ? 'No volume claims' : formatList([head, ...rows]));
+    if (meta.NextToken !== '') context.ui.output(nextPageText('volume claim list', meta.NextToken));
     return 0;
   },
 };

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { systemClock } from '#base';
+import { FakeTerminal, mockJob, mockTaskGroup, TestCluster, testHttp } from '#testing';
+import { dispatch } from '../../run.ts';
+
+test('node drain -monitor returns when the drain has ended and left allocations running', async (t) => {
+  const cluster = await TestCluster.start(t);
+  await cluster.addNode();
+  await cluster.run(mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Count: 1 })] }));
+  const http = await testHttp(t, { dependencies: { rpc: cluster.rpc } });
+  const ui = new FakeTerminal();
+  const code = await dispatch(['node', 'drain', '-monitor', cluster.live('web')[0]?.NodeID ?? ''], {
+    ...{ ui, cwd: '/', signal: t.signal, stdinIsPiped: false },
+    env: { NOMAD_ADDR: `http://127.0.0.1:${http.port}` },
+    clock: Object.create(systemClock, { sleep: { value: () => assert.fail('keeps waiting') } }),
+    readInput: () => assert.fail('reads no file'),
+    readBytes: () => assert.fail('reads no file'),
+  });
+  assert.equal(code, 0, ui.err);
+  assert.match(ui.out, /1 allocation\(s\) keep running/);
+});

@@ -11,9 +11,11 @@ const critical = 2;
 /** The `serai check` command. */
 export const command: Command = {
   usage: 'check [options]',
-  help: 'Checks the health of the agent: a server by its peers, a client by its known servers.',
+  help: `
+Checks the health of the agent: a server by its leader and peers, a client by its known servers. Exits with 0 if it is
+healthy, and with 2 if it is not or cannot be queried. Requires agent:read.`,
   flags: {
-    'min-peers': { kind: 'int', default: 0, help: 'Minimum number of other servers that a server must see.' },
+    'min-peers': { kind: 'int', default: 0, help: 'Minimum number of other servers in the peer set.' },
     'min-servers': { kind: 'int', default: 1, help: 'Minimum number of servers that a client must know.' },
   },
   usesApi: true,

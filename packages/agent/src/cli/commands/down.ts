@@ -37,7 +37,7 @@ rejoins the cluster.`,
     ...dataDirFlag,
     'stop-tasks': {
       kind: 'bool',
-      help: 'Also stop the tasks on this machine, and delete their allocation directories. Volumes are kept.',
+      help: 'Also stop the tasks on this machine. A running agent also deletes their allocation directories. Volumes are kept.',
     },
     leave: { kind: 'bool', help: 'Leave the cluster before stopping. Implies -stop-tasks.' },
   },

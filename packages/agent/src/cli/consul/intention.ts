@@ -78,7 +78,7 @@ export const create = consulCommand({
 /** The `serai consul intention delete` command. */
 export const remove = consulCommand({
   usage: 'intention delete [options] <source> <destination> | <ID>',
-  help: 'Deletes an intention. Open connections that it allowed are closed.',
+  help: 'Deletes an intention. Open connections that are no longer allowed are closed.',
   run: async (call) => {
     const { path: at, query } = target(call);
     await attempting('Error deleting the intention', call.api.delete(at, { query }));

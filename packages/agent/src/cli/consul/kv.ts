@@ -120,7 +120,7 @@ const casFlags: FlagSpecs = {
   cas: { kind: 'bool', help: 'Check-and-set: proceed only if the key is unchanged since -modify-index.' },
   'modify-index': {
     kind: 'int',
-    help: 'Index that -cas compares with. 0 means that the key must not exist.',
+    help: 'Index that -cas compares with. With kv put, 0 means that the key must not exist.',
   },
 };
 

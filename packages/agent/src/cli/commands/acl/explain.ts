@@ -36,7 +36,7 @@ management token.
 
 Given the ID of a denied request, it explains the denial. This also requires a management token.
 
-Exits with 0 if the action is allowed and 2 if it is denied.`,
+Exits with 0 if the action is allowed and 2 if it is denied. Explaining a request ID exits with 0.`,
   flags: {
     accessor: {
       kind: 'text',

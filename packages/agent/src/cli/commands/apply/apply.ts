@@ -27,7 +27,8 @@ It shows one plan, asks for confirmation on a terminal, applies the changes in d
 deployments, including those of an earlier run. A deployment that failed is tried again. If any file has an error, nothing is
 changed.
 
-Exits with 0 on success and 1 on an error or a failed deployment. With -check, exits with 2 if the cluster differs or a job
+Exits with 0 on success, which includes new canaries that are healthy and wait for promotion, and 1 on an error or a
+failed deployment. With -check, exits with 2 if the cluster differs or a job
 has failed.`,
   flags: {
     check: { kind: 'bool', help: 'Show the plan and change nothing.' },

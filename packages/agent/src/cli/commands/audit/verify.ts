@@ -31,7 +31,7 @@ and pass it with -key, and ship the log to another machine as well.`,
     key: {
       kind: 'text',
       hint: 'path',
-      help: 'Public key that must have signed the log. Default: audit/public-key.pem in the data directory.',
+      help: 'Public key that must have signed the log. Default: audit/public-key.pem in the data directory. If that is missing, signatures are not checked.',
     },
   },
   run: async (context, flags, args) => {

@@ -11,8 +11,10 @@ export const command: Command = {
   usage: 'cert revoke [options] <serial | role/holder>',
   help: `
 Revokes one certificate, or all current and future certificates of a holder: client/<node id>, server/<server id> or
-cli/<label>. All servers reject it and close its open connections within seconds. "serai cert list" shows serials and
-holders.`,
+cli/<label>. All servers reject it and close its open connections within seconds. "serai cert list" shows serials and holders.
+
+Revoking a server or its current certificate also removes it from the cluster. To revoke the leader, first transfer
+leadership to another server.`,
   flags: {
     reason: { kind: 'text', hint: 'text', help: 'Reason for the revocation, stored with the certificate.' },
   },

@@ -19,8 +19,8 @@ the audit log, "serai acl token list" and "serai cert list".
 An invitation is a join token. It works once and expires. Until then, "serai join-token list" shows it and "serai
 join-token delete" withdraws it. To end a context's access later, delete its ACL token.`,
   flags: {
-    policy: { kind: 'list', hint: 'name', help: 'ACL policy of the new token. Can be repeated.' },
-    role: { kind: 'list', hint: 'name', help: 'ACL role of the new token. Can be repeated.' },
+    policy: { kind: 'list', hint: 'name', help: 'ACL policy of the new token.' },
+    role: { kind: 'list', hint: 'name', help: 'ACL role of the new token.' },
     management: { kind: 'bool', help: 'Give the context a management token, which can do everything.' },
     ttl: { kind: 'duration', default: '15m', help: 'How long the invitation can be used, at most 24h.' },
     'token-ttl': {

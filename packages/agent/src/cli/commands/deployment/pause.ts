@@ -12,7 +12,7 @@ import { shortId } from '../../output/format.ts';
 /** The `serai deployment pause` command. */
 export const command: Command = {
   usage: 'deployment pause [options] <deployment>',
-  help: 'Pauses a deployment. No further allocations are placed until it is resumed.',
+  help: 'Pauses a deployment. The rollout stops until it is resumed, but failed and lost allocations are still replaced.',
   flags: { ...verboseFlag },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -20,11 +20,12 @@ export const command: Command = {
   usage: 'deployment status [options] [deployment]',
   help: `
 Shows a deployment, with the number of placed and healthy allocations of each group. With -monitor, it follows the
-deployment until it finishes and exits with 1 if it fails. Without an argument, it lists deployments.`,
+deployment until it finishes or its canaries wait for promotion, and exits with 1 if it fails or is canceled.
+Without an argument, it lists deployments.`,
   flags: {
     ...verboseFlag,
     ...dataFlags,
-    monitor: { kind: 'bool', help: 'Monitor the deployment until it finishes.' },
+    monitor: { kind: 'bool', help: 'Monitor the deployment until it finishes or needs promotion.' },
     wait: {
       kind: 'duration',
       default: '2s',

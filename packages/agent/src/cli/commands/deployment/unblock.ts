@@ -12,7 +12,7 @@ import { shortId } from '../../output/format.ts';
 /** The `serai deployment unblock` command. */
 export const command: Command = {
   usage: 'deployment unblock [options] <deployment>',
-  help: 'Unblocks a deployment that is waiting for the deployments of other regions.',
+  help: 'Unblocks a deployment that is waiting for other regions. Serai rejects multiregion jobs, so its own deployments never wait.',
   flags: { ...verboseFlag, ...detachFlag },
   usesApi: true,
   run: async (context, flags, args) => {

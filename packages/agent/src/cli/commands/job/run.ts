@@ -22,8 +22,9 @@ export const command: Command = {
 Registers or updates a job and monitors its evaluation, which shows where allocations are placed and why any cannot
 be. The file is HCL2 or JSON. Use "-" for standard input.
 
-Exits with 0 if all allocations were placed and the deployment, if any, succeeded. Exits with 2 on a placement
-failure, without waiting for the deployment. Exits with 1 on any other error or when interrupted.`,
+Exits with 0 if all allocations were placed and the deployment, if any, succeeded or has healthy canaries that wait
+for promotion. Exits with 2 on a placement failure, without waiting for the deployment. Exits with 1 on any other
+error or when interrupted.`,
   flags: {
     ...jobFileFlags,
     ...detachFlag,

@@ -17,7 +17,7 @@ export const command: Command = {
 Starts a stopped job with its most recent version that was not stopped, and monitors the evaluation. A job removed
 with "job stop -purge" cannot be started.
 
-Exits with 0 if all allocations were placed, 2 on a placement failure, and 1 on any other error.`,
+Exits with 0 on success, as "job run" does, 2 on a placement failure, and 1 on a failed deployment or any other error.`,
   flags: {
     ...verboseFlag,
     ...policyOverrideFlag,

@@ -19,7 +19,10 @@ Stops jobs and their allocations. A stopped job remains visible and can be start
     ...detachFlag,
     ...verboseFlag,
     purge: { kind: 'bool', help: 'Remove the job and its history immediately.' },
-    global: { kind: 'bool', help: 'Stop a multiregion job in all its regions.' },
+    global: {
+      kind: 'bool',
+      help: 'Accepted for compatibility with Nomad. Only the job in the target region is stopped.',
+    },
     'eval-priority': {
       kind: 'int',
       help: "Priority of the evaluation, from 1 to 100. Default: the job's priority.",

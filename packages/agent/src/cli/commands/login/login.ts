@@ -25,7 +25,7 @@ Set NOMAD_TOKEN to the secret ID that is printed. Without -method, it uses the d
       kind: 'text',
       default: 'localhost:4649',
       hint: 'address',
-      help: 'Local address for the OIDC callback. The auth method must allow http://<address>/oidc/callback.',
+      help: 'Local address for the OIDC callback. The auth method must allow http://<address>/oidc/callback. Choose another port where "serai up" serves the web UI on 4649.',
     },
     ...dataFlags,
   },

@@ -99,7 +99,7 @@ export const deny: Command = setter(
 /** The `serai mesh remove` command. */
 export const remove: Command = {
   usage: 'mesh remove [options] <source> <destination>',
-  help: `Removes an intention. Open connections that it allowed are closed.\n\n${naming}`,
+  help: `Removes an intention. Open connections that are no longer allowed are closed.\n\n${naming}`,
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

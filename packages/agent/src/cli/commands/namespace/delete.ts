@@ -9,7 +9,7 @@ import { attempting } from '../../failure.ts';
 /** The `serai namespace delete` command. */
 export const command: Command = {
   usage: 'namespace delete [options] <namespace>',
-  help: 'Deletes a namespace. It must have no running jobs. The "default" namespace cannot be deleted.',
+  help: 'Deletes a namespace. It must have no running jobs or allocations, no volumes and no variables. The "default" namespace cannot be deleted.',
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

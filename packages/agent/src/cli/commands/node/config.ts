@@ -9,7 +9,8 @@ import { connect } from '../../connection/api.ts';
 export const command: Command = {
   usage: 'node config [options] [server...]',
   help: `
-Shows or updates the server list of the client that the CLI connects to. An update lasts until the client restarts.`,
+Shows or updates the server list of the client that the CLI connects to. An update lasts until a server
+answers a heartbeat: the client then uses the list that the server sends.`,
   flags: {
     servers: { kind: 'bool', help: 'List the known servers.' },
     'update-servers': {

@@ -19,7 +19,8 @@ export const command: Command = {
   usage: 'node drain [options] <node>',
   help: `
 Enables or disables draining of a node. A draining node receives no new allocations, and its allocations migrate to
-other nodes. The command monitors the drain until they have stopped. Interrupting it does not cancel the drain.`,
+other nodes. Those of batch jobs run until they finish or the deadline passes, and those of system jobs stop last.
+The command monitors the drain until it ends. Interrupting it does not cancel the drain.`,
   flags: {
     enable: { kind: 'bool', help: 'Start draining the node.' },
     disable: { kind: 'bool', help: 'Stop draining and make the node eligible again.' },

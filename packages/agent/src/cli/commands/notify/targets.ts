@@ -50,7 +50,7 @@ requests, once.`,
       help: 'Send only the problems of jobs in these namespaces, separated by commas.',
     },
     from: { kind: 'text', hint: 'address', help: 'Sender of an email.' },
-    to: { kind: 'list', hint: 'address', help: 'Recipient of an email. May be repeated.' },
+    to: { kind: 'list', hint: 'address', help: 'Recipient of an email.' },
     'receiver-ca': {
       kind: 'text',
       hint: 'file',

@@ -14,8 +14,8 @@ export const command: Command = {
   usage: 'operator api [options] <path>',
   help: `
 Sends a request to the HTTP API and streams the response. The path can be /v1/jobs, /jobs or a full URL. Piped
-standard input becomes the body. The method is POST with a body and GET without, unless -X sets it. Exits with 1 on an
-error response.`,
+standard input becomes the body. With -X GET, HEAD or DELETE, it is read only if "-" follows the path. The method is POST with a body
+and GET without, unless -X sets it. Exits with 1 on an error response.`,
   flags: {
     ...verboseFlag,
     H: { kind: 'list', hint: 'name: value', help: 'Header of the request.' },

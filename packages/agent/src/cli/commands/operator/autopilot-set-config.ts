@@ -30,11 +30,11 @@ export const command: Command = {
     'server-stabilization-time': {
       kind: 'text',
       hint: 'duration',
-      help: 'Minimum time that a new server must be healthy.',
+      help: 'Stored for compatibility with Nomad; has no effect.',
     },
-    'enable-redundancy-zones': setting('Keep one voter in each redundancy zone.'),
-    'disable-upgrade-migration': setting('Disable automatic migration to servers with a newer version.'),
-    'enable-custom-upgrades': setting('Use custom upgrade versions for such migrations.'),
+    'enable-redundancy-zones': setting('Stored for compatibility with Nomad; has no effect.'),
+    'disable-upgrade-migration': setting('Stored for compatibility with Nomad; has no effect.'),
+    'enable-custom-upgrades': setting('Stored for compatibility with Nomad; has no effect.'),
   },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -23,7 +23,9 @@ export const command: Command = {
     },
     'scheduler-algorithm': { kind: 'text', hint: 'binpack|spread', help: 'How nodes are ranked.' },
     'memory-oversubscription': setting('Allow tasks to use memory_max.'),
-    'reject-job-registration': setting('Reject new jobs and job updates.'),
+    'reject-job-registration': setting(
+      'Reject new jobs, job updates, dispatches and scaling, also for management tokens.',
+    ),
     'pause-eval-broker': setting('Pause the processing of evaluations.'),
     'preempt-batch-scheduler': setting('Allow batch jobs to preempt allocations of lower priority.'),
     'preempt-service-scheduler': setting('Allow service jobs to preempt allocations of lower priority.'),

@@ -10,7 +10,7 @@ import { attempting } from '../../failure.ts';
 /** The `serai server force-leave` command. */
 export const command: Command = {
   usage: 'server force-leave [options] <node>',
-  help: 'Forces a failed server into the "left" state. Use the name shown by "server members".',
+  help: 'Forces a failed server into the "left" state, after which the leader removes it from the peer set. Use the name shown by "server members".',
   flags: { prune: { kind: 'bool', help: 'Remove the server from the member list entirely.' } },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -22,7 +22,7 @@ export const command: Command = {
   help: `
 Shows the certificate that each port of each agent currently serves, with its names, issuer and expiry, and reports
 inconsistencies, such as with the files on disk. The agent that the CLI connects to comes first, followed by the rest
-of its region. Exits with 1 if it finds a problem or cannot query an agent.`,
+of its region, except nodes and servers that are down. Exits with 1 if it finds a problem or cannot query an agent.`,
   flags: {
     ...dataFlags,
     'node-id': { kind: 'text', hint: 'id', help: 'Only this node.' },

@@ -19,9 +19,8 @@ export const command: Command = {
   help: `
 Runs a command while holding the lock on a variable, so that only one such command runs at a time. It waits for the
 lock, renews it while the command runs, and then releases it. If the lock is lost, or cannot be renewed within its
-TTL, the command is terminated.
-
-Exits with the command's exit code.`,
+TTL, the command receives SIGTERM; it must exit and stop its own child processes. Exits with the command's exit
+code, or with 128 if a signal ended it.`,
   flags: {
     ttl: {
       kind: 'text',

@@ -22,7 +22,7 @@ that file, and a value of "-" from standard input, including any final newline. 
 backslash before it.
 
 A file written by "var get -out json" contains the modify index, so it is stored only if the variable has not changed
-since. -force skips this check.`,
+since. -force skips this check. A namespace in the file takes precedence over -namespace.`,
   flags: {
     'check-index': {
       kind: 'text',

@@ -7,7 +7,8 @@ import { putVolume, putVolumeFlags } from './put.ts';
 export const command: Command = {
   usage: 'volume create [options] <input>',
   help: `
-Creates a host volume or a CSI volume from a specification file and waits until tasks can mount it. Use "-" for
+Creates a host volume or a CSI volume from a specification file and, for a host volume, waits until tasks can mount
+it. Use "-" for
 standard input. With -id, or the ID of an existing volume in the file, that volume is updated. "volume init" writes an
 example.`,
   flags: putVolumeFlags,

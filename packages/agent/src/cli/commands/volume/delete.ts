@@ -17,7 +17,7 @@ Deletes a volume and its data. The directory of a registered host volume is pres
   flags: {
     force: {
       kind: 'bool',
-      help: 'Remove the volume from the state even if its node is gone or fails to delete it.',
+      help: 'Remove a host volume from the state even if its node is gone or fails to delete it.',
     },
     type: {
       kind: 'text',

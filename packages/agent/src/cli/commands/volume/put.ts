@@ -23,7 +23,10 @@ import { findHostVolume } from './find.ts';
 /** The flags of `volume create` and `volume register`. */
 export const putVolumeFlags: FlagSpecs = {
   json: { kind: 'bool', help: "Parse the file as JSON in the HTTP API's format." },
-  detach: { kind: 'bool', help: 'Return immediately instead of waiting until tasks can mount the volume.' },
+  detach: {
+    kind: 'bool',
+    help: 'Return immediately instead of waiting until tasks can mount a host volume.',
+  },
   id: { kind: 'text', hint: 'id', help: 'Update the host volume with this ID prefix or name.' },
   ...verboseFlag,
 };

@@ -10,8 +10,8 @@ import { attempting } from '../../../failure.ts';
 export const command: Command = {
   usage: 'acl auth-method delete [options] <name>',
   help: `
-Deletes an auth method. Tokens from earlier logins remain valid until they expire. Its binding rules remain but have
-no effect.`,
+Deletes an auth method. Tokens from earlier logins remain valid until they expire. Its binding rules
+remain, and apply again if you create a method with the same name.`,
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

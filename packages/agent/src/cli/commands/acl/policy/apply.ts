@@ -12,7 +12,8 @@ export const command: Command = {
 Creates or updates an ACL policy from an HCL or JSON file. Use "-" for standard input.
 
 -namespace, -job, -group and -task attach the policy to workloads, whose tasks then have its permissions without a
-token. Each of these flags requires the previous one and takes an exact name.`,
+token. Each takes an exact name. -namespace alone attaches it to every job in that namespace. -group requires -job, and
+-task requires -group. An update without these flags detaches the policy.`,
   flags: policyFlags,
   usesApi: true,
   run: async (context, flags, args) => {

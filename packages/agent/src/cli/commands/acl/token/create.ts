@@ -13,8 +13,7 @@ import { roleLinks } from './role-links.ts';
 export const command: Command = {
   usage: 'acl token create [options]',
   help: `
-Creates an ACL token with the permissions of its policies and roles. The secret is shown only once, because the
-servers store only its hash.`,
+Creates an ACL token with the permissions of its policies and roles. The secret is shown only once, because the servers store only its hash, unless acl.token_secrets_readable is set.`,
   flags: {
     name: { kind: 'text', help: 'Human-readable name of the token.' },
     type: {

@@ -12,7 +12,7 @@ import { tokenText } from '../show.ts';
 /** The `serai acl token info` command. */
 export const command: Command = {
   usage: 'acl token info [options] <accessor id>',
-  help: "Shows an ACL token. The secret is shown only to the token's own user.",
+  help: "Shows an ACL token. The secret is shown only to the token's own user and, with acl.token_secrets_readable, to management tokens.",
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -57,10 +57,13 @@ export const restartFlags: FlagSpecs = {
   },
   reschedule: {
     kind: 'bool',
-    help: 'Stop the allocations, so that the scheduler replaces them, instead of restarting their tasks.',
+    help: 'Stop the allocations, so that the scheduler replaces them, instead of restarting their tasks. Service jobs only.',
   },
   task: { kind: 'list', help: 'Only this task.' },
-  yes: { kind: 'bool', help: 'Never prompt: continue after errors and between batches.' },
+  yes: {
+    kind: 'bool',
+    help: 'Skip the prompt for an ID prefix and, unless -on-error is given, continue after errors.',
+  },
 };
 
 /**

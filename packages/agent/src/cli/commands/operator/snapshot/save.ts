@@ -11,8 +11,8 @@ import { keyFileFlag, snapshotKeyOf } from '../../../snapshot-key.ts';
 export const command: Command = {
   usage: 'operator snapshot save [options] [file]',
   help: `
-Saves a snapshot of the server state to a file, which can also be restored on another cluster. It contains secrets, so
-protect it or encrypt it.`,
+Saves a snapshot of the server state to a file. It contains secrets, so protect it or encrypt it. It does not contain the
+sealing key (by default <data_dir>/server/pki/sealing.key), which a restore on another cluster also needs.`,
   flags: {
     stale: { kind: 'bool', help: 'Allow any server to provide the snapshot, not only the leader.' },
     encrypt: { kind: 'bool', help: 'Encrypt the file with the key from -key-file or SERAI_SNAPSHOT_KEY.' },

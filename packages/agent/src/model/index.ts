@@ -43,6 +43,7 @@ export * from './drivers/docker-safe-values.ts';
 export { podmanRequests, restrictingBindOptions } from './drivers/podman-requests.ts';
 export * from './drivers/privilege-requests.ts';
 export * from './drivers/qemu-args.ts';
+export { isSystemPath } from './drivers/system-paths.ts';
 export * from './drivers/task-users.ts';
 export * from './equality.ts';
 export * from './ingress-warning.ts';

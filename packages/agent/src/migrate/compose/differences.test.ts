@@ -90,3 +90,29 @@ test('a service that shares a network does not get another replica count silentl
   assert.doesNotMatch(notesFor(1), /replica count/);
   assert.throws(() => notesFor(0), /"app" has no replicas/);
 });
+
+test('deploy.restart_policy overrides restart', () => {
+  const service = (restart: string, condition: string) =>
+    convert({ a: { restart, deploy: { restart_policy: { condition } } } });
+  assert.match(service('always', 'none').hcl, /type += "batch"/);
+  assert.match(service('no', 'any').hcl, /type += "service"[\s\S]*mode += "delay"/);
+});
+
+test('a disk below /run/media is local data', () => {
+  assert.match(convert({ a: { volumes: ['/run/media/me/disk:/data'] } }).notes, /keeps data on its node/);
+  assert.doesNotMatch(convert({ a: { volumes: ['/run/dbus:/run/dbus'] } }).notes, /keeps data on its node/);
+});
+
+test('a certificate is not copied into the job if its key stays on the machine', () => {
+  const certificate = { mode: 0o644, uid: 0, gid: 0, text: '-----BEGIN CERTIFICATE-----\n' };
+  const files = {
+    absolute: (path: string) => path,
+    localFile: (path: string) => (path.endsWith('chain.pem') ? certificate : undefined),
+  };
+  const hclWith = (...names: readonly string[]): string => {
+    const web = { image: 'nginx:1', volumes: names.map((name) => `/tls/${name}:/etc/${name}:ro`) };
+    return convertCompose({ text: JSON.stringify({ services: { web } }), files: files as never }).hcl;
+  };
+  assert.match(hclWith('fullchain.pem'), /BEGIN CERTIFICATE/);
+  assert.match(hclWith('fullchain.pem', 'privkey.pem'), /"\/tls\/fullchain.pem:\/etc\/fullchain.pem:ro"/);
+});

@@ -2,6 +2,7 @@
 // Converts a Compose service's volumes, bind mounts, configs and secrets.
 
 import { AppError } from '#base';
+import { isSystemPath } from '#model';
 import { attribute, block, type HclNode, isNormalized } from './hcl.ts';
 import { containsCredential, holdsKnownSecret } from './secrets.ts';
 import type { ComposeService, LocalFile, ServiceContext } from './service-context.ts';
@@ -30,6 +31,8 @@ interface MountedFiles {
 /** The mounts of one task, as they are collected. */
 interface Mounts {
   readonly context: ServiceContext;
+  /** The service mounts a private key from the machine. Its certificate is renewed with it, so a copy would stop matching. */
+  readonly hasPrivateKey: boolean;
   readonly binds: string[];
   readonly blocks: HclNode[];
   /** Blocks of the task: templates and volume mounts. */
@@ -39,8 +42,10 @@ interface Mounts {
 /** Converts a Compose service's volumes, configs and secrets into mounts and templates. */
 export function mountedFiles(service: ComposeService, context: ServiceContext): MountedFiles {
   const { section } = service;
-  const mounts: Mounts = { context, binds: [], blocks: [], templates: [] };
-  for (const mount of mountsOf(service, context)) {
+  const declared = mountsOf(service, context);
+  const hasPrivateKey = declared.some(({ type, source }) => type === 'bind' && isPrivateKey(source, context));
+  const mounts: Mounts = { context, hasPrivateKey, binds: [], blocks: [], templates: [] };
+  for (const mount of declared) {
     for (const option of mount.options.filter((each) => !carriedOptions[mount.type].test(each)))
       context.remark(`the option "${option}" of ${mount.target} is left out`);
     if (mount.type === 'bind') addBind(mount, mounts);
@@ -58,15 +63,17 @@ export function mountedFiles(service: ComposeService, context: ServiceContext): 
   return { config: [...attribute('volumes', mounts.binds), ...mounts.blocks], task: mounts.templates };
 }
 
+/** The name decides too, because often only root may read a key. */
+const isPrivateKey = (path: string, { localFile }: ServiceContext): boolean =>
+  /(\.key|key\d*\.pem)$/i.test(path) ||
+  (path.endsWith('.pem') && localFile(path)?.text?.includes('PRIVATE KEY') === true);
+
 const bindOptions = /^(z|Z|r?(shared|slave|private))$/;
 const carriedOptions = {
   bind: bindOptions,
   volume: /^nocopy$/,
   tmpfs: /^(mode=[0-7]+|[ug]id=\d+|(no)?exec|nosuid|nodev)$/,
 };
-/** Paths that every machine has, and that hold no data of the stack. */
-const systemPath =
-  /^\/((etc\/(localtime|timezone|machine-id|os-release))?$|(proc|sys|dev|run|var\/run|lib\/modules)(\/|$))/;
 
 /** Returns a service's mounts, one per target: its existing anonymous volumes, those of `volumes_from`, and its own. */
 function mountsOf({ name, section }: ComposeService, context: ServiceContext): ComposeMount[] {
@@ -175,8 +182,9 @@ function addBind(
   const isPublic =
     (mode & 0o004) !== 0 &&
     !/\.(key|env|log)$|^\/var\/log\/|htpasswd|userlist|\busers\.|secret|password|token/i.test(source);
-  const isSystem = systemPath.test(source);
-  const isEmbeddable = text && isNormalized(text);
+  const isSystem = isSystemPath(source);
+  const isEmbeddable =
+    text && isNormalized(text) && !(mounts.hasPrivateKey && text.includes('BEGIN CERTIFICATE'));
   if (
     isEmbeddable &&
     isPublic &&

@@ -17,7 +17,9 @@ export function composeRestart(service: YamlMapping): {
   readonly attempts: string | undefined;
 } {
   const policy = mappingOf(mappingOf(service['deploy'])['restart_policy']);
-  const [how = '', attempts] = (scalarString(service['restart'] ?? policy['condition']) ?? '').split(':');
+  const restart = scalarString(service['restart']);
+  // The policy overrides `restart` in Compose, and Swarm ignores `restart`.
+  const [how = '', attempts] = (scalarString(policy['condition']) ?? restart ?? '').split(':');
   // To Docker, a limit of 0 means no limit.
   const limit = (attempts ?? scalarString(policy['max_attempts']))?.replace(/^0+$/, '') || undefined;
   if (how === '') {

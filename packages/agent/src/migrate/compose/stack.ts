@@ -164,6 +164,7 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
   const meta = {
     compose_project: options.project,
     compose_volumes: options.volumes ?? 'docker',
+    ...(options.ingress === false && { compose_ingress: 'false' }),
     ...(options.portHost && { compose_port_host: options.portHost }),
   };
   const head = [...attribute('type', type), ...attribute('meta', meta)];

@@ -117,6 +117,7 @@ if (isInDockerBox(import.meta.filename))
     await machine.ok('compose up -migrate');
     assert.equal(running(), '');
     await visit(2);
+    assert.match(await machine.ok('compose up -migrate'), /already migrated, so this is an update/);
     await machine.ok('compose down -rollback');
     await visit(3);
 

@@ -4,6 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkMemory } from './container-checks.ts';
 import { checkJobType, checkProjectData } from './data-checks.ts';
+import { dataHosts } from './data-mounts.ts';
+import { sameServiceOnSameData } from './migration-changes.ts';
 
 /** Checks `compose up -project-name=shop` while a container of `project` writes to the volume of its database. */
 function checkBeside(project: string): Promise<void> {
@@ -20,6 +22,7 @@ function checkBeside(project: string): Promise<void> {
   const mount = [{ type: 'volume', source: 'shop_data', target: '/data' }];
   return checkProjectData({ client: { value: none } } as never, {} as never, {
     flags: { has: (name: string) => name === 'project-name', bool: () => false } as never,
+    isMigration: false,
     project: 'shop',
     stack: { usesLocalData: true, hostVolumes: [], requiredVolumes: [], groups: [], calls: [] } as never,
     job: { ID: 'shop', TaskGroups: [{ Tasks: [{ Name: 'db', Config: { mount } }] }] } as never,
@@ -55,4 +58,18 @@ test('a migration refuses a running container that uses more memory than its tas
   assert.match((await check(undefined)).join(), /db: Docker does not report its memory usage/);
   await check(602, false);
   await assert.rejects(check(602), /db uses 602 MB of memory, but its task would be killed above 512 MB/);
+});
+
+test('services of the same name may both mount a system path', () => {
+  const Constraints = [{ LTarget: '${attr.unique.hostname}', Operand: '=', RTarget: 'one' }];
+  for (const [source, isData] of [
+    ['/etc/localtime', false],
+    ['/var/run/docker.sock', false],
+    ['/run/media/me/disk', true],
+  ] as const) {
+    const Tasks = [{ Name: 'app', Config: { volumes: [`${source}:/x`] } }];
+    const other = { project: 'blog', service: 'app', writableMounts: [{ source, target: '/x' }] };
+    assert.equal(sameServiceOnSameData([other], Tasks, (path) => path) !== undefined, isData, source);
+    assert.equal(dataHosts([{ Constraints, Tasks }]).length > 0, isData, source);
+  }
 });

@@ -37,25 +37,25 @@ export async function checkProjectData(
   context: CommandContext,
   of: {
     readonly flags: Flags;
+    readonly isMigration: boolean;
     readonly project: string;
     readonly stack: ConvertedStack;
     readonly job: Job;
     readonly existing: ExistingProject;
   },
 ): Promise<void> {
-  const { flags, project, stack, job, existing } = of;
+  const { flags, isMigration, project, stack, job, existing } = of;
   if (stack.usesLocalData) await checkSwarmStacks(job, existing);
-  checkReplacedVolumes(job, existing, flags.bool('migrate'));
-  checkExisting(stack, { context, flags, existing });
+  checkReplacedVolumes(job, existing, isMigration);
+  checkExisting(stack, { context, isMigration, existing });
   checkSimilarVolumes(job, existing);
-  if (!flags.has('hostname')) checkDataHost(job, existing, flags.bool('migrate'));
-  if (flags.bool('migrate') && existing.local)
-    await checkMigration(context, { stack, job, local: existing.local });
+  if (!flags.has('hostname')) checkDataHost(job, existing, isMigration);
+  if (isMigration && existing.local) await checkMigration(context, { stack, job, local: existing.local });
   if (stack.usesLocalData) await checkOneOffContainers(job, existing, project);
   if (stack.usesLocalData && !flags.has('project-name')) await checkOtherProjects(job, existing);
   if (stack.usesLocalData && !flags.bool('share-data')) await checkOtherJobs(api, job, existing);
   if (!flags.bool('share-data')) checkReplicas(job);
-  await checkPorts(context, { stack, local: existing.local, isMigration: flags.bool('migrate') });
+  await checkPorts(context, { stack, local: existing.local, isMigration });
 }
 
 /** Throws if a Compose project now needs another type of job, which an update cannot change. */
@@ -124,9 +124,9 @@ function checkExisting(
   stack: ConvertedStack,
   {
     context,
-    flags,
+    isMigration,
     existing,
-  }: { readonly context: CommandContext; readonly flags: Flags; readonly existing: ExistingProject },
+  }: { readonly context: CommandContext; readonly isMigration: boolean; readonly existing: ExistingProject },
 ): void {
   const { local, hostVolumes } = existing;
   if (stack.hostVolumes.length > 0 && !hostVolumes)
@@ -134,7 +134,7 @@ function checkExisting(
       'denied',
       'the project has volumes: the token needs host-volume-read and host-volume-create in its namespace',
     );
-  if (flags.bool('migrate') && !local?.containers.length)
+  if (isMigration && !local?.containers.length)
     throw new AppError(
       'not-found',
       'Docker on this machine has no containers of this project, or this user has no access to it. If you ran "docker compose -p", pass -project-name',
@@ -152,7 +152,7 @@ function checkExisting(
       'not-found',
       `Docker has no volume ${missing.join(', ')}: create it, or correct its name`,
     );
-  if (stack.usesLocalData && !flags.bool('migrate') && local.containers.some(({ isRunning }) => isRunning))
+  if (stack.usesLocalData && !isMigration && local.containers.some(({ isRunning }) => isRunning))
     throw new AppError(
       'conflict',
       'Docker Compose is running this project on the same data: take it over with -migrate, or run "docker compose stop"',

@@ -5,6 +5,7 @@ import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Constraint, Task } from '@serai/api';
 import type { AnonymousVolume } from '#migrate';
+import { isSystemPath } from '#model';
 
 /** Returns the Docker volumes and host paths that a task converted from a Compose service mounts. */
 export const mountSources = (task: Pick<Task, 'Config'>): string[] =>
@@ -96,7 +97,7 @@ export function dataHosts(
   });
 }
 
-/** Returns the Docker volumes and host paths that a task can write to. */
+/** Returns the Docker volumes and host paths with data that a task can write to. */
 function writableSources({ Config }: Pick<Task, 'Config'>): string[] {
   const mounts = (Config?.['mount'] ?? []) as readonly { readonly readonly?: boolean }[];
   const binds = (Config?.['volumes'] ?? []) as readonly string[];
@@ -104,7 +105,7 @@ function writableSources({ Config }: Pick<Task, 'Config'>): string[] {
     mount: mounts.filter((each) => !each.readonly),
     volumes: binds.filter((bind) => bind.startsWith('/') && !/[:,]ro(,|$)/.test(bind)),
   };
-  return mountSources({ Config: writable });
+  return mountSources({ Config: writable }).filter((source) => !isSystemPath(source));
 }
 
 /** Returns the Docker volumes that tasks mount by name. */

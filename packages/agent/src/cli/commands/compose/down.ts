@@ -2,12 +2,13 @@
 
 import { type HostVolumeStub, type Job, routes } from '@serai/api';
 import { AppError, UsageError } from '#base';
-import type { ConvertedStack } from '#migrate';
+import type { ConvertedStack, LocalComposeProject } from '#migrate';
 import type { Command, CommandContext } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { undefinedIfNotFound } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
+import { canonicalSource } from './container-checks.ts';
 import { composeJobOf, tasksOf } from './converted-job.ts';
 import {
   checkComposeOwner,
@@ -18,7 +19,7 @@ import {
   readComposeProject,
   selectedComposeNames,
 } from './project.ts';
-import { containersToRestart } from './rollback.ts';
+import { containersToRestart, rivalOfContainers } from './rollback.ts';
 import { stopComposeJob } from './stop.ts';
 import { composeHostVolumes } from './volumes.ts';
 
@@ -54,13 +55,7 @@ no Compose file, it deletes all of the project's.`,
     const api = connect(context, flags);
     const job = await findComposeJob(api, id);
     if (!flags.has('project-name')) checkComposeOwner(job, project);
-    // After a migration into another namespace, both would run on the same volumes.
-    const sharing = (!job || job.Stop) && local ? await local.otherUsersOfVolumes() : [];
-    if (sharing.length > 0)
-      throw new AppError(
-        'conflict',
-        `job "${id}" does not run in namespace "${api.namespace}", but its volumes are in use by ${sharing.join(', ')}: check -namespace`,
-      );
+    if (local) await checkRollback(api, { id, job, local });
     const volumes = flags.bool('purge') ? await volumesToPurge(api, context, { flags, id }) : undefined;
     if (job) await stopComposeJob(api, context, id);
     context.ui.output(
@@ -83,6 +78,33 @@ no Compose file, it deletes all of the project's.`,
     return 0;
   },
 };
+
+/** Throws if Compose's containers would start beside a job that is not stopped here, such as one in another namespace. */
+async function checkRollback(
+  { client, namespace }: Api,
+  {
+    id,
+    job,
+    local,
+  }: { readonly id: string; readonly job: Job | undefined; readonly local: LocalComposeProject },
+): Promise<void> {
+  const sharing = !job || job.Stop ? await local.otherUsersOfVolumes() : [];
+  if (sharing.length > 0)
+    throw new AppError(
+      'conflict',
+      `job "${id}" does not run in namespace "${namespace}", but its volumes are in use by ${sharing.join(', ')}: check -namespace`,
+    );
+  // Listed first, so that an allocation that starts in between is known as this job's.
+  const running = await local.jobContainers();
+  const own = job && (await client.value(routes.jobs.allocations, { params: { id }, query: { all: true } }));
+  const others = running.filter(({ project }) => !own?.some(({ ID }) => ID === project));
+  const rival = rivalOfContainers(local.containers, others, canonicalSource);
+  if (rival)
+    throw new AppError(
+      'conflict',
+      `allocation ${rival.project.slice(0, 8)} of another job or namespace is running ${rival.service} on the same data (${rival.source}), so nothing was changed: check -namespace. If both can safely write there, run "serai compose down" and "docker compose start"`,
+    );
+}
 
 async function stackFromFiles(api: Api, context: CommandContext, flags: Flags): Promise<ConvertedStack> {
   const { convertCompose } = await import('#migrate');

@@ -5,6 +5,7 @@ import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Task, TaskGroup } from '@serai/api';
 import type { ComposeContainer, ContainerSettings, ProcessSettings } from '#migrate';
+import { isSystemPath } from '#model';
 import { mountSources, mountsOf } from './data-mounts.ts';
 
 /**
@@ -152,6 +153,7 @@ export function sameServiceOnSameData(
     const mounted = tasks
       .filter(({ Name }) => Name === service)
       .flatMap(mountSources)
+      .filter((source) => !isSystemPath(source))
       .map(canonical);
     const shared = writableMounts.find(({ source }) => mounted.includes(canonical(source)));
     if (shared) return { project, service, source: shared.source };

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { containersToRestart } from './rollback.ts';
+import { containersToRestart, rivalOfContainers } from './rollback.ts';
 
 test('a rollback does not start run-once services, or services that the job lacks', () => {
   const [db, app, seed, restore] = ['db', 'app', 'seed', 'restore'].map((service) => ({ service }));
@@ -34,4 +34,19 @@ test('a rollback starts a service that may exit if it was still running', () => 
       start: [db],
       skip: [seed],
     });
+});
+
+test('a rollback finds a job that runs a service on the same path or anonymous volume', () => {
+  const container = (service: string, source: string, anonymous: readonly string[] = []) => ({
+    project: 'alloc',
+    service,
+    writableMounts: [{ source, target: '/data' }],
+    anonymousVolumes: anonymous.map((name) => ({ service, name, target: '/more' })),
+  });
+  const shared = (own: ReturnType<typeof container>, other = own): string | undefined =>
+    rivalOfContainers([own], [other], (source) => source)?.source;
+  assert.equal(shared(container('db', '/srv/db')), '/srv/db');
+  assert.equal(shared(container('db', '/a', ['ab12']), container('db', '/b', ['ab12'])), 'ab12');
+  assert.equal(shared(container('db', '/etc/localtime')), undefined);
+  assert.equal(shared(container('db', '/srv/db'), container('backup', '/srv/db')), undefined);
 });

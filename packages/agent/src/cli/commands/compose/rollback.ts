@@ -2,6 +2,29 @@
 // Selects the containers of Docker Compose that `compose down -rollback` starts.
 
 import type { AllocListStub, Task } from '@serai/api';
+import type { ComposeContainer } from '#migrate';
+import { isSystemPath } from '#model';
+
+type Writer = Pick<ComposeContainer, 'project' | 'service' | 'writableMounts' | 'anonymousVolumes'>;
+
+/** Finds one of the `running` containers that writes to the same data as a container of Compose for the same service. */
+export function rivalOfContainers(
+  containers: readonly Writer[],
+  running: readonly Writer[],
+  canonical: (source: string) => string,
+): { readonly project: string; readonly service: string; readonly source: string } | undefined {
+  const dataOf = ({ writableMounts, anonymousVolumes }: Writer): string[] =>
+    [...writableMounts.map(({ source }) => source), ...anonymousVolumes.map(({ name }) => name)]
+      .filter((source) => !isSystemPath(source))
+      .map(canonical);
+  for (const rival of running) {
+    const { project, service } = rival;
+    const own = containers.filter((each) => each.service === service).flatMap(dataOf);
+    const source = dataOf(rival).find((each) => own.includes(each));
+    if (source !== undefined) return { project, service, source };
+  }
+  return undefined;
+}
 
 /**
  * Splits containers into those of the long-running services among `tasks`, and the rest. The rest belong to run-once

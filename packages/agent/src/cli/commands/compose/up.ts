@@ -3,7 +3,13 @@
 import { hostname } from 'node:os';
 import { type AllocMetric, hasApiReason, type Job, routes } from '@serai/api';
 import { AppError, counted, UsageError } from '#base';
-import type { AnonymousVolume, ComposeContainer, ConvertedStack, LocalComposeProject } from '#migrate';
+import type {
+  AnonymousVolume,
+  ComposeContainer,
+  ComposeProject,
+  ConvertedStack,
+  LocalComposeProject,
+} from '#migrate';
 import { noIngressNodeWarning } from '#model';
 import type { Command, CommandContext } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
@@ -17,6 +23,7 @@ import { failedGroups } from '../../sections/placement-failures.ts';
 import { type ComposeJob, composeJobOf, tasksOf } from './converted-job.ts';
 import { checkJobType, checkProjectData, type ExistingProject } from './data-checks.ts';
 import { dockerVolumesOf, forgottenVolumeNotes, isAnonymousVolume } from './data-mounts.ts';
+import { isMigrated, usesIngress, volumeMode } from './existing-project.ts';
 import { imageVolumeNotes } from './image-volumes.ts';
 import {
   privilegesLostByMigration,
@@ -54,6 +61,10 @@ an option that no node allows.`,
   flags: {
     ...composeProjectFlags,
     ...composeConversionFlags,
+    ingress: {
+      kind: 'bool',
+      help: 'Convert Traefik labels to ingress tags. Default: as before; true for a new project.',
+    },
     volumes: {
       kind: 'text',
       hint: 'docker|host',
@@ -92,18 +103,15 @@ an option that no node allows.`,
       local: isRemote ? undefined : await LocalComposeProject.find(names.project, context),
     };
     checkComposeOwner(existing.job, names.project);
-    const volumes = volumeMode(flags, api.namespace, existing);
-    const project = {
-      ...source,
-      ...composeConversionOptions(flags),
-      // Clients keep finding the ports of a migrated stack on this machine, also after later updates.
-      portHost: flags.bool('migrate')
-        ? hostname()
-        : flags.text('hostname') || existing.job?.Meta?.['compose_port_host'],
+    const isMigration = flags.bool('migrate') && !isMigrated(existing);
+    if (flags.bool('migrate') && !isMigration)
+      context.ui.output('note  the project is already migrated, so this is an update');
+    const project = await withOptions(source, {
+      flags,
+      existing,
       namespace: api.namespace,
-      volumes,
-      anonymousVolumes: volumes === 'docker' ? anonymousVolumesOf(existing) : [],
-    };
+      cwd: context.cwd,
+    });
     const imageIds = await imageIdsToRecord(
       tasksOf(composeJobOf(convertCompose(project), context.cwd).job),
       await readImageFacts(api, existing.job, existing.local),
@@ -111,11 +119,12 @@ an option that no node allows.`,
     const stack = convertCompose({ ...project, imageIds });
     const converted = composeJobOf(stack, context.cwd);
     checkJobType(existing.job, converted.job);
-    const migrated = flags.bool('migrate') ? (existing.local?.containers ?? []) : [];
+    const migrated = isMigration ? (existing.local?.containers ?? []) : [];
     for (const remark of [...stack.remarks, ...(await changeNotes(converted.job, existing, migrated))])
       context.ui.output(`note  ${remark}`);
     await checkProjectData(api, context, {
       flags,
+      isMigration,
       project: names.project,
       stack,
       job: converted.job,
@@ -133,7 +142,7 @@ an option that no node allows.`,
     await storeSecrets();
     if (existing.job) await releaseComposeData(api, context, { previous: existing.job, next: converted.job });
     const { local } = existing;
-    if (!flags.bool('migrate') || !local) {
+    if (!isMigration || !local) {
       if (local && stack.usesLocalData) await keepStopped(context, local);
       return await runJob(api, context, { flags, converted });
     }
@@ -159,28 +168,34 @@ async function changeNotes(
   ];
 }
 
-/** Decides where named volumes are. Existing data is never replaced by empty volumes unless the user asks for it. */
-function volumeMode(
-  flags: Flags,
-  namespace: string,
-  { job, hostVolumes, local }: ExistingProject,
-): 'docker' | 'host' {
-  const given = flags.text('volumes');
-  if (given === 'host' && flags.bool('migrate'))
-    throw new UsageError('-migrate keeps the Docker volumes, so it cannot be combined with -volumes=host');
-  if (given === 'docker' || given === 'host') return given;
-  if (given !== '') throw new UsageError('-volumes takes docker or host');
-  if (flags.bool('migrate')) return 'docker';
-  const recorded = job?.Meta?.['compose_volumes'];
-  if (recorded !== undefined) return recorded === 'host' ? 'host' : 'docker';
-  if (hostVolumes?.length) return 'host';
-  if (namespace === 'default') return 'docker';
-  if (local?.ownVolumes.length)
-    throw new AppError(
-      'conflict',
-      `Docker on this machine has volumes of this project (${local.ownVolumes.join(', ')}): use them with -volumes=docker, or start with empty ones with -volumes=host`,
+/** Returns the project with the options of its conversion. Those that the flags don't set are kept from the existing job. */
+async function withOptions(
+  source: ComposeProject,
+  of: {
+    readonly flags: Flags;
+    readonly existing: ExistingProject;
+    readonly namespace: string;
+    readonly cwd: string;
+  },
+): Promise<ComposeProject> {
+  const { flags, existing, namespace, cwd } = of;
+  const { convertCompose } = await import('#migrate');
+  const project = {
+    ...source,
+    ...composeConversionOptions(flags),
+    ingress: usesIngress(flags, existing),
+    // Clients keep finding the ports of a migrated stack on this machine, also after later updates.
+    portHost: flags.bool('migrate')
+      ? hostname()
+      : flags.text('hostname') || existing.job?.Meta?.['compose_port_host'],
+    namespace,
+  };
+  const dockerVolumesIn = (volumes: 'docker' | 'host'): string[] =>
+    dockerVolumesOf(tasksOf(composeJobOf(convertCompose({ ...project, volumes }), cwd).job)).map(
+      ({ name }) => name,
     );
-  return 'host';
+  const volumes = await volumeMode(flags, existing, { namespace, dockerVolumesIn });
+  return { ...project, volumes, anonymousVolumes: volumes === 'docker' ? anonymousVolumesOf(existing) : [] };
 }
 
 /** Returns the anonymous volumes of Compose's containers, and those that the job took over from them earlier. */
@@ -320,7 +335,11 @@ async function migrate(
         findComposeJob(api, job).then((found) => found && stopComposeJob(api, restoring, job)),
       );
       await local.change('start', running);
-      ui.error('==> The migration failed. The containers of Docker Compose are running again.');
+      ui.error(
+        running.length > 0
+          ? '==> The migration failed. The containers of Docker Compose are running again.'
+          : '==> The migration failed. The containers of Docker Compose were not running: start them with "serai compose down -rollback".',
+      );
       await attempting('Error restoring the restart policies', local.restoreRestartPolicies());
     }
   }

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { hostname } from 'node:os';
+import { test } from 'node:test';
+import { convertCompose } from '#migrate';
+import { composeJobOf } from './converted-job.ts';
+import { isMigrated, usesIngress, volumeMode } from './existing-project.ts';
+
+const flagsOf = (given: Readonly<Record<string, string | boolean>>) =>
+  ({
+    has: (name: string) => name in given,
+    bool: (name: string) => given[name] === true,
+    text: (name: string) => given[name] ?? '',
+  }) as never;
+
+const jobOf = (options: object) =>
+  composeJobOf(convertCompose({ text: 'services: { db: { image: "db:1" } }', ...options }), '/').job;
+
+test('-migrate is an update only while the job runs in place of the containers', () => {
+  const job = jobOf({ portHost: hostname() });
+  const check = (found: object | undefined, isRunning: boolean): boolean =>
+    isMigrated({ job: found, local: { containers: [{ isRunning }] } } as never);
+  assert.equal(check(job, false), true);
+  assert.equal(check(job, true), false);
+  const others = [
+    undefined,
+    { ...job, Stop: true },
+    jobOf({}),
+    jobOf({ portHost: hostname(), volumes: 'host' }),
+  ];
+  for (const other of others) assert.equal(check(other, false), false);
+});
+
+test('an update keeps -ingress=false', () => {
+  const kept = { job: jobOf({ ingress: false }) } as never;
+  assert.equal(usesIngress(flagsOf({}), kept), false);
+  assert.equal(usesIngress(flagsOf({ ingress: true }), kept), true);
+  for (const job of [undefined, jobOf({})]) assert.equal(usesIngress(flagsOf({}), { job } as never), true);
+});
+
+test('the Docker volumes of a garbage-collected job are not silently replaced by empty host volumes', async () => {
+  const modeWith = (volumes: readonly string[], inUse: readonly string[] = [], given = {}) => {
+    const containers = [{ writableMounts: inUse.map((source) => ({ source })) }];
+    const local = {
+      ownVolumes: [],
+      allVolumes: new Set(volumes),
+      jobContainers: () => Promise.resolve(containers),
+    };
+    return volumeMode(flagsOf(given), { job: undefined, hostVolumes: [], local } as never, {
+      namespace: 'dev',
+      dockerVolumesIn: (mode) => (mode === 'docker' ? ['shop_data', 'external'] : ['external']),
+    });
+  };
+  await assert.rejects(modeWith(['shop_data', 'external']), /has volumes of this project \(shop_data\)/);
+  assert.equal(await modeWith(['shop_data'], [], { volumes: 'host' }), 'host');
+  assert.equal(await modeWith(['external']), 'host');
+  assert.equal(await modeWith(['shop_data'], ['shop_data']), 'host', 'they belong to another namespace');
+});

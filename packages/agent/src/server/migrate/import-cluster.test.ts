@@ -321,3 +321,17 @@ test('a CSI volume is imported with its claims, so that no other allocation can 
       .sort(),
   );
 });
+
+test('the check names the variables that an import would replace', async (t) => {
+  const own = await TestCluster.start(t);
+  const withVariable = (Path: string): Line[] => [
+    ['cluster', { Region: 'global', Index: 5_000 }],
+    ['variable', { Namespace: 'default', Path, Items: { password: 'x' } }],
+  ];
+  await send(own, withVariable('db'));
+  assert.match(
+    (await send(own, withVariable('db'), true)).Remarks?.join() ?? '',
+    /replaces these variables .*: default\/db$/,
+  );
+  assert.deepEqual((await send(own, withVariable('other'), true)).Remarks ?? [], []);
+});

@@ -18,6 +18,7 @@ import { importedJob } from './imported-jobs.ts';
 import { importedRootKey } from './imported-keys.ts';
 import { importRows, type PreparedRows } from './imported-rows.ts';
 import type { ImportedObjects } from './read-bundle.ts';
+import { replacedObjectRemarks } from './replaced-objects.ts';
 
 /** Added to the old cluster's index, since its clients may have seen newer ones after the export. */
 const indexGap = 10_000;
@@ -36,7 +37,11 @@ export async function importCluster(
   const index = prepared.cluster.Index;
   const policies = access.policies.map((policy) => ({ ...policy, CreateIndex: index, ModifyIndex: index }));
   const objects = { ...sent, policy: [...sent.policy, ...policies] };
-  const remarks = [...remarksOn(sent), ...access.remarks];
+  const remarks = [
+    ...replacedObjectRemarks(context.store.snapshot(), sent),
+    ...remarksOn(sent),
+    ...access.remarks,
+  ];
   const { store, writes, engine, keyring, log } = context;
   if (trial) {
     const tx = txOver(store.snapshot(), prepared, objects);

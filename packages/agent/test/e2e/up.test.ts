@@ -243,6 +243,7 @@ test('a lost machine is restored from a snapshot and its sealing key, even when 
   appendFileSync(join(user.data, sealing), readFileSync(join(lost.data, sealing)));
   const restored = await user.ok(restore);
   assert.equal(restored.stdout, 'Snapshot Restored\n');
+  assert.match(restored.stderr, /Later snapshots need this cluster's sealing key/);
   assert.match(restored.stderr, /Repeat any later revocations.*"serai ca rotate"/s);
   await user.ok(`down -data-dir=${user.data}`);
 

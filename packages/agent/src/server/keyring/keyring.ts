@@ -116,6 +116,7 @@ export class Keyring implements Sealer {
   /** Creates a root key that is active now or at `publishNs`. With `full`, existing data is re-encrypted. */
   async rotate(how: { readonly full: boolean; readonly publishNs?: number }): Promise<RootKeyRow> {
     const { writes, clock, log, metrics } = this.#dependencies;
+    await this.#applySealingKey();
     const made = await this.#newKey(how.publishNs ?? 0);
     const nowNs = clock.nowNs();
     const { result } = await writes.write('rotate root key', (tx) =>
@@ -286,6 +287,17 @@ export class Keyring implements Sealer {
       'invalid',
       `the root key ${row.KeyID} is sealed with another sealing key (${Object.keys(row.Wrapped).join(', ')}), not with ${wrapping.active.id}: ${how}`,
     );
+  }
+
+  /**
+   * Rereads the sealing keys and rewraps the root keys. Unlike a reload, it reports every failure: operators
+   * discard the old sealing key after a successful rotation.
+   */
+  async #applySealingKey(): Promise<void> {
+    await this.settled();
+    const wrapping = await this.#source.open({ mayMake: false });
+    this.#wrapping = wrapping;
+    await this.#rewrap(rootKeys(this.#dependencies.store.snapshot()), wrapping);
   }
 
   /** Wraps the root keys with the active sealing key, after that key has changed. */

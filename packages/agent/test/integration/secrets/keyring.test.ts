@@ -9,7 +9,7 @@ import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { make, Variable, Variables_Apply, Variables_Read } from '@serai/api';
-import { systemRandom } from '#base';
+import { AppError, systemRandom } from '#base';
 import { MemoryEngine } from '#engine';
 import type { KeyringOptions, Server, ServerDependencies } from '#server';
 import { readArchive, rootKeys, type TableSet, writeArchive } from '#state';
@@ -86,6 +86,29 @@ test('a root key rotation rewraps all root keys with a new sealing key, without 
   await writeFile(path, fresh);
   const second = await started(t, { wrapping }, { engine: await copyOf(first) });
   assert.equal(second.context.keyring.open(sealed, 'note'), 'hush');
+});
+
+test('a root key rotation fails if the sealing key file is malformed', async (t) => {
+  const path = join(await directory(t), 'sealing.key');
+  const server = await started(t, { wrapping: { kind: 'file', path } });
+  await writeFile(path, `too-short\n${await readFile(path, 'utf8')}`);
+  await assert.rejects(server.context.keyring.rotate({ full: false }), /does not hold 32 bytes/);
+  assert.deepEqual(states(server), ['active']);
+});
+
+test('a root key rotation fails if leadership is lost during the rewrap', async (t) => {
+  const path = join(await directory(t), 'sealing.key');
+  const server = await started(t, { wrapping: { kind: 'file', path } });
+  const fresh = `${Buffer.from(systemRandom.bytes(32)).toString('base64')}\n`;
+  await writeFile(path, fresh + (await readFile(path, 'utf8')));
+  const { keyring, writes } = server.context;
+  const write = writes.write.bind(writes);
+  t.mock.method(writes, 'write', (...args: Parameters<typeof write>) =>
+    args[0] === 'wrap root key'
+      ? Promise.reject(new AppError('unavailable', 'not the leader'))
+      : write(...args),
+  );
+  await assert.rejects(keyring.rotate({ full: false }), /not the leader/);
 });
 
 test('a rotation creates a new active key, and the old one still decrypts its data until it is unused', async (t) => {

@@ -10,7 +10,8 @@ import { keyFileFlag, snapshotKeyOf } from '../../../snapshot-key.ts';
 const trustReminder = `==> ACL tokens, policies and intentions are as they were when the snapshot was taken: repeat any later deletions.
     If the snapshot is from this cluster, later certificate revocations and CA rotations still apply.
     If it is from a lost or other cluster, its CA is back as it was. Repeat any later revocations, and if you
-    rotated the CA since, run "serai ca rotate" and "serai ca rotate -finish" again.`;
+    rotated the CA since, run "serai ca rotate" and "serai ca rotate -finish" again.
+    Later snapshots need this cluster's sealing key, not the other cluster's: back up server/pki/sealing.key.`;
 
 /** The `serai operator snapshot restore` command. */
 export const command: Command = {

@@ -543,3 +543,20 @@ process.exitCode = await runCli(['audit', 'verify', ${JSON.stringify(log)}]);`;
   child.stdout.destroy();
   assert.deepEqual(await once(child, 'exit'), [1, null]);
 });
+
+test("var put -namespace copies a file's variable to that namespace, and leaves the original alone", async () => {
+  const file = { Namespace: 'dev', Path: 'db', ModifyIndex: 7, Items: { a: 'b' } };
+  const readInput = async (): Promise<string> => JSON.stringify(file);
+  for (const [flag, expected] of [
+    ['', ['dev', '7']],
+    ['-namespace=prod ', ['prod', '0']],
+  ] as const) {
+    const { transport } = await run(
+      `var put ${flag}-out=none -`,
+      { 'PUT /v1/var/db': { body: file } },
+      { readInput },
+    );
+    const query = new URL(transport.requests[0]?.path ?? '', 'http://agent').searchParams;
+    assert.deepEqual([query.get('namespace'), query.get('cas')], expected);
+  }
+});

@@ -22,7 +22,7 @@ that file, and a value of "-" from standard input, including any final newline. 
 backslash before it.
 
 A file written by "var get -out json" contains the modify index, so it is stored only if the variable has not changed
-since. -force skips this check. A namespace in the file takes precedence over -namespace.`,
+since. -force skips this check. If -namespace differs from the file's, it stores a copy there, unless one exists.`,
   flags: {
     'check-index': {
       kind: 'text',
@@ -41,8 +41,12 @@ since. -force skips this check. A namespace in the file takes precedence over -n
     const format = flags.text('in');
     if (!['', 'hcl', 'json'].includes(format)) throw new UsageError('-in takes hcl or json');
     const out = variableOutputFormat(context, flags);
-    const input = await variableFromArgs(context, args, format);
-    const cas = variableCasIndex(flags, input.ModifyIndex);
+    const given = await variableFromArgs(context, args, format);
+    const input = { ...given, Namespace: flags.text('namespace') || given.Namespace };
+    const isCopy = given.Namespace !== '' && input.Namespace !== given.Namespace;
+    const checked = variableCasIndex(flags, given.ModifyIndex);
+    // The file's index belongs to the original.
+    const cas = isCopy && checked !== undefined && !flags.has('check-index') ? 0 : checked;
     const { client } = connect(context, flags);
     const options = input.Namespace === '' ? {} : { options: { namespace: input.Namespace } };
     const query = cas === undefined ? {} : { cas };

@@ -15,7 +15,8 @@ async function projectOf(t: TestContext, answers: Readonly<Record<string, unknow
     'call',
     (method: string, path: string, { body }: { body?: unknown }) => {
       if (method !== 'GET') writes.push([path, body]);
-      return Promise.resolve(answers[path] ?? {});
+      const answer = answers[path] ?? {};
+      return answer instanceof Error ? Promise.reject(answer) : Promise.resolve(answer);
     },
   );
   const project = await LocalComposeProject.find('shop', { env: {}, clock: systemClock });
@@ -68,4 +69,13 @@ test('a Swarm service counts as a writer between two tasks, unless it has no rep
     (await project.swarmStacks()).map((each) => [each.project, each.service, each.writableMounts]),
     [['shop', 'db', [{ source: 'shop_data', target: '/data' }]]],
   );
+});
+
+test('a container that fails to start is reported after the others have started', async (t) => {
+  const { project, writes } = await projectOf(t, {
+    '/containers/json': ['web', 'db'].map((Id) => ({ Id, State: 'exited' })),
+    '/containers/db/start': new Error('port is already allocated'),
+  });
+  await assert.rejects(project.change('start', project.containers), /port is already allocated/);
+  assert.deepEqual(writes.flat().filter(Boolean), ['/containers/db/start', '/containers/web/start']);
 });

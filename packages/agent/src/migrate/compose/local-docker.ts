@@ -245,12 +245,23 @@ export class LocalComposeProject {
     });
   }
 
-  /** Stops or starts containers, as `docker compose stop` and `start` do. Nothing is removed. */
+  /** Stops or starts containers, as `docker compose stop` and `start` do. One that can't start does not keep the others down. */
   async change(action: 'stop' | 'start', containers: readonly ComposeContainer[]): Promise<void> {
+    const failures: string[] = [];
     // The order of the list is newest first, and Compose creates a service after those that it depends on.
     for (const { id, service } of action === 'stop' ? containers : containers.toReversed()) {
       const what = `${action === 'stop' ? 'stopping' : 'starting'} the container of ${service}`;
-      await this.#engine.call('POST', `/containers/${id}/${action}`, { what, responseTimeoutMs: 0 });
+      await this.#engine
+        .call('POST', `/containers/${id}/${action}`, { what, responseTimeoutMs: 0 })
+        .catch((error: unknown) => {
+          if (action === 'stop') throw error;
+          failures.push(AppError.from(error).message);
+        });
     }
+    if (failures.length > 0)
+      throw new AppError(
+        'unavailable',
+        `${failures.join('\n')}\nAll other containers of Docker Compose were started.`,
+      );
   }
 }

@@ -3,12 +3,14 @@
 
 import {
   ApiError,
+  type Constraint,
   HostVolume,
   type HostVolumeStub,
   hostVolumeStates,
   type Job,
   make,
   routes,
+  type TaskGroup,
 } from '@serai/api';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
@@ -25,6 +27,23 @@ export async function composeHostVolumes(api: Api, job: string): Promise<HostVol
     if (error instanceof ApiError && error.status === 403) return undefined;
     throw error;
   }
+}
+
+/** Returns the constraints of all groups that must run on the node of a volume, since they mount it or a volume beside it. */
+export function volumeConstraints({ TaskGroups }: Pick<Job, 'TaskGroups'>, volume: string): Constraint[] {
+  const sourcesOf = ({ Volumes }: TaskGroup): string[] =>
+    Object.values(Volumes ?? {}).map(({ Source }) => Source);
+  const together = new Set([volume]);
+  const groups = new Set<TaskGroup>();
+  // A set's iterator also visits the entries that are added on the way.
+  for (const name of together)
+    for (const group of (TaskGroups ?? []).filter((each) => sourcesOf(each).includes(name))) {
+      groups.add(group);
+      for (const source of sourcesOf(group)) together.add(source);
+    }
+  return [...groups]
+    .flatMap(({ Constraints }) => Constraints ?? [])
+    .filter(({ Operand }) => Operand === '=' || Operand === '!=');
 }
 
 /** Creates the host volumes that a Compose project's job lacks, each on a node that its group can use. */
@@ -46,7 +65,7 @@ export async function createComposeVolumes(
         RequestedCapabilities: [{ AccessMode: 'single-node-multi-writer', AttachmentMode: 'file-system' }],
         Constraints: [
           { LTarget: '${attr.driver.docker}', Operand: 'is_set', RTarget: '' },
-          ...(group.Constraints ?? []).filter(({ Operand }) => Operand === '=' || Operand === '!='),
+          ...volumeConstraints(job, Name),
         ],
       });
       const created = await attempting(

@@ -116,3 +116,28 @@ test('a certificate is not copied into the job if its key stays on the machine',
   assert.match(hclWith('fullchain.pem'), /BEGIN CERTIFICATE/);
   assert.match(hclWith('fullchain.pem', 'privkey.pem'), /"\/tls\/fullchain.pem:\/etc\/fullchain.pem:ro"/);
 });
+
+test('variable references in a health check and a working directory are left to the container', () => {
+  const { hcl } = convert({
+    db: { working_dir: '/$${DIR}', healthcheck: { test: 'login "$${PW}" $${USER:-x} $$HOST' } },
+  });
+  assert.ok(hcl.includes('login \\"$${COMPOSE_DOLLAR}{PW}\\" $${USER:-x} $HOST'), hcl);
+  assert.match(hcl, /^COMPOSE_DOLLAR=\{\{ /m);
+  assert.ok(hcl.includes('"/$$${DIR}"'), hcl);
+  assert.doesNotMatch(convert({ db: { healthcheck: { test: 'login $$PW' } } }).hcl, /COMPOSE_DOLLAR/);
+});
+
+test("one protocol's mapping does not lift the address restriction of the other", () => {
+  for (const ports of [
+    ['127.0.0.1:27015:27015', '27015:27015/udp'],
+    ['27015:27015/udp', '127.0.0.1:9000:27015'],
+    ['10.0.0.1:27015:27015/udp', '127.0.0.1:27015:27015'],
+  ])
+    assert.throws(() => convert({ game: { ports } }), /game: port 27015\/\w+ is limited to/);
+  for (const ports of [
+    ['127.0.0.1:53:53', '127.0.0.1:53:53/udp'],
+    ['127.0.0.1:81:80', '80:80'],
+    ['127.0.0.1:80:80', '53:53/udp'],
+  ])
+    convert({ game: { ports } });
+});

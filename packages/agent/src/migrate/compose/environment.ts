@@ -13,6 +13,8 @@ const templateEnvName = /^[A-Za-z_][\w./-]*$/;
 const secretOption = /^--?[\w.-]{0,64}(pass(word|wd)?|secret|token|(api|access)[_-]?key|masterauth)$/i;
 /** Secrets of fewer characters are not searched for in other values, where they would match by chance. */
 const minSearchedLength = 4;
+/** The variable that holds a literal `$` for fields without an escape, such as a health check's command. */
+const dollarVariable = 'COMPOSE_DOLLAR';
 
 /** The environment of one Compose service's task. */
 export class ServiceEnvironment {
@@ -46,8 +48,8 @@ export class ServiceEnvironment {
   }
 
   /**
-   * Replaces the secrets in a command's arguments with variables, which the client expands. `escapes` keeps it from
-   * expanding any other `${NAME}`; only a driver's `config` has that escape.
+   * Replaces the secrets in a command's arguments with variables, which the client expands, and keeps it from
+   * expanding any other `${NAME}`. Pass `escapes: false` outside a driver's `config`, where `$${` is not an escape.
    */
   conceal(words: readonly string[], { escapes = true } = {}): string[] {
     const passwords = commandLinePasswords(words.join(' '));
@@ -78,7 +80,12 @@ export class ServiceEnvironment {
     }
     if (isSecret || hasMore || value !== undefined || !isNormalized(text))
       return `\${${this.#add('COMPOSE_SECRET', text)}}`;
-    return escapes ? text.replaceAll('${', () => '$${') : text;
+    if (escapes) return text.replaceAll('${', () => '$${');
+    // The client expands a check twice. Only the last pass has a template's variables, so the `$` must be one of those.
+    return text.replace(/\$(?=\{[\w.-]+\})/g, () => {
+      this.#secret.set(dollarVariable, '$');
+      return `\${${dollarVariable}}`;
+    });
   }
 
   /** Adds a secret variable and returns its name, which starts with `base`. */

@@ -187,6 +187,25 @@ function hostNetworkOf({ address }: PortMapping, { hostNetworks }: NetworkReport
   return name;
 }
 
+/**
+ * A port block publishes both TCP and UDP, so one protocol's mapping could lift the other's address restriction.
+ * @throws AppError `invalid` if it would
+ */
+function checkAddressRestrictions({ name, ports }: ComposeService): void {
+  const publishable = ports.filter(({ protocol }) => protocol !== 'sctp');
+  for (const { target, protocol, address } of publishable) {
+    const sameTarget = publishable.filter((each) => each.target === target);
+    const allowed = sameTarget.filter((each) => each.protocol === protocol).map((each) => each.address);
+    if (allowed.some(isAnyAddress)) continue;
+    const wider = sameTarget.find((each) => !allowed.includes(each.address));
+    if (wider)
+      throw new AppError(
+        'invalid',
+        `${name}: port ${target}/${protocol} is limited to ${address}, but publishing ${target}/${wider.protocol} would also open it on ${isAnyAddress(wider.address) ? 'all addresses' : wider.address}, since a published port accepts both TCP and UDP: give both the same address, or use different container ports`,
+      );
+  }
+}
+
 function portsOf(
   group: readonly ComposeService[],
   report: NetworkReport,
@@ -194,6 +213,7 @@ function portsOf(
   const blocks = new Map<string, HclNode>();
   const portLabels = new Map<string, readonly string[]>();
   const targets = new Map<string, number>();
+  for (const service of group) if (service.network !== 'host') checkAddressRestrictions(service);
   for (const { name, ports, network } of group)
     for (const port of ports) {
       const { target, protocol } = port;

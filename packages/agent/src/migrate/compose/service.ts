@@ -154,7 +154,10 @@ function containerOf(
     ...attribute('image', image),
     ...attribute('force_pull', pull === 'always' ? true : undefined),
     ...commandOf(service, conversion, environment),
-    ...text('working_dir', 'work_dir'),
+    ...attribute(
+      'work_dir',
+      scalarString(service['working_dir'])?.replaceAll('${', () => '$${'),
+    ),
     ...attribute('ports', conversion.portLabels),
     // Otherwise the group's network block has the host name and DNS settings.
     ...(conversion.sharesNetwork ? [] : text('hostname')),

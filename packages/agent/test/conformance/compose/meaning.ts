@@ -139,8 +139,7 @@ function actualOf(
     ],
     onHostNetwork: config['network_mode'] === 'host',
     check: (check ? [check.Command, ...(check.Args ?? [])] : []).map((word) =>
-      // A shell would expand the other variables to the same values.
-      interpolate(word, (name) => (`${expected['check']}`.includes(`\${${name}}`) ? undefined : env[name])),
+      interpolate(word, (name) => env[name]),
     ),
     count: group.Count,
     mounts: sorted([

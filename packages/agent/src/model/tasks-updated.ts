@@ -157,7 +157,7 @@ function networkAsk(network: NetworkResource): Record<string, unknown> {
 }
 
 function portAsk(
-  port: { Label: string; To: number; HostNetwork: string; IgnoreCollision?: boolean },
+  port: { Label: string; To: number; HostNetwork: string; IgnoreCollision?: boolean; Protocol?: string },
   value: number,
 ): Record<string, unknown> {
   return {
@@ -166,6 +166,7 @@ function portAsk(
     to: port.To,
     network: port.HostNetwork === '' ? 'default' : port.HostNetwork,
     ignoreCollision: port.IgnoreCollision ?? false,
+    protocol: port.Protocol ?? '',
   };
 }
 

@@ -4,7 +4,7 @@
 
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { AllocNetworkStatus, any, bool, decode, int, list, map, ptr, str, struct } from '@serai/api';
+import { AllocNetworkStatus, any, bool, decode, int, list, map, opt, ptr, str, struct } from '@serai/api';
 import { type Logger, writeFileAtomic } from '#base';
 import type { NetworkNamespace } from '#drivers';
 import type { CniNetwork } from './cni/network-config.ts';
@@ -27,7 +27,7 @@ const StoredNetwork = struct('network', {
   ),
   status: ptr(AllocNetworkStatus),
   files: struct('files', { hosts: ptr(str), resolvConf: ptr(str), lostServers: list(str) }),
-  ports: list(struct('port', { hostAddress: str, hostPort: int, port: int })),
+  ports: list(struct('port', { hostAddress: str, hostPort: int, port: int, protocol: opt(str) })),
   servicePorts: list(int),
   ready: bool,
 });

@@ -4,7 +4,7 @@
 import { isIP } from 'node:net';
 import type { AllocatedPortMapping, AllocNetworkStatus } from '@serai/api';
 import { AppError } from '#base';
-import type { IpFamily, OpenPort, PublishedPort } from './firewall/bridge-traffic.ts';
+import { type IpFamily, type OpenPort, type PublishedPort, protocolsOf } from './firewall/bridge-traffic.ts';
 
 /** A mapping from a host port to a port in an allocation's network. */
 export interface HostPort {
@@ -12,6 +12,8 @@ export interface HostPort {
   readonly hostAddress: string;
   readonly hostPort: number;
   readonly port: number;
+  /** Absent for both TCP and UDP. */
+  readonly protocol?: string;
 }
 
 /**
@@ -22,7 +24,7 @@ export function hostPorts(
   ports: readonly AllocatedPortMapping[],
   { publishEverywhere }: { readonly publishEverywhere: boolean },
 ): HostPort[] {
-  return ports.map(({ Label, HostIP, Value, To }) => {
+  return ports.map(({ Label, HostIP, Value, To, Protocol }) => {
     if (HostIP !== '' && isIP(HostIP) === 0)
       throw new AppError(
         'invalid',
@@ -32,6 +34,7 @@ export function hostPorts(
       hostAddress: publishEverywhere && !isLoopback(HostIP) ? '' : HostIP,
       hostPort: Value,
       port: To > 0 ? To : Value,
+      ...(Protocol && { protocol: Protocol }),
     };
   });
 }
@@ -42,8 +45,8 @@ function isLoopback(address: string): boolean {
 
 /** Converts host port mappings to CNI's `portMappings` capability argument. */
 export function portMappings(ports: readonly HostPort[]) {
-  return ports.flatMap(({ hostAddress, hostPort, port }) =>
-    ['tcp', 'udp'].map((protocol) => ({
+  return ports.flatMap(({ hostAddress, hostPort, port, protocol: only }) =>
+    protocolsOf(only).map((protocol) => ({
       hostPort,
       containerPort: port,
       protocol,
@@ -77,8 +80,11 @@ export function openPorts({ status, ports, servicePorts }: BridgeUser, family: I
   const address = addressOf(status, family);
   if (address === undefined) return [];
   const shared = ports.filter(({ hostAddress }) => !isLoopback(hostAddress));
-  const numbers = new Set([...shared.map(({ port }) => port), ...servicePorts]);
-  return [...numbers].map((port) => ({ address, port }));
+  const all: Pick<HostPort, 'port' | 'protocol'>[] = [...shared, ...servicePorts.map((port) => ({ port }))];
+  return [...Map.groupBy(all, ({ port }) => port)].map(([port, uses]) => {
+    const [protocol, ...others] = new Set(uses.map((use) => use.protocol));
+    return { address, port, ...(protocol && others.length === 0 && { protocol }) };
+  });
 }
 
 const versions: Readonly<Record<IpFamily, number>> = { ipv4: 4, ipv6: 6 };

@@ -47,7 +47,7 @@ services:
   front:
     <<: *base
     command: ["sh", "-c", "exec busybox nc -ll -p 80 -e busybox nc api 3000"]
-    ports: ["127.0.0.1:18080:80"]
+    ports: ["127.0.0.1:18080:80", "127.0.0.1:18081:80/udp"]
     depends_on: [api]
   worker:
     <<: *base
@@ -95,9 +95,10 @@ test('an imported stack of five services runs, and the services discover each ot
     (await answerOf(18_080)) === 'hello\ns3cretwarm\n' ? true : undefined,
   );
   assert.equal(await answerOf(18_080, machine.address), '', 'the port is closed on other addresses');
+  assert.equal(await answerOf(18_081), '', 'a UDP port is closed for TCP');
   // The check of `cache` needs a secret that only a template sets.
   const listed = await machine.until('compose ps -p five', /^cache .*\(healthy\).*\ndb .*\(healthy\)/m);
-  assert.match(listed, /^front .* 127\.0\.0\.1:18080->80$/m);
+  assert.match(listed, /^front .* 127\.0\.0\.1:18080->80, 127\.0\.0\.1:18081->80\/udp$/m);
   await machine.until('compose logs -p five worker', /worker \| row$/m);
   await machine.ok('namespace apply other');
   const second = await machine.serai('compose up -f five.yaml -namespace=other -volumes=docker');

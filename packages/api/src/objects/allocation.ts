@@ -55,6 +55,7 @@ export const AllocatedPortMapping = struct('AllocatedPortMapping', {
   To: int,
   HostIP: str,
   IgnoreCollision: opt(bool),
+  Protocol: opt(str),
 });
 export interface AllocatedPortMapping extends Static<typeof AllocatedPortMapping> {}
 

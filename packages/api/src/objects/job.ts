@@ -53,6 +53,7 @@ export const Port = struct('Port', {
   To: int,
   HostNetwork: str,
   IgnoreCollision: opt(bool),
+  Protocol: opt(str),
 });
 export interface Port extends Static<typeof Port> {}
 

@@ -17,6 +17,7 @@ const portSpec: BlockSpec = blockSpec(Port, {
     to: 'To',
     host_network: 'HostNetwork',
     ignore_collision: 'IgnoreCollision',
+    protocol: 'Protocol',
   },
   finish: (fields) => ({ Value: 0, To: 0, HostNetwork: '', ...fields }),
 });

@@ -127,17 +127,17 @@ test('variable references in a health check and a working directory are left to 
   assert.doesNotMatch(convert({ db: { healthcheck: { test: 'login $$PW' } } }).hcl, /COMPOSE_DOLLAR/);
 });
 
-test("one protocol's mapping does not lift the address restriction of the other", () => {
-  for (const ports of [
-    ['127.0.0.1:27015:27015', '27015:27015/udp'],
-    ['27015:27015/udp', '127.0.0.1:9000:27015'],
-    ['10.0.0.1:27015:27015/udp', '127.0.0.1:27015:27015'],
-  ])
-    assert.throws(() => convert({ game: { ports } }), /game: port 27015\/\w+ is limited to/);
-  for (const ports of [
-    ['127.0.0.1:53:53', '127.0.0.1:53:53/udp'],
-    ['127.0.0.1:81:80', '80:80'],
-    ['127.0.0.1:80:80', '53:53/udp'],
-  ])
-    convert({ game: { ports } });
+test('a port is published only for the protocols and addresses that the file lists', () => {
+  const published = (...ports: string[]): string[] =>
+    [...convert({ game: { ports } }).hcl.matchAll(/port "\w+" \{([^}]*)\}/g)].map(([, body = '']) =>
+      body
+        .replace(/\w+ += |"/g, '')
+        .trim()
+        .replace(/\s+/g, ' '),
+    );
+  assert.deepEqual(published('127.0.0.1:27015:27015', '27015:27015/udp'), [
+    '27015 27015 loopback tcp',
+    '27015 27015 udp',
+  ]);
+  assert.deepEqual(published('53:53', '53:53/udp'), ['53 53']);
 });

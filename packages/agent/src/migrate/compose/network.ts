@@ -187,33 +187,20 @@ function hostNetworkOf({ address }: PortMapping, { hostNetworks }: NetworkReport
   return name;
 }
 
-/**
- * A port block publishes both TCP and UDP, so one protocol's mapping could lift the other's address restriction.
- * @throws AppError `invalid` if it would
- */
-function checkAddressRestrictions({ name, ports }: ComposeService): void {
-  const publishable = ports.filter(({ protocol }) => protocol !== 'sctp');
-  for (const { target, protocol, address } of publishable) {
-    const sameTarget = publishable.filter((each) => each.target === target);
-    const allowed = sameTarget.filter((each) => each.protocol === protocol).map((each) => each.address);
-    if (allowed.some(isAnyAddress)) continue;
-    const wider = sameTarget.find((each) => !allowed.includes(each.address));
-    if (wider)
-      throw new AppError(
-        'invalid',
-        `${name}: port ${target}/${protocol} is limited to ${address}, but publishing ${target}/${wider.protocol} would also open it on ${isAnyAddress(wider.address) ? 'all addresses' : wider.address}, since a published port accepts both TCP and UDP: give both the same address, or use different container ports`,
-      );
-  }
+/** One `port` block. Its host port can lead to only one container port, for one protocol or both. */
+interface PublishedPort {
+  readonly target: number;
+  readonly protocols: Set<string>;
+  readonly body: readonly HclNode[];
 }
 
 function portsOf(
   group: readonly ComposeService[],
   report: NetworkReport,
 ): Pick<GroupNetwork, 'portLabels'> & { readonly blocks: readonly HclNode[] } {
-  const blocks = new Map<string, HclNode>();
+  const blocks = new Map<string, PublishedPort>();
   const portLabels = new Map<string, readonly string[]>();
-  const targets = new Map<string, number>();
-  for (const service of group) if (service.network !== 'host') checkAddressRestrictions(service);
+  const byHostPort = new Map<string, PublishedPort>();
   for (const { name, ports, network } of group)
     for (const port of ports) {
       const { target, protocol } = port;
@@ -224,15 +211,14 @@ function portsOf(
       }
       const published = onHost ? target : port.published || undefined;
       const hostNetwork = onHost ? undefined : hostNetworkOf(port, report);
-      // One port block publishes both TCP and UDP.
       const key = `${hostNetwork} ${published ?? `${name} ${target}`}`;
-      const taken = targets.get(key);
-      if (taken !== undefined && taken !== target)
+      const taken = byHostPort.get(key);
+      if (taken?.target === target) taken.protocols.add(protocol);
+      else if (taken)
         report.remarks.push(
-          `${name}: port ${published}:${target}/${protocol} is left out: ${published} already leads to ${taken}, for both TCP and UDP`,
+          `${name}: port ${published}:${target}/${protocol} is left out: ${published} already leads to ${taken.target}`,
         );
-      if (taken !== undefined) continue;
-      targets.set(key, target);
+      if (taken) continue;
       const base = `${name}_${target}${protocol === 'tcp' ? '' : `_${protocol}`}`.replace(/\W/g, '_');
       let label = base;
       for (let count = 2; blocks.has(label); count++) label = `${base}_${count}`;
@@ -242,9 +228,15 @@ function portsOf(
         ...attribute('to', onHost ? undefined : target),
         ...attribute('host_network', hostNetwork),
       ];
-      blocks.set(label, block('port', [label], body));
+      const added = { target, protocols: new Set([protocol]), body };
+      blocks.set(label, added);
+      byHostPort.set(key, added);
     }
-  return { blocks: [...blocks.values()], portLabels };
+  const toHcl = ([label, { protocols, body }]: readonly [string, PublishedPort]): HclNode => {
+    const only = protocols.size === 1 && group[0]?.network !== 'host' ? [...protocols][0] : undefined;
+    return block('port', [label], [...body, ...attribute('protocol', only)]);
+  };
+  return { blocks: [...blocks].map(toHcl), portLabels };
 }
 
 /** Returns the name of the Compose service whose network a service joins with `network_mode: service:NAME`. */

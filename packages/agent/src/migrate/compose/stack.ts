@@ -191,8 +191,6 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
 }
 
 function addPortRemarks(services: readonly ComposeService[], { remarks, hostNetworks }: StackContext): void {
-  if (services.some(({ ports, network }) => ports.length > 0 && network === 'bridge'))
-    remarks.push('each published port accepts both TCP and UDP');
   if (
     hostNetworks.size > 0 &&
     services.some(({ ports }) => ports.some(({ address }) => isAnyAddress(address)))

@@ -193,6 +193,12 @@ test('network modes and hostnames are validated', () => {
     { Networks: [{ Mode: 'none', DynamicPorts: [{ Label: 'a' }] }] },
     'Network mode none cannot have ports',
   );
+  const only = (Mode: string, Protocol: string) => ({
+    Networks: [{ Mode, DynamicPorts: [{ Label: 'a', Protocol }] }],
+  });
+  check(only('bridge', 'sctp'), 'protocol must be tcp or udp');
+  check(only('host', 'udp'), 'protocol needs the network mode bridge');
+  assert.deepEqual(errorsOf(only('bridge', 'udp')), []);
   const shared = [{ Label: 'a', Value: 443, IgnoreCollision: true }];
   check(
     { Networks: [{ Mode: 'bridge', ReservedPorts: shared }] },

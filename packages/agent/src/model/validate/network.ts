@@ -80,6 +80,10 @@ function validatePorts(
   const { owner, taken } = where;
   for (const port of portsOf(network)) {
     if (port.Label === '') errors.add('Port label cannot be empty');
+    if (port.Protocol && !['tcp', 'udp'].includes(port.Protocol))
+      errors.add(`Port ${port.Label}: protocol must be tcp or udp; omit it for both`);
+    else if (port.Protocol && !/^(bridge$|cni\/)/.test(network.Mode))
+      errors.add(`Port ${port.Label}: protocol needs the network mode bridge or cni/<name>`);
     const usedBy = taken.labels.get(port.Label);
     if (usedBy === undefined) taken.labels.set(port.Label, owner);
     else errors.add(`Port label ${port.Label} already in use by ${usedBy}`);

@@ -19,12 +19,16 @@ export interface PublishedPort {
   readonly hostPort: number;
   readonly address: string;
   readonly port: number;
+  /** Absent for both TCP and UDP. */
+  readonly protocol?: string;
 }
 
 /** An allocation's address and port that the bridge firewall lets other allocations reach directly. */
 export interface OpenPort {
   readonly address: string;
   readonly port: number;
+  /** Absent for both TCP and UDP. */
+  readonly protocol?: string;
 }
 
 /** The traffic that the firewall must allow on the allocation bridge, for one address family. */
@@ -38,8 +42,8 @@ export interface BridgeTraffic {
   readonly open: readonly OpenPort[];
 }
 
-/** The transport protocols, TCP and UDP, for which the bridge firewall publishes every allocation port. */
-export const protocols = ['tcp', 'udp'] as const;
+/** Returns the transport protocols for which a port is published: its own, or else TCP and UDP. */
+export const protocolsOf = (protocol?: string): string[] => (protocol ? [protocol] : ['tcp', 'udp']);
 
 /** The iptables chain for the operator's own rules. It has the same name as in Nomad. */
 export const adminChain = 'NOMAD-ADMIN';

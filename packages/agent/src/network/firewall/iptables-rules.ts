@@ -2,7 +2,7 @@
 // Renders the bridge's firewall policy for `iptables-restore --noflush`. Pure. Our chains are replaced atomically per
 // table, so no stale rule survives.
 
-import { adminChain, type BridgeTraffic, protocols } from './bridge-traffic.ts';
+import { adminChain, type BridgeTraffic, protocolsOf } from './bridge-traffic.ts';
 
 interface Table {
   readonly name: 'filter' | 'nat';
@@ -94,8 +94,10 @@ function filterTable({ family, owner, bridge, subnet, open }: BridgeTraffic): Ta
         `-i ${bridge} -j ${adminChain}`,
         `-o ${bridge} -j ${adminChain}`,
         `-o ${bridge} ${known} -j ACCEPT`,
-        ...open.flatMap(({ address, port }) =>
-          protocols.map((p) => `-d ${address} -i ${bridge} -o ${bridge} -p ${p} --dport ${port} -j ACCEPT`),
+        ...open.flatMap(({ address, port, protocol }) =>
+          protocolsOf(protocol).map(
+            (p) => `-d ${address} -i ${bridge} -o ${bridge} -p ${p} --dport ${port} -j ACCEPT`,
+          ),
         ),
         `-o ${bridge} -j REJECT`,
         `-s ${subnet} -i ${bridge} -j ACCEPT`,
@@ -142,10 +144,17 @@ function natTable({ family, owner, bridge, subnet, published }: BridgeTraffic): 
   };
 }
 
-function portRules({ allocId, hostAddress, hostPort, address, port }: BridgeTraffic['published'][number]) {
+function portRules({
+  allocId,
+  hostAddress,
+  hostPort,
+  address,
+  port,
+  protocol,
+}: BridgeTraffic['published'][number]) {
   const to = address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
   const at = hostAddress === '' ? '' : `-d ${hostAddress} `;
-  return protocols.map(
+  return protocolsOf(protocol).map(
     (p) => `${at}-p ${p} --dport ${hostPort} -m comment --comment ${allocId} -j DNAT --to-destination ${to}`,
   );
 }

@@ -2,7 +2,7 @@
 // Renders the bridge's firewall policy for `nft -f -`, for hosts without iptables. Pure. The agent owns one table and
 // replaces it atomically.
 
-import { type BridgeTraffic, protocols } from './bridge-traffic.ts';
+import { type BridgeTraffic, protocolsOf } from './bridge-traffic.ts';
 
 /**
  * Returns the nftables script that replaces an agent's firewall table for the allocation bridge network so that it
@@ -38,13 +38,13 @@ function chain(name: string, hook: string, rules: readonly string[]): string[] {
 }
 
 function portRules(
-  { allocId, hostAddress, hostPort, address, port }: BridgeTraffic['published'][number],
+  { allocId, hostAddress, hostPort, address, port, protocol }: BridgeTraffic['published'][number],
   family: BridgeTraffic['family'],
 ): string[] {
   const ip = family === 'ipv4' ? 'ip' : 'ip6';
   const to = family === 'ipv4' ? `${address}:${port}` : `[${address}]:${port}`;
   const at = hostAddress === '' ? '' : `${ip} daddr ${hostAddress} `;
-  return protocols.map((p) => `${at}${p} dport ${hostPort} dnat to ${to} comment "${allocId}"`);
+  return protocolsOf(protocol).map((p) => `${at}${p} dport ${hostPort} dnat to ${to} comment "${allocId}"`);
 }
 
 function masqueradeRules({ family, bridge, subnet }: BridgeTraffic): string[] {
@@ -67,8 +67,8 @@ function forwardRules({ family, bridge, subnet, open }: BridgeTraffic): string[]
       : []),
     `oifname "${bridge}" ct state established,related accept`,
     `oifname "${bridge}" ct status dnat accept`,
-    ...open.flatMap(({ address, port }) =>
-      protocols.map(
+    ...open.flatMap(({ address, port, protocol }) =>
+      protocolsOf(protocol).map(
         (p) => `iifname "${bridge}" oifname "${bridge}" ${ip} daddr ${address} ${p} dport ${port} accept`,
       ),
     ),

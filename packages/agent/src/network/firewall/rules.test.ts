@@ -120,3 +120,10 @@ test('with nft the agent owns its table and replaces it atomically', () => {
   assert.match(text, /^ {4}tcp dport 8080 dnat to 172\.26\.64\.2:80 comment "a1"$/m);
   assert.equal(nftInput('ipv6', owner), `add table ip6 serai_${owner}\ndelete table ip6 serai_${owner}\n`);
 });
+
+test('a port with a protocol is forwarded and opened only for that protocol', () => {
+  const only = <T>(ports: readonly T[]): T[] => ports.map((port) => ({ ...port, protocol: 'udp' }));
+  const udp = { ...traffic, published: only(traffic.published), open: only(traffic.open) };
+  for (const rules of [iptablesInput('', owner, udp), nftInput('ipv4', owner, udp)])
+    assert.deepEqual([rules.match(/udp/g)?.length, rules.includes('tcp')], [2, false]);
+});

@@ -252,6 +252,12 @@ class PortTaker {
 
 function mapping(port: Port, value: number, address: string): AllocatedPortMapping {
   const to = port.To === -1 ? value : port.To;
-  const base = { Label: port.Label, Value: value, To: to, HostIP: address };
+  const base = {
+    Label: port.Label,
+    Value: value,
+    To: to,
+    HostIP: address,
+    ...(port.Protocol && { Protocol: port.Protocol }),
+  };
   return port.IgnoreCollision ? { ...base, IgnoreCollision: true } : base;
 }

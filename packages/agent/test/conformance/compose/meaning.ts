@@ -34,6 +34,7 @@ interface ResolvedService {
     readonly target: number;
     readonly published?: string;
     readonly host_ip?: string;
+    readonly protocol?: string;
   }[];
   readonly volumes?: readonly {
     readonly type: string;
@@ -157,18 +158,20 @@ function portDifferences(
   stack: ConvertedStack,
 ): string[] {
   const wanted = services.flatMap(([name, { ports = [], network_mode }]) =>
-    ports.map(({ host_ip = '', published = '', target }) => {
+    ports.map(({ host_ip = '', published = '', target, protocol = 'tcp' }) => {
       const outer = network_mode === 'host' ? target : Number(published.split('-')[0]);
       const address = network_mode === 'host' ? '' : host_ip.replace(/^(0\.0\.0\.0|::)$/, '');
-      return { name, text: `${address}:${outer}:${target}` };
+      return { name, text: `${address}:${outer}:${target}/${network_mode === 'host' ? 'any' : protocol}` };
     }),
   );
   const open = (job.TaskGroups ?? [])
     .flatMap(({ Networks }) => Networks ?? [])
-    .flatMap(({ ReservedPorts, DynamicPorts }) => [...(ReservedPorts ?? []), ...(DynamicPorts ?? [])])
-    .map(
-      ({ HostNetwork, Value, To }) =>
-        `${stack.hostNetworks.get(HostNetwork)?.split('/')[0] ?? ''}:${Value}:${To || Value}`,
+    .flatMap(({ Mode, ReservedPorts, DynamicPorts }) =>
+      [...(ReservedPorts ?? []), ...(DynamicPorts ?? [])].flatMap(({ HostNetwork, Value, To, Protocol }) => {
+        const address = stack.hostNetworks.get(HostNetwork)?.split('/')[0] ?? '';
+        const protocols = Mode === 'host' ? ['any'] : Protocol ? [Protocol] : ['tcp', 'udp'];
+        return protocols.map((protocol) => `${address}:${Value}:${To || Value}/${protocol}`);
+      }),
     );
   const isReported = (name: string): boolean =>
     stack.remarks.some(

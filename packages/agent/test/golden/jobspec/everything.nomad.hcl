@@ -238,7 +238,8 @@ job "everything" {
         ignore_collision = true
       }
       port "free" {
-        to = -1
+        to       = -1
+        protocol = "udp"
       }
     }
     volume "data" {

@@ -123,7 +123,10 @@ async function instancesOf({ client }: Api, job: Job, alloc: AllocListStub): Pro
       State: alloc.ClientStatus === 'lost' ? 'lost' : state?.State === 'dead' ? endOf(state) : State,
       Health: checks === undefined ? 'unknown' : statuses.length === 0 || State !== 'running' ? '' : health,
       Restarts,
-      Ports: ports.map(({ HostIP, Value, To }) => `${HostIP}:${Value}->${To > 0 ? To : Value}`),
+      Ports: ports.map(
+        ({ HostIP, Value, To, Protocol }) =>
+          `${HostIP}:${Value}->${To > 0 ? To : Value}${Protocol === 'udp' ? '/udp' : ''}`,
+      ),
     };
   });
 }

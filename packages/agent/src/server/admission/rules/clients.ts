@@ -121,10 +121,15 @@ function ignoredByNomad(
   group: TaskGroup,
   { job, state }: { readonly job: Job; readonly state: StateReader },
 ): string[] {
+  const ports = (group.Networks ?? []).flatMap((each) => [
+    ...(each.ReservedPorts ?? []),
+    ...(each.DynamicPorts ?? []),
+  ]);
   const settings = [
     ...(group.MaxRunDuration ? ['max_run_duration'] : []),
     ...(group.Tasks?.some(({ Lifecycle }) => Lifecycle?.After?.length) ? ['lifecycle.after'] : []),
     ...(group.Tasks?.some(({ Lifecycle }) => Lifecycle?.IgnoreFailure) ? ['lifecycle.ignore_failure'] : []),
+    ...(ports.some(({ Protocol }) => Protocol) ? ['port.protocol'] : []),
     ...(group.Tasks?.some(({ WaitForHealthy }) => WaitForHealthy?.length) ? ['wait_for_healthy'] : []),
   ];
   if (settings.length === 0) return [];

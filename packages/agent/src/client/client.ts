@@ -135,7 +135,8 @@ export class Client {
     await this.#lifecycle.start('usage history', parts.usage);
     this.#lifecycle.onStop('client', () => this.#work.stop());
     const heardMs = (): number => parts.registration.status.lastHeartbeatMs ?? this.#startedMs;
-    const watched = { clock: this.#deps.clock, allocs: parts.allocs, heardMs };
+    const heartbeat = (): void => parts.registration.announce();
+    const watched = { clock: this.#deps.clock, allocs: parts.allocs, heardMs, heartbeat };
     this.#work.run('disconnect check', (signal) => watchDisconnect(watched, signal));
   }
 

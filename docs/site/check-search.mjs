@@ -18,6 +18,7 @@ const expectedPages = {
   'encryption at rest': 'guides/variables',
   rollback: 'guides/jobs',
   canary: 'guides/jobs',
+  disconnect: 'guides/jobs',
   'blue/green': 'guides/jobs',
   cron: 'guides/jobs',
   'log rotation': ['guides/jobs', 'guides/operating'],

@@ -178,3 +178,13 @@ export async function undefinedIfNotFound<T>(response: Promise<T>): Promise<T | 
     throw error;
   }
 }
+
+/** Awaits an API call and returns undefined if it fails with 403. */
+export async function undefinedIfDenied<T>(response: Promise<T>): Promise<T | undefined> {
+  try {
+    return await response;
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 403) return undefined;
+    throw error;
+  }
+}

@@ -2,7 +2,7 @@
 // The checks that keep `compose up` from starting a service without its data, or beside another writer of that data.
 
 import { hostname } from 'node:os';
-import { type HostVolumeStub, type Job, routes } from '@serai/api';
+import type { HostVolumeStub, Job } from '@serai/api';
 import { AppError } from '#base';
 import type { ConvertedStack, LocalComposeProject } from '#migrate';
 import type { CommandContext } from '../../command.ts';
@@ -20,7 +20,7 @@ import {
   similarVolume,
 } from './data-mounts.ts';
 import { sameServiceOnSameData } from './migration-changes.ts';
-import { otherJobOnData } from './other-jobs.ts';
+import { otherJobContainers, otherJobOnData } from './other-jobs.ts';
 
 /** What exists of a Compose project before `compose up`. */
 export interface ExistingProject {
@@ -182,13 +182,7 @@ async function checkOtherProjects(job: Job, { local }: ExistingProject): Promise
 
 /** Throws if another job, such as the same project in another namespace, runs one of the services on the same data. */
 async function checkOtherJobs(api: Api, job: Job, { job: previous, local }: ExistingProject): Promise<void> {
-  const { client } = api;
-  // Listed first, so that an allocation that starts in between is known as this job's.
-  const containers = (await local?.jobContainers()) ?? [];
-  const own =
-    previous &&
-    (await client.value(routes.jobs.allocations, { params: { id: job.ID }, query: { all: true } }));
-  const others = containers.filter(({ project }) => !own?.some(({ ID }) => ID === project));
+  const others = await otherJobContainers(api, local, previous);
   // Docker shows the jobs that the token can't read, and the cluster shows the tasks that have no container right now.
   const running = sameServiceOnSameData(others, tasksOf(job), canonicalSource);
   const found =

@@ -10,6 +10,7 @@ import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 import { canonicalSource } from './container-checks.ts';
 import { composeJobOf, tasksOf } from './converted-job.ts';
+import { otherJobContainers } from './other-jobs.ts';
 import {
   checkComposeOwner,
   composeProfileFlag,
@@ -81,7 +82,7 @@ no Compose file, it deletes all of the project's.`,
 
 /** Throws if Compose's containers would start beside a job that is not stopped here, such as one in another namespace. */
 async function checkRollback(
-  { client, namespace }: Api,
+  api: Api,
   {
     id,
     job,
@@ -92,12 +93,9 @@ async function checkRollback(
   if (sharing.length > 0)
     throw new AppError(
       'conflict',
-      `job "${id}" does not run in namespace "${namespace}", but its volumes are in use by ${sharing.join(', ')}: check -namespace`,
+      `job "${id}" does not run in namespace "${api.namespace}", but its volumes are in use by ${sharing.join(', ')}: check -namespace`,
     );
-  // Listed first, so that an allocation that starts in between is known as this job's.
-  const running = await local.jobContainers();
-  const own = job && (await client.value(routes.jobs.allocations, { params: { id }, query: { all: true } }));
-  const others = running.filter(({ project }) => !own?.some(({ ID }) => ID === project));
+  const others = await otherJobContainers(api, local, job);
   const rival = rivalOfContainers(local.containers, others, canonicalSource);
   if (rival)
     throw new AppError(

@@ -1,15 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
-// Finds another Compose project in the cluster that runs a service on the same data.
+// Finds the other jobs that could run a service on a Compose project's data.
 
-import { ApiError, type Job, routes } from '@serai/api';
+import { type Job, routes } from '@serai/api';
+import type { ComposeContainer, LocalComposeProject } from '#migrate';
 import type { Api } from '../../connection/api.ts';
-import { undefinedIfNotFound } from '../../connection/find.ts';
+import { undefinedIfDenied, undefinedIfNotFound } from '../../connection/find.ts';
 import { canonicalSource } from './container-checks.ts';
 import { dataHosts } from './data-mounts.ts';
 
-function undefinedIfDenied(error: unknown): undefined {
-  if (error instanceof ApiError && error.status === 403) return undefined;
-  throw error;
+/** Returns the running containers on this machine of all jobs other than `own`. */
+export async function otherJobContainers(
+  { client }: Api,
+  local: LocalComposeProject | undefined,
+  own: Job | undefined,
+): Promise<ComposeContainer[]> {
+  // Listed first, so that an allocation that starts in between is known as this job's.
+  const containers = (await local?.jobContainers()) ?? [];
+  const allocs =
+    own && (await client.value(routes.jobs.allocations, { params: { id: own.ID }, query: { all: true } }));
+  return containers.filter(({ project }) => !allocs?.some(({ ID }) => ID === project));
 }
 
 /** Finds a Compose project, among those that the token may read, with a service of `job` on the same host and data. */
@@ -20,15 +29,17 @@ export async function otherJobOnData(
   const keyOf = ({ service, source, host }: ReturnType<typeof dataHosts>[number]): string =>
     JSON.stringify([service, canonicalSource(source), host]);
   const own = new Set(dataHosts(job.TaskGroups ?? []).map(keyOf));
-  const listed = await client
-    .value(routes.jobs.list, { query: { meta: true }, options: { namespace: '*' } })
-    .catch(undefinedIfDenied);
+  const listed = await undefinedIfDenied(
+    client.value(routes.jobs.list, { query: { meta: true }, options: { namespace: '*' } }),
+  );
   for (const { ID, Namespace = namespace, Meta, Status } of listed ?? []) {
     const isOwn = ID === job.ID && Namespace === namespace;
     if (isOwn || Status === 'dead' || Meta?.['compose_project'] === undefined) continue;
-    const other = await undefinedIfNotFound(
-      client.value(routes.jobs.get, { params: { id: ID }, options: { namespace: Namespace } }),
-    ).catch(undefinedIfDenied);
+    const other = await undefinedIfDenied(
+      undefinedIfNotFound(
+        client.value(routes.jobs.get, { params: { id: ID }, options: { namespace: Namespace } }),
+      ),
+    );
     const running = (other?.TaskGroups ?? []).filter(({ Count }) => Count > 0);
     const shared = dataHosts(running).find((mount) => own.has(keyOf(mount)));
     if (shared) return { ...shared, owner: `job "${ID}" in namespace "${Namespace}"` };

@@ -2,7 +2,6 @@
 // The dynamic host volumes of a Compose project.
 
 import {
-  ApiError,
   type Constraint,
   HostVolume,
   type HostVolumeStub,
@@ -14,19 +13,16 @@ import {
 } from '@serai/api';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
+import { undefinedIfDenied } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 
 /** Returns the host volumes of a Compose project's job, or undefined if the token may not list volumes. */
 export async function composeHostVolumes(api: Api, job: string): Promise<HostVolumeStub[] | undefined> {
   const { hostVolumePrefix } = await import('#migrate');
-  try {
-    const all = await api.client.value(routes.volumes.list, { query: { type: 'host' } });
-    const prefix = hostVolumePrefix(api.namespace, job);
-    return ((all ?? []) as readonly HostVolumeStub[]).filter(({ Name }) => Name.startsWith(prefix));
-  } catch (error) {
-    if (error instanceof ApiError && error.status === 403) return undefined;
-    throw error;
-  }
+  const all = await undefinedIfDenied(api.client.value(routes.volumes.list, { query: { type: 'host' } }));
+  if (all === undefined) return undefined;
+  const prefix = hostVolumePrefix(api.namespace, job);
+  return ((all ?? []) as readonly HostVolumeStub[]).filter(({ Name }) => Name.startsWith(prefix));
 }
 
 /** Returns the constraints of all groups that must run on the node of a volume, since they mount it or a volume beside it. */

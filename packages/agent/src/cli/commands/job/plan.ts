@@ -3,7 +3,7 @@
 import { JobPlanResult, routes, type Static } from '@serai/api';
 import { shellQuote } from '#base';
 import type { Command, CommandContext } from '../../command.ts';
-import { exactArgs, jobFileFlags, verboseFlag } from '../../common-flags.ts';
+import { exactArgs, jobFileFlags, policyOverrideFlag, verboseFlag } from '../../common-flags.ts';
 import { connectForJob } from '../../connection/job-scope.ts';
 import { attempting, describeFailure } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
@@ -42,7 +42,7 @@ exits with 0, so 0 does not mean that the job is unchanged.`,
     diff: { kind: 'bool', default: true, help: 'Show the diff against the running version.' },
     'json-output': { kind: 'bool', help: 'Print the plan as JSON.' },
     ...templateFlag,
-    'policy-override': { kind: 'bool', help: 'Override soft-mandatory Sentinel policies.' },
+    ...policyOverrideFlag,
     'vault-token': { kind: 'text', help: 'Vault token of the submitter.' },
     'vault-namespace': { kind: 'text', help: 'Vault namespace of the job.' },
   },

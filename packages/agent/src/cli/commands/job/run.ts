@@ -4,7 +4,7 @@ import { ApiError, hasApiReason, type Input, type JobSpec, routes } from '@serai
 import { UsageError } from '#base';
 import { toApiJob } from '#jobspec';
 import type { Command, CommandContext } from '../../command.ts';
-import { detachFlag, exactArgs, jobFileFlags, verboseFlag } from '../../common-flags.ts';
+import { detachFlag, exactArgs, jobFileFlags, policyOverrideFlag, verboseFlag } from '../../common-flags.ts';
 import type { Api } from '../../connection/api.ts';
 import { connectForJob } from '../../connection/job-scope.ts';
 import { attempting } from '../../failure.ts';
@@ -41,7 +41,7 @@ error or when interrupted.`,
     output: { kind: 'bool', help: 'Print the job as JSON instead of registering it.' },
     'preserve-counts': { kind: 'bool', help: 'Keep the current count of existing task groups.' },
     'preserve-resources': { kind: 'bool', help: 'Keep the current resources of existing tasks.' },
-    'policy-override': { kind: 'bool', help: 'Override soft-mandatory Sentinel policies.' },
+    ...policyOverrideFlag,
     'consul-token': { kind: 'text', help: 'Consul token of the submitter.', hidden: true },
     'consul-namespace': { kind: 'text', help: 'Consul namespace of the job.', hidden: true },
     'vault-token': { kind: 'text', help: 'Vault token of the submitter.' },

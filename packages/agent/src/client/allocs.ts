@@ -8,6 +8,7 @@ import { isClientTerminal, isServerTerminal } from '#model';
 import type { LocalAllocs } from './alloc-runner/alloc-hook.ts';
 import { AllocRunner } from './alloc-runner/alloc-runner.ts';
 import type { AllocRunnerDependencies, AllocRunnerOptions } from './alloc-runner/alloc-runner-options.ts';
+import { stoppingPredecessor } from './stopping-predecessor.ts';
 import type { AllocRecord } from './store/alloc-record.ts';
 import { checkAllocRoot } from './store/alloc-root.ts';
 import type { AllocStore } from './store/alloc-store.ts';
@@ -195,7 +196,9 @@ export class Allocs implements LocalAllocs {
     return tasks.some(({ record }) => record.driverTask?.id === taskId && record.state.State !== 'dead');
   }
 
-  predecessorOf({ PreviousAllocation }: Allocation): string {
+  predecessorOf(alloc: Allocation): string {
+    const { PreviousAllocation } = alloc;
+    if (PreviousAllocation === '') return stoppingPredecessor(alloc, this.#runners.values())?.ID ?? '';
     let runner = this.#runners.get(PreviousAllocation);
     for (let left = this.#runners.size; runner && left > 0; left--) {
       runner = this.#runners.get(runner.alloc.PreviousAllocation);

@@ -31,7 +31,8 @@ export interface LocalAllocs {
   isLocal(allocId: string): boolean;
   /**
    * Returns the ID of the allocation that one takes over from, or ''. That is its previous allocation, unless that one
-   * was replaced while it waited for an older allocation, which still runs on this node.
+   * was replaced while it waited for an older allocation, which still runs on this node. Without a previous
+   * allocation, it is the same instance of the job if that is still stopping here.
    */
   predecessorOf(alloc: Allocation): string;
   /** Streams the ephemeral disk of an allocation on another node as a tar archive, once its tasks have stopped. */

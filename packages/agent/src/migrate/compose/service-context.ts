@@ -112,6 +112,7 @@ export interface ServiceContext extends ComposeFileAccess, ComposeVolumeOptions 
   readonly job: string;
   readonly serviceName: string;
   readonly imageId?: string | undefined;
+  readonly secretRevisions?: ReadonlyMap<string, number>;
   /** The Compose project name, which prefixes the names of its Docker volumes. */
   readonly project: string;
   readonly file: ComposeFile;

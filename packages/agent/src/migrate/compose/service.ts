@@ -52,7 +52,7 @@ export function convertService(service: ComposeService, conversion: ServiceConte
       ...attribute('kill_signal', scalarString(section['stop_signal'])),
       // Compose's default, twice that of a task.
       ...attribute('kill_timeout', scalarString(section['stop_grace_period']) ?? '10s'),
-      ...attribute('meta', conversion.imageId && { compose_image: conversion.imageId }),
+      ...attribute('meta', metaOf(conversion)),
       ...lifecycleOf(conversion.lifecycle),
       block('config', [], [...container, ...attribute('labels', labels), ...files.config]),
       ...environment.toHcl(),
@@ -65,6 +65,15 @@ export function convertService(service: ComposeService, conversion: ServiceConte
   return {
     task,
     groupCheck: check.length === 0 ? [] : [block('check', [], [...attribute('task', name), ...check])],
+  };
+}
+
+/** Returns the values whose change must replace the task, although its definition is the same. */
+function metaOf({ imageId, secretRevisions, serviceName }: ServiceContext): Record<string, string> {
+  const revision = secretRevisions?.get(serviceName) ?? 0;
+  return {
+    ...(imageId && { compose_image: imageId }),
+    ...(revision > 0 && { compose_secrets: String(revision) }),
   };
 }
 

@@ -67,6 +67,8 @@ export interface StackOptions extends ComposeVolumeOptions {
   readonly ingress?: boolean;
   /** The ID of each service's image, by service name. A change replaces the service. */
   readonly imageIds?: ReadonlyMap<string, string>;
+  /** How often each service's secrets have changed. A change replaces the service. */
+  readonly secretRevisions?: ReadonlyMap<string, number>;
   readonly files: ComposeFileAccess;
 }
 

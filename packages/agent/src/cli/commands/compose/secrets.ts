@@ -2,7 +2,7 @@
 // Stores the secrets of a Compose project in its job's variable.
 
 import { isUtf8 } from 'node:buffer';
-import { make, routes, Variable } from '@serai/api';
+import { make, routes, type Task, Variable } from '@serai/api';
 import { AppError } from '#base';
 import type { ConvertedStack } from '#migrate';
 import type { CommandContext } from '../../command.ts';
@@ -11,15 +11,15 @@ import { undefinedIfNotFound } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 
 /**
- * Reads the secrets of a Compose project, and returns a function that stores them. Items that the variable already has
+ * Reads the secrets of a Compose project, and returns the keys of those that changed and a function that stores them. Items that the variable already has
  * are kept, since older job versions and external secrets need them. Throws if a secret has no value.
  */
 export async function prepareComposeSecrets(
   { client, namespace }: Api,
   context: CommandContext,
   { job, secretItems }: ConvertedStack,
-): Promise<() => Promise<void>> {
-  if (secretItems.size === 0) return async () => {};
+): Promise<{ readonly changed: readonly string[]; readonly store: () => Promise<void> }> {
+  if (secretItems.size === 0) return { changed: [], store: async () => {} };
   const path = `nomad/jobs/${job}`;
   const stored = await attempting(
     `Error reading variable ${path}`,
@@ -51,7 +51,8 @@ export async function prepareComposeSecrets(
         `the secret ${key} has no value: add it as an item of the variable, as in "${command}"`,
       );
     }
-  return async () => {
+  const changed = [...before].filter(([key, value]) => items.get(key) !== value).map(([key]) => key);
+  const store = async (): Promise<void> => {
     if ([...items].every(([key, value]) => before.get(key) === value)) return;
     const body = make(Variable, { Path: path, Items: Object.fromEntries(items) });
     const query = { cas: stored?.ModifyIndex ?? 0 };
@@ -60,10 +61,27 @@ export async function prepareComposeSecrets(
       client.value(routes.variables.put, { params: { path }, query, body }),
     );
     context.ui.output(`==> Stored the secrets in variable ${path}`);
-    const changed = [...before].filter(([key, value]) => items.get(key) !== value).map(([key]) => key);
-    if (changed.length > 0)
-      context.ui.output(
-        `    Running services that use ${changed.join(', ')} restart within seconds, without a deployment.`,
-      );
   };
+  return { changed, store };
+}
+
+/**
+ * Counts how often the secrets of each service have changed. The count is part of its task, so that a changed secret
+ * starts a deployment, which waits for the service's health.
+ */
+export function secretRevisions(
+  tasks: readonly Pick<Task, 'Name' | 'Templates'>[],
+  previous: readonly Pick<Task, 'Name' | 'Meta'>[],
+  changed: readonly string[],
+): Map<string, number> {
+  return new Map(
+    tasks.map(({ Name, Templates }) => {
+      const keys = (Templates ?? []).flatMap(({ EmbeddedTmpl }) => [
+        ...EmbeddedTmpl.matchAll(/\{\{ \.(\w+)/g),
+      ]);
+      const before = previous.find((task) => task.Name === Name);
+      const isChanged = before !== undefined && keys.some(([, key = '']) => changed.includes(key));
+      return [Name, Number(before?.Meta?.['compose_secrets'] ?? 0) + Number(isChanged)];
+    }),
+  );
 }

@@ -3,6 +3,7 @@
 
 import { type Job, routes } from '@serai/api';
 import { AppError } from '#base';
+import type { LocalComposeProject } from '#migrate';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
@@ -13,6 +14,23 @@ export async function stopComposeJob(api: Api, context: CommandContext, id: stri
   await attempting('Error stopping job', api.client.value(routes.jobs.deregister, { params: { id } }));
   context.ui.output(`==> Stopping job "${id}"`);
   await awaitStopped(api, context, id);
+}
+
+/** Throws if Docker still runs a task of a stopped job. The servers count it as stopped once its node is down. */
+export async function checkNoTaskRuns(
+  { client }: Api,
+  local: Pick<LocalComposeProject, 'jobContainers'>,
+  id: string,
+): Promise<void> {
+  const allocs = await client.value(routes.jobs.allocations, { params: { id }, query: { all: true } });
+  const running = (await local.jobContainers()).filter(({ project }) =>
+    allocs?.some(({ ID }) => ID === project),
+  );
+  if (running.length > 0)
+    throw new AppError(
+      'conflict',
+      `the job's containers of ${running.map(({ service }) => service).join(', ')} are still running, so those of Docker Compose were not started. Start this machine's agent with "serai up", wait until it has stopped them, and run "serai compose down -rollback"`,
+    );
 }
 
 /** Ends the tasks of a project's previous job that the scheduler would let overlap with the next job's on the same data. */

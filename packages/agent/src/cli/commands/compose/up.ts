@@ -39,10 +39,10 @@ import {
   readComposeProject,
 } from './project.ts';
 import { checkSameDaemon } from './same-daemon.ts';
-import { prepareComposeSecrets } from './secrets.ts';
+import { prepareComposeSecrets, secretRevisions } from './secrets.ts';
 import { imageIdsToRecord, readImageFacts } from './stale-images.ts';
 import { awaitComposeStart, notRerunNotes } from './start.ts';
-import { releaseComposeData, stopComposeJob } from './stop.ts';
+import { checkNoTaskRuns, releaseComposeData, stopComposeJob } from './stop.ts';
 import { composeHostVolumes, createComposeVolumes } from './volumes.ts';
 import { checkWritableLayers } from './writable-layer.ts';
 
@@ -112,11 +112,14 @@ an option that no node allows.`,
       namespace: api.namespace,
       cwd: context.cwd,
     });
-    const imageIds = await imageIdsToRecord(
-      tasksOf(composeJobOf(convertCompose(project), context.cwd).job),
-      await readImageFacts(api, existing.job, existing.local),
-    );
-    const stack = convertCompose({ ...project, imageIds });
+    const draft = convertCompose(project);
+    const tasks = tasksOf(composeJobOf(draft, context.cwd).job);
+    const secrets = await prepareComposeSecrets(api, context, draft);
+    const stack = convertCompose({
+      ...project,
+      imageIds: await imageIdsToRecord(tasks, await readImageFacts(api, existing.job, existing.local)),
+      secretRevisions: secretRevisions(tasks, tasksOf(existing.job), secrets.changed),
+    });
     const converted = composeJobOf(stack, context.cwd);
     checkJobType(existing.job, converted.job);
     const migrated = isMigration ? (existing.local?.containers ?? []) : [];
@@ -136,10 +139,9 @@ an option that no node allows.`,
       async (container) => (await existing.local?.writtenPaths(container)) ?? [],
     );
     for (const remark of layers) context.ui.output(`note  ${remark}`);
-    const storeSecrets = await prepareComposeSecrets(api, context, stack);
     if (!(await prepareCluster(api, context, { stack, converted, existing, flags })))
       return monitorExit.placementFailure;
-    await storeSecrets();
+    await secrets.store();
     if (existing.job) await releaseComposeData(api, context, { previous: existing.job, next: converted.job });
     const { local } = existing;
     if (!isMigration || !local) {
@@ -332,7 +334,11 @@ async function migrate(
       const restoring = { ...context, signal: new AbortController().signal };
       await attempting(
         'The containers of Docker Compose stay stopped, since the job may be running. Check "serai compose ps", or go back with "serai compose down -rollback". Error stopping the job',
-        findComposeJob(api, job).then((found) => found && stopComposeJob(api, restoring, job)),
+        findComposeJob(api, job).then(async (found) => {
+          if (!found) return;
+          await stopComposeJob(api, restoring, job);
+          await checkNoTaskRuns(api, local, job);
+        }),
       );
       await local.change('start', running);
       ui.error(

@@ -99,7 +99,7 @@ export function podmanContainerSpec(input: SpecInput): Spec {
       logDriver === 'journald'
         ? { driver: logDriver, options: logOptions }
         : { driver: 'k8s-file', size: maxPodmanLogBytes },
-    mounts: [...input.binds.map(bindOf), ...podman.tmpfs.map(tmpfsOf)],
+    mounts: [...sysMountOf(input), ...input.binds.map(bindOf), ...podman.tmpfs.map(tmpfsOf)],
     devices: [...podman.devices, ...task.devices.map((node) => `${node}:rw`)].map((path) => ({ path })),
     shm_size: config.shm_size || undefined,
     sysctl: config.sysctl,
@@ -198,6 +198,17 @@ function holderToJoin({ task, isRootless }: SpecInput): Spec | undefined {
   const holder = task.network?.holder;
   const hasOwnUsers = /^(keep-id|nomap|auto)/.test(task.config.podman.userns);
   return isRootless && hasOwnUsers && holder ? { nsmode: 'container', value: holder } : undefined;
+}
+
+/**
+ * Only the owner of a network namespace may mount sysfs. crun then binds the host's, as Podman does for a rootless
+ * container on the host's network, but runc fails.
+ */
+function sysMountOf(input: SpecInput): Spec[] {
+  if (!holderToJoin(input) || input.binds.some(({ target }) => target === '/sys')) return [];
+  return [
+    bindOf({ source: '/sys', target: '/sys', options: ['rprivate', 'nosuid', 'noexec', 'nodev', 'ro'] }),
+  ];
 }
 
 function networkOf(input: SpecInput, host: HostConfig): Spec {

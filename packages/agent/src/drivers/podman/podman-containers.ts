@@ -3,6 +3,7 @@
 
 import { AppError } from '#base';
 import type { TaskStart } from '../contract.ts';
+import { pauseContainerName } from '../docker/config/permissions.ts';
 import { Containers } from '../docker/container/containers.ts';
 import { withExtraHosts } from '../docker/container/hosts-file.ts';
 import { containerName } from '../docker/container/labels.ts';
@@ -26,11 +27,13 @@ type Parameters = ConstructorParameters<typeof Containers>;
 export class PodmanContainers extends Containers {
   readonly #options: Parameters[0];
   readonly #service: PodmanService;
+  readonly #engine: Parameters[1]['engine'];
 
   constructor(service: PodmanService, ...[options, deps]: Parameters) {
     super(options, deps);
     this.#options = options;
     this.#service = service;
+    this.#engine = deps.engine;
   }
 
   override async create(start: TaskStart, image: UsedImage): Promise<string> {
@@ -55,6 +58,16 @@ export class PodmanContainers extends Containers {
       dnsServers: service.plugin.dns_servers,
     });
     return await this.createAs(name, spec, { route: '/libpod/containers/create' });
+  }
+
+  /** Podman keeps a pause container while the tasks that named it exist, such as stopped ones after a reboot. */
+  override async remove(idOrName: string): Promise<void> {
+    if (!idOrName.startsWith(pauseContainerName(''))) return await super.remove(idOrName);
+    const call = {
+      what: 'removing the container',
+      query: { force: true, depend: true, ignore: true, v: true },
+    };
+    await this.#engine.call('DELETE', `/libpod/containers/${idOrName}`, call);
   }
 
   /** Containers join by path, because Podman can't remove or replace a container that another one names. */

@@ -236,6 +236,22 @@ async function options({ shop }: Scene): Promise<void> {
   );
 }
 
+/** A task with its own user namespace names the group's pause container, which Podman then refuses to remove alone. */
+async function reboot({ machine, shop }: Scene): Promise<void> {
+  const config = 'socket = "rootless"\nuserns = "keep-id:uid=200,gid=210"';
+  const restart = 'restart {\nattempts = 3\ndelay = "1s"\n}';
+  const started = task('a', 'cat /proc/mounts >&2; echo started; exec sleep 9999', { config, task: restart });
+  const id = await shop.run('rebooted', `network { mode = "bridge" }\n${started}`);
+  await shop.prints(id, 'a', /^started\n$/);
+  assert.match(await shop.ok('alloc', 'logs', '-stderr', id), / \/sys sysfs ro,/);
+  machine.server.killAgent();
+  await machine.podman('rootless', 'kill --all');
+  await machine.server.ok(['up']);
+  await shop.prints(id, 'a', /^started\nstarted\n$/);
+  await shop.ok('job', 'stop', '-detach', 'rebooted');
+  await holds('no container is left', async () => (await machine.podman('rootless', 'ps -aq')) === '');
+}
+
 async function images({ shop, other }: Scene): Promise<void> {
   const from = (text: TaskText): string => task('a', 'echo $FROM', text);
   const image = `docker://${privateImage}`;
@@ -290,6 +306,7 @@ test('the podman driver', { skip: skipWithoutMachines(), timeout: 1_200_000 }, a
     'a rootless service': (t) => service(scene, 'rootless', t),
     'a rootless task without cgroups has no statistics': (t) => statistics(scene, t),
     'task options take effect': () => options(scene),
+    'a keep-id task in a bridge group restarts after a reboot': () => reboot(scene),
     'private images and archives': () => images(scene),
     'privileged options are denied': () => guards(scene),
   };

@@ -4,7 +4,7 @@
 // about flags or terminals.
 
 export { type ComposeProject, composeNames, convertCompose } from './compose/convert.ts';
-export type { ComposeContainer } from './compose/docker-containers.ts';
+export type { ComposeContainer, NetworkNeighbors } from './compose/docker-containers.ts';
 export {
   type ContainerSettings,
   LocalComposeProject,

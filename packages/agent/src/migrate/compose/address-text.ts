@@ -2,8 +2,8 @@
 // Collects the settings in which a Compose service may name the hosts and ports of others.
 
 import type { ComposeFile } from './document.ts';
-import type { ComposeFileAccess, ComposeService } from './service-context.ts';
-import { mappingOf, scalarString, stringList, volumeMounts } from './values.ts';
+import type { ComposeFileAccess } from './service-context.ts';
+import { mappingOf, scalarString, stringList, volumeMounts, type YamlMapping } from './values.ts';
 
 /** Other files, such as logs, may change by themselves, and the job would change with them. */
 const configurationFile = /\.(conf|cfg|cnf|ini|toml|ya?ml|json|properties|template|vcl|sh)$|Caddyfile$/;
@@ -21,7 +21,7 @@ function joinedAddresses(environment: ReadonlyMap<string, string>): string[] {
 
 /** Returns a service's variables, command, configs and small mounted configuration files as one text. */
 export function addressText(
-  { raw }: ComposeService,
+  raw: YamlMapping,
   {
     environment,
     configs,

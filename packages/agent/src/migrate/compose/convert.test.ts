@@ -368,12 +368,13 @@ test("a health check's long start period extends the deadlines of a deployment",
   assert.doesNotMatch(withPeriod('30s').hcl, /deadline/);
 });
 
-test('a replicated service reaches only the services that it names, through the mesh', () => {
+test('a replicated service reaches the services of its networks through the mesh', () => {
   const { parsed, tasks, hcl } = convert(`
 services:
   db: { image: "postgres:16" }
-  admin: { image: admin, expose: [9000] }
+  admin: { image: admin, expose: [9000], networks: [back] }
   web: { image: web, scale: 2, environment: { DB_HOST: db } }
+networks: { back: {} }
 `);
   const [shared, web] = parsed.TaskGroups ?? [];
   assert.deepEqual(

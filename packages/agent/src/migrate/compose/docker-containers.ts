@@ -14,6 +14,8 @@ export interface ListedContainer {
   readonly State: string;
   readonly Labels: Readonly<Record<string, string>> | null;
   readonly Ports?: readonly { readonly IP?: string; readonly PublicPort?: number }[] | null;
+  readonly HostConfig?: { readonly NetworkMode?: string };
+  readonly NetworkSettings?: { readonly Networks?: Readonly<Record<string, unknown>> | null } | null;
   readonly Mounts:
     | readonly {
         readonly Type: string;
@@ -73,3 +75,50 @@ export function composeContainerOf({
     ),
   };
 }
+
+/** The running containers outside a Compose project that share a network with some of its services. */
+export interface NetworkNeighbors {
+  /** Undefined for containers that joined a service's own network stack, with `network_mode: container:…`. */
+  readonly network: string | undefined;
+  readonly services: readonly string[];
+  readonly containers: readonly string[];
+}
+
+/** Docker's built-in networks, on which containers have no names. */
+const builtInNetworks = ['bridge', 'host', 'none'];
+
+/** Finds the neighbors of a project's containers among the `running` containers of a daemon. */
+export function networkNeighborsOf(
+  own: readonly Pick<ComposeContainer, 'id' | 'service'>[],
+  running: readonly ListedContainer[],
+): NetworkNeighbors[] {
+  const serviceOf = new Map(own.map(({ id, service }) => [id, service]));
+  const members = running.flatMap(({ Id, Names, NetworkSettings }) =>
+    Object.keys(NetworkSettings?.Networks ?? {})
+      .filter((network) => !builtInNetworks.includes(network))
+      .map((network) => ({ network, service: serviceOf.get(Id), name: nameOf({ Id, Names }) })),
+  );
+  const onNetworks = [...Map.groupBy(members, ({ network }) => network)].map(([network, each]) => ({
+    network,
+    services: [...new Set(each.flatMap(({ service }) => service ?? []))],
+    containers: each.filter(({ service }) => service === undefined).map(({ name }) => name),
+  }));
+  const guests = own.map(({ id, service }) => ({
+    network: undefined,
+    services: [service],
+    containers: running
+      .filter(({ Id, HostConfig }) => !serviceOf.has(Id) && HostConfig?.NetworkMode === `container:${id}`)
+      .map(nameOf),
+  }));
+  return [...onNetworks, ...guests].filter(
+    ({ services, containers }) => services.length > 0 && containers.length > 0,
+  );
+}
+
+const nameOf = ({
+  Id,
+  Names,
+}: {
+  readonly Id: string;
+  readonly Names?: ListedContainer['Names'] | undefined;
+}): string => Names?.[0]?.slice(1) ?? Id.slice(0, 12);

@@ -5,7 +5,7 @@ import { AppError } from '#base';
 import { attribute, type HclNode, isNormalized } from './hcl.ts';
 import { uniqueItems } from './merge.ts';
 import { commandLinePasswords, containsCredential, isSecretVariable } from './secrets.ts';
-import type { ServiceContext } from './service-context.ts';
+import type { ComposeService, ServiceContext } from './service-context.ts';
 import { keyValuePairs, mappingOf, scalarString, type YamlMapping } from './values.ts';
 
 /** The names that a template with `env = true` can set. */
@@ -25,14 +25,13 @@ export class ServiceEnvironment {
   /** The secrets to search for, longest first. */
   readonly #known: readonly (readonly [name: string, value: string])[];
 
-  constructor(service: YamlMapping, context: ServiceContext) {
+  constructor({ raw, variables }: ComposeService, context: ServiceContext) {
     this.#context = context;
-    const variables = serviceVariables(service, context);
     const own = [...variables].filter(([name, value]) => /^\w+$/.test(name) && isSecretVariable(name, value));
     const searched = ([, value]: readonly [string, string]): boolean => value.length >= minSearchedLength;
     const interpolated = [...context.secretVariables].filter(searched);
     this.#known = [...own.filter(searched), ...interpolated].sort(([, a], [, b]) => b.length - a.length);
-    const inline = keyValuePairs(service['environment']);
+    const inline = keyValuePairs(raw['environment']);
     for (const [name, value] of variables) {
       // A value of an env file can also interpolate the service's other variables.
       const sources = Object.hasOwn(inline, name) || !templateEnvName.test(name) ? interpolated : this.#known;

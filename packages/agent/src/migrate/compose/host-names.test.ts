@@ -46,3 +46,12 @@ test('a name that could only have resolved on an external network is reported', 
   assert.match(notes(['ext']), /app: the name db may now resolve to this project's service/);
   assert.doesNotMatch(notes(['ext', 'default']), /may now resolve/);
 });
+
+test('a generated name resolves if an env file or the definition mentions it', () => {
+  const { hcl } = convertCompose({
+    text: 'name: shop\nservices: { db: { image: "db:1" }, app: { image: "app:1", env_file: e, command: db.shop_default } }',
+    files: { envFile: () => ({ HOST: 'shop-db-1' }) } as never,
+  });
+  const hosts = hcl.split('task "app"')[1]?.match(/[\w.-]+(?=:alloc-address)/g);
+  assert.deepEqual(hosts, ['db', 'shop-db-1', 'db.shop_default', 'app']);
+});

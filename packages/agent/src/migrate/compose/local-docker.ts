@@ -9,6 +9,8 @@ import {
   composeContainerOf,
   composeProjectLabel,
   type ListedContainer,
+  type NetworkNeighbors,
+  networkNeighborsOf,
 } from './docker-containers.ts';
 import { swarmContainers } from './local-swarm.ts';
 import type { ProcessSettings } from './service-context.ts';
@@ -107,6 +109,12 @@ export class LocalComposeProject {
     return listed
       .filter(({ Id }) => !this.containers.some(({ id }) => id === Id))
       .map(({ Id }) => Id.slice(0, 12));
+  }
+
+  /** Returns the running containers outside the project that share a network with its services. */
+  async networkNeighbors(): Promise<NetworkNeighbors[]> {
+    const what = 'listing the containers on the networks of the Compose project';
+    return networkNeighborsOf(this.containers, await this.#engine.call('GET', '/containers/json', { what }));
   }
 
   /** Returns the running containers of all other Compose projects. */

@@ -50,3 +50,29 @@ test('a mounted configuration file can name a service and its port, but a log ca
   assert.deepEqual(callsWith('/etc/nginx/nginx.conf'), [{ caller: 'web', callee: 'api', ports: [3000] }]);
   assert.deepEqual(callsWith('/var/log/access.log'), []);
 });
+
+const upstreamsOf = (services: object): string[] =>
+  convertCompose({ text: JSON.stringify({ services }), name: 'p' }).hcl.match(
+    /(?<=destination_name = ")[^"]+/g,
+  ) ?? [];
+
+test('a service reaches the TCP ports of one in another group without naming it, as in Compose', () => {
+  const downloader = { image: 'downloader:1', ports: ['8081:8080', '6881:6881/udp'] };
+  assert.deepEqual(upstreamsOf({ app: { image: 'app:1', expose: [8080] }, downloader }), [
+    'p-downloader-8080',
+    'p-app-8080',
+  ]);
+});
+
+test('a project with too many ports to connect them all connects the services that are named', () => {
+  const services = {
+    app: { image: 'app:1', environment: { DB: 'db:5432' } },
+    db: { image: 'db:1', scale: 2 },
+    media: { image: 'media:1', scale: 2, expose: ['10000-10200'] },
+  };
+  assert.deepEqual(upstreamsOf(services), ['p-db-5432']);
+  assert.match(
+    convertCompose({ text: JSON.stringify({ services }) }).remarks.join(),
+    /more than 200 connections/,
+  );
+});

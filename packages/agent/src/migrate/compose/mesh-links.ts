@@ -10,12 +10,14 @@ import type { HostNameResolver } from './host-names.ts';
 import { dependenciesOf } from './lifecycle.ts';
 import { sharesComposeNetwork } from './network.ts';
 import type { ComposeService } from './service-context.ts';
-import { stringList } from './values.ts';
+import { portMappings, stringList } from './values.ts';
 
 type Group = readonly ComposeService[];
 
 /** Maximum number of mesh connections between the groups of a Compose project, one per port. More are rejected. */
 const maxLinks = 1_000;
+/** Maximum number of mesh connections up to which the groups of a Compose project also reach services that they don't name. */
+const maxLinksToAll = 200;
 
 /** What separates a host from its port in `nc db 5432`, `psql -h db -p 5432` and `host=db port=5432`. */
 const portOption = String.raw` |\s(?:-[pP]|-{0,2}port)[\s=]?`;
@@ -27,6 +29,15 @@ interface Link {
   readonly port: number;
   /** The loopback address in `from` that the service's names resolve to. */
   readonly address: string;
+}
+
+/** A group and a Compose service of another group. */
+interface Pair extends Omit<Link, 'port'> {
+  readonly calls: readonly CrossGroupCall[];
+  /** The ports of those calls. */
+  readonly named: readonly number[];
+  /** The ports that the group reaches in Compose, as far as they are known. An application may keep an address in its database. */
+  readonly all: readonly number[];
 }
 
 /** A Compose service that names one in another group, and the ports on which it reaches that one. */
@@ -44,43 +55,37 @@ export class ComposeMeshLinks {
   readonly #links: Link[] = [];
   readonly #names = new Map<string, string>();
 
-  /** `addressTextOf` returns the text in which a service may name others. */
   constructor(
     groups: readonly Group[],
-    options: {
-      readonly job: string;
-      readonly remarks: string[];
-      readonly addressTextOf: (service: ComposeService) => string;
-      readonly namesOf: HostNameResolver;
-    },
+    options: { readonly job: string; readonly remarks: string[]; readonly namesOf: HostNameResolver },
   ) {
-    this.#job = options.job;
-    this.#namesOf = options.namesOf;
+    const { job, remarks, namesOf } = options;
+    this.#job = job;
+    this.#namesOf = namesOf;
     const bridged = groups.filter((group) => group[0]?.network === 'bridge');
     if (groups.filter((group) => group[0]?.network === 'internal').length > 1)
-      options.remarks.push('services of internal networks cannot reach those of other groups');
+      remarks.push('services of internal networks cannot reach those of other groups');
     if (bridged.length < 2) return;
-    const all = bridged.flat();
-    for (const from of bridged) {
-      const settings = new Map(from.map((service) => [service, options.addressTextOf(service)]));
-      for (const [at, to] of all.entries()) {
-        if (from.includes(to)) continue;
-        const address = `127.0.${1 + Math.floor(at / 250)}.${1 + (at % 250)}`;
-        const calls = callsTo(to, settings, this.#namesOf);
-        const ports = [...new Set(calls.flatMap((call) => call.ports))];
-        this.#links.push(...ports.map((port) => ({ from, to, port, address })));
-        this.calls.push(...calls.map((call) => ({ ...call, ports })));
-        if (this.#links.length > maxLinks)
-          throw new AppError(
-            'invalid',
-            `its groups need more than ${maxLinks} connections: list fewer ports in "expose"`,
-          );
-      }
+    const pairs = bridged.flatMap((from) =>
+      bridged.flat().flatMap((to, at) => (from.includes(to) ? [] : pairOf({ from, to, at }, namesOf))),
+    );
+    const countOf = (key: 'named' | 'all'): number => pairs.reduce((sum, pair) => sum + pair[key].length, 0);
+    if (countOf('named') > maxLinks)
+      throw new AppError(
+        'invalid',
+        `its groups need more than ${maxLinks} connections: list fewer ports in "expose"`,
+      );
+    const linksAll = countOf('all') <= maxLinksToAll;
+    for (const { from, to, address, calls, named, all } of pairs) {
+      this.#links.push(...(linksAll ? all : named).map((port) => ({ from, to, port, address })));
+      this.calls.push(...calls.map((call) => ({ ...call, ports: named })));
     }
     for (const { caller, callee } of this.calls.filter(({ ports }) => ports.length === 0))
-      options.remarks.push(`${caller}: cannot reach ${callee}, whose port is unknown: list it in "expose"`);
-    options.remarks.push(
-      'a service reaches those of other groups through the service mesh, over TCP, and only if its "depends_on", "links", environment, command or a mounted configuration file names them',
+      remarks.push(`${caller}: cannot reach ${callee}, whose port is unknown: list it in "expose"`);
+    remarks.push(
+      linksAll
+        ? 'a service reaches those of other groups through the service mesh, and only on the TCP ports that the project names: list any other in "expose"'
+        : `connecting all services would take more than ${maxLinksToAll} connections, so a service reaches those of other groups only over TCP, and only if its "depends_on", "links", environment, command or a mounted configuration file names them`,
     );
   }
 
@@ -172,32 +177,55 @@ function meshService(name: string, body: readonly HclNode[], sidecar: readonly H
   return block('service', [], [...attribute('name', name), ...body, connect]);
 }
 
-/** Returns the calls to `to` from the services of a group, given the text in which each may name others. */
-function callsTo(
-  to: ComposeService,
-  settings: ReadonlyMap<ComposeService, string>,
+/** Returns the ports on which a group may call `to`, the service at index `at` of all groups. */
+function pairOf(
+  { from, to, at }: { readonly from: Group; readonly to: ComposeService; readonly at: number },
   namesOf: HostNameResolver,
-): CrossGroupCall[] {
-  return [...settings].flatMap(([caller, text]) => {
-    if (!sharesComposeNetwork(caller, to)) return [];
-    const resolved = namesOf(to, caller);
-    if (resolved.length === 0) return [];
-    const names = resolved.map(({ name }) => name.replace(/\W/g, '\\$&'));
-    const mentions = [
-      ...text.matchAll(
-        new RegExp(`(?<![\\w.-])(?:${names.join('|')})(?:(?::|${portOption})(\\d{1,5}))?(?![\\w.-])`, 'g'),
-      ),
-    ];
-    const linked = stringList(caller.raw['links']).map((link) => link.split(':')[0]);
-    const needed = [...dependenciesOf(caller.raw).map(([name]) => name), ...linked];
-    // Without a connection, a contested name would fall back to the group's entry, which is another service.
-    const isContested = resolved.some((each) => each.isContested);
-    if (mentions.length === 0 && !isContested && !needed.includes(to.name)) return [];
-    const named = mentions.map(([, port]) => Number(port)).filter((port) => port > 0 && port <= 65_535);
-    return {
-      caller: caller.name,
-      callee: to.name,
-      ports: [...named, ...listeningPorts(to), ...usualPortsOf(to)],
-    };
-  });
+): Pair {
+  const callers = from.filter((caller) => sharesComposeNetwork(caller, to) && namesOf(to, caller).length > 0);
+  const calls = callers.flatMap((caller) => callTo(to, caller, namesOf) ?? []);
+  const named = [...new Set(calls.flatMap((call) => call.ports))];
+  const udp = new Set(udpOnlyPorts(to));
+  const known = [...listeningPorts(to).filter((port) => !udp.has(port)), ...usualPortsOf(to)];
+  const address = `127.0.${1 + Math.floor(at / 250)}.${1 + (at % 250)}`;
+  return {
+    from,
+    to,
+    address,
+    calls,
+    named,
+    all: calls.length > 0 || callers.length === 0 ? named : [...new Set(known)],
+  };
+}
+
+function udpOnlyPorts({ raw }: ComposeService): number[] {
+  const mappings = [...portMappings(raw['ports']), ...portMappings(raw['expose'])];
+  const tcp = new Set(mappings.filter(({ protocol }) => protocol === 'tcp').map(({ target }) => target));
+  return mappings.map(({ target }) => target).filter((port) => !tcp.has(port));
+}
+
+/** Returns the call from `caller` to `to`, if its settings name that service. */
+function callTo(
+  to: ComposeService,
+  caller: ComposeService,
+  namesOf: HostNameResolver,
+): CrossGroupCall | undefined {
+  const resolved = namesOf(to, caller);
+  const names = resolved.map(({ name }) => name.replace(/\W/g, '\\$&'));
+  const mentions = [
+    ...caller.addressText.matchAll(
+      new RegExp(`(?<![\\w.-])(?:${names.join('|')})(?:(?::|${portOption})(\\d{1,5}))?(?![\\w.-])`, 'g'),
+    ),
+  ];
+  const linked = stringList(caller.raw['links']).map((link) => link.split(':')[0]);
+  const needed = [...dependenciesOf(caller.raw).map(([name]) => name), ...linked];
+  // Without a connection, a contested name would fall back to the group's entry, which is another service.
+  const isContested = resolved.some((each) => each.isContested);
+  if (mentions.length === 0 && !isContested && !needed.includes(to.name)) return undefined;
+  const named = mentions.map(([, port]) => Number(port)).filter((port) => port > 0 && port <= 65_535);
+  return {
+    caller: caller.name,
+    callee: to.name,
+    ports: [...named, ...listeningPorts(to), ...usualPortsOf(to)],
+  };
 }

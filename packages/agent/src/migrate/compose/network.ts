@@ -25,6 +25,17 @@ function networkNames({ networks, network_mode: mode }: YamlMapping): string[] {
   return names.length > 0 ? names : ['default'];
 }
 
+/** Returns the names that Docker has for the networks of a Compose service. */
+export const dockerNetworkNames = (
+  service: YamlMapping,
+  networks: ComposeFile['networks'],
+  project: string,
+): string[] =>
+  networkNames(service).map((key) => {
+    const network = mappingOf(networks[key]);
+    return scalarString(network['name']) ?? (isExternal(network) ? key : `${project}_${key}`);
+  });
+
 /**
  * Keeps Compose services that are only on `internal` networks closed, and reports what else changes about networks.
  * @throws AppError `invalid` if such a service must share a network that has outbound access, unless `allowEgress`
@@ -89,11 +100,10 @@ export function sharesComposeNetwork(a: ComposeService, b: ComposeService): bool
 export function externalNameRemarks(
   services: readonly ComposeService[],
   networks: ComposeFile['networks'],
-  addressTextOf: (service: ComposeService) => string,
 ): string[] {
   return services.flatMap((caller) => {
     if (!networkNames(caller.raw).some((name) => isExternal(mappingOf(networks[name])))) return [];
-    const words = new Set(addressTextOf(caller).split(/[^\w.-]+/));
+    const words = new Set(caller.addressText.split(/[^\w.-]+/));
     return services
       .filter((to) => words.has(to.name) && !sharesComposeNetwork(caller, to))
       .map(
@@ -110,7 +120,9 @@ export function hostNamesOf(
 ): string[] {
   // Few services use generated names, so only those that mention one get an entry.
   const definition = JSON.stringify(caller.raw);
-  const mentioned = generatedNames.filter((each) => definition.includes(each));
+  const mentioned = generatedNames.filter(
+    (each) => definition.includes(each) || caller.addressText.includes(each),
+  );
   const { networks, container_name: container, hostname } = section;
   const aliases = Object.values(mappingOf(networks)).flatMap((each) =>
     stringList(mappingOf(each)['aliases']),

@@ -85,12 +85,14 @@ export interface ComposeService {
   readonly listens: readonly number[];
   /** Its ingress routes. Undefined if the stack's Traefik labels are not converted. */
   readonly routes?: readonly ComposeRoute[];
-  /** The labels of its `label_file`. Set for the conversion of Traefik labels. */
-  readonly fileLabels?: Readonly<Record<string, string>>;
-  /** Its environment, including its `env_file`. Set for the conversion of Traefik labels. */
-  readonly variables?: Readonly<Record<string, string>>;
+  /** The labels of its `label_file`. */
+  readonly fileLabels: Readonly<Record<string, string>>;
+  /** Its environment, including its `env_file`. */
+  readonly variables: ReadonlyMap<string, string>;
+  /** The settings and files in which it may name the hosts and ports of other services. */
+  readonly addressText: string;
   readonly count: number;
-  /** The default name of its first container in Compose, and its DNS names in Swarm. */
+  /** The default name of its first container, its names within each network, and its DNS names in Swarm. */
   readonly generatedNames: readonly string[];
   /** `internal` is for services that reach only each other. */
   readonly network: 'bridge' | 'host' | 'none' | 'internal';

@@ -2,12 +2,12 @@
 // Converts one Compose service to a task.
 
 import { parseDuration } from '@serai/api';
-import { AppError } from '#base';
 import { ServiceEnvironment } from './environment.ts';
 import { mountedFiles } from './files.ts';
 import { attribute, block, type HclNode, type HclValue } from './hcl.ts';
-import { composeRestart, dependenciesOf, healthTestOf } from './lifecycle.ts';
+import { healthTestOf } from './lifecycle.ts';
 import { withExtraHosts } from './network.ts';
+import { restartOf } from './restart.ts';
 import type { ComposeService, ProcessSettings, ServiceContext } from './service-context.ts';
 import {
   commandWords,
@@ -38,9 +38,9 @@ interface ConvertedService {
 /** Converts a Compose service to the HCL of a Docker task. */
 export function convertService(service: ComposeService, conversion: ServiceContext): ConvertedService {
   const { name, section } = service;
-  const environment = new ServiceEnvironment(section, conversion);
+  const environment = new ServiceEnvironment(service, conversion);
   const container = containerOf(section, conversion, environment);
-  const labels = environment.concealValues(labelsOf(service, conversion));
+  const labels = environment.concealValues(labelsOf(service));
   const check = checkOf(section, environment, conversion);
   const files = mountedFiles(service, conversion);
   const task = block(
@@ -87,26 +87,8 @@ export function processSettingsOf({ entrypoint, command, user }: YamlMapping): P
   };
 }
 
-/** Returns the labels of a Compose service's `label_file`. */
-export function fileLabelsOf(
-  section: YamlMapping,
-  { envFile }: Pick<ServiceContext, 'envFile'>,
-): Record<string, string> {
-  let fromFiles: Record<string, string> = {};
-  for (const path of stringList(section['label_file'])) {
-    const labels = envFile(path, false, { earlier: fromFiles });
-    if (!labels) throw new AppError('invalid', `its label_file ${path} does not exist`);
-    fromFiles = { ...fromFiles, ...labels };
-  }
-  return fromFiles;
-}
-
-function labelsOf({ section, routes }: ComposeService, context: ServiceContext): Record<string, string> {
-  const all = [
-    fileLabelsOf(section, context),
-    stringMap(section['labels']),
-    stringMap(mappingOf(section['deploy'])['labels']),
-  ];
+function labelsOf({ section, routes, fileLabels }: ComposeService): Record<string, string> {
+  const all = [fileLabels, stringMap(section['labels']), stringMap(mappingOf(section['deploy'])['labels'])];
   return Object.fromEntries(
     all.flatMap((each) => Object.entries(each)).filter(([key]) => !routes || !/^traefik\./i.test(key)),
   );
@@ -277,54 +259,6 @@ function devicesOf(value: unknown): HclNode[] {
       ],
     );
   });
-}
-
-/** The restart policy of a task whose dependencies start at the same time and may be slow. */
-const dependencyRestart = [
-  ...attribute('attempts', 20),
-  ...attribute('interval', '10m'),
-  ...attribute('delay', '5s'),
-  ...attribute('mode', 'fail'),
-];
-
-/** The restart interval that makes a limit on attempts a total, as it is in Docker, rather than a rate. */
-const lifetimeInterval = '8760h';
-
-function restartOf(service: YamlMapping, lifecycle: ServiceContext['lifecycle']): HclNode[] {
-  const { kind: given, attempts: count } = composeRestart(service);
-  const runsOnce = lifecycle?.kind === 'after' || lifecycle?.kind === 'first';
-  const kind = given ?? (runsOnce && count === undefined ? 'never' : undefined);
-  // Its failure restarts its dependencies too, so without retries it might never find them ready.
-  const mayRace =
-    lifecycle?.mustSucceed &&
-    dependenciesOf(service).some(
-      ([name, how]) => how !== 'service_completed_successfully' && !lifecycle.healthy.includes(name),
-    );
-  const isRetried = runsOnce && (lifecycle.startsEarly || mayRace || kind !== 'never');
-  if (isRetried && service['depends_on'] && count === undefined)
-    return [block('restart', [], dependencyRestart)];
-  const policy = mappingOf(mappingOf(service['deploy'])['restart_policy']);
-  // Swarm's default condition is `any`.
-  const isEndless =
-    kind === 'always' || (kind === undefined && count === undefined && Object.keys(policy).length > 0);
-  if (kind === undefined && count === undefined && !isEndless)
-    return service['depends_on'] ? [block('restart', [], dependencyRestart)] : [];
-  const attempts = kind === 'never' ? 0 : Number(count ?? 3);
-  const delay = scalarString(policy['delay']) ?? '5s';
-  // A job is invalid unless all attempts fit into the interval.
-  const minutes = Math.max(1, Math.ceil((attempts * (parseDuration(delay) ?? 0)) / 60e9));
-  return [
-    block(
-      'restart',
-      [],
-      [
-        ...attribute('attempts', attempts),
-        ...attribute('interval', runsOnce && !isEndless && count ? lifetimeInterval : `${minutes}m`),
-        ...attribute('delay', delay),
-        ...attribute('mode', isEndless ? 'delay' : 'fail'),
-      ],
-    ),
-  ];
 }
 
 function resourcesOf(service: YamlMapping, { remark }: ServiceContext): HclNode[] {

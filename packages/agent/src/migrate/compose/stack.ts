@@ -2,11 +2,9 @@
 // Converts all services of a Compose file to one job. Pure.
 
 import { allocAddressKeyword } from '@serai/api';
-import { AppError, shellQuote } from '#base';
-import { addressText } from './address-text.ts';
+import { shellQuote } from '#base';
 import { composeJobType, groupPlacement, groupUpdate } from './deploy.ts';
 import type { ComposeFile } from './document.ts';
-import { serviceVariables } from './environment.ts';
 import { type GroupMember, groupMembers, groupServices } from './groups.ts';
 import { attribute, block, comment, type HclNode, writeHcl } from './hcl.ts';
 import { hasStaticPorts, hostConstraint } from './host-constraint.ts';
@@ -17,10 +15,10 @@ import {
   applyComposeNetworks,
   composeGroupNetwork,
   externalNameRemarks,
-  networkOwnerOf,
   withHostNetwork,
   withNetworkOwners,
 } from './network.ts';
+import { inService, readComposeServices } from './read-services.ts';
 import {
   addSearchedSecrets,
   type ComposeSecretSource,
@@ -30,7 +28,7 @@ import {
   isSecretVariable,
   sharedSecrets,
 } from './secrets.ts';
-import { convertService, fileLabelsOf, processSettingsOf } from './service.ts';
+import { convertService, processSettingsOf } from './service.ts';
 import type {
   ComposeFileAccess,
   ComposeService,
@@ -39,17 +37,7 @@ import type {
 } from './service-context.ts';
 import { applyTraefikLabels } from './traefik.ts';
 import { trackKeyReads } from './unread-keys.ts';
-import {
-  checkComposePortCount,
-  isAnyAddress,
-  mappingOf,
-  portMappings,
-  scalarString,
-  type YamlMapping,
-} from './values.ts';
-
-/** Maximum number of services in a Compose project. Larger projects are rejected. */
-const maxServices = 200;
+import { isAnyAddress } from './values.ts';
 
 /** How to convert a Compose file. */
 export interface StackOptions extends ComposeVolumeOptions {
@@ -140,24 +128,17 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
     local: new Set(),
   };
   const { job } = context;
-  const services = servicesOf(source, context);
+  const declared = applyComposeNetworks(readComposeServices(source, context), context);
+  const services = options.ingress === false ? declared : applyTraefikLabels(declared, remarks);
   const type = composeJobType(services, remarks);
   const groups = groupServices(services, remarks);
   if (!type.endsWith('batch')) refuseRunOnceGroups(groups);
-  const environments = environmentsOf(services, options);
+  const environments = new Map(services.map(({ name, variables }) => [name, variables]));
   const shared = sharedSecrets([...environments.values()], source.expanded);
   addSearchedSecrets(secretVariables, shared, context.declaredSecrets);
-  const addressTextOf = (service: ComposeService): string =>
-    inService(service.name, () =>
-      addressText(service, {
-        ...options.files,
-        configs,
-        environment: environments.get(service.name) ?? new Map(),
-      }),
-    );
   const namesOf = hostNameResolver(services);
-  const links = new ComposeMeshLinks(groups, { job, remarks, addressTextOf, namesOf });
-  remarks.push(...externalNameRemarks(services, networks, addressTextOf));
+  const links = new ComposeMeshLinks(groups, { job, remarks, namesOf });
+  remarks.push(...externalNameRemarks(services, networks));
   const blocks = groups.map((group, at) => {
     const isShared = at === 0 && group.length > 1 && !Object.hasOwn(sections, 'stack');
     return groupBlock(isShared ? 'stack' : (group[0]?.name ?? ''), group, {
@@ -214,40 +195,6 @@ function addPortRemarks(services: readonly ComposeService[], { remarks, hostNetw
     );
 }
 
-/** Returns the variables of each service, without adding notes. */
-const environmentsOf = (
-  services: readonly ComposeService[],
-  { files }: StackOptions,
-): Map<string, Map<string, string>> =>
-  new Map(
-    services.map(({ name, raw }) => [
-      name,
-      inService(name, () => serviceVariables(raw, { ...files, remark: () => {} })),
-    ]),
-  );
-
-function servicesOf(source: ComposeFile, context: StackContext): readonly ComposeService[] {
-  const entries = Object.entries(context.file.services);
-  if (entries.length === 0)
-    throw new AppError('invalid', 'all services belong to profiles: select one with -profile');
-  if (entries.length > maxServices)
-    throw new AppError('invalid', `it has more than ${maxServices} services: split it into several projects`);
-  const declared = entries.map(([name, service]) =>
-    inService(name, () => serviceOf(name, service, source.services, context.project)),
-  );
-  checkComposePortCount(declared.reduce((sum, { listens }) => sum + listens.length, 0));
-  refuseUnbuilt(declared);
-  const services = applyComposeNetworks(declared, context);
-  if (context.ingress === false) return services;
-  const environments = environmentsOf(services, context);
-  const withFiles = services.map((service) => ({
-    ...service,
-    fileLabels: inService(service.name, () => fileLabelsOf(service.raw, context.files)),
-    variables: Object.fromEntries(environments.get(service.name) ?? []),
-  }));
-  return applyTraefikLabels(withFiles, context.remarks);
-}
-
 function volumeCommands({ requiredVolumes, hostVolumes, namespace = 'default' }: StackContext): string[] {
   const create = (name: string): string => {
     const spec = [
@@ -270,68 +217,6 @@ function unreadRemarks(paths: readonly (readonly string[])[], services: Readonly
     // Profiles were applied when the file was read.
     return keys[0] === 'profiles' || !services.has(name) ? [] : [`${name}: "${keys.join('.')}" is left out`];
   });
-}
-
-/** Runs `work`, and names the service in its errors. */
-function inService<T>(name: string, work: () => T): T {
-  try {
-    return work();
-  } catch (error) {
-    throw new AppError('invalid', `service "${name}": ${AppError.from(error).message}`, { cause: error });
-  }
-}
-
-function serviceOf(
-  name: string,
-  section: YamlMapping,
-  all: ComposeFile['services'],
-  project: string,
-): ComposeService {
-  const count = Number(scalarString(mappingOf(section['deploy'])['replicas'] ?? section['scale']) ?? 1);
-  if (!Number.isInteger(count) || count < 0)
-    throw new AppError('invalid', 'its "replicas" is not a whole number');
-  const mode = scalarString(section['network_mode']) ?? 'bridge';
-  const owner = networkOwnerOf(section);
-  const isKnown =
-    owner === undefined
-      ? ['bridge', 'default', 'host', 'none'].includes(mode)
-      : Object.hasOwn(all, owner) && networkOwnerOf(mappingOf(all[owner])) === undefined;
-  if (!isKnown)
-    throw new AppError(
-      'invalid',
-      `network_mode ${mode} cannot be converted: use bridge, host, none, or service:NAME of a service that has its own network`,
-    );
-  const ports = portMappings(section['ports']);
-  return {
-    name,
-    section,
-    raw: mappingOf(all[name]),
-    ports,
-    listens: [...ports, ...portMappings(section['expose'])].map(({ target }) => target),
-    count,
-    generatedNames: [
-      `${project}-${name}-1`,
-      `tasks.${name}`,
-      `${project}_${name}`,
-      `tasks.${project}_${name}`,
-    ],
-    network: mode === 'host' || mode === 'none' ? mode : 'bridge',
-  };
-}
-
-function refuseUnbuilt(services: readonly ComposeService[]): void {
-  const unbuilt = services.filter(({ section: { image } }) => scalarString(image) === undefined);
-  if (unbuilt.length === 0) return;
-  const lines = unbuilt.map(({ name, section: { build } }) => {
-    const context = scalarString(build) ?? scalarString(mappingOf(build)['context']) ?? '.';
-    return build === undefined
-      ? `  ${name}: it names no image`
-      : `  ${name}: docker build -t ${name}:1 ${context}, and add "image: ${name}:1" next to "build"; with several machines, push it to a registry that they all reach`;
-  });
-  throw new AppError(
-    'invalid',
-    `nothing is built here, so these services need an image:\n${lines.join('\n')}`,
-  );
 }
 
 function groupBlock(

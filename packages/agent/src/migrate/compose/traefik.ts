@@ -103,7 +103,7 @@ export function applyTraefikLabels(
 
 /** Returns how a Traefik service restricts access to its routers in a way that the ingress would not, if it does. */
 function restrictionOf({ name, raw, variables, ports, network }: ComposeService): string | undefined {
-  const settings = JSON.stringify([raw['command'], variables]);
+  const settings = JSON.stringify([raw['command'], Object.fromEntries(variables)]);
   if (/entrypoints[._][\w-]+[._]http[._](middlewares|tls[._]options)/i.test(settings))
     return `an entry point of ${name} has middlewares or TLS options`;
   if (/providers[._](docker|swarm)[._]constraints/i.test(settings))

@@ -12,6 +12,7 @@ import { listenerConflicts, unreachedListeners } from './listener-checks.ts';
 import {
   changedProcessSettings,
   changedVariables,
+  connectionsLostByMigration,
   leftBehindByMigration,
   portsAddedByMigration,
   portsOpenedByMigration,
@@ -68,6 +69,7 @@ export async function checkMigration(
   // Only a note, because Docker lists no ports for a container that is restarting.
   for (const note of portsAddedByMigration(local.containers, of.job.TaskGroups ?? []))
     ui.output(`note  ${note}`);
+  for (const note of connectionsLostByMigration(await local.networkNeighbors())) ui.output(`note  ${note}`);
   for (const [service, [container]] of Map.groupBy(local.containers, (each) => each.service)) {
     const variables = of.stack.environments.get(service);
     if (!container || !variables) continue;

@@ -4,7 +4,7 @@
 import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Task, TaskGroup } from '@serai/api';
-import type { ComposeContainer, ContainerSettings, ProcessSettings } from '#migrate';
+import type { ComposeContainer, ContainerSettings, NetworkNeighbors, ProcessSettings } from '#migrate';
 import { isSystemPath } from '#model';
 import { mountSources, mountsOf } from './data-mounts.ts';
 
@@ -194,4 +194,18 @@ export function filesOmittedByMigration(
   return [
     `Compose was started with more files (${files.join(', ')}). Unless you pass each with -f, the job lacks its settings, such as Traefik's authentication labels`,
   ];
+}
+
+/** The number of containers that a note names. */
+const maxNamedContainers = 5;
+
+/** Describes the connections with containers outside the project that end, because a job joins no Docker network. */
+export function connectionsLostByMigration(neighbors: readonly NetworkNeighbors[]): string[] {
+  return neighbors.map(({ network, services, containers }) => {
+    const more = containers.length - maxNamedContainers;
+    const others = `${containers.slice(0, maxNamedContainers).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+    return network === undefined
+      ? `${services.join(', ')}: ${others} joined its container's network, and will have none: move them into this project`
+      : `${services.join(', ')}: will no longer reach or be reached by ${others} on the Docker network ${network}: use published ports at this machine's address`;
+  });
 }

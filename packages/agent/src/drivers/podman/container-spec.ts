@@ -117,7 +117,7 @@ const splitAt =
     return [first, rest.join(separator)];
   };
 
-function bindOf({ source, target, options }: BindMount): Spec {
+function bindOf({ source, target, options }: Pick<BindMount, 'source' | 'target' | 'options'>): Spec {
   const kind = options.includes('bind') || options.includes('rbind') ? [] : ['rbind'];
   return { type: 'bind', source, destination: target, options: [...new Set([...kind, ...options])] };
 }

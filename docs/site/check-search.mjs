@@ -94,6 +94,9 @@ const expectedPages = {
   ImagePullBackOff: 'guides/troubleshooting',
   'which ports to open': 'guides/operating',
   'job specification': 'reference/job-specification',
+  'certificate expired': ['guides/troubleshooting', 'guides/trust'],
+  'copy files': 'guides/jobs',
+  'static IP': 'guides/networks',
   NOMAD_ALLOC_DIR: 'guides/jobs',
 };
 

@@ -3,7 +3,9 @@
 
 import { jobSpec } from '../../packages/agent/src/jobspec/blocks/job.ts';
 import { portSpec } from '../../packages/agent/src/jobspec/blocks/network.ts';
+import { checkRestartSpec } from '../../packages/agent/src/jobspec/blocks/service.ts';
 import type { BlockSpec } from '../../packages/agent/src/jobspec/decode/block-spec.ts';
+import { ignoredJobFields } from '../../packages/agent/src/model/validate/warnings/ignored-fields.ts';
 import { type Sections, table } from './page.ts';
 
 /** Blocks that are rejected or have no effect. The page's introduction names them. */
@@ -52,12 +54,14 @@ interface FoundBlock {
   readonly parents: string[];
 }
 
-/** A `port` block fills one of two fields, so its parent's table does not refer to it. */
+/** A group's `port` and a service's `check_restart` block fill no single field, so their parents' tables don't refer to them. */
 const nestedBlocks = ({ blocks, extraBlocks }: BlockSpec): (readonly [string, BlockSpec])[] => [
   ...Object.entries(blocks).flatMap(([name, { spec }]) =>
     unsupported.has(name) ? [] : [[name, spec()] as const],
   ),
-  ...('port' in extraBlocks ? [['port', portSpec] as const] : []),
+  ...Object.entries({ port: portSpec, check_restart: checkRestartSpec }).filter(
+    ([name]) => name in extraBlocks,
+  ),
 ];
 
 function findBlocks(): Map<BlockSpec, FoundBlock> {
@@ -85,7 +89,9 @@ function section(spec: BlockSpec, { name, guide, parents }: FoundBlock): string 
   const typed = [
     ...Object.entries(spec.attributes).map(([key, field]) => ({
       key,
-      type: typeName(spec.schema.fields?.[field]),
+      type: ignoredJobFields.has(`${spec.schema.name}.${field}`)
+        ? 'no effect'
+        : typeName(spec.schema.fields?.[field]),
     })),
     ...Object.keys({ ...spec.maps, ...spec.free }).map((key) => ({ key, type: 'map or block' })),
     ...Object.keys({ ...spec.blocks, ...spec.extraBlocks }).flatMap((key) =>

@@ -6,7 +6,8 @@ import { type BlockSpec, blockSpec, type Fields, many, one } from '../decode/blo
 import { connectSpec } from './connect.ts';
 import { identitySpec } from './identity.ts';
 
-const checkRestartSpec: BlockSpec = blockSpec(CheckRestart, {
+/** The `check_restart` block of a check or a service in a job file. */
+export const checkRestartSpec: BlockSpec = blockSpec(CheckRestart, {
   attributes: { limit: 'Limit', grace: 'Grace', ignore_warnings: 'IgnoreWarnings' },
 });
 

@@ -17,7 +17,7 @@ import {
 import { DeviceDetector, DriverRegistry, namespaceManagerOf } from '#drivers';
 import { type ConfigProblem, DriverConfigError } from '#model';
 import { AllocNetworks, networkHost } from '#network';
-import { Supervisor } from '#supervisor';
+import { KeeperDirectory, Supervisor } from '#supervisor';
 import type { AgentOptions } from './options.ts';
 
 /** The data directory and services that task drivers are created with. */
@@ -105,8 +105,16 @@ function registryOf(
   });
 }
 
-/** Stops the tasks that a stopped agent left in its data directory, and returns their number. */
+/** The ingress, mesh and DNS proxies, which outlive the agent, by their paths in the data directory. */
+const proxyDirectories = ['client/ingress', 'client/mesh/proxy', 'resolvers/proxy'];
+
+/** Stops the tasks and proxies that a stopped agent left in its data directory, and returns the number of tasks. */
 export async function stopOrphanedTasks({ dataDir, clock, log }: TaskDriverContext): Promise<number> {
+  for (const path of proxyDirectories) {
+    const keeper = new KeeperDirectory(join(dataDir, path), clock);
+    await keeper.quit();
+    keeper.clear();
+  }
   const root = join(dataDir, 'client', 'tasks');
   if (!existsSync(root)) return 0;
   const nodeId = (): Promise<string> => nodeIdOf(dirname(root), systemRandom);

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '#base';
 import { dataDirLayout } from '#bootstrap';
+import { hasSocketKeeper, KeeperDirectory } from '#supervisor';
 import { FakeTerminal } from '#testing';
 import { dispatch } from '../run.ts';
 
@@ -42,6 +44,27 @@ test('-leave warns that a stopped server is still a member', async (t) => {
   assert.match(await leave(), /did not leave the cluster, because it is not running/);
   await writeFile(memberFile, '{"lost":true}');
   assert.equal(await leave(), '', 'it has already left');
+});
+
+test('-stop-tasks stops the proxies of an agent that has already exited', {
+  skip: !hasSocketKeeper(),
+}, async (t) => {
+  const dataDir = await dataDirectory(t);
+  const keepers = ['client/ingress', 'client/mesh/proxy', 'resolvers/proxy'].map(
+    (path) => new KeeperDirectory(join(dataDir, path), systemClock),
+  );
+  for (const keeper of keepers) {
+    await mkdir(keeper.path, { recursive: true });
+    await keeper.write('command', '/bin/sleep\x0030\0');
+    await keeper.write('config.json', '{}');
+    await keeper.start('test');
+  }
+  const running = (): boolean[] => keepers.map((keeper) => keeper.send(''));
+  await run(dataDir, ['down', `-data-dir=${dataDir}`]);
+  assert.deepEqual(running(), [true, true, true]);
+  assert.equal((await run(dataDir, ['down', '-stop-tasks', `-data-dir=${dataDir}`])).code, 0);
+  assert.deepEqual(running(), [false, false, false]);
+  assert.ok(!keepers.some(({ path }) => existsSync(join(path, 'config.json'))), 'it holds private keys');
 });
 
 test('the commands for a stopped server refuse an external etcd', async (t) => {

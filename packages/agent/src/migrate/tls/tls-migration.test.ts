@@ -105,6 +105,15 @@ test('completed steps are not repeated', async () => {
   assert.deepEqual(fleet.reloads, ['b', 's', 's']);
 });
 
+for (const setting of ['HTTP', 'VerifyServerHostname', 'VerifyHTTPSClient'])
+  test(`a client that already uses TLS for RPC is reloaded if its files add ${setting}`, async () => {
+    const fleet = new FakeFleet();
+    for (const agent of fleet.all) agent.rpc = 'required';
+    fleet.of('a').files = make(AgentTls, { ...good('client'), [setting]: true });
+    assert.equal(await fleet.run(), true);
+    assert.deepEqual(fleet.reloads, ['a', 's']);
+  });
+
 test('a server that requires TLS too early is reverted to accepting both plaintext and TLS', async () => {
   const fleet = new FakeFleet();
   fleet.of('s').rpc = 'required';

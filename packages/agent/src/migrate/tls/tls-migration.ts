@@ -132,10 +132,11 @@ export class TlsMigration {
     this.#title('Clients, one after the other');
     for (const client of clients) {
       const before = await this.#deps.fleet.tls(client);
-      if (before.RPC === 'off') await this.#deps.fleet.reload(client, { upgrade: false, grace: '' });
+      const isDone = sameSettings(before, await this.#deps.fleet.tls(client, true));
+      if (!isDone) await this.#deps.fleet.reload(client, { upgrade: false, grace: '' });
       const state = await this.#until(client, () => this.#switched(client));
       await this.#until(client, () => this.#ready(servers, client));
-      const done = before.RPC === 'off' ? '' : 'already, ';
+      const done = isDone ? 'already, ' : '';
       this.#say(client, `${done}certificate ${serial(state)}, ${counted(state)}, node ready`);
     }
   }
@@ -205,6 +206,10 @@ const rpcWords: Readonly<Record<string, string>> = {
 
 const names = (agents: readonly FleetAgent[]): string => agents.map(({ name }) => name).join(', ') || 'none';
 const serial = (state: AgentTls): string => state.Certificate?.Serial ?? 'none';
+
+/** Whether two TLS states of an agent encrypt and verify the same connections. */
+const sameSettings = (a: AgentTls, b: AgentTls): boolean =>
+  (['RPC', 'HTTP', 'VerifyServerHostname', 'VerifyHTTPSClient'] as const).every((key) => a[key] === b[key]);
 
 function counted(state: AgentTls): string {
   const parts = (state.Connections ?? []).map(

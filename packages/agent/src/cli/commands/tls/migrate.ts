@@ -11,13 +11,15 @@ export const command: Command = {
   usage: 'tls migrate [options]',
   help: `
 Enables TLS in a running cluster without stopping its tasks. First add the certificates and the final tls block (without
-rpc_upgrade_mode) to every agent's configuration, but do not restart or reload any agent.
+rpc_upgrade_mode) to every agent's configuration, but do not restart or reload any agent. tls.auto is not supported.
+Name each other server with -server: the command finds only the clients, and skips those that are down.
 
 The command checks that every agent's files are valid and compatible, and changes nothing unless all are. Then the servers
 accept both plaintext and TLS and extend their heartbeat grace, the clients switch one at a time, and finally the servers
 require TLS. If a step fails, nothing is rolled back: fix the reported problem and run the command again to resume.
 
-Set -ca-cert, -client-cert and -client-key (or their variables) to the files that apply after the migration.`,
+Set -ca-cert, -client-cert and -client-key (or their variables) to the files that apply after the migration.
+Outside the region "global", also set -region. With ACLs, the token needs agent:write and node:read.`,
   usesApi: true,
   finishesWithoutReader: true,
   flags: {

@@ -44,7 +44,8 @@ export const storageStrings = {
   noInstances: 'None are running.',
   delete: 'Delete',
   deleteTitle: (name: string): string => `Delete volume ${name}?`,
-  deleteHint: 'Its data is deleted. A volume that is in use can’t be deleted.',
+  deleteHint:
+    'Its data is deleted, unless it is a host directory that was only registered. A volume that is in use can’t be deleted.',
   confirm: (name: string): string => `Type “${name}” to confirm: this can’t be undone`,
   deleted: (name: string): string => `Deleted volume ${name}`,
   deregister: 'Deregister',

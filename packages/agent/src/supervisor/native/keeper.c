@@ -176,7 +176,9 @@ void program_main(void) {
   for (;;) {
     if (!newestPid && nowMs() - startedMs >= restartMs) startWorker();
     struct timespec_ timeout = {newestPid ? 2 : 0, 50000000};
-    if (C4(ppoll, polled, 1 + workerCount, &timeout, 0) == 0 && readFile("command", &command, 1) == -ENOENT_) leave(0);
+    C4(ppoll, polled, 1 + workerCount, &timeout, 0);
+    /* Not only after a timeout: a worker without its agent sends a request more often than that. */
+    if (readFile("command", &command, 1) == -ENOENT_) leave(0);
     /* Commands come first: a revoked listener must free its port before the worker requests its successor. */
     while (C3(read, polled[0].fd, &command, 1) == 1) {
       if (command == 'q') leave(0);

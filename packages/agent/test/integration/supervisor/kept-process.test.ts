@@ -84,3 +84,21 @@ test('a kept worker outlives its agent, a crash and an upgrade, and gets only gr
   assert.equal(existsSync(join(directory, 'config.json')), false);
   await assert.rejects(once(dial(), 'connect'), { code: 'ECONNREFUSED' });
 });
+
+test('a worker that is waiting for its agent ends when its directory is deleted', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'kept-'));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  const kept = new KeptProcess<EchoConfig, never>(
+    { name: 'test', directory, entry, uid, nodeFlags: [] },
+    { clock: systemClock, log: nullLogger, onReport: () => {} },
+  );
+  t.after(() => kept.stop());
+  const grant: SocketGrant = { kind: 'listen', address: '127.0.0.1', port: await freePort() };
+  kept.set({ config: { listener: socketGrantName(grant), word: '', probes: [] }, sockets: [grant] });
+  await kept.applied();
+  const { pid } = kept;
+  assert.ok(existsSync(`/proc/${pid}`));
+  await kept.stop();
+  rmSync(directory, { recursive: true });
+  await until(() => !existsSync(`/proc/${pid}`));
+});

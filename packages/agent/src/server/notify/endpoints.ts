@@ -18,6 +18,7 @@ import { AppError } from '#base';
 import { checkTargetSpec, destinationOf, newSigningSecret, sendNotification } from '#notify';
 import {
   deleteNotifyTarget,
+  limitQueuedNotifications,
   type NotifyTargetRow,
   queuedNotifications,
   type StateReader,
@@ -134,5 +135,7 @@ function putTarget(
     LastError: '',
     ModifyIndex: tx.index,
   });
+  // Whoever can read the remaining namespaces now controls the target, and with it the queue.
+  if (settings.Namespaces?.length) limitQueuedNotifications(tx, name, settings.Namespaces);
   return created;
 }

@@ -19,6 +19,16 @@ export function deleteNotifyTarget(tx: Tx, name: string): void {
   tx.delete('notifyTargets', name);
 }
 
+/** Removes the alerts of all other namespaces from a target's queue, and the notifications that this leaves empty. */
+export function limitQueuedNotifications(tx: Tx, target: string, namespaces: readonly string[]): void {
+  for (const message of queuedNotifications(tx, target)) {
+    const Alerts = message.Alerts.filter(({ Namespace }) => namespaces.includes(Namespace));
+    if (Alerts.length === 0) tx.delete('notifyMessages', notifyMessageKey(message));
+    else if (Alerts.length < message.Alerts.length)
+      tx.put('notifyMessages', { ...message, Alerts, ModifyIndex: tx.index });
+  }
+}
+
 /**
  * Queues a notification and records what it announces in one write, so that a new leader neither loses nor repeats it.
  * Does nothing if the target has changed since `target` was read.

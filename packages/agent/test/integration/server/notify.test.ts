@@ -7,7 +7,14 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { Job_Register, make, Notify_Put, NotifyTargetSpec } from '@serai/api';
+import {
+  Job_Register,
+  make,
+  Namespace,
+  Namespace_UpsertNamespaces,
+  Notify_Put,
+  NotifyTargetSpec,
+} from '@serai/api';
 import { eventually, mockJob, ServerGroup } from '#testing';
 
 test('a new leader sends the queued message and the problem that was not queued yet, each once', async (t) => {
@@ -43,4 +50,35 @@ test('a new leader sends the queued message and the problem that was not queued 
     [['queued'], ['unqueued']],
   );
   assert.equal(delivered()[0]?.id, requests[0]?.id);
+});
+
+test('a target that is limited to fewer namespaces does not get the queued alerts of the others', async (t) => {
+  let attempts = 0;
+  const delivered: string[] = [];
+  const receiver = createServer(async (request, response) => {
+    const alerts: { Namespace: string }[] = JSON.parse(await text(request)).data.Alerts;
+    if (request.url === '/shop') delivered.push(...alerts.map((alert) => alert.Namespace));
+    else attempts += 1;
+    response.writeHead(request.url === '/shop' ? 204 : 503).end();
+  });
+  await once(receiver.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => receiver.close());
+  const group = await ServerGroup.start(t, 3);
+  const leader = await group.leader();
+  const origin = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`;
+  const put = (path: string, Namespaces: string[]) =>
+    group.call(leader, Notify_Put, {
+      Name: 'ops',
+      Target: make(NotifyTargetSpec, { URL: origin + path, Namespaces, Replace: true }),
+    });
+  const register = (Namespace: string) =>
+    group.call(leader, Job_Register, { Job: mockJob({ ID: 'web', Namespace }), Namespace });
+  await group.call(leader, Namespace_UpsertNamespaces, { Namespaces: [make(Namespace, { Name: 'shop' })] });
+  await put('/down', ['default', 'shop']);
+  await register('default');
+  await eventually(() => attempts > 0, 'the first attempt');
+  await put('/shop', ['shop']);
+  await register('shop');
+  await eventually(() => delivered.includes('shop'), 'the alert of shop');
+  assert.deepEqual(delivered, ['shop']);
 });

@@ -58,7 +58,7 @@ requests, once.`,
     },
     replace: {
       kind: 'bool',
-      help: 'Replace all settings of an existing target. It keeps its queue, its signing secret and, without -url, its URL.',
+      help: 'Replace all settings of an existing target. It keeps its signing secret, the queued alerts of the namespaces that it still covers and, without -url, its URL.',
     },
   },
   usesApi: true,

@@ -33,14 +33,19 @@ export function aclPolicyEndpoints(context: CoreContext): readonly Endpoint[] {
     aclEndpoint(context, ACL_UpsertPolicies, async (args) => {
       const admissions = requireAclObjects(args.Policies, 'policy').map(admitted);
       const policies = admissions.map(({ policy }) => policy);
-      const { index } = await context.writes.write('upsert ACL policies', (tx) =>
-        upsertAclPolicies(tx, policies),
-      );
+      const { index, result: reattached } = await context.writes.write('upsert ACL policies', (tx) => {
+        const warnings = policies.flatMap((policy) => attachmentWarning(aclPolicy(tx, policy.Name), policy));
+        upsertAclPolicies(tx, policies);
+        return warnings;
+      });
       const state = context.store.snapshot();
       const exposing = policies.flatMap(({ Name }) =>
         rawExecWarnings(state, `Policy ${JSON.stringify(Name)}`, [Name]),
       );
-      return { Index: index, Warnings: [...admissions.flatMap(({ warnings }) => warnings), ...exposing] };
+      return {
+        Index: index,
+        Warnings: [...admissions.flatMap(({ warnings }) => warnings), ...reattached, ...exposing],
+      };
     }),
     aclEndpoint(context, ACL_DeletePolicies, async (args) => {
       const names = requireAclObjects(args.Names, 'policy');
@@ -85,6 +90,23 @@ function readEndpoints(context: CoreContext): readonly Endpoint[] {
         return { index: snapshot.tableIndex('aclPolicies'), value: { Policies } };
       }),
     ),
+  ];
+}
+
+function attachedTo({ JobACL }: ACLPolicy): string {
+  if (!JobACL?.Namespace) return 'no workload';
+  const { Namespace: namespace, JobID: job, Group: group, Task: task } = JobACL;
+  return Object.entries({ task, group, job, namespace })
+    .filter(([, name]) => name !== '')
+    .map(([kind, name]) => `${kind} ${JSON.stringify(name)}`)
+    .join(' of ');
+}
+
+/** Policy names are global, so a policy for a job can replace that of another namespace's job by accident. */
+function attachmentWarning(before: ACLPolicy | undefined, after: ACLPolicy): string[] {
+  if (!before || attachedTo(before) === attachedTo(after)) return [];
+  return [
+    `Replaced policy ${JSON.stringify(after.Name)}, which was attached to ${attachedTo(before)} and is now attached to ${attachedTo(after)}. To keep both, give them different names.`,
   ];
 }
 

@@ -51,3 +51,14 @@ test("the removal keeps a policy that another cluster's auth method uses", async
   assert.deepEqual(await remove(['own', 'other']), ['sys/auth/m']);
   assert.deepEqual(await remove(['own', 'deleted']), ['sys/auth/m', 'sys/policies/acl/r']);
 });
+
+test('the removal warns if the auth method does not exist', async () => {
+  const call = async ({ path }: { path: string }) => ({
+    data: path === 'sys/auth' ? { 'west/': { type: 'jwt' } } : undefined,
+  });
+  const names = { mount: 'm', role: 'r' };
+  const warnings: (string | undefined)[] = [];
+  for await (const { warning } of identityRemoval({ call } as unknown as VaultCaller, new Secret('t'), names))
+    warnings.push(warning);
+  assert.match(warnings.join(), /no auth method m, so no token is revoked/);
+});

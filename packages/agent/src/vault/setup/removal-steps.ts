@@ -37,6 +37,9 @@ export async function* identityRemoval(
         `auth method ${mount} has other roles (${others.join(', ')}), so nothing was deleted: delete them first`,
       );
     yield step(`auth method ${mount}`, `sys/auth/${mount}`);
+  } else {
+    const warning = `Vault has no auth method ${mount}, so no token is revoked. If the cluster uses another one, pass -auth-path.`;
+    yield { what: `auth method ${mount}`, lacks: '', write: undefined, warning };
   }
   for (const name of [role, keySyncPolicyName(mount)]) {
     const path = `sys/policies/acl/${name}`;

@@ -188,3 +188,26 @@ test('an auth method shows only the fields that are set, with readable labels', 
   assert.match(text, /^OIDC Discovery URL += https:\/\/b$/m);
   assert.doesNotMatch(text, /null/);
 });
+
+test('replacing a policy that is attached to another workload causes a warning', async (t) => {
+  const { run } = await setUp(t);
+  const apply = async (flags: string) =>
+    (await run(`acl policy apply ${flags} web read-only-policy.hcl`)).err;
+  assert.equal(await apply('-namespace prod -job web'), '');
+  assert.equal(await apply('-namespace prod -job web'), '');
+  assert.match(
+    await apply('-namespace dev -job web'),
+    /was attached to job "web" of namespace "prod" and is now attached to job "web" of namespace "dev"/,
+  );
+  assert.match(await apply(''), /is now attached to no workload/);
+});
+
+test('deleting an unknown policy causes a warning instead of a success message', async (t) => {
+  const { run } = await setUp(t);
+  await run('acl policy apply web read-only-policy.hcl');
+  const mistyped = await run('acl policy delete wbe');
+  assert.deepEqual([mistyped.code, mistyped.out], [0, '']);
+  assert.match(mistyped.err, /Policy "wbe" does not exist/);
+  const deleted = await run('acl policy delete web');
+  assert.deepEqual([deleted.out, deleted.err], ['Successfully deleted web policy!\n', '']);
+});

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { routes } from '@serai/api';
+import { ApiError, routes } from '@serai/api';
 import type { Command } from '../../../command.ts';
 import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
@@ -16,11 +16,20 @@ export const command: Command = {
     exactArgs(args, 1, 'the name of the policy');
     const name = args[0] ?? '';
     const { client } = connect(context, flags);
+    // As in Nomad, deleting an unknown policy succeeds, which would hide a mistyped name.
+    const isMissing = await client.value(routes.aclPolicies.get, { params: { name } }).then(
+      () => false,
+      (error: unknown) => error instanceof ApiError && error.status === 404,
+    );
     await attempting(
       'Error deleting ACL policy',
       client.value(routes.aclPolicies.delete, { params: { name } }),
     );
-    context.ui.output(`Successfully deleted ${name} policy!`);
+    if (isMissing)
+      context.ui.warn(
+        `Policy ${JSON.stringify(name)} does not exist. Check its name with "serai acl policy list".`,
+      );
+    else context.ui.output(`Successfully deleted ${name} policy!`);
     return 0;
   },
 };

@@ -8,15 +8,24 @@ import {
   type Evaluation,
   type Job,
   make,
+  Namespace,
   type ReschedulePolicy,
 } from '@serai/api';
-import { upsertDeployment, upsertEvals, upsertJob, upsertNode, upsertPlanResults } from '#state';
+import {
+  replaceIngressHosts,
+  upsertDeployment,
+  upsertEvals,
+  upsertJob,
+  upsertNode,
+  upsertPlanResults,
+} from '#state';
 import {
   mockAlloc,
   mockBatchJob,
   mockEvalOf,
   mockJob,
   mockNode,
+  mockService,
   mockSysbatchJob,
   mockSystemJob,
   mockTaskGroup,
@@ -101,6 +110,31 @@ describe('jobs', () => {
       assert.ok(!isJobCollectable(job), job.Type);
       assert.ok(isJobCollectable({ ...job, Stop: true }), job.Type);
     }
+  });
+
+  test('a stopped job is kept while it holds an ingress route', () => {
+    const world = new World();
+    const publish = (ID: string, tags: string, fields: Partial<Job> = {}): void => {
+      const Services = [mockService({ Tags: tags.split(' ').map((tag) => `ingress.${tag}`) })];
+      const job = world.job(
+        mockJob({ ID, Stop: true, TaskGroups: [mockTaskGroup({ Services })], ...fields }),
+      );
+      world.evals(mockEvalOf(job, { ID, ...done }));
+    };
+    const owners = { 'a.test': 'default', 'b.test': 'default', 'c.test': 'deleted' };
+    world.state.write((tx) => {
+      for (const Name of ['default', 'other']) tx.put('namespaces', make(Namespace, { Name }));
+      const hosts = Object.entries(owners).map(([Name, owner]) => ({ Name, Namespace: owner, JobID: '' }));
+      replaceIngressHosts(tx, new Map(hosts.map((host) => [host.Name, host])));
+    });
+    publish('site', 'host=a.test', { Stop: false });
+    publish('guarded', 'host=a.test path=/admin allow=192.0.2.1');
+    publish('only', 'host=b.test');
+    publish('superseded', 'host=a.test');
+    publish('not-owner', 'host=b.test', { Namespace: 'other' });
+    publish('orphan', 'host=c.test', { Namespace: 'deleted' });
+    const collected = world.find().jobs.map(({ id }) => id);
+    assert.deepEqual(collected.sort(), ['not-owner', 'orphan', 'superseded']);
   });
 
   test('a dead batch job is collected with its evaluations and allocations', () => {

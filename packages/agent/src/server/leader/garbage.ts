@@ -3,6 +3,7 @@
 
 import type { Allocation, Deployment, Job } from '@serai/api';
 import { runToCompletion, type SlicedWork } from '#base';
+import { ingressRouteKey, ingressRoutesOfJob } from '#ingress';
 import {
   findTaskGroup,
   isClientTerminal,
@@ -113,11 +114,12 @@ class Found {
 function* deadJobs(state: StateReader, cutoff: number, found: Found): SlicedWork<DeadJob[]> {
   const jobs: DeadJob[] = [];
   const required = yield* dependedOn(state, found);
+  const holders = yield* ingressRouteHolders(state, found);
   for (const job of state.jobs()) {
     if (found.isFull) break;
     if (found.look()) yield;
     if (job.Status !== 'dead' || job.ModifyIndex > cutoff || !isJobCollectable(job)) continue;
-    if (!job.Stop && required.has(jobKey(job.Namespace, job.ID))) continue;
+    if ((job.Stop ? holders : required).has(jobKey(job.Namespace, job.ID))) continue;
     // Jobs with tagged versions are kept.
     if (state.jobVersionRows(job.Namespace, job.ID).some(({ Tag }) => Tag !== null)) continue;
     const evals = state.evalsByJob(job.Namespace, job.ID);
@@ -154,6 +156,28 @@ function* dependedOn(state: StateReader, found: Found): SlicedWork<Set<string>> 
       keys.add(jobKey(job.Namespace, id));
   }
   return keys;
+}
+
+/**
+ * Finds the keys of the stopped jobs with an ingress route that no running job of their namespace has taken over.
+ * Deleting one would release its host name and certificate, or open its guarded path.
+ */
+function* ingressRouteHolders(state: StateReader, found: Found): SlicedWork<Set<string>> {
+  const served = new Set<string>();
+  const stopped: { readonly key: string; readonly routes: readonly string[] }[] = [];
+  for (const job of state.byIndex('jobs', 'ingress', 'yes')) {
+    const declared = ingressRoutesOfJob(job);
+    if (found.look(1 + declared.length)) yield;
+    const routes = declared
+      .filter(({ Host }) => state.get('ingressHosts', Host)?.Namespace === job.Namespace)
+      .map(ingressRouteKey);
+    if (!job.Stop) for (const route of routes) served.add(route);
+    else if (state.get('namespaces', job.Namespace))
+      stopped.push({ key: jobKey(job.Namespace, job.ID), routes });
+  }
+  return new Set(
+    stopped.filter(({ routes }) => routes.some((route) => !served.has(route))).map(({ key }) => key),
+  );
 }
 
 /** Whether a dead job may be garbage collected. A failed service job stays visible until its user stops it. */

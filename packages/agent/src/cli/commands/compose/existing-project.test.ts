@@ -5,7 +5,7 @@ import { hostname } from 'node:os';
 import { test } from 'node:test';
 import { convertCompose } from '#migrate';
 import { composeJobOf } from './converted-job.ts';
-import { isMigrated, usesIngress, volumeMode } from './existing-project.ts';
+import { checkSameProject, isMigrated, usesIngress, volumeMode } from './existing-project.ts';
 
 const flagsOf = (given: Readonly<Record<string, string | boolean>>) =>
   ({
@@ -56,4 +56,23 @@ test('the Docker volumes of a garbage-collected job are not silently replaced by
   assert.equal(await modeWith(['shop_data'], [], { volumes: 'host' }), 'host');
   assert.equal(await modeWith(['external']), 'host');
   assert.equal(await modeWith(['shop_data'], ['shop_data']), 'host', 'they belong to another namespace');
+});
+
+test('a running project of another machine is not replaced by one that only has the same name', () => {
+  const migrate = flagsOf({ migrate: true });
+  const next = jobOf({});
+  const unrelated = jobOf({ text: 'services: { web: { image: "web:1" } }' });
+  const withData = jobOf({
+    text: 'services: { db: { image: "db:1", volumes: ["/srv/db:/data"] } }',
+    hostname: 'other',
+  });
+  for (const previous of [jobOf({ portHost: 'other' }), withData]) {
+    assert.throws(() => checkSameProject(migrate, previous, next), /already running on other \(db\)/);
+    assert.throws(() => checkSameProject(flagsOf({}), previous, unrelated), /would replace it/);
+    checkSameProject(flagsOf({}), previous, next);
+    checkSameProject(flagsOf({ hostname: 'other' }), previous, unrelated);
+    checkSameProject(migrate, { ...previous, Stop: true }, next);
+  }
+  for (const previous of [undefined, next, jobOf({ portHost: hostname() })])
+    checkSameProject(migrate, previous, unrelated);
 });

@@ -2,9 +2,12 @@
 // Decides what `compose up` keeps from a project that exists already.
 
 import { hostname } from 'node:os';
+import type { Job } from '@serai/api';
 import { AppError, UsageError } from '#base';
 import type { Flags } from '../../flags.ts';
+import { tasksOf } from './converted-job.ts';
 import type { ExistingProject } from './data-checks.ts';
+import { dataHosts } from './data-mounts.ts';
 
 /** Whether the job has already taken over from Docker Compose, so that another `-migrate` is only an update. */
 export const isMigrated = ({ job, local }: ExistingProject): boolean =>
@@ -12,6 +15,28 @@ export const isMigrated = ({ job, local }: ExistingProject): boolean =>
   job.Meta?.['compose_volumes'] === 'docker' &&
   job.Meta['compose_port_host'] === hostname() &&
   !local?.containers.some(({ isRunning }) => isRunning);
+
+/**
+ * Throws if `next` would replace the running project of another machine that only has the same name. Compose names a
+ * project after its directory, and the name is unique only per machine.
+ */
+export function checkSameProject(flags: Flags, previous: Job | undefined, next: Job): void {
+  if (!previous || previous.Stop) return;
+  const hosts = new Set(
+    [
+      previous.Meta?.['compose_port_host'],
+      ...dataHosts(previous.TaskGroups ?? []).map(({ host }) => host),
+    ].filter(Boolean),
+  );
+  if (hosts.size === 0 || hosts.has(hostname())) return;
+  const services = new Set(tasksOf(previous).map(({ Name }) => Name));
+  const isUpdate = flags.has('hostname') || tasksOf(next).some(({ Name }) => services.has(Name));
+  if (isUpdate && !flags.bool('migrate')) return;
+  throw new AppError(
+    'conflict',
+    `a project named "${previous.ID}" is already running on ${[...hosts].join(', ')} (${[...services].join(', ')}), and this one would replace it. To run both, pass another -namespace. To replace it, run "serai compose down" first`,
+  );
+}
 
 /** Whether Traefik labels become ingress tags. An update must not remove a Traefik that the user chose to keep. */
 export const usesIngress = (flags: Flags, { job }: ExistingProject): boolean =>

@@ -23,7 +23,7 @@ import { failedGroups } from '../../sections/placement-failures.ts';
 import { type ComposeJob, composeJobOf, tasksOf } from './converted-job.ts';
 import { checkJobType, checkProjectData, type ExistingProject } from './data-checks.ts';
 import { dockerVolumesOf, forgottenVolumeNotes, isAnonymousVolume } from './data-mounts.ts';
-import { isMigrated, usesIngress, volumeMode } from './existing-project.ts';
+import { checkSameProject, isMigrated, usesIngress, volumeMode } from './existing-project.ts';
 import { checkDockerFirewall, hostSettingNotes } from './host-settings.ts';
 import { imageVolumeNotes } from './image-volumes.ts';
 import {
@@ -123,6 +123,7 @@ an option that no node allows.`,
       secretRevisions: secretRevisions(tasks, tasksOf(existing.job), secrets.changed),
     });
     const converted = composeJobOf(stack, context.cwd);
+    checkSameProject(flags, existing.job, converted.job);
     checkJobType(existing.job, converted.job);
     const migrated = isMigration ? (existing.local?.containers ?? []) : [];
     const omitted = filesOmittedByMigration(migrated, 1 + (source.overrides?.length ?? 0));

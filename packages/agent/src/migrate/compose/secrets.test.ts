@@ -65,3 +65,30 @@ test('a long random value is a secret under any name', () => {
   ])
     assert.ok(!isSecretVariable('LICENSE', value), value);
 });
+
+test('passwords in connection strings without a scheme and in configuration directives are recognized', () => {
+  for (const text of [
+    'exporter:x1@(db:3306)/',
+    'dsn: app:x1@/shop',
+    'app:x1@db:5432/shop',
+    'system/x1@//db:1521/orcl',
+    'masterauth x1',
+    'primaryauth "x1"',
+    'sentinel auth-pass main x1',
+    'rootpw x1',
+    'bindpw x1',
+    '  auth_pass x1',
+    'rocommunity x1',
+    'user=app:x1',
+  ])
+    assert.ok(containsCredential(text), text);
+  for (const text of [
+    'git@example.com:a/b',
+    'app:1@sha256:1234',
+    'mailto:a@example.com',
+    '1@kafka:9093',
+    'app:$PW@(db)/',
+    'user=1000:1000',
+  ])
+    assert.ok(!containsCredential(text), text);
+});

@@ -19,6 +19,14 @@ const credentialInFile =
 const credentialInConnection =
   /\bjdbc:oracle:\w{1,10}:[^\s/@]{1,100}\/[^\s@$]{1,200}@|:\/\/[^\s/:@]{1,100}:(?!\d{1,5}[/?]|\$)[^\s@]{1,200}@[\w[]|^(?![\da-f:]{1,39}$)[\w.*-]{1,253}:(\d{1,5}|\*):[\w*-]{1,63}:[\w*-]{1,63}:\S|\blogin\s{1,40}\S{1,100}\s{1,40}password\s{1,40}\S/m;
 
+/** Passwords in connection strings without a scheme, such as those of Go's MySQL driver and Oracle's Easy Connect. */
+const credentialInDsn =
+  /(?:^|[\s"'=])[\w.-]{1,100}(?::[^\s:@$/][^\s:@]{0,200}@(?:\(|\/|[\w.-]{1,253}:\d{1,5}\/)|\/[^\s/@$]{1,200}@\/\/\w)/;
+
+/** Password directives of Redis, Valkey, OpenLDAP, keepalived, Net-SNMP and coturn. */
+const credentialInDirective =
+  /\b(?:masterauth|primaryauth|auth[_-]pass|rootpw|bindpw|r[ow]community6?)[ \t]{1,40}["']?[^\s$"']|^user=[\w.-]{1,100}:(?!\d{1,10}$)[^\s$]/m;
+
 /** The tokens of GitHub, GitLab and Slack. */
 const prefixedToken = /\b(gh[pousr]_|github_pat_|glpat-|xox[abp]-)[\w-]{10}/;
 
@@ -37,9 +45,14 @@ export const commandLinePasswords = (line: string): string[] =>
 
 /** Whether text from a Compose project appears to contain a password, token or private key. */
 export const containsCredential = (text: string): boolean =>
-  [credential, credentialInFile, credentialInConnection, prefixedToken].some((pattern) =>
-    pattern.test(text),
-  ) || commandLinePasswords(text).length > 0;
+  [
+    credential,
+    credentialInFile,
+    credentialInConnection,
+    credentialInDsn,
+    credentialInDirective,
+    prefixedToken,
+  ].some((pattern) => pattern.test(text)) || commandLinePasswords(text).length > 0;
 
 /** Whether a value looks generated, like a key in hexadecimal or Base64, whatever its variable is called. */
 const looksRandom = (value: string): boolean =>

@@ -106,3 +106,31 @@ for (const when of ['while it is collected', 'while no agent runs'])
     else await collector.resume();
     assert.match((await collector.finish()) ?? '', /logs/);
   });
+
+for (const hasGap of [true, false])
+  test(`a gap in Podman's stream before the exit is known is reported: ${hasGap}`, async (t) => {
+    const directory = mkdtempSync(join(tmpdir(), 'serai-output-'));
+    t.after(() => rmSync(directory, { recursive: true }));
+    const all = ['a', 'b', 'c', 'd'].map((text) => frame(`2026-01-02T03:04:05.000000001Z ${text}\n`));
+    const streamed = Promise.withResolvers<void>();
+    async function* followed(): AsyncGenerator<Buffer> {
+      yield* all.slice(0, 3).filter((_, index) => !hasGap || index !== 1);
+      streamed.resolve();
+    }
+    const open = async (
+      _method: string,
+      _path: string,
+      call: { query: { follow: number } },
+    ): Promise<unknown> => (call.query.follow ? followed() : Readable.from(all));
+    const engine = { open, info: async () => ({ isPodman: true }) } as unknown as EngineClient;
+    const paths = { logDir: directory, stateDir: directory } as TaskPaths;
+    const logs = make(LogConfig, { MaxFiles: 1, MaxFileSizeMB: 1 });
+    const collector = new LogCollector(
+      { containerId: 'c', tty: false, task: { taskName: 'web', paths, logs } },
+      { engine, clock: new VirtualClock(), log: nullLogger },
+    );
+    await collector.prepare();
+    collector.start();
+    await streamed.promise;
+    assert.match((await collector.finish()) ?? '', hasGap ? /Podman dropped lines/ : /^$/);
+  });

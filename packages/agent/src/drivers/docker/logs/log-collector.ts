@@ -69,6 +69,10 @@ export class LogCollector {
   /** The latest timestamps as of `#done`. */
   #doneTimes: StreamTimes = { stdout: '', stderr: '' };
   #repeats = new RepeatFilter(this.#doneTimes);
+  /** The last frame that was read as of `#done`. */
+  #doneFrame: Buffer | undefined;
+  /** The frame that the part which is read again must end with, unless the previous stream had gaps. */
+  #expectedFrame: Buffer | undefined;
   #checkpointing: Promise<void> | undefined;
   /** Triggers the pending checkpoint immediately. */
   #checkpointNow: () => void = () => {};
@@ -205,6 +209,8 @@ export class LogCollector {
     // From 250 ms after a container's exit, Podman drops random lines from a followed stream that is still behind.
     // So that stream is closed at the exit, and the rest is read without following.
     const { isPodman } = await this.#engine.info();
+    // If the exit is reported later than that, the gaps can only be detected.
+    this.#expectedFrame = isPodman && !tty ? this.#doneFrame : undefined;
     const follow = isPodman && this.#isLast ? 0 : 1;
     const cut = isPodman && follow ? this.#exited.signal : undefined;
     const reader = tty ? new TerminalLines() : new FrameReader();
@@ -229,9 +235,11 @@ export class LogCollector {
   async #take(frames: readonly OutputFrame[]): Promise<void> {
     const parts: Record<OutputFrame['kind'], Buffer[]> = { stdout: [], stderr: [] };
     const nowMs = this.#clock.nowMs();
+    let lastFrame = this.#doneFrame;
     for (const { kind, data } of frames) {
       const line = splitTimestamp(data);
-      if (!line || !this.#tracker.take(line.time)) continue;
+      if (!line || !this.#isNew(data, line.time)) continue;
+      lastFrame = data;
       if (this.#repeats.isRepeat(kind, line.time, nowMs)) {
         this.#failure ??=
           'it was written faster than Docker could serve it; raise max-size in its logging block';
@@ -246,7 +254,16 @@ export class LogCollector {
     if (this.#written.stdout > 0 || this.#written.stderr > 0) return;
     this.#done = this.#progress;
     this.#doneTimes = this.#repeats.times;
+    this.#doneFrame = lastFrame;
     this.#scheduleCheckpoint();
+  }
+
+  /** Records a frame, and returns false if it was already read. */
+  #isNew(frame: Buffer, time: string): boolean {
+    if (this.#tracker.take(time)) return true;
+    if (!this.#tracker.isSkipping && this.#expectedFrame?.equals(frame) === false)
+      this.#failure ??= 'Podman dropped lines when the container exited, and other lines may be repeated';
+    return false;
   }
 
   get #progress(): Progress {

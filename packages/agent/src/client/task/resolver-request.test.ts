@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AllocatedResources, make, NetworkResource, zero } from '@serai/api';
-import { resolverRequest } from './resolver-request.ts';
+import { resolverMount, resolverRequest } from './resolver-request.ts';
 
 /** Returns where a task reaches the DNS proxy. */
 function place(name: string, Config = {}, { network = {}, port = 80 } = {}): string | undefined {
@@ -42,4 +42,19 @@ test("a job's own resolvers win, and other networks get no way out through the p
     place('docker', { volumes: ['local/resolv.conf:/etc/resolv.conf'] }),
   ];
   assert.deepEqual(new Set(places), new Set([undefined]));
+});
+
+test('as in Docker, a container may rewrite its resolv.conf unless its root is read-only', () => {
+  const isReadOnly = (name: string, Config = {}): boolean =>
+    resolverMount('/resolv.conf', { task: { Config, VolumeMounts: null }, driver: { name } } as never)
+      .readOnly;
+  assert.deepEqual(
+    [
+      isReadOnly('docker'),
+      isReadOnly('podman'),
+      isReadOnly('docker', { readonly_rootfs: true }),
+      isReadOnly('exec'),
+    ],
+    [false, false, true, true],
+  );
 });

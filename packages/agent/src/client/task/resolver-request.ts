@@ -2,7 +2,7 @@
 // Decides whether a task gets the node's DNS proxy as its resolver, and where it reaches it. Pure.
 
 import type { Allocation, Node, Task, TaskGroup } from '@serai/api';
-import type { TaskDriver } from '#drivers';
+import type { Mount, TaskDriver } from '#drivers';
 import { transparentProxyOf } from '#mesh';
 import type { TaskEnv } from './env-builder.ts';
 import type { ResolverRequest } from './task-resolvers.ts';
@@ -55,6 +55,15 @@ export function resolverRequest(input: ResolverInput): ResolverRequest | undefin
   // Other Docker networks have Docker's own resolver, which knows the names of their containers.
   const gateway = node.Attributes?.['driver.docker.bridge_ip'] ?? '';
   return ['', 'default', 'bridge'].includes(mode) && gateway !== '' ? { netns: '', gateway, dns } : undefined;
+}
+
+/** Returns the mount of a task's generated resolv.conf. As in Docker, a container may rewrite it, which VPN clients do. */
+export function resolverMount(
+  source: string,
+  { task, driver }: Pick<ResolverInput, 'task' | 'driver'>,
+): Mount {
+  const isWritable = ['docker', 'podman'].includes(driver.name) && task.Config?.['readonly_rootfs'] !== true;
+  return { source, target: resolverFile, readOnly: !isWritable, propagation: 'private' };
 }
 
 function mountsOwnFile({ task, replace }: ResolverInput, config: Readonly<Record<string, unknown>>): boolean {

@@ -3,13 +3,15 @@
 
 import type { Mount } from '#drivers';
 import type { AllocNetworks, TaskNetworkFiles } from '#network';
+import { resolverMount } from '../../task/resolver-request.ts';
 import { taskEvents } from '../../task/task-events.ts';
-import type { TaskHook } from '../task-hook.ts';
+import type { TaskContext, TaskHook } from '../task-hook.ts';
 
 /** Creates the task hook that joins the group's network namespace and mounts its `hosts` and `resolv.conf`. */
 export const networkHook = ({ networks }: { readonly networks: AllocNetworks | undefined }): TaskHook => ({
   name: 'network',
-  prestart: async ({ alloc, driver, log, emit }, setup) => {
+  prestart: async (context, setup) => {
+    const { alloc, driver, log, emit } = context;
     const network = networks?.find(alloc.ID);
     if (!network) return {};
     const { namespace } = network;
@@ -17,7 +19,7 @@ export const networkHook = ({ networks }: { readonly networks: AllocNetworks | u
     const hasResolver = setup.mounts.some(({ target }) => target === '/etc/resolv.conf');
     const files = hasResolver ? { ...network.files, resolvConf: null, lostServers: [] } : network.files;
     if (files.lostServers.length > 0) emit(taskEvents.noResolver(files.lostServers));
-    if (driver.capabilities.mounts) return { network: namespace, mounts: mountsOf(files) };
+    if (driver.capabilities.mounts) return { network: namespace, mounts: mountsOf(files, context) };
     // This driver's tasks see the host's files.
     log.debug('task uses the hosts file and resolvers of the node', { driver: driver.name });
     return { network: namespace };
@@ -30,9 +32,11 @@ export const networkHook = ({ networks }: { readonly networks: AllocNetworks | u
   },
 });
 
-function mountsOf({ hosts, resolvConf }: TaskNetworkFiles): Mount[] {
-  const mount = (source: string | null, target: string, readOnly: boolean): Mount[] =>
-    source === null ? [] : [{ source, target, readOnly, propagation: 'private' }];
+function mountsOf({ hosts, resolvConf }: TaskNetworkFiles, context: TaskContext): Mount[] {
+  const mounts: Mount[] = [];
   // `/etc/hosts` is writable, as in Nomad, because some programs add their own names.
-  return [...mount(hosts, '/etc/hosts', false), ...mount(resolvConf, '/etc/resolv.conf', true)];
+  if (hosts !== null)
+    mounts.push({ source: hosts, target: '/etc/hosts', readOnly: false, propagation: 'private' });
+  if (resolvConf !== null) mounts.push(resolverMount(resolvConf, context));
+  return mounts;
 }

@@ -7,7 +7,7 @@ import type { TaskSetup } from '#drivers';
 import type { AllocNetworks } from '#network';
 import type { IdentitySigner } from '../../identity/identity-signer.ts';
 import { taskEnv } from '../../task/env-builder.ts';
-import { resolverRequest } from '../../task/resolver-request.ts';
+import { resolverMount, resolverRequest } from '../../task/resolver-request.ts';
 import { taskEvents } from '../../task/task-events.ts';
 import type { ResolverClient, TaskResolvers } from '../../task/task-resolvers.ts';
 import { identityToken } from '../../templates/identity-token.ts';
@@ -48,7 +48,7 @@ export function resolverHook({
       const task = { ...request, id: idOf(context), namespace: context.alloc.Namespace };
       const source = await resolvers.open(task, clientOf(context), context.signal);
       if (source === undefined) return {};
-      return { mounts: [{ source, target: '/etc/resolv.conf', readOnly: true, propagation: 'private' }] };
+      return { mounts: [resolverMount(source, context)] };
     } catch (error) {
       if (context.signal.aborted) throw error;
       const { message } = AppError.from(error);

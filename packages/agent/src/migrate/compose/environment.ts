@@ -141,7 +141,9 @@ export function serviceVariables(
     if (value !== undefined) values.set(name, value);
     else {
       values.delete(name);
-      context.remark(`its variable ${name} has no value here and is left out`);
+      context.remark(
+        `its variable ${name} has no value here and is left out: if the image sets it, that value applies, unlike in Compose`,
+      );
     }
   }
   return values;

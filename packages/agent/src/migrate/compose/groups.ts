@@ -5,7 +5,7 @@ import { AppError } from '#base';
 import { placementKey } from './deploy.ts';
 import { networkOwnerOf } from './network.ts';
 import type { ComposeService } from './service-context.ts';
-import { scalarString } from './values.ts';
+import { scalarString, stringList } from './values.ts';
 
 /** Returns the ports that a Compose service is known to listen on. */
 export const listeningPorts = ({ listens, routes }: ComposeService): number[] => [
@@ -23,9 +23,16 @@ const usualPorts: readonly (readonly [image: RegExp, port: number])[] = [
   [/^(elasticsearch|opensearch)$/, 9200],
 ];
 
+/** The images of Erlang servers, whose node name, and so their database, depends on the host name. */
+const namedByHost = /^(rabbitmq|emqx|vernemq|ejabberd)$/;
+
+/** Returns the last part of a service's image name, without its tag. */
+const imageNameOf = ({ raw }: ComposeService): string =>
+  /([^/:@]+)(?:[:@][^/]*)?$/.exec(scalarString(raw['image']) ?? '')?.[1] ?? '';
+
 /** Returns the default port of a service's image, if the image is well known. */
-export function usualPortsOf({ raw }: ComposeService): number[] {
-  const image = /([^/:@]+)(?:[:@][^/]*)?$/.exec(scalarString(raw['image']) ?? '')?.[1] ?? '';
+export function usualPortsOf(service: ComposeService): number[] {
+  const image = imageNameOf(service);
   return usualPorts.filter(([pattern]) => pattern.test(image)).map(([, port]) => port);
 }
 
@@ -75,7 +82,7 @@ export function groupServices(services: readonly ComposeService[], remarks: stri
     const others = shared.get(service.network) ?? [];
     const ports = new Set(portsOf.get(service));
     const rival = others.find((other) => portsOf.get(other)?.some((port) => ports.has(port)));
-    const why = reasonToSeparate(service, others, rival);
+    const why = reasonToSeparate(service, others, rival) ?? reasonForOwnNetwork(service, services);
     if (why === undefined) {
       shared.set(service.network, [...others, service]);
       continue;
@@ -90,8 +97,41 @@ export function groupServices(services: readonly ComposeService[], remarks: stri
       guestsOf(owner, services).map((each) => ({ ...each, network: owner.network })),
     ),
   ]);
-  remarks.push(...groups.flatMap(twinRemarks), ...groups.flatMap(sharedCountRemarks));
+  remarks.push(
+    ...groups.flatMap(twinRemarks),
+    ...groups.flatMap(networkAdminRemarks),
+    ...groups.flatMap(sharedCountRemarks),
+  );
   return groups;
+}
+
+/** Returns why a service would disturb others in a shared network, or be disturbed by them. */
+function reasonForOwnNetwork(
+  service: ComposeService,
+  services: readonly ComposeService[],
+): string | undefined {
+  const members = [service, ...guestsOf(service, services)];
+  if (members.length > 1 && members.some(administersNetwork))
+    return 'its network has a service with NET_ADMIN, such as a VPN';
+  const own = scalarString(service.raw['hostname']);
+  const isContested = services.some(({ raw }) => ![undefined, own].includes(scalarString(raw['hostname'])));
+  return own !== undefined && isContested && namedByHost.test(imageNameOf(service))
+    ? 'it keeps its data under its host name'
+    : undefined;
+}
+
+const administersNetwork = ({ raw }: ComposeService): boolean =>
+  stringList(raw['cap_add']).some((name) => /^((cap_)?net_admin|all)$/i.test(name));
+
+/** Reports services that can change the routes and firewall of services that had their own network in Compose. */
+function networkAdminRemarks(group: readonly ComposeService[]): string[] {
+  if (groupMembers(group).length < 2) return [];
+  return group
+    .filter(administersNetwork)
+    .map(
+      ({ name }) =>
+        `${name}: has NET_ADMIN, so its routes, tunnels and firewall rules apply to all services of its group`,
+    );
 }
 
 /** Reports services that share another's network, and so run as often as it does. Throws if that would start a disabled one. */

@@ -76,3 +76,26 @@ test('a project with too many ports to connect them all connects the services th
     /more than 200 connections/,
   );
 });
+
+test('a VPN and the services that join its network are kept apart from the others', () => {
+  const vpn = { image: 'vpn:1', cap_add: ['NET_ADMIN'] };
+  const convert = (services: object) => {
+    const { groups, remarks } = convertCompose({ text: JSON.stringify({ services }) });
+    return { groups: groups.map((group) => group.map(({ name }) => name).join()), notes: remarks.join('\n') };
+  };
+  const [app, db] = [{ image: 'app:1' }, { image: 'db:1' }];
+  assert.deepEqual(convert({ vpn, app: { ...app, network_mode: 'service:vpn' }, db }).groups, ['db', 'vpn']);
+  assert.deepEqual(convert({ app, db, vpn: { ...vpn, network_mode: 'service:app' } }).groups, ['db', 'app']);
+  const shared = convert({ vpn, db });
+  assert.deepEqual(shared.groups, ['vpn,db']);
+  assert.match(shared.notes, /vpn: has NET_ADMIN, so its routes/);
+});
+
+test("RabbitMQ keeps its host name, which names its data directory, beside another service's", () => {
+  const services = {
+    app: { image: 'app:1', hostname: 'app' },
+    mq: { image: 'rabbitmq:4', hostname: 'rabbit' },
+  };
+  const { hcl } = convertCompose({ text: JSON.stringify({ services }) });
+  assert.deepEqual(hcl.match(/(?<=hostname = ")\w+/g), ['app', 'rabbit']);
+});

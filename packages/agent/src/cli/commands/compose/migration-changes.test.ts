@@ -148,3 +148,8 @@ test('a migration with fewer files than Compose was started with names them', ()
   assert.match(filesOmittedByMigration(containers, 1).join(), /auth\.yaml/);
   assert.deepEqual(filesOmittedByMigration(containers, 2), []);
 });
+
+test("a variable without a value is a change if the job would restore the image's value", () => {
+  const environment = { all: ['PGDATA', 'TZ'], fromImage: ['PGDATA=/data'] };
+  assert.deepEqual(changedVariables(environment, new Map()), ['PGDATA']);
+});

@@ -60,7 +60,12 @@ export function changedVariables(
     .filter((entry) => entry.includes('=') && !implied.has(entry) && !proxyVariable.test(entry))
     .map((entry) => entry.slice(0, entry.indexOf('=')))
     .filter((name) => !service.has(name) && !(has.has('container=podman') && podmanVariables.includes(name)));
-  return [...changed, ...dropped].sort();
+  // An entry without a value removes the image's variable, which a task can't do.
+  const restored = all.filter(
+    (name) =>
+      !name.includes('=') && !service.has(name) && fromImage.some((entry) => entry.startsWith(`${name}=`)),
+  );
+  return [...changed, ...dropped, ...restored].sort();
 }
 
 /** Returns which of `command` and `user` a container has otherwise than its service has now. */

@@ -236,6 +236,17 @@ async function options({ shop }: Scene): Promise<void> {
   );
 }
 
+/** Podman's own followed stream loses lines in most of these runs. */
+async function bursts({ shop }: Scene): Promise<void> {
+  const count = 20_000;
+  const expected = Array.from({ length: count }, (_, index) => `${index + 1}\n`).join('');
+  const names = ['a', 'b', 'c', 'd', 'e', 'f'];
+  const config = 'network_mode = "none"';
+  const tasks = names.map((name) => task(name, `sleep 2; busybox seq ${count}`, { config }));
+  const id = await shop.run('bursts', tasks.join('\n'), 'complete');
+  for (const name of names) assert.ok((await shop.ok('alloc', 'logs', id, name)) === expected, name);
+}
+
 /** A task with its own user namespace names the group's pause container, which Podman then refuses to remove alone. */
 async function reboot({ machine, shop }: Scene): Promise<void> {
   const config = 'socket = "rootless"\nuserns = "keep-id:uid=200,gid=210"';
@@ -307,6 +318,7 @@ test('the podman driver', { skip: skipWithoutMachines(), timeout: 1_200_000 }, a
     'a rootless task without cgroups has no statistics': (t) => statistics(scene, t),
     'task options take effect': () => options(scene),
     'a keep-id task in a bridge group restarts after a reboot': () => reboot(scene),
+    'a burst of output just before the exit is complete': () => bursts(scene),
     'private images and archives': () => images(scene),
     'privileged options are denied': () => guards(scene),
   };

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -52,20 +54,29 @@ for (const [name, sent] of Object.entries({ nothing: [], 'a part': [first], all:
     assert.equal(readFileSync(join(directory, 'web.stdout.0'), 'utf8'), 'first\nlast');
   });
 
-test('no output is lost when Podman drops lines from the followed stream of a container that has exited', async (t) => {
+test('no output is lost when Podman drops lines from the followed stream before it reports the exit', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-output-'));
   t.after(() => rmSync(directory, { recursive: true }));
-  const followed = new PassThrough();
-  const opened = Promise.withResolvers<void>();
-  const open = async (
-    _method: string,
-    _path: string,
-    call: { query: { follow: number } },
-  ): Promise<unknown> => {
-    opened.resolve();
-    return call.query.follow ? followed : Readable.from([first, last]);
-  };
-  const engine = { open, info: async () => ({ isPodman: true }) } as unknown as EngineClient;
+  const container = spawn('sleep', ['600']);
+  t.after(() => container.kill());
+  const all = ['a', 'b', 'c', 'd'].map((text) => frame(`2026-01-02T03:04:05.000000001Z ${text}\n`));
+  const streamed = Promise.withResolvers<void>();
+  async function* followed(): AsyncGenerator<Buffer | undefined> {
+    try {
+      yield all[0];
+      container.kill();
+      await once(container, 'exit');
+      yield all[2];
+    } finally {
+      streamed.resolve();
+    }
+  }
+  const engine = {
+    open: async (_method: string, _path: string, call: { query: { follow: number } }) =>
+      call.query.follow ? followed() : Readable.from(all),
+    info: async () => ({ isPodman: true }),
+    call: async () => ({ State: { Pid: container.pid } }),
+  } as unknown as EngineClient;
   const paths = { logDir: directory, stateDir: directory } as TaskPaths;
   const logs = make(LogConfig, { MaxFiles: 1, MaxFileSizeMB: 1 });
   const collector = new LogCollector(
@@ -74,11 +85,9 @@ test('no output is lost when Podman drops lines from the followed stream of a co
   );
   await collector.prepare();
   collector.start();
-  await opened.promise;
-  const finished = collector.finish();
-  followed.end(last);
-  assert.equal(await finished, undefined);
-  assert.equal(readFileSync(join(directory, 'web.stdout.0'), 'utf8'), 'first\nlast');
+  await streamed.promise;
+  assert.equal(await collector.finish(), undefined);
+  assert.equal(readFileSync(join(directory, 'web.stdout.0'), 'utf8'), 'a\nb\nc\nd\n');
 });
 
 for (const when of ['while it is collected', 'while no agent runs'])
@@ -105,32 +114,4 @@ for (const when of ['while it is collected', 'while no agent runs'])
     if (isCollected) collector.start();
     else await collector.resume();
     assert.match((await collector.finish()) ?? '', /logs/);
-  });
-
-for (const hasGap of [true, false])
-  test(`a gap in Podman's stream before the exit is known is reported: ${hasGap}`, async (t) => {
-    const directory = mkdtempSync(join(tmpdir(), 'serai-output-'));
-    t.after(() => rmSync(directory, { recursive: true }));
-    const all = ['a', 'b', 'c', 'd'].map((text) => frame(`2026-01-02T03:04:05.000000001Z ${text}\n`));
-    const streamed = Promise.withResolvers<void>();
-    async function* followed(): AsyncGenerator<Buffer> {
-      yield* all.slice(0, 3).filter((_, index) => !hasGap || index !== 1);
-      streamed.resolve();
-    }
-    const open = async (
-      _method: string,
-      _path: string,
-      call: { query: { follow: number } },
-    ): Promise<unknown> => (call.query.follow ? followed() : Readable.from(all));
-    const engine = { open, info: async () => ({ isPodman: true }) } as unknown as EngineClient;
-    const paths = { logDir: directory, stateDir: directory } as TaskPaths;
-    const logs = make(LogConfig, { MaxFiles: 1, MaxFileSizeMB: 1 });
-    const collector = new LogCollector(
-      { containerId: 'c', tty: false, task: { taskName: 'web', paths, logs } },
-      { engine, clock: new VirtualClock(), log: nullLogger },
-    );
-    await collector.prepare();
-    collector.start();
-    await streamed.promise;
-    assert.match((await collector.finish()) ?? '', hasGap ? /Podman dropped lines/ : /^$/);
   });

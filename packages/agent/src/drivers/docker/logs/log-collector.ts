@@ -11,6 +11,7 @@ import type { TaskStart } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
 import { FrameReader, type OutputFrame } from '../engine/frames.ts';
+import type { ContainerInspect } from '../engine/objects.ts';
 import { splitTimestamp } from './log-time.ts';
 import { type ReadPosition, ReadPositionTracker, startPosition } from './read-position.ts';
 import { RepeatFilter, type StreamTimes } from './repeat-filter.ts';
@@ -54,6 +55,14 @@ export interface LogSource {
   readonly task: Pick<TaskStart, 'taskName' | 'paths' | 'logs'>;
 }
 
+function processExists(pid: number): boolean {
+  try {
+    return pid > 0 && process.kill(pid, 0);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EPERM';
+  }
+}
+
 /** Copies a container's output to the task's log files, and resumes after an agent restart. */
 export class LogCollector {
   readonly #source: LogSource;
@@ -69,10 +78,6 @@ export class LogCollector {
   /** The latest timestamps as of `#done`. */
   #doneTimes: StreamTimes = { stdout: '', stderr: '' };
   #repeats = new RepeatFilter(this.#doneTimes);
-  /** The last frame that was read as of `#done`. */
-  #doneFrame: Buffer | undefined;
-  /** The frame that the part which is read again must end with, unless the previous stream had gaps. */
-  #expectedFrame: Buffer | undefined;
   #checkpointing: Promise<void> | undefined;
   /** Triggers the pending checkpoint immediately. */
   #checkpointNow: () => void = () => {};
@@ -207,11 +212,10 @@ export class LogCollector {
     for (const kind of ['stdout', 'stderr'] as const)
       this.#written[kind] = await this.#files[kind].bytesSince(done[kind]);
     // From 250 ms after a container's exit, Podman drops random lines from a followed stream that is still behind.
-    // So that stream is closed at the exit, and the rest is read without following.
+    // So only what arrives while the process exists is used, and the rest is read without following.
     const { isPodman } = await this.#engine.info();
-    // If the exit is reported later than that, the gaps can only be detected.
-    this.#expectedFrame = isPodman && !tty ? this.#doneFrame : undefined;
-    const follow = isPodman && this.#isLast ? 0 : 1;
+    const pid = isPodman && !this.#isLast ? await this.#pid() : 0;
+    const follow = !isPodman || processExists(pid) ? 1 : 0;
     const cut = isPodman && follow ? this.#exited.signal : undefined;
     const reader = tty ? new TerminalLines() : new FrameReader();
     try {
@@ -222,7 +226,7 @@ export class LogCollector {
         isBackground: true,
       });
       for await (const chunk of stream) {
-        if (cut?.aborted) return;
+        if (cut && (cut.aborted || !processExists(pid))) return;
         await this.#take(reader.push(chunk as Buffer));
       }
     } catch (error) {
@@ -232,14 +236,24 @@ export class LogCollector {
     await this.#take(reader.end());
   }
 
+  /** Returns the ID of the container's process, or 0 if it has none. */
+  async #pid(): Promise<number> {
+    const { State } = await this.#engine.call<ContainerInspect>(
+      'GET',
+      `/containers/${this.#source.containerId}/json`,
+      {
+        what: 'inspecting the task container',
+      },
+    );
+    return State.Pid;
+  }
+
   async #take(frames: readonly OutputFrame[]): Promise<void> {
     const parts: Record<OutputFrame['kind'], Buffer[]> = { stdout: [], stderr: [] };
     const nowMs = this.#clock.nowMs();
-    let lastFrame = this.#doneFrame;
     for (const { kind, data } of frames) {
       const line = splitTimestamp(data);
-      if (!line || !this.#isNew(data, line.time)) continue;
-      lastFrame = data;
+      if (!line || !this.#tracker.take(line.time)) continue;
       if (this.#repeats.isRepeat(kind, line.time, nowMs)) {
         this.#failure ??=
           'it was written faster than Docker could serve it; raise max-size in its logging block';
@@ -254,16 +268,7 @@ export class LogCollector {
     if (this.#written.stdout > 0 || this.#written.stderr > 0) return;
     this.#done = this.#progress;
     this.#doneTimes = this.#repeats.times;
-    this.#doneFrame = lastFrame;
     this.#scheduleCheckpoint();
-  }
-
-  /** Records a frame, and returns false if it was already read. */
-  #isNew(frame: Buffer, time: string): boolean {
-    if (this.#tracker.take(time)) return true;
-    if (!this.#tracker.isSkipping && this.#expectedFrame?.equals(frame) === false)
-      this.#failure ??= 'Podman dropped lines when the container exited, and other lines may be repeated';
-    return false;
   }
 
   get #progress(): Progress {

@@ -37,11 +37,6 @@ export class ReadPositionTracker {
     return this.#position;
   }
 
-  /** Whether frames that were already read are still expected. */
-  get isSkipping(): boolean {
-    return this.#left > 0;
-  }
-
   /** Records a frame's timestamp. Returns false if the frame was already read. */
   take(time: string): boolean {
     // The daemon may have rotated some away, so a later timestamp always counts as new.

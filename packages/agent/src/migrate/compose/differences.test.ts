@@ -141,3 +141,18 @@ test('a port is published only for the protocols and addresses that the file lis
   ]);
   assert.deepEqual(published('53:53', '53:53/udp'), ['53 53']);
 });
+
+test("a host volume follows the volume's name, so that renaming its key keeps the data", () => {
+  const hostVolumes = (volumes: Record<string, object>): readonly string[] => {
+    const mounts = Object.keys(volumes).map((key) => `${key}:/${key}`);
+    const services = { db: { image: 'db:1', volumes: mounts } };
+    return convertCompose({ text: JSON.stringify({ name: 'shop', services, volumes }), volumes: 'host' })
+      .hostVolumes;
+  };
+  assert.deepEqual(hostVolumes({ renamed: { name: 'shop_data' } }), hostVolumes({ data: {} }));
+  assert.deepEqual(hostVolumes({ one: { name: 'rows' } }), hostVolumes({ two: { name: 'rows' } }));
+  assert.deepEqual(hostVolumes({ data: {}, other: { name: 'data' } }), [
+    'default--shop--data',
+    'default--shop--name.data',
+  ]);
+});

@@ -31,15 +31,22 @@ export function hostVolumeMount(
   { source, target, readOnly }: ComposeMount,
   context: ServiceContext,
 ): HclNode {
-  if (!/^[\w.-]+$/.test(source))
-    throw new AppError('invalid', `${JSON.stringify(source)} is not a valid volume name`);
+  // As in Compose, a volume's `name` identifies its data, and its default is the key with the project's prefix.
+  const given =
+    scalarString(mappingOf(context.file.volumes[source])['name']) || `${context.project}_${source}`;
+  const own = given.startsWith(`${context.project}_`)
+    ? given.slice(context.project.length + 1)
+    : `name.${given}`;
+  const invalid = [source, given].find((each) => !/^[\w.-]+$/.test(each));
+  if (invalid !== undefined)
+    throw new AppError('invalid', `${JSON.stringify(invalid)} is not a valid volume name`);
   // Its volumes could be mistaken for those of another project.
   if (context.job.includes('--'))
     throw new AppError(
       'invalid',
       `a project with host volumes cannot have "--" in its name: rename ${context.job}`,
     );
-  const name = `${hostVolumePrefix(context.namespace ?? 'default', context.job)}${source}`;
+  const name = `${hostVolumePrefix(context.namespace ?? 'default', context.job)}${own}`;
   context.groupVolumes.set(source, name);
   context.remark(`${source} is the host volume ${name}, which starts without the image's files at ${target}`);
   return block(

@@ -4,7 +4,7 @@
 import { AppError } from '#base';
 import { isSystemPath } from '#model';
 import { attribute, block, type HclNode, isNormalized } from './hcl.ts';
-import { containsCredential, holdsKnownSecret } from './secrets.ts';
+import { containsCredential, holdsKnownSecret, mayHoldCredential } from './secrets.ts';
 import type { ComposeService, LocalFile, ServiceContext } from './service-context.ts';
 import {
   type ComposeMount,
@@ -183,7 +183,7 @@ function isWrittenByProject(path: string, { file, absolute }: ServiceContext): b
 }
 
 /**
- * Embeds a small read-only file that everyone may read, that holds no secret or log and that no service can change. Anything
+ * Embeds a small read-only file that everyone may read, that is no log and can't hold a secret, and that no service can change. Anything
  * else remains a bind mount.
  */
 function addBind(
@@ -203,7 +203,7 @@ function addBind(
     isEmbeddable &&
     isPublic &&
     !isSystem &&
-    !containsCredential(text) &&
+    !mayHoldCredential(text) &&
     !holdsKnownSecret(text, context.declaredSecrets, context.secretVariables) &&
     !isWrittenByProject(source, context)
   ) {

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { convertCompose } from './convert.ts';
 import { containsCredential, isSecretVariable } from './secrets.ts';
 
 test('passwords in SQL, PHP, XML, MongoDB scripts, Redis ACLs, PgBouncer user lists and HAProxy files are recognized', () => {
@@ -91,4 +92,24 @@ test('passwords in connection strings without a scheme and in configuration dire
     'user=1000:1000',
   ])
     assert.ok(!containsCredential(text), text);
+});
+
+test('a file that mentions credentials stays mounted, whatever its syntax', () => {
+  const isCopied = (text: string): boolean =>
+    convertCompose({
+      text: 'services: { app: { image: "app:1", volumes: ["/srv/app.conf:/etc/app.conf:ro"] } }',
+      files: { absolute: (path: string) => path, localFile: () => ({ mode: 0o644, text }) } as never,
+    }).hcl.includes('template {');
+  for (const text of [
+    'AuthPass hunter2',
+    '<add key="db" value="hunter2"/>',
+    'wpa_psk hunter2',
+    'id 3f9a1c77e2b04d5a8c6f1e20b7d94a53',
+  ])
+    assert.equal(isCopied(text), false, text);
+  for (const text of [
+    'location / { proxy_pass http://app; }',
+    'CREATE TABLE t (id int PRIMARY KEY, author text);',
+  ])
+    assert.equal(isCopied(text), true, text);
 });

@@ -59,6 +59,17 @@ const looksRandom = (value: string): boolean =>
   /^[\w+][\w+/=-]{23,511}$/.test(value) &&
   (value.match(/[a-z\d]{16,}/gi) ?? []).some((run) => (run.match(/\d[a-z]|[a-z]\d/gi) ?? []).length > 1);
 
+/** Words that occur near a credential, except in nginx's `proxy_pass` and its like, and in SQL's `PRIMARY KEY`. */
+const credentialWord =
+  /(?<!proxy_|cgi_|uwsgi_|grpc_|by|com)pass(?!ive|through)|pwd|pw\b|psk|secret|token|credential|community|auth(?!ors?\b)|(?<!primary |foreign |unique )key["']?[ \t]{0,40}[:=]/i;
+
+/**
+ * Whether a configuration file could hold a credential. Every program has its own syntax for them, so a related word or
+ * a random string is enough.
+ */
+export const mayHoldCredential = (text: string): boolean =>
+  credentialWord.test(text) || text.split(/[^\w+/=-]+/).some(looksRandom) || containsCredential(text);
+
 /** Whether an environment variable of a Compose project appears to be a secret, by its name or value. */
 export function isSecretVariable(name: string, value: string): boolean {
   const isSetting = /^(|true|false|yes|no|0|1)$/i.test(value) || /_(FILE|PATH|DIR)$/i.test(name);

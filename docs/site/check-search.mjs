@@ -97,6 +97,8 @@ const expectedPages = {
   'certificate expired': ['guides/troubleshooting', 'guides/trust'],
   'copy files': 'guides/jobs',
   'static IP': 'guides/networks',
+  healthcheck: 'guides/services',
+  loadbalancer: 'guides/ingress',
   NOMAD_ALLOC_DIR: 'guides/jobs',
 };
 

@@ -1,5 +1,5 @@
-# Launched by the clock: every minute, and once more at nine on working days in
-# Berlin. Each launch is a job of its own, "clock/periodic-<unix time>". While
+# Runs every minute, and once more at nine on working days in
+# Berlin. Each launch is a job of its own, "cron/periodic-<unix time>". While
 # one still runs, the next one is skipped.
 
 variable "driver" {
@@ -7,7 +7,7 @@ variable "driver" {
   default     = "exec"
 }
 
-job "clock" {
+job "cron" {
   type = "batch"
 
   periodic {

@@ -11,7 +11,9 @@ export const indexOptions = {
 
 /** MiniSearch's query options. */
 export const searchOptions = {
-  tokenize: (text) => text.split(/(?:(?!_)[\n\r\p{Z}\p{P}])+/u),
+  // The manual writes these compounds as two words.
+  tokenize: (text) =>
+    text.replace(/\b(health(?=check)|load(?=balanc))/gi, '$1 ').split(/(?:(?!_)[\n\r\p{Z}\p{P}])+/u),
   combineWith: 'AND',
   // All terms must match, so drop the filler words of queries such as "how do I view the logs".
   // Terms match as prefixes, so without its "-ing", "alerting" also finds "alerts". "monitoring" stays whole, because `monitor` is a command.

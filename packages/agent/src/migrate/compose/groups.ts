@@ -123,8 +123,15 @@ function reasonForOwnNetwork(
 const administersNetwork = ({ raw }: ComposeService): boolean =>
   stringList(raw['cap_add']).some((name) => /^((cap_)?net_admin|all)$/i.test(name));
 
-/** Reports services that can change the routes and firewall of services that had their own network in Compose. */
+/** Reports how a service that can change routes and firewall rules affects its group differently than in Compose. */
 function networkAdminRemarks(group: readonly ComposeService[]): string[] {
+  const guests = group.filter(({ raw }) => networkOwnerOf(raw) !== undefined);
+  const resolvesOutside =
+    guests.length > 0 && group.some(administersNetwork) && !group.some(({ raw }) => raw['dns']);
+  if (resolvesOutside)
+    return [
+      `${group.map(({ name }) => name).join(', ')}: the node resolves their DNS queries, outside any VPN: set "dns" in ${group[0]?.name} to send them through its network`,
+    ];
   if (groupMembers(group).length < 2) return [];
   return group
     .filter(administersNetwork)

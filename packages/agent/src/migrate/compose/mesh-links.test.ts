@@ -86,6 +86,10 @@ test('a VPN and the services that join its network are kept apart from the other
   const [app, db] = [{ image: 'app:1' }, { image: 'db:1' }];
   assert.deepEqual(convert({ vpn, app: { ...app, network_mode: 'service:vpn' }, db }).groups, ['db', 'vpn']);
   assert.deepEqual(convert({ app, db, vpn: { ...vpn, network_mode: 'service:app' } }).groups, ['db', 'app']);
+  const notesWith = (dns?: string): string =>
+    convert({ vpn: { ...vpn, dns }, app: { ...app, network_mode: 'service:vpn' } }).notes;
+  assert.match(notesWith(), /vpn, app: the node resolves their DNS queries, outside any VPN/);
+  assert.doesNotMatch(notesWith('127.0.0.1'), /DNS queries/);
   const shared = convert({ vpn, db });
   assert.deepEqual(shared.groups, ['vpn,db']);
   assert.match(shared.notes, /vpn: has NET_ADMIN, so its routes/);

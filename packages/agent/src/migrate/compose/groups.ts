@@ -125,20 +125,19 @@ const administersNetwork = ({ raw }: ComposeService): boolean =>
 
 /** Reports how a service that can change routes and firewall rules affects its group differently than in Compose. */
 function networkAdminRemarks(group: readonly ComposeService[]): string[] {
-  const guests = group.filter(({ raw }) => networkOwnerOf(raw) !== undefined);
-  const resolvesOutside =
-    guests.length > 0 && group.some(administersNetwork) && !group.some(({ raw }) => raw['dns']);
-  if (resolvesOutside)
-    return [
-      `${group.map(({ name }) => name).join(', ')}: the node resolves their DNS queries, outside any VPN: set "dns" in ${group[0]?.name} to send them through its network`,
-    ];
-  if (groupMembers(group).length < 2) return [];
-  return group
-    .filter(administersNetwork)
-    .map(
+  const admins = group.filter(administersNetwork);
+  if (admins.length === 0 || group[0]?.network !== 'bridge') return [];
+  if (groupMembers(group).length > 1)
+    return admins.map(
       ({ name }) =>
         `${name}: has NET_ADMIN, so its routes, tunnels and firewall rules apply to all services of its group`,
     );
+  const names = group.map(({ name }) => name).join(', ');
+  const dns = `${names}: the node resolves DNS queries, outside any VPN: set "dns" in ${group[0].name} to send them through its network`;
+  return [
+    `${names}: calls from other groups come from a node's address, so a VPN must route the replies outside its tunnel`,
+    ...(group.some(({ raw }) => raw['dns']) ? [] : [dns]),
+  ];
 }
 
 /** Reports services that share another's network, and so run as often as it does. Throws if that would start a disabled one. */

@@ -88,7 +88,7 @@ test('a VPN and the services that join its network are kept apart from the other
   assert.deepEqual(convert({ app, db, vpn: { ...vpn, network_mode: 'service:app' } }).groups, ['db', 'app']);
   const notesWith = (dns?: string): string =>
     convert({ vpn: { ...vpn, dns }, app: { ...app, network_mode: 'service:vpn' } }).notes;
-  assert.match(notesWith(), /vpn, app: the node resolves their DNS queries, outside any VPN/);
+  assert.match(notesWith(), /vpn, app: the node resolves DNS queries, outside any VPN/);
   assert.doesNotMatch(notesWith('127.0.0.1'), /DNS queries/);
   const shared = convert({ vpn, db });
   assert.deepEqual(shared.groups, ['vpn,db']);

@@ -1,6 +1,27 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decides which finished allocations to garbage collect. Pure.
 
+import type { Allocation } from '@serai/api';
+import { findTaskGroup, isServerTerminal } from '#model';
+
+/** Time in milliseconds that a replacement has to claim a finished allocation's ephemeral disk, once it is due. */
+const diskHandoverMs = 5 * 60_000;
+/** Longest reschedule delay in milliseconds for which a failed allocation's ephemeral disk is kept. */
+const maxDiskHoldDelayMs = 60 * 60_000;
+
+/**
+ * Returns how long after its end an allocation is exempt from automatic garbage collection, in milliseconds, because a
+ * replacement may inherit its ephemeral disk. A client is not told about replacements on other nodes.
+ */
+export function diskHoldMs(alloc: Allocation, hasFailed: boolean): number {
+  const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
+  if (!group?.EphemeralDisk?.Sticky && !group?.EphemeralDisk?.Migrate) return 0;
+  if (!hasFailed) return isServerTerminal(alloc) ? diskHandoverMs : 0;
+  const policy = group.ReschedulePolicy;
+  const delayMs = policy?.Unlimited || policy?.Attempts ? Math.max(policy.Delay, policy.MaxDelay) / 1e6 : 0;
+  return diskHandoverMs + Math.min(delayMs, maxDiskHoldDelayMs);
+}
+
 /** A candidate for the client's allocation garbage collection. */
 export interface CollectableAlloc {
   readonly id: string;

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { make, ReschedulePolicy } from '@serai/api';
 import { AppError, Notifier, nullLogger } from '#base';
 import { ClientHarness, fakeAlloc, fakeTask } from '#testing';
 import { OrphanReaper } from '../orphans.ts';
@@ -93,4 +94,37 @@ test('a notifier wakes all waiters once and drops canceled ones', async () => {
   await first;
   notifier.notify();
   assert.deepEqual(woken, ['first']);
+});
+
+test('on a full disk, a sticky disk is kept for the replacement, but not indefinitely', async (t) => {
+  const bench = await ClientHarness.create(t);
+  const group = {
+    EphemeralDisk: { Sticky: true, SizeMB: 10, Migrate: false },
+    ReschedulePolicy: make(ReschedulePolicy, { Unlimited: true, Delay: 30e9, MaxDelay: 600e9 }),
+  };
+  const failed = fakeAlloc([fakeTask('failed')], { group });
+  const stopped = fakeAlloc([fakeTask('stopped')], { group });
+  for (const alloc of [failed, stopped]) {
+    bench.server.put(alloc);
+    await bench.untilStatus(alloc.ID, 'running');
+  }
+  await writeFile(join(bench.dir, 'alloc', failed.ID, 'alloc/data/db'), 'rows');
+  bench.tasks.exit('failed', 1);
+  bench.server.stop(stopped.ID);
+  await bench.untilStatus(failed.ID, 'failed');
+  await bench.untilStatus(stopped.ID, 'complete');
+  await endedAllocs(bench, ['plain']);
+  bench.host.disk = { ...bench.host.disk, inodesFree: 1 };
+  const remain = async (ms: number, ids: readonly string[]): Promise<void> => {
+    await bench.pass(ms);
+    await bench.until(() => bench.client.allocationCount <= ids.length);
+    assert.deepEqual((await readdir(join(bench.dir, 'alloc'))).toSorted(), ids.toSorted());
+  };
+  await remain(61_000, [failed.ID, stopped.ID]);
+  await remain(360_000, [failed.ID]);
+  const next = { ...fakeAlloc([fakeTask('next')], { group }), PreviousAllocation: failed.ID };
+  bench.server.put(next);
+  await bench.untilStatus(next.ID, 'running');
+  await remain(61_000, [next.ID]);
+  assert.deepEqual(await readdir(join(bench.dir, 'alloc', next.ID, 'alloc/data')), ['db']);
 });

@@ -5,7 +5,7 @@ import { type Clock, type Logger, TaskSet } from '#base';
 import type { Allocs } from '../allocs.ts';
 import type { HostReader } from '../host/host-reader.ts';
 import type { GcOptions } from '../options.ts';
-import { planCollection } from './collection-plan.ts';
+import { type CollectableAlloc, diskHoldMs, planCollection } from './collection-plan.ts';
 
 /**
  * Maximum number of rounds in one garbage collection run on a client. While the disk is too full, each round removes
@@ -61,7 +61,8 @@ export class AllocCollector {
     this.#next ??= this.#alone(async () => {
       this.#next = undefined;
       for (let round = 0; round < maxRounds; round++) {
-        const plan = planCollection(this.#collectable(), await this.#disk(), this.#options);
+        const disk = await this.#disk();
+        const plan = planCollection(this.#withoutAwaitedDisks(this.#collectable()), disk, this.#options);
         if (!plan) return;
         this.#deps.log.info('garbage collecting allocations', {
           reason: plan.reason,
@@ -94,6 +95,20 @@ export class AllocCollector {
       over: runner.isOver && !runner.isBeingCopied,
       endedMs: Math.max(0, ...Object.values(runner.taskStates).map((s) => Date.parse(s.FinishedAt) || 0)),
     }));
+  }
+
+  /** Exempts the allocations whose ephemeral disk a replacement has yet to inherit. */
+  #withoutAwaitedDisks(candidates: readonly CollectableAlloc[]): CollectableAlloc[] {
+    const { allocs, clock } = this.#deps;
+    const successors = new Map(allocs.runners().map((runner) => [runner.alloc.PreviousAllocation, runner]));
+    return candidates.map((candidate) => {
+      if (!candidate.over) return candidate;
+      const { alloc, status } = allocs.get(candidate.id);
+      const holdMs = diskHoldMs(alloc, status.status === 'failed');
+      const isAwaited =
+        holdMs > 0 && (successors.get(alloc.ID)?.isWaiting ?? clock.nowMs() < candidate.endedMs + holdMs);
+      return { ...candidate, over: !isAwaited };
+    });
   }
 
   async #disk(): Promise<{ diskUsedPercent: number; inodesUsedPercent: number }> {

@@ -190,15 +190,17 @@ function recordUpdates(
     state.byIndex('appliedObjects', 'owner', owner).map((row) => [appliedObjectId(row), row]),
   );
   const stepIds = new Set(steps.map(appliedObjectId));
-  // Such a record keeps the creator from pruning the object, so read permissions are not enough.
-  const adopts = (object: ObjectName): boolean =>
-    otherRecords(state, object, owner).some((row) => !isGitOwner(row.Owner) && isCreatedBy(state, row)) &&
+  // Such a record keeps the creator from pruning the object, or a batch job from running again once it is garbage
+  // collected, so read permissions are not enough.
+  const adopts = (object: (typeof declared)[number]): boolean =>
+    (Boolean(object.ranDigest) ||
+      otherRecords(state, object, owner).some((row) => !isGitOwner(row.Owner) && isCreatedBy(state, row))) &&
     guard.has(object.Namespace === '' ? 'management' : 'submit-job', object.Namespace);
   for (const object of declared) {
     const id = appliedObjectId(object);
     const before = rest.get(id);
     rest.delete(id);
-    // A directory needs no record of an unchanged object that no directory created.
+    // A directory needs no record of any other unchanged object.
     if (stepIds.has(id) || (!before && !isGitOwner(owner) && !adopts(object))) continue;
     const row = {
       ...(before ?? newRecord(owner, object)),

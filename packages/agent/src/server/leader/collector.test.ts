@@ -230,3 +230,15 @@ test('concurrent collections do not interfere, and a failed one does not block t
   await assert.rejects(failing.collect(), /once/);
   await assert.rejects(failing.collect(), /once/, 'each tells its own failure');
 });
+
+test('collecting allocations keeps job_tracked_versions versions', async (t) => {
+  const cluster = await TestCluster.start(t, { options: { jobTrackedVersions: 10 } });
+  const { context } = cluster.server;
+  const job = mockJob({ ID: 'web' });
+  for (let version = 0; version < 12; version++)
+    await context.writes.write('test', (tx) => upsertJob(tx, { job, trackedVersions: 10 }));
+  await put(cluster, { allocs: [mockAlloc({ ID: 'old', Job: cluster.job('web'), ...stopped })] });
+  await context.collectAll();
+  assert.equal(cluster.state.alloc('old'), undefined);
+  assert.equal(cluster.state.jobVersions('default', 'web').length, 10);
+});

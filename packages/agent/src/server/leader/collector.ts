@@ -99,7 +99,7 @@ export class GarbageCollector {
     const found = await this.#find({ ...(force ? everything : this.#cutoffs()), ingressNodesMs });
     await this.#loseStrays(found.stray.map(({ ID }) => ID));
     for (const part of writesOf(found.jobs)) await this.#deleteJobs(part);
-    await this.#inSteps('collect allocs', found.allocs, deleteEndedAllocs);
+    await this.#inSteps('collect allocs', found.allocs, this.#deleteEndedAllocs);
     await this.#inSteps('collect evals', found.evals, (tx, ids) => deleteEvals(tx, ids));
     await this.#inSteps('collect deployments', found.deployments, (tx, ids) => deleteDeployments(tx, ids));
     await this.#inSteps('collect nodes', found.nodes, (tx, ids) => deleteNodes(tx, ids.filter(isGone(tx))));
@@ -158,7 +158,7 @@ export class GarbageCollector {
       );
       for (const { namespace, id } of still) deleteJob(tx, { namespace, jobId: id });
       if (isLarge) return still;
-      deleteEndedAllocs(
+      this.#deleteEndedAllocs(
         tx,
         still.flatMap(({ allocs }) => allocs),
       );
@@ -169,10 +169,16 @@ export class GarbageCollector {
       return [];
     });
     for (const { allocs, evals } of deleted) {
-      await this.#inSteps('collect allocs', allocs, deleteEndedAllocs);
+      await this.#inSteps('collect allocs', allocs, this.#deleteEndedAllocs);
       await this.#inSteps('collect evals', evals, (tx, ids) => deleteEvals(tx, ids));
     }
   }
+
+  /** State operation that deletes finished allocations. It checks them again, since a lost one may have resumed. */
+  readonly #deleteEndedAllocs = (tx: Tx, ids: readonly string[]): void => {
+    const ended = ids.filter((id) => isClientTerminal(tx.alloc(id) ?? { ClientStatus: '' }));
+    deleteAllocs(tx, ended, this.#context.options.jobTrackedVersions);
+  };
 
   async #inSteps(
     name: string,
@@ -196,14 +202,6 @@ export class GarbageCollector {
       nodes: before(gc.nodeThresholdMs),
     };
   }
-}
-
-/** State operation that deletes finished allocations. It checks them again, since a lost one may have resumed. */
-function deleteEndedAllocs(tx: Tx, ids: readonly string[]): void {
-  deleteAllocs(
-    tx,
-    ids.filter((id) => isClientTerminal(tx.alloc(id) ?? { ClientStatus: '' })),
-  );
 }
 
 const rowsOf = ({ allocs, evals }: DeadJob): number => rowsPerJob + allocs.length + evals.length;

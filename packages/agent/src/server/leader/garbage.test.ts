@@ -10,6 +10,8 @@ import {
   make,
   Namespace,
   type ReschedulePolicy,
+  TaskGroupHostVolumeClaim,
+  VolumeRequest,
 } from '@serai/api';
 import {
   replaceIngressHosts,
@@ -135,6 +137,20 @@ describe('jobs', () => {
     publish('orphan', 'host=c.test', { Namespace: 'deleted' });
     const collected = world.find().jobs.map(({ id }) => id);
     assert.deepEqual(collected.sort(), ['not-owner', 'orphan', 'superseded']);
+  });
+
+  test('a completed job is kept for as long as a stopped job that depends on it', () => {
+    const world = new World();
+    const migrate = world.job(mockBatchJob({ ID: 'migrate' }));
+    world.evals(mockEvalOf(migrate, { ID: 'e1', ...done }));
+    const beforeStop = world.state.index;
+    const web = world.job(mockJob({ ID: 'web', Stop: true, DependsOn: ['migrate'] }));
+    world.evals(mockEvalOf(web, { ID: 'e2', ...done }));
+    assert.deepEqual(world.find({ jobs: beforeStop }).jobs, []);
+    assert.deepEqual(
+      world.find().jobs.map(({ id }) => id),
+      ['web', 'migrate'],
+    );
   });
 
   test('a dead batch job is collected with its evaluations and allocations', () => {
@@ -390,4 +406,29 @@ test('a large state is scanned in slices', () => {
   for (; !slice.done; slice = slices.next()) pauses += 1;
   assert.ok(pauses >= 4, `${pauses}`);
   assert.deepEqual(slice.value, world.find());
+});
+
+test('an allocation is kept until the replacement that inherits its ephemeral disk has started', () => {
+  const collected = (Migrate: boolean, ClientStatus: string): readonly string[] => {
+    const world = new World();
+    const EphemeralDisk = { Sticky: false, Migrate, SizeMB: 10 };
+    const Job = world.job(mockJob({ TaskGroups: [mockTaskGroup({ EphemeralDisk })] }));
+    world.allocs(mockAlloc({ ID: 'old', Job, ...stopped }));
+    world.allocs(mockAlloc({ ID: 'new', Job, PreviousAllocation: 'old', ClientStatus }));
+    return world.find().allocs;
+  };
+  assert.deepEqual(collected(true, 'pending'), []);
+  assert.deepEqual(collected(true, 'running'), ['old']);
+  assert.deepEqual(collected(false, 'pending'), ['old']);
+});
+
+test('an allocation is kept while a sticky volume claim names it', () => {
+  const world = new World();
+  const Volumes = { data: make(VolumeRequest, { Type: 'host', Source: 'data', Sticky: true }) };
+  const Job = world.job(mockJob({ TaskGroups: [mockTaskGroup({ Volumes })] }));
+  for (const ID of ['earlier', 'claimant'])
+    world.allocs(mockAlloc({ ID, Job, DesiredStatus: 'stop', ClientStatus: 'lost' }));
+  const claim = { ID: 'c', Namespace: Job.Namespace, JobID: Job.ID, AllocID: 'claimant', VolumeID: 'v' };
+  world.state.write((tx) => tx.put('volumeClaims', make(TaskGroupHostVolumeClaim, claim)));
+  assert.deepEqual(world.find().allocs, ['earlier']);
 });

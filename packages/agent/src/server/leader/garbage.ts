@@ -112,14 +112,28 @@ class Found {
 
 /** Finds stopped jobs and completed batch jobs whose related objects are all finished too. */
 function* deadJobs(state: StateReader, cutoff: number, found: Found): SlicedWork<DeadJob[]> {
-  const jobs: DeadJob[] = [];
-  const required = yield* dependedOn(state, found);
   const holders = yield* ingressRouteHolders(state, found);
+  const stopped = yield* deadJobsExcept(state, { cutoff, isStopped: true, kept: holders }, found);
+  const required = yield* dependedOn(state, stopped, found);
+  return [...stopped, ...(yield* deadJobsExcept(state, { cutoff, isStopped: false, kept: required }, found))];
+}
+
+/** Finds either the stopped or the completed collectable jobs, except those whose keys are in `kept`. */
+function* deadJobsExcept(
+  state: StateReader,
+  {
+    cutoff,
+    isStopped,
+    kept,
+  }: { readonly cutoff: number; readonly isStopped: boolean; readonly kept: ReadonlySet<string> },
+  found: Found,
+): SlicedWork<DeadJob[]> {
+  const jobs: DeadJob[] = [];
   for (const job of state.jobs()) {
     if (found.isFull) break;
     if (found.look()) yield;
     if (job.Status !== 'dead' || job.ModifyIndex > cutoff || !isJobCollectable(job)) continue;
-    if ((job.Stop ? holders : required).has(jobKey(job.Namespace, job.ID))) continue;
+    if (job.Stop !== isStopped || kept.has(jobKey(job.Namespace, job.ID))) continue;
     // Jobs with tagged versions are kept.
     if (state.jobVersionRows(job.Namespace, job.ID).some(({ Tag }) => Tag !== null)) continue;
     const evals = state.evalsByJob(job.Namespace, job.ID);
@@ -146,12 +160,16 @@ function* deadJobs(state: StateReader, cutoff: number, found: Found): SlicedWork
   return jobs;
 }
 
-/** Finds the keys of the jobs in any job's `depends_on`. Without them, its next version or a rollback would wait forever. */
-function* dependedOn(state: StateReader, found: Found): SlicedWork<Set<string>> {
+/**
+ * Finds the keys of the jobs in the `depends_on` of any job that is not being deleted. Without them, its next version, a
+ * rollback or `job start` would wait forever.
+ */
+function* dependedOn(state: StateReader, deleted: readonly DeadJob[], found: Found): SlicedWork<Set<string>> {
+  const gone = new Set(deleted.map(({ namespace, id }) => jobKey(namespace, id)));
   const keys = new Set<string>();
   for (const job of state.jobs()) {
     if (found.look()) yield;
-    if (job.Stop) continue;
+    if (job.Stop && gone.has(jobKey(job.Namespace, job.ID))) continue;
     for (const id of [...(job.DependsOn ?? []), ...stableDependencies(state, job)])
       keys.add(jobKey(job.Namespace, id));
   }
@@ -227,9 +245,30 @@ function cutoffFor(type: string, cutoffs: GcCutoffs): number {
 function isAllocCollectable(state: StateReader, alloc: AllocOutline, cutoff: number): boolean {
   if (!isClientTerminal(alloc) || alloc.ModifyIndex > cutoff) return false;
   const job = state.job(alloc.Namespace, alloc.JobID);
-  if (!job || job.Stop || job.CreateIndex !== alloc.Job?.CreateIndex) return true;
+  if (!job || job.CreateIndex !== alloc.Job?.CreateIndex) return true;
+  if (holdsVolumeClaim(state, alloc, job)) return false;
+  if (job.Stop) return true;
+  if (isDiskAwaited(state, alloc, job)) return false;
   if (job.Type === 'batch' || job.Type === 'sysbatch') return job.Version !== alloc.Job.Version;
   return isServerTerminal(alloc) || !(mayBeRescheduled(alloc, job) || isOpenFailure(state, alloc, job));
+}
+
+/** Whether a sticky volume claim names an allocation. Without it, its replacement could get another one's volume. */
+function holdsVolumeClaim(state: StateReader, alloc: AllocOutline, job: Job): boolean {
+  const volumes = Object.values(findTaskGroup(job, alloc.TaskGroup)?.Volumes ?? {});
+  return (
+    volumes.some(({ Sticky }) => Sticky) &&
+    state.volumeClaims(job.Namespace, job.ID).some(({ AllocID }) => AllocID === alloc.ID)
+  );
+}
+
+/** Whether an allocation's replacement may still be copying its ephemeral disk, which its client deletes with it. */
+function isDiskAwaited(state: StateReader, alloc: AllocOutline, job: Job): boolean {
+  if (alloc.NextAllocation === '') return false;
+  const disk = findTaskGroup(job, alloc.TaskGroup)?.EphemeralDisk;
+  return (
+    Boolean(disk?.Sticky || disk?.Migrate) && state.alloc(alloc.NextAllocation)?.ClientStatus === 'pending'
+  );
 }
 
 /** Whether an allocation of the current version failed and was not replaced. Collecting it would resolve its alert. */

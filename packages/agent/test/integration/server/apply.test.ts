@@ -20,6 +20,8 @@ import {
   NotifyTargetSpec,
   System_GarbageCollect,
 } from '@serai/api';
+import { runToCompletion } from '#base';
+import { canonicalizeSubmitted, decodeApiJob } from '#model';
 import { TestCluster } from '#testing';
 
 const job = (
@@ -155,6 +157,19 @@ test('a completed job is not garbage collected while a rollback needs it', async
     return cluster.state.job('default', 'migrate') !== undefined;
   };
   assert.deepEqual([await isKept('slow'), await isKept('fixed')], [true, false]);
+});
+
+test('a batch job that was submitted by hand does not run again after it was garbage collected', async (t) => {
+  const { cluster, apply } = await start(t);
+  const migrate = job('migrate', { Type: 'batch' });
+  const spec = { ...decodeApiJob({ Job: migrate.Spec }), Namespace: 'default', Region: 'global' };
+  await cluster.run(runToCompletion(canonicalizeSubmitted(spec, { nodePool: '' })));
+  await cluster.advance(3_000, 1_000);
+  assert.equal((await apply([migrate])).Unchanged, 1);
+  await cluster.call(System_GarbageCollect, {});
+  await cluster.advance(3_000, 1_000);
+  assert.equal(cluster.state.job('default', 'migrate'), undefined);
+  assert.equal((await apply([migrate])).Unchanged, 1);
 });
 
 test('a dependency is pruned at once, with a warning, if its successor needs its port or volume', async (t) => {

@@ -148,9 +148,9 @@ export function stopAllocs(tx: Tx, stop: StopAllocs): void {
 
 /**
  * Deletes allocations for garbage collection, along with job versions that are no longer referenced. Job summary counts
- * are unchanged.
+ * are unchanged. `trackedVersions` is `job_tracked_versions`.
  */
-export function deleteAllocs(tx: Tx, ids: readonly string[]): void {
+export function deleteAllocs(tx: Tx, ids: readonly string[], trackedVersions?: number): void {
   const touched = new TouchedJobs(tx);
   for (const id of ids) {
     const alloc = tx.alloc(id);
@@ -160,7 +160,7 @@ export function deleteAllocs(tx: Tx, ids: readonly string[]): void {
     touched.add(alloc);
   }
   for (const { namespace, id } of touched.jobs()) {
-    pruneVersions(tx, namespace, id);
+    pruneVersions(tx, namespace, id, trackedVersions);
     pruneSubmissions(tx, namespace, id);
   }
   touched.apply({ collected: true });

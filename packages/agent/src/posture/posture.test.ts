@@ -219,7 +219,6 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'qemu-args': driverNode('qemu', { args_allowlist: '*' }),
   'sandbox-defaults': agents({ ChangedSandboxSettings: ['docker pids_limit = -1'] }),
   'templates-confined': agents({ TemplatesEverywhere: true }),
-  'template-functions': agents({ TemplateFunctions: true }),
   'artifacts-confined': agents({ ArtifactsUnconfined: true }),
   'host-volume-machine': agents({ Volumes: [{ Name: 'etc', Path: '/etc', ReadOnly: false }] }),
   'tenant-raw-exec': {
@@ -403,6 +402,32 @@ test('job-host-processes names the namespaces that a task shares with the host',
     finding({ pid_mode: 'host', ipc_mode: 'host' }),
     "it shares the host's PID namespace and IPC namespace; remove pid_mode and ipc_mode",
   );
+});
+
+test('the root user is reported with or without a group', () => {
+  for (const User of ['root', '0', 'root:root', '0:0', '0:1000'])
+    assert.deepEqual(found(task({ User })), ['job-root'], User);
+  for (const User of ['', 'rootless', '1000:0']) assert.deepEqual(found(task({ User })), [], User);
+});
+
+test('a check with too many findings keeps the most severe ones', () => {
+  const { Findings, Score } = postureReport({
+    ...serialized,
+    deniedJobs: Array.from({ length: 100 }, (_, i) => ({
+      job: `job-${i}`,
+      namespace: 'a',
+      reason: 'denied',
+    })),
+    lingeringAllocs: [{ id: 'a1', job: 'shell', namespace: 'a', denial: 'denied', usesRawExec: true }],
+  });
+  assert.deepEqual(
+    [Findings?.at(0), Findings?.at(-1)].map((each) => [each?.Where, each?.Severity]),
+    [
+      ['job shell (a), allocation a1', 'high'],
+      ['1 more', 'medium'],
+    ],
+  );
+  assert.equal(Score, 80);
 });
 
 test('a token or signing key that others can read is reported', () => {

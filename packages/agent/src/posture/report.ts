@@ -35,9 +35,7 @@ const maxFindings = 100;
 /** Runs all security checks, and returns the findings by severity with an overall score. */
 export function postureReport(facts: ClusterFacts): PostureReport {
   const Findings = postureChecks.flatMap((check) => findingsOf(check, facts));
-  Findings.sort(
-    (a, b) => severities.indexOf(a.Severity as Severity) - severities.indexOf(b.Severity as Severity),
-  );
+  Findings.sort(bySeverity);
   return {
     Region: facts.region,
     Time: new Date(facts.nowMs).toISOString(),
@@ -46,6 +44,10 @@ export function postureReport(facts: ClusterFacts): PostureReport {
     Agents: facts.agents.length,
     Findings,
   };
+}
+
+function bySeverity(a: PostureFinding, b: PostureFinding): number {
+  return severities.indexOf(a.Severity as Severity) - severities.indexOf(b.Severity as Severity);
 }
 
 function findingsOf(check: SecurityCheck, facts: ClusterFacts): PostureFinding[] {
@@ -59,9 +61,11 @@ function findingsOf(check: SecurityCheck, facts: ClusterFacts): PostureFinding[]
     Fix: weakness.fix,
     Safe: weakness.safe === true,
   }));
-  const [first] = found;
-  if (!first || found.length <= maxFindings) return found;
-  const rest = { ...first, Where: `${found.length - maxFindings} more`, What: 'the same' };
+  // The least severe ones are left out, so that the limit affects neither the score nor `-fail`.
+  found.sort(bySeverity);
+  const omitted = found[maxFindings];
+  if (!omitted) return found;
+  const rest = { ...omitted, Where: `${found.length - maxFindings} more`, What: 'the same' };
   return [...found.slice(0, maxFindings), rest];
 }
 

@@ -91,7 +91,6 @@ export const AgentFacts = struct('AgentFacts', {
   Capabilities: list(str),
   DeniedUsers: list(str),
   TemplatesEverywhere: bool,
-  TemplateFunctions: bool,
   ArtifactsUnconfined: bool,
   /** Sandbox settings of the client that differ from their defaults: `docker pids_limit = -1`. */
   ChangedSandboxSettings: list(str),

@@ -27,7 +27,6 @@ const defaultCapabilities = new Set(
     ' ',
   ),
 );
-const dangerousTemplateFunctions = ['plugin', 'writeToFile'];
 
 const isOffLoopback = ({ host }: { readonly host: string }): boolean =>
   !/^(127\.|::1$|localhost$)/.test(host);
@@ -108,8 +107,6 @@ export async function agentFacts(
       .split(',')
       .map((name) => name.trim()),
     TemplatesEverywhere: client?.templates.sandbox === false,
-    TemplateFunctions:
-      client !== null && dangerousTemplateFunctions.some((name) => !client.templates.denied.includes(name)),
     ArtifactsUnconfined: client !== null && !options.artifacts.isolated,
     ChangedSandboxSettings: changedSandboxSettings(options),
     OpenVaults: openVaults(options),

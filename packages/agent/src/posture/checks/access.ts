@@ -81,7 +81,7 @@ export const accessChecks: readonly SecurityCheck[] = [
   {
     id: 'management-tokens',
     severity: 'medium',
-    title: 'There are few management tokens',
+    title: 'At most three management tokens never expire',
     why: 'each of them grants access to every machine',
     find: ({ tokens }) => {
       const managing = tokens.filter(({ Type }) => Type === 'management').filter(isForEver);

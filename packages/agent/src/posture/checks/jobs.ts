@@ -136,7 +136,7 @@ export const jobChecks: readonly SecurityCheck[] = [
     title: 'Jobs do not request the root user',
     why: 'root can escape isolation more easily',
     find: taskCheck(
-      ({ task }) => task.User === 'root' || task.User === '0',
+      ({ task }) => /^(root|0+)(:|$)/.test(task.User),
       () => ({ what: 'it runs as root', fix: 'user = "nobody"' }),
     ),
   },
@@ -169,7 +169,7 @@ export const jobChecks: readonly SecurityCheck[] = [
   {
     id: 'namespaces',
     severity: 'low',
-    title: 'Teams have separate namespaces',
+    title: 'A region with 20 or more jobs has several namespaces',
     why: 'anyone who can change one job can change all of them',
     find: ({ namespaces, jobs, region }) =>
       namespaces.length > 1 || jobs.length < 20
@@ -185,7 +185,7 @@ export const jobChecks: readonly SecurityCheck[] = [
   {
     id: 'node-pools',
     severity: 'low',
-    title: 'Machines with different trust levels are in separate pools',
+    title: 'A region with 10 or more nodes has several node pools or classes',
     why: "each team's jobs share machines with all others",
     find: ({ nodes, region }) =>
       nodes.length < 10 ||

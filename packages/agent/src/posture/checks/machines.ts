@@ -342,19 +342,6 @@ export const machineChecks: readonly SecurityCheck[] = [
     ),
   },
   {
-    id: 'template-functions',
-    severity: 'medium',
-    title: 'Templates cannot run commands or write files',
-    why: "a job can run commands with the agent's privileges",
-    find: agentCheck(
-      ({ TemplateFunctions }) => TemplateFunctions,
-      () => ({
-        what: 'function_denylist allows plugin or writeToFile',
-        fix: 'client { template { function_denylist = ["plugin", "writeToFile"] } }',
-      }),
-    ),
-  },
-  {
     id: 'catalog-script-checks',
     severity: 'medium',
     title: "The catalog's API does not accept script checks",

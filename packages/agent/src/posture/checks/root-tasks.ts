@@ -33,7 +33,7 @@ function rootFindings({ Name, NodeID, DeniedUsers }: AgentFacts, node: Node | un
 export const rootTasksCheck: SecurityCheck = {
   id: 'root-tasks',
   severity: 'medium',
-  title: 'Tasks do not run as root',
+  title: 'Nodes deny the root user to exec, java and qemu tasks',
   why: 'root can escape isolation more easily',
   find: ({ agents, nodes }) => {
     const byId = new Map(nodes.map((node) => [node.ID, node]));

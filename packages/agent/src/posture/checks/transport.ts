@@ -95,7 +95,7 @@ export const transportChecks: readonly SecurityCheck[] = [
   {
     id: 'certificate-expiry',
     severity: 'high',
-    title: 'No certificate is about to expire',
+    title: 'No operator-provided certificate expires within 14 days',
     why: 'the agent is cut off from that moment on',
     find: agentCheck(
       (agent, { nowMs }) => isManual(agent) && msUntil(served(agent)?.NotAfter, nowMs) < 14 * dayMs,

@@ -1,4 +1,5 @@
-# One of three servers of a region. The same file on all of them.
+# One of three servers of a region, with the same file on each. The servers need etcd installed and a tls block:
+# see docs/guides/high-availability.md.
 #
 #   ./serai agent -config examples/agent/server.hcl
 
@@ -17,7 +18,7 @@ server {
   enabled          = true
   bootstrap_expect = 3
 
-  # The same on all servers. Make one with: serai operator gossip keyring generate
+  # The same on all servers. Replace this public example key with the output of: serai operator gossip keyring generate
   encrypt = "cg8StVXbQJ0gPvMd9o7yrg=="
 
   server_join {

@@ -1,4 +1,4 @@
-# Two tasks that listen nowhere and are well until a file says otherwise. Services have provider consul where nothing is said.
+# Two tasks that open no port. Their check passes until the file local/sick exists. The service provider defaults to consul.
 job "web" {
   group "web" {
     count = 2

@@ -1,5 +1,5 @@
-# Runs to its end: one task prepares, the main task works, one cleans up. The
-# main task fails on its first try and is restarted on the same machine.
+# A batch job with a prestart task, a main task and a poststop task. The main
+# task fails on its first attempt and is restarted on the same node.
 
 variable "driver" {
   description = "exec runs the task in a container of its own, raw_exec as the agent's user"

@@ -1,5 +1,5 @@
-# Checks of three types, and what follows from them: a deployment waits until all
-# pass, and a task whose script fails three times in a row is started again.
+# HTTP, TCP and script health checks. A deployment waits for the HTTP and script checks
+# to pass, and the task is restarted if the script fails three times in a row.
 #   ./serai job run examples/jobs/checks.nomad.hcl
 #   ./serai service info shop
 #   ./serai alloc checks <allocation>
@@ -15,7 +15,7 @@ job "shop" {
       port "http" {}
     }
 
-    # Time for others to notice that the service is gone, before the task is told to end.
+    # Lets callers notice the deregistration before the task gets its kill signal.
     shutdown_delay = "1s"
 
     service {
@@ -47,7 +47,7 @@ job "shop" {
         on_update = "ignore"
       }
 
-      # Runs inside the task. 0 is well, 1 a warning, all else a failure.
+      # Runs inside the task. Exit code 0 is passing, 1 is a warning, and any other is critical.
       check {
         name     = "stock"
         type     = "script"

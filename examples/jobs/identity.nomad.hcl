@@ -1,8 +1,9 @@
-# A task that reads a variable of its job through the API, with its own identity. Store one first:
+# A task with two workload identities. It only checks that it has its token, with which it could read this variable
+# through the API:
 #
 #   serai var put nomad/jobs/teller greeting=hello
 #
-# Every task may read nomad/jobs, nomad/jobs/<job> and what is below for its group and itself. No policy is needed.
+# Without a policy, a task may read nomad/jobs, nomad/jobs/<job>, nomad/jobs/<job>/<group> and nomad/jobs/<job>/<group>/<task>.
 
 variable "driver" {
   description = "exec runs the task in a container of its own, raw_exec as the agent's user"
@@ -27,8 +28,8 @@ job "teller" {
         file = true
       }
 
-      # For somebody else, who checks it with the keys at /.well-known/jwks.json: secrets/nomad_bank.jwt, renewed before it
-      # expires.
+      # For an external service, which verifies it with the keys at /.well-known/jwks.json. The file secrets/nomad_bank.jwt
+      # is renewed before it expires.
       identity {
         name = "bank"
         aud  = ["bank.example.com"]

@@ -1,4 +1,4 @@
-# A template that runs when it is asked to, each time with its own input:
+# A batch job that runs when it is dispatched, each time with its own metadata and payload:
 #
 #   echo "a text of some words" | serai job dispatch -meta title=poem count-words -
 

@@ -1,6 +1,6 @@
-# Runs every minute, and once more at nine on working days in
-# Berlin. Each launch is a job of its own, "cron/periodic-<unix time>". While
-# one still runs, the next one is skipped.
+# Runs every minute, and also at 09:00:30 Berlin time on weekdays. Each launch is a
+# child job, "cron/periodic-<unix time>". A launch is skipped while the previous
+# one is still running.
 
 variable "driver" {
   description = "exec runs the task in a container of its own, raw_exec as the agent's user"

@@ -1,4 +1,4 @@
-# One allocation on every Linux or macOS machine, also on those that join later.
+# One allocation on every node that meets the constraint, including nodes that join later.
 
 variable "driver" {
   description = "exec runs the task in a container of its own, raw_exec as the agent's user"

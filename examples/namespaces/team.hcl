@@ -1,4 +1,5 @@
 # What a team may use. Its jobs go to the pool "gpu" when they name none.
+# The host network is denied, so a group with exec tasks needs network { mode = "bridge" }.
 #   serai namespace apply examples/namespaces/team.hcl
 name        = "machine-learning"
 description = "Training and serving of models"

@@ -1,4 +1,4 @@
-# Prometheus for a cluster of Serai: scrapes every agent, and alerts on what security.rules.yml says.
+# Scrapes a Serai cluster and loads the alerts in security.rules.yml. List every agent in targets.
 # Check it with: promtool check config prometheus.yml
 global:
   scrape_interval: 10s

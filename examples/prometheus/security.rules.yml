@@ -1,4 +1,4 @@
-# Alerts on what an attacker or a broken script does first. Check them with: promtool check rules security.rules.yml
+# Alerts for early signs of an attack or a broken script. Check them with: promtool check rules security.rules.yml
 groups:
   - name: nomad-security
     rules:
@@ -23,7 +23,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Calls that need {{ $labels.capability }} are refused again and again"
+          summary: "Requests that need {{ $labels.capability }} are denied repeatedly"
       - alert: SeraiAuditLogFailing
         expr: increase(nomad_audit_failure[5m]) > 0
         labels:
@@ -36,17 +36,17 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: "{{ $value }} tokens end within a day"
+          summary: "{{ $value }} tokens expire within a day"
       - alert: SeraiRateLimited
         expr: rate(nomad_http_rate_limited[5m]) > 0.1
         for: 5m
         labels:
           severity: info
         annotations:
-          summary: "{{ $labels.instance }} answers 429: somebody asks more often than limits.http_rate allows"
+          summary: "{{ $labels.instance }} returns 429: a caller exceeds limits.rate_per_token or limits.rate_per_address"
       - alert: SeraiCertificateExpires
         expr: nomad_agent_tls_cert_expiration_seconds < 3600
         labels:
           severity: critical
         annotations:
-          summary: "The certificate of {{ $labels.instance }} ends within the hour and was not renewed"
+          summary: "The certificate of {{ $labels.instance }} expires within an hour and was not renewed"

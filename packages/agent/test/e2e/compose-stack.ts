@@ -111,7 +111,7 @@ test('an imported stack of five services runs, and the services discover each ot
   await machine.ok('compose down -p five');
 });
 
-// `web` calls the port of `db` that it also listens on itself.
+// `web` calls the port of `db` that it also listens on itself, and also finds `db` at Docker's DNS address.
 const shop = `
 services:
   db:
@@ -128,6 +128,7 @@ services:
       - sh
       - -c
       - until busybox nc db 80 </dev/null >/tmp/index.html; grep -q start /tmp/index.html; do sleep 1; done;
+        busybox nslookup -type=a db 127.0.0.11 | grep -q 127.0.1. || exit 1;
         printf %s "$$PASSWORD" >>/tmp/index.html; echo ready;
         echo D:127.0.0.1 >/tmp/deny-loopback.conf; exec busybox httpd -f -p 80 -h /tmp -c /tmp/deny-loopback.conf
     stop_grace_period: 1s

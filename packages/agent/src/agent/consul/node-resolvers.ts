@@ -140,10 +140,10 @@ export class NodeResolvers implements TaskResolvers {
   }
 
   async open(...[task, client, signal]: Parameters<TaskResolvers['open']>): Promise<string | undefined> {
-    const { id, namespace, netns, gateway, dns } = task;
+    const { id, namespace, netns, gateway, dns, hosts = [] } = task;
     if (!this.#options.isEnabled) return undefined;
     const address = gateway || (this.#records.get(id)?.address ?? this.#freeAddress());
-    const record = { id, namespace, netns, address, source: '' };
+    const record = { id, namespace, netns, address, source: '', hosts };
     this.#records.set(id, record);
     this.#attach(id, client);
     try {

@@ -14,7 +14,12 @@ const StoredResolver = struct('resolver', {
   netns: str,
   /** The container's address on Docker's default network while it runs, or ''. */
   source: str,
+  /** The `name:address` entries that the proxy answers itself. */
+  hosts: list(str),
 });
+
+/** Where containers find Docker's DNS server, which configuration files often name. */
+const dockerDnsAddress = '127.0.0.11';
 
 /** The DNS resolver of one task, as it is stored across restarts of the agent. */
 export interface ResolverRecord extends Static<typeof StoredResolver> {}
@@ -44,17 +49,43 @@ export function resolverSocket({ address, netns }: ResolverRecord, kind: 'udp' |
   return { kind, address, port: 53, netns };
 }
 
+/**
+ * Returns a resolver at Docker's address for each group whose tasks have host entries. It can't tell the tasks apart, so it
+ * has no identity for the catalog, and lacks the names that they resolve differently.
+ */
+function groupResolvers(records: readonly ResolverRecord[]): ResolverRecord[] {
+  const groups = Map.groupBy(
+    records.filter(({ hosts }) => hosts?.length),
+    ({ netns }) => netns,
+  );
+  return [...groups].map(([netns, tasks]) => {
+    const entries = new Set(tasks.flatMap(({ hosts }) => hosts ?? []));
+    const byName = Map.groupBy(entries, (entry) => entry.split(':')[0]);
+    const hosts = [...byName.values()].filter((each) => each.length === 1).flat();
+    return {
+      id: netns,
+      namespace: tasks[0]?.namespace ?? '',
+      address: dockerDnsAddress,
+      netns,
+      source: '',
+      hosts,
+    };
+  });
+}
+
 /** Returns the configuration and the sockets of the DNS proxy for a node's tasks. */
 export function dnsProxySetup(
-  records: readonly ResolverRecord[],
+  ofTasks: readonly ResolverRecord[],
   { domains, allowStale, maxStaleMs }: DnsSettings,
 ): WorkerSetup<DnsProxyConfig> {
+  const records = [...ofTasks, ...groupResolvers(ofTasks)];
   const tasks = records.map((record) => ({
     id: record.id,
     namespace: record.namespace,
     udp: socketGrantName(resolverSocket(record, 'udp')),
     tcp: socketGrantName(resolverSocket(record, 'listen')),
     source: isOnGateway(record) ? record.source : undefined,
+    hosts: record.hosts ?? [],
   }));
   return {
     config: { tasks, domains, maxStaleMs: allowStale ? maxStaleMs : 0 },

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decides whether a task gets the node's DNS proxy as its resolver, and where it reaches it. Pure.
 
-import type { Allocation, Node, Task, TaskGroup } from '@serai/api';
+import { isIPv4 } from 'node:net';
+import { type Allocation, allocAddressKeyword, type Node, type Task, type TaskGroup } from '@serai/api';
 import type { Mount, TaskDriver } from '#drivers';
 import { transparentProxyOf } from '#mesh';
+import { splitExtraHost } from '#model';
 import type { TaskEnv } from './env-builder.ts';
 import type { ResolverRequest } from './task-resolvers.ts';
 
@@ -20,8 +22,12 @@ export interface ResolverInput {
   readonly replace: TaskEnv['replace'];
   /** The path of the group's network namespace, if it has one. */
   readonly netns: string | undefined;
+  /** The allocation's address in that namespace. */
+  readonly address?: string | undefined;
 }
 
+/** Maximum size in bytes of a task's `extra_hosts` that the DNS proxy answers. Further entries are only in /etc/hosts. */
+const maxTaskHostsBytes = 8_192;
 const dnsPort = 53;
 const resolverFile = '/etc/resolv.conf';
 
@@ -47,7 +53,10 @@ export function resolverRequest(input: ResolverInput): ResolverRequest | undefin
     Searches: setting('dns_search_domains', network?.DNS?.Searches),
     Options: setting('dns_options', network?.DNS?.Options),
   };
-  if (netns !== undefined) return network?.Mode === 'bridge' ? { netns, gateway: '', dns } : undefined;
+  if (netns !== undefined)
+    return network?.Mode === 'bridge'
+      ? { netns, gateway: '', dns, hosts: groupHosts(config, input) }
+      : undefined;
   const mode = String(config['network_mode'] ?? '');
   if (!isContainer || mode === 'host') return { netns: '', gateway: '', dns };
   // Podman's bridge exists only while it has containers, so the proxy can't listen there.
@@ -55,6 +64,25 @@ export function resolverRequest(input: ResolverInput): ResolverRequest | undefin
   // Other Docker networks have Docker's own resolver, which knows the names of their containers.
   const gateway = node.Attributes?.['driver.docker.bridge_ip'] ?? '';
   return ['', 'default', 'bridge'].includes(mode) && gateway !== '' ? { netns: '', gateway, dns } : undefined;
+}
+
+/**
+ * Returns the `extra_hosts` of a container that names the tasks of its group with `alloc-address`. Docker resolves the
+ * names of containers through DNS, and some programs, such as nginx with a `resolver`, don't read /etc/hosts.
+ */
+function groupHosts(
+  config: Readonly<Record<string, unknown>>,
+  { address: own = '' }: ResolverInput,
+): string[] {
+  const entries = [config['extra_hosts'] ?? []].flat().map((entry) => splitExtraHost(String(entry)));
+  if (!entries.some(({ address }) => address === allocAddressKeyword)) return [];
+  let left = maxTaskHostsBytes;
+  return entries.flatMap(({ name, address: given }) => {
+    const address = given === allocAddressKeyword ? own : given;
+    const entry = `${name.toLowerCase()}:${address}`;
+    left -= Buffer.byteLength(entry);
+    return isIPv4(address) && left >= 0 ? entry : [];
+  });
 }
 
 /** Returns the mount of a task's generated resolv.conf. As in Docker, a container may rewrite it, which VPN clients do. */

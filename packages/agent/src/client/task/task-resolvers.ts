@@ -14,6 +14,8 @@ export interface ResolverRequest {
   readonly gateway: string;
   /** Search domains and options that replace the host's. */
   readonly dns: Pick<DNSConfig, 'Searches' | 'Options'>;
+  /** The `name:address` entries, in lower case and IPv4, that the proxy answers itself. */
+  readonly hosts?: readonly string[];
 }
 
 /**

@@ -41,8 +41,13 @@ export function resolverHook({
   });
   const prestart = async (context: TaskContext, setup: TaskSetup): Promise<Partial<TaskSetup>> => {
     const { replace } = taskEnv(setup.env, context);
-    const netns = networks?.find(context.alloc.ID)?.namespace?.path;
-    const request = resolverRequest({ ...context, replace, netns });
+    const { namespace, status } = networks?.find(context.alloc.ID) ?? {};
+    const request = resolverRequest({
+      ...context,
+      replace,
+      netns: namespace?.path,
+      address: status?.Address,
+    });
     if (!request) return {};
     try {
       const task = { ...request, id: idOf(context), namespace: context.alloc.Namespace };

@@ -15,6 +15,8 @@ export interface DnsProxyTask {
   readonly tcp: string;
   /** The address that identifies it on sockets that tasks share, or '' until that is known. Absent for its own sockets. */
   readonly source?: string | undefined;
+  /** The `name:address` entries, in lower case and IPv4, that the proxy answers itself. */
+  readonly hosts?: readonly string[];
 }
 
 /** The configuration of the DNS proxy for tasks. */

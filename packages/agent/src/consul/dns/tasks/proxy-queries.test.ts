@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '#base';
 import { VirtualClock } from '#testing';
+import { decodeMessage } from '../wire/decode.ts';
 import { encodeQuery } from '../wire/encode.ts';
 import { recordType, responseCode } from '../wire/message.ts';
 import type { DnsProxyQuery, DnsProxyTask } from './protocol.ts';
@@ -84,4 +85,20 @@ test('other names and malformed packets never reach the agent', async () => {
   await codeFor(red, 'example.test');
   assert.equal(await queries.respond(red, Buffer.from('nonsense'), 'udp'), undefined);
   assert.equal(agent.queries, 0);
+});
+
+test("a task's host entries resolve for that task only, also while the agent is down", async () => {
+  const { agent, queries, codeFor } = setUp();
+  agent.state = 'down';
+  const task = { ...red, hosts: ['db:172.26.64.2'] };
+  const answersFor = async (type: number): Promise<unknown> => {
+    const response = await queries.respond(task, encodeQuery(7, { name: ['DB'], type, class: 1 }), 'udp');
+    const { code, answers } = decodeMessage(response ?? Buffer.alloc(0));
+    assert.equal(code, responseCode.noError);
+    return answers.map((each) => each.kind === 'address' && each.address.join('.'));
+  };
+  assert.deepEqual(await answersFor(recordType.a), ['172.26.64.2']);
+  assert.deepEqual(await answersFor(recordType.aaaa), []);
+  assert.equal(await codeFor(task, 'd'), responseCode.serverFailure);
+  assert.equal(await codeFor(otherRed, 'db'), responseCode.serverFailure);
 });

@@ -7,7 +7,8 @@ import { CacheRefresher, isOutage } from '#rpc';
 import { lookupOf } from '../lookup.ts';
 import { type RecursorOptions, Recursors } from '../recursors.ts';
 import { decodeMessage, headerBytes } from '../wire/decode.ts';
-import { type DnsMessage, responseCode } from '../wire/message.ts';
+import { encodeReply } from '../wire/encode.ts';
+import { type DnsMessage, type DnsReply, type Question, recordType, responseCode } from '../wire/message.ts';
 import type { DnsProxyConfig, DnsProxyQuery, DnsProxyReply, DnsProxyTask } from './protocol.ts';
 
 /** Maximum number of DNS queries per second from the tasks of one namespace on a node. Further ones are dropped. */
@@ -24,6 +25,7 @@ const agentTimeoutMs = 4_000;
 const keptRefreshTimeoutMs = 500;
 /** Milliseconds after which the host's resolvers are read again. */
 const hostResolversMs = 5_000;
+const hostTtlSeconds = 600;
 /** The bytes that a kept response takes beyond its packet and key, roughly. */
 const entryBytes = 200;
 
@@ -89,6 +91,8 @@ export class ProxyQueries {
     const request = parseQuery(packet);
     const question = request?.questions[0];
     if (!request || !question) return undefined;
+    const own = hostReply(task, question);
+    if (own) return encodeReply(request, own, { recursionAvailable: true, truncated: false, compress: true });
     const tenant = this.#tenant(task.namespace);
     const { kind } = lookupOf(question.name, question.type, this.#config.domains).lookup;
     if (kind === 'foreign' || kind === 'reverse')
@@ -169,6 +173,17 @@ export class ProxyQueries {
       throw away();
     return response;
   }
+}
+
+/** Returns the reply for a name among the task's host entries, or undefined for any other name. */
+function hostReply({ hosts }: DnsProxyTask, { name, type }: Question): DnsReply | undefined {
+  const prefix = `${name.join('.').toLowerCase()}:`;
+  const entry = hosts?.find((each) => each.startsWith(prefix));
+  if (entry === undefined) return undefined;
+  const address = Uint8Array.from(entry.slice(prefix.length).split('.'), Number);
+  const answers =
+    type === recordType.a ? [{ kind: 'address', name, type, ttl: hostTtlSeconds, address } as const] : [];
+  return { code: responseCode.noError, answers, authority: [], additional: [], authoritative: false };
 }
 
 function parseQuery(packet: Buffer): DnsMessage | undefined {

@@ -263,6 +263,8 @@ test('two tenants run the same project with their own secrets and data', async (
     'web',
     'web',
   ]);
+  // Two of the three allocations have no such task.
+  assert.equal(await machine.ok('alloc exec -namespace=a -job -task db shop cat /data/rows'), 'start\n');
 
   for (const command of ['up', 'down', 'logs']) {
     const { code, stderr } = await machine.serai(`compose ${command} -namespace=b`, a);

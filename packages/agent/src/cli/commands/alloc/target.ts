@@ -24,14 +24,22 @@ export const jobFlag: FlagSpecs = {
 export async function targetAlloc(api: Api, flags: Flags, input: string): Promise<Allocation> {
   const group = flags.text('group');
   if (group !== '' && !flags.bool('job')) throw new UsageError('-group requires -job');
-  const stub = flags.bool('job') ? await anyAllocOf(api, input, group) : await findAlloc(api, input);
+  const stub = flags.bool('job')
+    ? await anyAllocOf(api, input, { group, task: flags.text('task') })
+    : await findAlloc(api, input);
   return api.client.value(routes.allocations.get, { params: { id: stub.ID } });
 }
 
-async function anyAllocOf(api: Api, input: string, group: string): Promise<AllocListStub> {
+async function anyAllocOf(
+  api: Api,
+  input: string,
+  { group, task }: { readonly group: string; readonly task: string },
+): Promise<AllocListStub> {
   const job = await findJob(api, input);
   const all = (await api.client.value(routes.jobs.allocations, jobTarget(api, job))) ?? [];
-  const allocs = all.filter((alloc) => group === '' || alloc.TaskGroup === group);
+  const ofGroup = all.filter((alloc) => group === '' || alloc.TaskGroup === group);
+  const withTask = ofGroup.filter(({ TaskStates }) => Object.hasOwn(TaskStates ?? {}, task));
+  const allocs = withTask.length > 0 ? withTask : ofGroup;
   const running = allocs.filter((alloc) => alloc.ClientStatus === 'running');
   const candidates = running.length > 0 ? running : allocs;
   const chosen = candidates[systemRandom.int(candidates.length)];

@@ -27,7 +27,7 @@ const usualPorts: readonly (readonly [image: RegExp, port: number])[] = [
 const namedByHost = /^(rabbitmq|emqx|vernemq|ejabberd)$/;
 
 /** Returns the last part of a service's image name, without its tag. */
-const imageNameOf = ({ raw }: ComposeService): string =>
+export const imageNameOf = ({ raw }: ComposeService): string =>
   /([^/:@]+)(?:[:@][^/]*)?$/.exec(scalarString(raw['image']) ?? '')?.[1] ?? '';
 
 /** Returns the default port of a service's image, if the image is well known. */

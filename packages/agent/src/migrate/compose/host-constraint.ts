@@ -29,6 +29,8 @@ export function hostConstraint(
   };
   if (group.some(isPlacedOnHost)) return [];
   if (isLocal && hostname !== '') return only(hostname, 'where its data is');
+  if (hostname !== '' && group.some(({ isBesideProxy }) => isBesideProxy))
+    return only(hostname, 'because Traefik sees only the containers of its machine');
   if (isLocal) {
     remarks.push(
       `group ${name} keeps data on its node: with several nodes, constrain it to the one that has the data`,

@@ -85,6 +85,10 @@ export interface ComposeService {
   readonly listens: readonly number[];
   /** Its ingress routes. Undefined if the stack's Traefik labels are not converted. */
   readonly routes?: readonly ComposeRoute[];
+  /** The Traefik labels that replace the ports and schemes of its backends, if it keeps its labels. */
+  readonly backendUrls?: Readonly<Record<string, string>>;
+  /** Whether it must run on the machine of the project's Traefik, which sees only local containers. */
+  readonly isBesideProxy?: boolean;
   /** The labels of its `label_file`. */
   readonly fileLabels: Readonly<Record<string, string>>;
   /** Its environment, including its `env_file`. */

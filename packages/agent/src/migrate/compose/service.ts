@@ -2,6 +2,7 @@
 // Converts one Compose service to a task.
 
 import { parseDuration } from '@serai/api';
+import { traefikAddressLabel } from './docker-proxies.ts';
 import { ServiceEnvironment } from './environment.ts';
 import { mountedFiles } from './files.ts';
 import { attribute, block, type HclNode, type HclValue } from './hcl.ts';
@@ -87,11 +88,12 @@ export function processSettingsOf({ entrypoint, command, user }: YamlMapping): P
   };
 }
 
-function labelsOf({ section, routes, fileLabels }: ComposeService): Record<string, string> {
+function labelsOf({ section, routes, fileLabels, backendUrls }: ComposeService): Record<string, string> {
   const all = [fileLabels, stringMap(section['labels']), stringMap(mappingOf(section['deploy'])['labels'])];
-  return Object.fromEntries(
-    all.flatMap((each) => Object.entries(each)).filter(([key]) => !routes || !/^traefik\./i.test(key)),
-  );
+  const isReplaced = (key: string): boolean =>
+    routes ? /^traefik\./i.test(key) : backendUrls !== undefined && traefikAddressLabel.test(key);
+  const kept = all.flatMap((each) => Object.entries(each)).filter(([key]) => !isReplaced(key));
+  return { ...Object.fromEntries(kept), ...backendUrls };
 }
 
 function lifecycleOf(lifecycle: ServiceContext['lifecycle']): HclNode[] {

@@ -4,6 +4,7 @@
 import { allocAddressKeyword } from '@serai/api';
 import { shellQuote } from '#base';
 import { composeJobType, groupPlacement, groupUpdate } from './deploy.ts';
+import { applyDockerProxies } from './docker-proxies.ts';
 import type { ComposeFile } from './document.ts';
 import { type GroupMember, groupMembers, groupServices } from './groups.ts';
 import { attribute, block, comment, type HclNode, writeHcl } from './hcl.ts';
@@ -72,6 +73,8 @@ export interface ConvertedStack {
   readonly secretItems: ReadonlyMap<string, ComposeSecretSource>;
   /** What was changed or omitted. */
   readonly remarks: readonly string[];
+  /** Why sites that the project's own proxy serves would not work. The remarks include them. */
+  readonly brokenRoutes: readonly string[];
   /** Commands to run before `job run`. */
   readonly before: readonly string[];
   /** The CIDR of each `host_network` that the node must define, by name. */
@@ -129,7 +132,9 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
   };
   const { job } = context;
   const declared = applyComposeNetworks(readComposeServices(source, context), context);
-  const services = options.ingress === false ? declared : applyTraefikLabels(declared, remarks);
+  const routed = options.ingress === false ? declared : applyTraefikLabels(declared, remarks);
+  const brokenRoutes: string[] = [];
+  const services = applyDockerProxies(routed, { remarks, brokenRoutes });
   const type = composeJobType(services, remarks);
   const groups = groupServices(services, remarks);
   if (!type.endsWith('batch')) refuseRunOnceGroups(groups);
@@ -163,7 +168,8 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
     hcl,
     secrets: context.secrets.fileText(),
     secretItems: context.secrets.items,
-    remarks: [...new Set(remarks)],
+    remarks: [...new Set([...remarks, ...brokenRoutes])],
+    brokenRoutes,
     before: [...volumeCommands(context), ...context.secrets.commands(options.secretsFile)],
     hostNetworks: context.hostNetworks,
     hostVolumes: [...context.hostVolumes],

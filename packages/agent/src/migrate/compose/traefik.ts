@@ -4,9 +4,10 @@
 
 import { parseDuration } from '@serai/api';
 import { ingressPathPrefix, parseIngressTags } from '#ingress';
+import { imageNameOf } from './groups.ts';
 import type { ComposeRoute, ComposeService } from './service-context.ts';
 import { traefikRuleHosts, traefikRuleMatches } from './traefik-rule.ts';
-import { isAnyAddress, isYamlTrue, mappingOf, scalarString, stringMap } from './values.ts';
+import { isAnyAddress, isYamlTrue, mappingOf, stringMap } from './values.ts';
 
 /** The options of one router, service or middleware, by lowercase name. */
 type Options = ReadonlyMap<string, string>;
@@ -37,16 +38,21 @@ const secureEntrypoint = /^(web-?secured?|https|secure|web-?tls)$/i;
 /** Middlewares whose absence denies nobody less. */
 const cosmeticMiddleware = /^(headers|compress|retry|errors|contenttype|redirectregex|buffering)$/;
 
-const isTraefik = ({ raw }: ComposeService): boolean =>
-  /(^|\/)traefik(:|@|$)/.test(scalarString(raw['image']) ?? '');
+/** Whether a Compose service runs Traefik. */
+export const isTraefik = (service: ComposeService): boolean => imageNameOf(service) === 'traefik';
 
-function labelsOf({ raw, fileLabels }: ComposeService): Options {
+/** Returns the `traefik.*` labels of a Compose service. */
+export function traefikLabelsOf({ raw, fileLabels }: ComposeService): Record<string, string> {
   const all = {
     ...fileLabels,
     ...stringMap(raw['labels']),
     ...stringMap(mappingOf(raw['deploy'])['labels']),
   };
-  const own = Object.entries(all).filter(([key]) => /^traefik\./i.test(key));
+  return Object.fromEntries(Object.entries(all).filter(([key]) => /^traefik\./i.test(key)));
+}
+
+function labelsOf(service: ComposeService): Options {
+  const own = Object.entries(traefikLabelsOf(service));
   return new Map(own.map(([key, value]) => [key.slice('traefik.'.length).toLowerCase(), value.trim()]));
 }
 

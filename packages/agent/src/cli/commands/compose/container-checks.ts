@@ -48,10 +48,11 @@ export async function checkPorts(
   );
   const problems = [...listenerConflicts(stack.groups, listeners), ...guessed, ...unreachable];
   // One service would fail to start, and the other would receive, and possibly store, what was meant for it.
-  if (problems.length > 0 && isMigration)
+  const blocking = [...problems, ...stack.brokenRoutes];
+  if (blocking.length > 0 && isMigration)
     throw new AppError(
       'conflict',
-      `the services would not work together, so nothing was changed:\n  ${problems.join('\n  ')}`,
+      `the services would not work together, so nothing was changed:\n  ${blocking.join('\n  ')}`,
     );
   for (const note of [...problems, ...partial]) ui.output(`note  ${note}`);
 }

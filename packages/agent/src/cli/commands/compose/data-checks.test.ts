@@ -24,7 +24,14 @@ function checkBeside(project: string): Promise<void> {
     flags: { has: (name: string) => name === 'project-name', bool: () => false } as never,
     isMigration: false,
     project: 'shop',
-    stack: { usesLocalData: true, hostVolumes: [], requiredVolumes: [], groups: [], calls: [] } as never,
+    stack: {
+      usesLocalData: true,
+      hostVolumes: [],
+      requiredVolumes: [],
+      groups: [],
+      calls: [],
+      brokenRoutes: [],
+    } as never,
     job: { ID: 'shop', TaskGroups: [{ Tasks: [{ Name: 'db', Config: { mount } }] }] } as never,
     existing: { job: undefined, hostVolumes: [], local: local as never },
   });

@@ -11,6 +11,17 @@ import { type Sections, table } from './page.ts';
 /** Blocks that are rejected or have no effect. The page's introduction names them. */
 const unsupported = new Set(['gateway', 'multiregion', 'numa', 'schedule', 'sidecar_task']);
 
+/** Obsolete fields that have no effect either. They are not in `ignoredJobFields`, because their warnings differ. */
+const obsolete = new Set([
+  'Job.ConsulToken',
+  'NetworkResource.MBits',
+  'Resources.DiskMB',
+  'Resources.IOPS',
+  'Template.VaultGrace',
+]);
+
+const hasNoEffect = (field: string): boolean => ignoredJobFields.has(field) || obsolete.has(field);
+
 /** The guide that explains a block. A block that is not listed has its parent's. */
 const guides: Readonly<Record<string, string>> = {
   job: 'jobs.md',
@@ -38,7 +49,7 @@ const guides: Readonly<Record<string, string>> = {
   resources: 'jobs.md#cpu-and-memory-resource-limits',
   restart: 'jobs.md#restart-policy-and-reschedule-policy',
   scaling: 'jobs.md#scale-the-number-of-replicas',
-  secret: 'variables.md#pass-a-secret-to-a-task',
+  secret: 'vault.md#use-a-secret-without-a-template',
   service: 'services.md',
   spread: 'jobs.md#placement-constraints-affinities-and-spread',
   template: 'templates.md',
@@ -89,9 +100,7 @@ function section(spec: BlockSpec, { name, guide, parents }: FoundBlock): string 
   const typed = [
     ...Object.entries(spec.attributes).map(([key, field]) => ({
       key,
-      type: ignoredJobFields.has(`${spec.schema.name}.${field}`)
-        ? 'no effect'
-        : typeName(spec.schema.fields?.[field]),
+      type: hasNoEffect(`${spec.schema.name}.${field}`) ? 'no effect' : typeName(spec.schema.fields?.[field]),
     })),
     ...Object.keys({ ...spec.maps, ...spec.free }).map((key) => ({ key, type: 'map or block' })),
     ...Object.keys({ ...spec.blocks, ...spec.extraBlocks }).flatMap((key) =>

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { make, Service, TaskGroup } from '@serai/api';
+import { make, NetworkResource, Service, TaskGroup } from '@serai/api';
 import { mockTask, mockTaskGroup } from '#testing';
 import { ignoredFieldWarnings } from './ignored-fields.ts';
 
@@ -14,4 +14,12 @@ test('ignored fields are reported once each, at any depth, and their defaults ar
   const names = ignoredFieldWarnings(TaskGroup, group).map((warning) => warning.split(' ')[0]);
   assert.deepEqual(names, ['service.kind', 'schedule', 'consul.partition']);
   assert.deepEqual(ignoredFieldWarnings(TaskGroup, mockTaskGroup()), []);
+});
+
+test("a network's ip, cidr and device are reported", () => {
+  const Networks = [make(NetworkResource, { IP: '127.0.0.1', CIDR: '127.0.0.0/8', Device: 'lo' })];
+  const names = ignoredFieldWarnings(TaskGroup, mockTaskGroup({ Networks })).map(
+    (text) => text.split(' ')[0],
+  );
+  assert.deepEqual(names.sort(), ['network.cidr', 'network.device', 'network.ip']);
 });

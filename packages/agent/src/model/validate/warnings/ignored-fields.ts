@@ -4,6 +4,7 @@
 import type { Schema } from '@serai/api';
 
 const noConsulTenancy = 'Consul namespaces, partitions and several clusters are not supported';
+const useHostNetwork = "to choose the address of a port, set the port's host_network";
 
 /** The job fields that have no effect, as `Struct.Field`, with their name in a job file and the consequence. */
 export const ignoredJobFields: ReadonlyMap<string, readonly [name: string, consequence: string]> = new Map([
@@ -12,6 +13,9 @@ export const ignoredJobFields: ReadonlyMap<string, readonly [name: string, conse
     ['schedule', 'the task also runs outside these hours; use a periodic job with max_run_duration'],
   ],
   ['Resources.NUMA', ['numa', 'cores are chosen without regard to NUMA nodes']],
+  ['NetworkResource.IP', ['network.ip', `${useHostNetwork}; for a static IP address, use a CNI network`]],
+  ['NetworkResource.CIDR', ['network.cidr', useHostNetwork]],
+  ['NetworkResource.Device', ['network.device', useHostNetwork]],
   ['VolumeMount.SELinuxLabel', ['selinux_label', 'the volume is not relabeled']],
   ['Consul.Namespace', ['the Consul namespace', noConsulTenancy]],
   ['Consul.Cluster', ['consul.cluster', noConsulTenancy]],

@@ -5,6 +5,7 @@ import {
   DisconnectStrategy,
   EphemeralDisk,
   make,
+  NetworkResource,
   RestartPolicy,
   Service,
   second,
@@ -105,4 +106,20 @@ test("a task's restart attempts that don't fit the interval are accepted, as in 
   };
   assert.match(warnings(10 * second), /a failing task restarts indefinitely/);
   assert.equal(warnings(30 * second), '');
+});
+
+test('a hostname on the host network, and DNS settings that no task uses, are reported', () => {
+  const warnings = (network: Partial<NetworkResource>, Driver = 'exec'): string => {
+    const group = mockTaskGroup({
+      Networks: [make(NetworkResource, network)],
+      Tasks: [mockTask({ Driver })],
+    });
+    return runToCompletion(jobWarnings(mockJob({ TaskGroups: [group] }), {})).join();
+  };
+  assert.match(warnings({ Hostname: 'a' }), /will fail to start: network\.hostname/);
+  assert.match(warnings({ Hostname: 'a', Mode: 'host' }), /network\.hostname/);
+  assert.doesNotMatch(warnings({ Hostname: 'a', Mode: 'bridge' }), /network\.hostname/);
+  const DNS = { Servers: ['192.0.2.1'], Searches: null, Options: null };
+  assert.match(warnings({ DNS }, 'raw_exec'), /network\.dns has no effect/);
+  assert.doesNotMatch(warnings({ DNS }), /network\.dns/);
 });

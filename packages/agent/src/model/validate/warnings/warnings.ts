@@ -78,12 +78,7 @@ function groupWarnings(group: TaskGroup, job: Job, { catalog = false }: WarningO
   const reschedule = group.ReschedulePolicy;
   if (reschedule?.Unlimited && reschedule.Attempts > 0)
     warnings.push('reschedule attempts and interval are not used because unlimited is true');
-  for (const network of group.Networks ?? []) {
-    if (network.MBits > 0)
-      warnings.push(
-        'mbits has been deprecated as of Nomad 0.12.0. Please remove mbits from the network block',
-      );
-  }
+  warnings.push(...networkWarnings(group));
   if ((group.Tasks?.length ?? 0) === 0 && isGatewayGroup(group))
     warnings.push('no task runs for it: Consul gateways are not supported');
   for (const task of group.Tasks ?? []) {
@@ -100,6 +95,23 @@ function groupWarnings(group: TaskGroup, job: Job, { catalog = false }: WarningO
       warnings.push(
         `Task ${quote(task.Name)}: VaultGrace has been deprecated as of Nomad 0.11 and ignored since Vault 0.5. Please remove VaultGrace / vault_grace from template block`,
       );
+  }
+  return warnings;
+}
+
+function networkWarnings({ Networks, Tasks }: TaskGroup): string[] {
+  const warnings: string[] = [];
+  for (const { MBits, Mode, Hostname, DNS } of Networks ?? []) {
+    if (MBits > 0)
+      warnings.push(
+        'mbits has been deprecated as of Nomad 0.12.0. Please remove mbits from the network block',
+      );
+    if (Hostname && (Mode === '' || Mode === 'host'))
+      warnings.push(
+        'its allocations will fail to start: network.hostname cannot be set on the host network. Set mode = "bridge", or remove it',
+      );
+    if (DNS && Tasks?.every(({ Driver }) => Driver === 'raw_exec'))
+      warnings.push("network.dns has no effect: raw_exec tasks use the node's /etc/resolv.conf");
   }
   return warnings;
 }

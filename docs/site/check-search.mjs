@@ -11,6 +11,8 @@ const expectedPages = {
   'disaster recovery': 'guides/recovery',
   'service discovery': 'guides/services',
   'health check': 'guides/services',
+  'stuck deployment': 'guides/troubleshooting',
+  crashloop: 'guides/troubleshooting',
   'node down': 'guides/troubleshooting',
   'no path to region': 'guides/troubleshooting',
   'workload identity': 'guides/variables',

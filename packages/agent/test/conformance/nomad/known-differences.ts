@@ -110,7 +110,11 @@ const validation = known(
       /network \{ mode = "other"|port = "none"|volume "v" \{ type = "other"|identity \{ name = "a" \}|SIGNONE/,
     serai: /^rejected$/,
   },
-  { where: /unlimited = true; attempts = 2|disk = 10|data = "a"; source = "b"/, serai: /^warning$/ },
+  {
+    where:
+      /unlimited = true; attempts = 2|disk = 10|data = "a"; source = "b"|network \{ (hostname = "a" |dns )/,
+    serai: /^warning$/,
+  },
   // The warning comes from parsing the file, which the CLI does.
   { where: /env \{ A = null/, serai: /^valid$/ },
   {

@@ -12,7 +12,7 @@ import {
   type NetworkNeighbors,
   networkNeighborsOf,
 } from './docker-containers.ts';
-import { swarmContainers } from './local-swarm.ts';
+import { stackLabel, swarmContainers } from './local-swarm.ts';
 import type { ProcessSettings } from './service-context.ts';
 
 /** What a container was started with, and the defaults of its image. */
@@ -53,17 +53,20 @@ export class LocalComposeProject {
   readonly ownVolumes: readonly string[];
   /** The names of all volumes of the daemon. */
   readonly allVolumes: ReadonlySet<string>;
+  /** Whether a Swarm stack of the project's name has created volumes. */
+  readonly hasSwarmVolumes: boolean;
   readonly #engine: EngineClient;
   readonly #formerPolicies = new Map<ComposeContainer, RestartPolicy>();
 
   private constructor(
     engine: EngineClient,
-    found: Pick<LocalComposeProject, 'containers' | 'ownVolumes' | 'allVolumes'>,
+    found: Pick<LocalComposeProject, 'containers' | 'ownVolumes' | 'allVolumes' | 'hasSwarmVolumes'>,
   ) {
     this.#engine = engine;
     this.containers = found.containers;
     this.ownVolumes = found.ownVolumes;
     this.allVolumes = found.allVolumes;
+    this.hasSwarmVolumes = found.hasSwarmVolumes;
   }
 
   /** Reads a project from the daemon at DOCKER_HOST or the default socket. Returns undefined if this user has none. */
@@ -96,6 +99,7 @@ export class LocalComposeProject {
         .filter(({ Labels }) => Labels?.[composeProjectLabel] === project)
         .map(({ Name }) => Name),
       allVolumes: new Set(Volumes?.map(({ Name }) => Name)),
+      hasSwarmVolumes: (Volumes ?? []).some(({ Labels }) => Labels?.[stackLabel] === project),
     });
   }
 

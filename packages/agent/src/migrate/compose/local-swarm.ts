@@ -25,7 +25,8 @@ interface ListedService {
   };
 }
 
-const stackLabel = 'com.docker.stack.namespace';
+/** The label with the name of the Swarm stack that a container, service or volume belongs to. */
+export const stackLabel = 'com.docker.stack.namespace';
 
 /** Returns the containers that Swarm stacks run or are about to run. Their `project` is the name of the stack. */
 export async function swarmContainers(engine: EngineClient): Promise<ComposeContainer[]> {

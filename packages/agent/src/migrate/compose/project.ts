@@ -102,7 +102,9 @@ export function projectFiles(directory: string, values: Variables): ComposeProje
     envFile: (path, isRaw, scope) => {
       if (!existsSync(absolute(path))) return undefined;
       const text = readText(absolute(path));
-      return isRaw ? rawVariables(text) : parseEnvFile(text, path, { ...scope?.service, ...values }, scope);
+      return isRaw
+        ? rawVariables(text, values)
+        : parseEnvFile(text, path, { ...scope?.service, ...values }, scope);
     },
     variable: (name) => (Object.hasOwn(values, name) ? values[name] : undefined),
     localFile: (path) => {
@@ -116,10 +118,18 @@ export function projectFiles(directory: string, values: Variables): ComposeProje
   };
 }
 
-/** Parses an env file with `format: raw`, in which quotes and dollar signs are part of the value. */
-function rawVariables(text: string): Record<string, string> {
-  const lines = text.matchAll(/^[ \t]*([^\s#=]+)=(.*)$/gm);
-  return Object.fromEntries([...lines].map(([, name = '', value = '']) => [name, value]));
+/**
+ * Parses an env file with `format: raw`, in which quotes and dollar signs are part of the value. A bare name takes its
+ * value from `known`.
+ */
+function rawVariables(text: string, known: Variables): Record<string, string> {
+  const lines = text.matchAll(/^[ \t]*([^\s#=]+)(?:=(.*))?$/gm);
+  return Object.fromEntries(
+    [...lines].flatMap(([, name = '', given]) => {
+      const value = given ?? (Object.hasOwn(known, name) ? known[name] : undefined);
+      return value === undefined ? [] : [[name, value]];
+    }),
+  );
 }
 
 function readableText(path: string): string | undefined {

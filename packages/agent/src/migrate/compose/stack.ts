@@ -49,6 +49,8 @@ export interface StackOptions extends ComposeVolumeOptions {
   readonly hostname: string;
   /** The host name of the machine that publishes the project's ports. Default: any node. */
   readonly portHost?: string | undefined;
+  /** Whether the variables were read as Swarm reads them. The job records it for later updates. */
+  readonly swarm?: boolean;
   /** The path that the caller writes `ConvertedStack.secrets` to. */
   readonly secretsFile: string;
   /** Lets services of internal networks share a network that has outbound access. */
@@ -187,6 +189,7 @@ function jobMetaOf(options: StackOptions): Record<string, string> {
     compose_project: options.project,
     compose_volumes: options.volumes ?? 'docker',
     ...(options.ingress === false && { compose_ingress: 'false' }),
+    ...(options.swarm && { compose_swarm: 'true' }),
     ...(options.portHost && { compose_port_host: options.portHost }),
   };
 }

@@ -45,6 +45,7 @@ import { prepareComposeSecrets, secretRevisions } from './secrets.ts';
 import { imageIdsToRecord, readImageFacts } from './stale-images.ts';
 import { awaitComposeStart, notRerunNotes } from './start.ts';
 import { checkNoTaskRuns, releaseComposeData, stopComposeJob } from './stop.ts';
+import { withSwarmVariables } from './swarm-files.ts';
 import { composeHostVolumes, createComposeVolumes } from './volumes.ts';
 import { checkWritableLayers } from './writable-layer.ts';
 
@@ -75,6 +76,10 @@ an option that no node allows.`,
     migrate: {
       kind: 'bool',
       help: "Stop the project's containers in Docker Compose, and take over their volumes.",
+    },
+    swarm: {
+      kind: 'bool',
+      help: 'Read variables as "docker stack deploy" does: ignore .env, and take the values of an env_file literally. Default: as before; false for a new project.',
     },
     'share-data': {
       kind: 'bool',
@@ -108,7 +113,7 @@ an option that no node allows.`,
     const isMigration = flags.bool('migrate') && !isMigrated(existing);
     if (flags.bool('migrate') && !isMigration)
       context.ui.output('note  the project is already migrated, so this is an update');
-    const project = await withOptions(source, {
+    const project = await withOptions(await withSwarmVariables(source, context, { flags, existing }), {
       flags,
       existing,
       namespace: api.namespace,

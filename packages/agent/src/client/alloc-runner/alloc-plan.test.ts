@@ -150,6 +150,16 @@ test('sidecars are stopped after the other tasks have exited', () => {
   );
 });
 
+test('a sidecar is stopped after the sidecars that started after it, also through a task that has completed', () => {
+  const db = { ...log, ...running, name: 'db' };
+  const migrate = { ...init, ...ended, after: ['db'] };
+  const api = { ...log, ...running, name: 'api', after: ['init'] };
+  const rest = [db, migrate, { ...log, ...running }, { ...main, ...ended }];
+  assert.equal(steps([...rest, api], true), 'kill log, kill api');
+  assert.equal(steps([...rest, { ...api, killed: true }], true), 'kill log');
+  assert.equal(steps([...rest, { ...api, ...ended }], true), 'kill db, kill log');
+});
+
 test('a sidecar that has not started is stopped at once', () => {
   const waiting = { ...ping, sidecar: true };
   assert.equal(steps([{ ...main, ...running }, waiting], true), 'kill main, kill ping');

@@ -77,7 +77,7 @@ function endCause(tasks: readonly TaskView[]): { event: TaskEventDraft } | undef
   return undefined;
 }
 
-/** Stops the leader first, then the other tasks, then the sidecars, and then starts the poststop tasks. */
+/** Stops the leader first, then the other tasks, then the sidecars in the reverse of their start order, and then starts the poststop tasks. */
 function endSteps(tasks: readonly TaskView[], event: TaskEventDraft | undefined): AllocStep[] {
   const others = tasks.filter((task) => task.phase !== 'poststop');
   const leader = others.find((task) => task.leader);
@@ -88,11 +88,24 @@ function endSteps(tasks: readonly TaskView[], event: TaskEventDraft | undefined)
   // A task may need its sidecars to shut down cleanly, for example to flush its writes.
   const needsSidecars = alive.some((task) => !task.sidecar && task.started);
   if (needsSidecars) return alive.filter((task) => !(task.sidecar && task.started)).flatMap(kill);
-  if (alive.length > 0) return alive.flatMap(kill);
+  const needed = predecessorsOf(
+    alive.filter((task) => task.started),
+    tasks,
+  );
+  if (alive.length > 0) return alive.filter(({ name }) => !needed.has(name)).flatMap(kill);
   const poststop = tasks.filter((task) => task.phase === 'poststop');
   // An allocation that never ran has nothing to clean up.
   if (!others.some((task) => task.started)) return poststop.flatMap(kill);
   return poststop
     .filter((task) => !task.released && task.state === 'pending')
     .map((task) => ({ kind: 'start', task: task.name }));
+}
+
+/** Returns the names of the tasks that the `running` ones started after, directly or not. A valid job has no cycle. */
+function predecessorsOf(running: readonly TaskView[], tasks: readonly TaskView[]): Set<string> {
+  const names = new Set(running.flatMap(({ after }) => after ?? []));
+  // A set's iterator also visits the entries that are added on the way.
+  for (const name of names)
+    for (const each of tasks.find((task) => task.name === name)?.after ?? []) names.add(each);
+  return names;
 }

@@ -23,6 +23,14 @@ test('each failure reason in task events is reported once', () => {
   ]);
 });
 
+test('a task that keeps exiting with code 0 is reported', () => {
+  const Events = [make(TaskEvent, { Type: 'Terminated', DisplayMessage: 'Exit Code: 0' })];
+  const TaskStates = { cron: make(TaskState, { Events, Restarts: 2 }) };
+  assert.deepEqual(taskProblems([{ ID: '1'.repeat(36), TaskStates }]), [
+    'Task "cron" of allocation "11111111": Terminated: Exit Code: 0',
+  ]);
+});
+
 test('a disabled or unavailable driver is reported with the fix', () => {
   const group = (Driver: string) => mockTaskGroup({ Name: Driver, Tasks: [mockTask({ Name: 't', Driver })] });
   const job = { TaskGroups: [group('raw_exec'), group('docker')] };

@@ -30,7 +30,9 @@ export function taskProblems(allocs: readonly Pick<AllocListStub, 'ID' | 'TaskSt
   for (const { ID, TaskStates } of allocs)
     for (const [task, state] of Object.entries(TaskStates ?? {}))
       for (const event of withoutEndedWaits(state.Events ?? [])) {
-        const failed = event.Type === 'Terminated' && (event.ExitCode !== 0 || event.Signal !== 0);
+        // A task that keeps exiting never becomes healthy, even with the exit code 0.
+        const failed =
+          event.Type === 'Terminated' && (event.ExitCode !== 0 || event.Signal !== 0 || state.Restarts > 1);
         if (!failed && !problems.includes(event.Type)) continue;
         const what = `${event.Type}: ${event.DisplayMessage || event.Message}`;
         const key = `${task}\0${what}`;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // The containers and volumes that Docker Compose has created for a project on this machine.
 
-import { AppError, type Clock } from '#base';
+import { buffer } from 'node:stream/consumers';
+import { AppError, type Clock, readForeignTar } from '#base';
 import { allocIdLabel, containerMemoryOf, EngineClient, localEndpoint, parseDockerEndpoint } from '#drivers';
 import { type HostListener, networkHost, readTcpListeners } from '#network';
 import {
@@ -183,6 +184,31 @@ export class LocalComposeProject {
       process: processOf(container),
       imageProcess: processOf(image),
     };
+  }
+
+  /** Returns the paths at which a container has a regular file with another text than in `expected`. */
+  async changedFiles(
+    { id, service }: ComposeContainer,
+    expected: ReadonlyMap<string, string>,
+  ): Promise<string[]> {
+    const changed: string[] = [];
+    for (const [path, text] of expected) {
+      const call = { what: `reading ${path} in the container of ${service}`, query: { path } };
+      const archive = await this.#engine
+        .open('GET', `/containers/${id}/archive`, call)
+        .catch((error: unknown) => {
+          if (AppError.from(error).code !== 'not-found') throw error;
+        });
+      if (!archive) continue;
+      const wanted = Buffer.from(text);
+      for await (const { kind, sizeBytes, content } of readForeignTar(archive)) {
+        if (kind === 'file' && (sizeBytes !== wanted.length || !wanted.equals(await buffer(content))))
+          changed.push(path);
+        break;
+      }
+      archive.destroy();
+    }
+    return changed;
   }
 
   /** Returns the bytes of memory that a running container uses besides its file cache, or undefined if the daemon can't tell. */

@@ -11,6 +11,7 @@ import {
   checkComposePortCount,
   mappingOf,
   portMappings,
+  referenceTarget,
   scalarString,
   stringList,
   type YamlMapping,
@@ -74,6 +75,7 @@ function serviceOf(
     variables,
     fileLabels: fileLabelsOf(section, files),
     addressText: addressText(raw, { ...files, configs: source.configs, environment: variables }),
+    variableFiles: variableFilesOf(raw, source, files),
     count,
     generatedNames: [
       `${project}-${name}-1`,
@@ -99,6 +101,22 @@ function networkOf(section: YamlMapping, all: ComposeFile['services']): ComposeS
       `network_mode ${mode} cannot be converted: use bridge, host, none, or service:NAME of a service that has its own network`,
     );
   return mode === 'host' || mode === 'none' ? mode : 'bridge';
+}
+
+function variableFilesOf(
+  service: YamlMapping,
+  file: ComposeFile,
+  { variable }: ComposeFileAccess,
+): Map<string, string> {
+  const entries = (['secrets', 'configs'] as const).flatMap((section) =>
+    [service[section] ?? []].flat().flatMap((reference) => {
+      const name = scalarString(reference) ?? scalarString(mappingOf(reference)['source']) ?? '';
+      const value = variable(scalarString(mappingOf(file[section][name])['environment']) ?? '');
+      const path = referenceTarget(section, name, scalarString(mappingOf(reference)['target']));
+      return value === undefined ? [] : [[path, value] as const];
+    }),
+  );
+  return new Map(entries);
 }
 
 function fileLabelsOf(section: YamlMapping, { envFile }: ComposeFileAccess): Record<string, string> {

@@ -93,6 +93,8 @@ export interface ComposeService {
   readonly fileLabels: Readonly<Record<string, string>>;
   /** Its environment, including its `env_file`. */
   readonly variables: ReadonlyMap<string, string>;
+  /** The text of its secrets and configs that come from variables, by their path in the container. */
+  readonly variableFiles: ReadonlyMap<string, string>;
   /** The settings and files in which it may name the hosts and ports of other services. */
   readonly addressText: string;
   readonly count: number;

@@ -89,6 +89,8 @@ export interface ConvertedStack {
   readonly usesLocalData: boolean;
   /** The environment that Compose gives each service, including the values of secrets. */
   readonly environments: ReadonlyMap<string, ReadonlyMap<string, string>>;
+  /** The text of each service's secrets and configs that come from variables, by their path in the container. */
+  readonly variableFiles: ReadonlyMap<string, ReadonlyMap<string, string>>;
   /** The entrypoint, command and user that each service sets, including secrets. */
   readonly processes: ReadonlyMap<string, Partial<ProcessSettings>>;
   /** The services of each group. */
@@ -178,6 +180,7 @@ export function convertStack(file: ComposeFile, options: StackOptions): Converte
     requiredVolumes: [...context.requiredVolumes],
     usesLocalData: context.local.size > 0,
     environments,
+    variableFiles: new Map(services.map(({ name, variableFiles }) => [name, variableFiles])),
     processes: new Map(services.map(({ name, raw }) => [name, processSettingsOf(raw)])),
     groups: groups.map(groupMembers),
     calls: links.calls,

@@ -28,7 +28,7 @@ services:
     stop_signal: SIGINT
     stop_grace_period: 60s
     volumes: ["/usr:/usr:ro", "/lib:/lib:ro", "/lib64:/lib64:ro", "rows:/pg"]
-    secrets: [password]
+    secrets: [password, token]
     command:
       - sh
       - -c
@@ -56,7 +56,7 @@ services:
     ports: ["127.0.0.1:18080:80"]
     depends_on: [api]
 volumes: { rows: }
-secrets: { password: { file: password.txt } }
+secrets: { password: { file: password.txt }, token: { environment: TOKEN } }
 `;
 
 if (isInDockerBox(import.meta.filename))
@@ -75,7 +75,7 @@ if (isInDockerBox(import.meta.filename))
     const text = composeFile(bin);
     machine.file('compose.yaml', text);
     machine.file('password.txt', 'correct-horse');
-    machine.file('.env', 'DB_PASSWORD=correct-horse\n');
+    machine.file('.env', 'DB_PASSWORD=correct-horse\nTOKEN=token-one\nOTHER=token-two\n');
     const compose = (...args: string[]): string =>
       execFileSync(process.env['COMPOSE_PROGRAM'] ?? 'docker-compose', args, {
         cwd: machine.directory,
@@ -96,7 +96,7 @@ if (isInDockerBox(import.meta.filename))
       assert.equal(Number(seen), starts);
       rows = Number(count);
     };
-    compose('up', '-d');
+    compose('up', '-d', '--pull', 'never');
     await visit(1);
 
     assert.match((await machine.serai('compose up')).stderr, /Docker Compose is running this project/);
@@ -112,6 +112,9 @@ if (isInDockerBox(import.meta.filename))
     const moved = await machine.serai('compose up -migrate -f compose.yaml -f moved.yaml');
     assert.match(moved.stderr, /^ {2}db was started with other values of PGDATA$/m);
     assert.deepEqual(moved.stdout.match(/\w+(?=: its container has another image)/g), ['db']);
+    machine.file('token.yaml', 'secrets: { token: { environment: OTHER } }');
+    const token = await machine.serai('compose up -migrate -f compose.yaml -f token.yaml');
+    assert.match(token.stderr, /^ {2}db was started with other values of \/run\/secrets\/token$/m);
     assert.equal(running(), 'api,cache,db,web', 'a refused migration stops nothing');
 
     await machine.ok('compose up -migrate');

@@ -84,7 +84,10 @@ export async function checkMigration(
       ui.output(
         `note  ${service}: its container has another ${key} than the Compose file, which the job follows`,
       );
-    const names = changedVariables(settings.environment, variables);
+    const names = [
+      ...changedVariables(settings.environment, variables),
+      ...(await local.changedFiles(container, of.stack.variableFiles.get(service) ?? new Map())),
+    ];
     if (names.length === 0) continue;
     const text = `${service} was started with other values of ${names.join(', ')}`;
     // A variable such as PGDATA decides which data a service uses.

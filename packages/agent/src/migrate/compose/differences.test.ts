@@ -156,3 +156,11 @@ test("a host volume follows the volume's name, so that renaming its key keeps th
     'default--shop--name.data',
   ]);
 });
+
+test('a CDI device is rejected instead of failing at the start', () => {
+  const text = 'services: { app: { image: "app:1", devices: ["nvidia.com/gpu=all"] } }';
+  assert.throws(
+    () => convertCompose({ text }),
+    /service "app": the CDI device nvidia\.com\/gpu=all .* use "gpus"/,
+  );
+});

@@ -56,3 +56,14 @@ test('sites that a proxy would not reach are reported', () => {
   assert.deepEqual(convert({ one }).brokenRoutes, []);
   assert.match(convert({ one }).remarks.join(), /a Traefik outside the project cannot reach/);
 });
+
+test('the ports, aliases and certificates of a Traefik that the ingress replaces are reported', () => {
+  const services = {
+    proxy: { ...proxy, ports: ['8000:80', '443:443'], networks: { default: { aliases: ['one.test'] } } },
+    one: site('one', port('one'), 'traefik.enable=true'),
+  };
+  const notes = convertCompose({ text: JSON.stringify({ services }) }).remarks.join('\n');
+  assert.match(notes, /^proxy: nothing serves its ports 8000: the ingress uses 80 and 443/m);
+  assert.match(notes, /^proxy: its aliases one\.test now resolve/m);
+  assert.match(notes, /^Traefik's certificates are not taken over/m);
+});

@@ -2,6 +2,7 @@
 // Converts one Compose service to a task.
 
 import { parseDuration } from '@serai/api';
+import { AppError } from '#base';
 import { traefikAddressLabel } from './docker-proxies.ts';
 import { ServiceEnvironment } from './environment.ts';
 import { mountedFiles } from './files.ts';
@@ -251,6 +252,11 @@ function devicesOf(value: unknown): HclNode[] {
     const [host = '', inside = host, permissions] = isYamlMapping(each)
       ? ['source', 'target', 'permissions'].map((key) => scalarString(each[key]))
       : String(each).split(':');
+    if (/^[\w.-]+\/[\w.-]+=/.test(host))
+      throw new AppError(
+        'invalid',
+        `the CDI device ${host} cannot be converted: use "gpus", or the path of the device`,
+      );
     return block(
       'devices',
       [],

@@ -7,7 +7,7 @@ import { ingressPathPrefix, parseIngressTags } from '#ingress';
 import { imageNameOf } from './groups.ts';
 import type { ComposeRoute, ComposeService } from './service-context.ts';
 import { traefikRuleHosts, traefikRuleMatches } from './traefik-rule.ts';
-import { isAnyAddress, isYamlTrue, mappingOf, stringMap } from './values.ts';
+import { isAnyAddress, isYamlTrue, mappingOf, stringList, stringMap } from './values.ts';
 
 /** The options of one router, service or middleware, by lowercase name. */
 type Options = ReadonlyMap<string, string>;
@@ -94,10 +94,15 @@ export function applyTraefikLabels(
   if (published.length === 0) return services;
   remarks.push(
     "Traefik labels became ingress tags, which need a node with the ingress (serai up -ingress). Settings in Traefik's own configuration do not apply. To keep Traefik, pass -ingress=false",
+    'the ingress responds with 504 if a service takes more than 60s to start a response',
   );
+  if (published.some(({ tags }) => !tags.includes('ingress.tls=off')))
+    remarks.push(
+      `Traefik's certificates are not taken over: they come from the local CA until you run "serai ingress configure -acme"`,
+    );
   return services.flatMap((service) => {
     if (isTraefik(service)) {
-      remarks.push(`${service.name}: left out, since the ingress replaces it`);
+      remarks.push(...replacementRemarks(service));
       return [];
     }
     for (const key of labelsOf(service).keys())
@@ -105,6 +110,25 @@ export function applyTraefikLabels(
         remarks.push(`${service.name}: the label traefik.${key} is left out`);
     return [{ ...service, routes: routesOf(published.filter(({ owner }) => owner === service.name)) }];
   });
+}
+
+/** Describes what is lost with a Traefik service that the ingress replaces. */
+function replacementRemarks({ name, raw, ports }: ComposeService): string[] {
+  const others = new Set(
+    ports.flatMap(({ published }) => (published && published !== 80 && published !== 443 ? published : [])),
+  );
+  const aliases = Object.values(mappingOf(raw['networks'])).flatMap((each) =>
+    stringList(mappingOf(each)['aliases']),
+  );
+  return [
+    'left out, since the ingress replaces it',
+    ...(others.size > 0
+      ? [`nothing serves its ports ${[...others].join(', ')}: the ingress uses 80 and 443 by default`]
+      : []),
+    ...(aliases.length > 0
+      ? [`its aliases ${aliases.join(', ')} now resolve through the node's DNS servers`]
+      : []),
+  ].map((text) => `${name}: ${text}`);
 }
 
 /** Returns how a Traefik service restricts access to its routers in a way that the ingress would not, if it does. */
@@ -197,9 +221,7 @@ function applyOptions(options: Options, { name, rule, notes }: Router): string |
   if (!traefikRuleMatches(rule)) return 'it needs a rule of only Host and PathPrefix';
   if (options.has('tls.options')) return 'its TLS options may require client certificates';
   for (const key of options.keys())
-    if (key === 'tls.certresolver')
-      notes.push('certificates come from the local CA until you run "serai ingress configure -acme"');
-    else if (!/^(rule|entrypoints|service|middlewares|tls|tls\.domains.*)$/.test(key))
+    if (!/^(rule|entrypoints|service|middlewares|tls|tls\.certresolver|tls\.domains.*)$/.test(key))
       notes.push(`"${key}" of the Traefik router ${name} is left out`);
   return undefined;
 }

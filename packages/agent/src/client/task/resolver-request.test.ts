@@ -58,3 +58,25 @@ test('as in Docker, a container may rewrite its resolv.conf unless its root is r
     [false, false, true, true],
   );
 });
+
+test("the DNS proxy gets the IPv4 extra_hosts of a container that names its group's address, up to a limit", () => {
+  const hostsOf = (extra_hosts: string[]): readonly string[] | undefined =>
+    resolverRequest({
+      alloc: { AllocatedResources: null },
+      group: { Networks: [make(NetworkResource, { Mode: 'bridge' })] },
+      task: { Config: { extra_hosts }, VolumeMounts: null },
+      node: { Attributes: {} },
+      driver: { name: 'docker', capabilities: { mounts: true, fsIsolation: 'image' } as never },
+      replace: (value) => value,
+      netns: '/run/netns/x',
+      address: '172.26.64.2',
+    })?.hosts;
+  const others = ['api:127.0.1.2', 'six:[::1]', 'node:host-gateway'];
+  assert.deepEqual(hostsOf(['DB:alloc-address', ...others]), ['db:172.26.64.2', 'api:127.0.1.2']);
+  assert.deepEqual(hostsOf(others), []);
+  const many = Array.from(
+    { length: 10_000 },
+    (_, index) => `${String(index).padStart(4, '0')}:alloc-address`,
+  );
+  assert.equal(hostsOf(many)?.length, 8_192 / '0000:172.26.64.2'.length);
+});

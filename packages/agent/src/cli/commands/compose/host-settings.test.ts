@@ -42,6 +42,12 @@ test('published ports get notes about hairpin mode and IPv6', () => {
   assert.deepEqual(hostSettingNotes(groupsOf({}), none), []);
 });
 
+test("ports without an address get a note about the node's host networks, unless the conversion has one", () => {
+  assert.match(hostSettingNotes(open, none).join('\n'), /host_network.*not on localhost/);
+  const mixed = groupsOf({ ports: ['8080:80', '127.0.0.1:8081:81'] });
+  assert.doesNotMatch(hostSettingNotes(mixed, none).join('\n'), /host_network/);
+});
+
 test("Docker's proxies and DNS settings are reported unless the service sets its own", () => {
   const settings = { ...none, proxyFile: '.docker/config.json', dns: { dns: ['10.0.0.9'] } };
   assert.match(

@@ -10,10 +10,14 @@ type Group = Pick<TaskGroup, 'Networks' | 'Tasks'>;
 const bridgesOf = (groups: readonly Group[]) =>
   groups.flatMap(({ Networks }) => Networks ?? []).filter(({ Mode }) => Mode === 'bridge');
 
+const portsOf = (groups: readonly Group[]) =>
+  bridgesOf(groups).flatMap(({ ReservedPorts, DynamicPorts }) => [
+    ...(ReservedPorts ?? []),
+    ...(DynamicPorts ?? []),
+  ]);
+
 const publishesPorts = (groups: readonly Group[]): boolean =>
-  bridgesOf(groups)
-    .flatMap(({ ReservedPorts, DynamicPorts }) => [...(ReservedPorts ?? []), ...(DynamicPorts ?? [])])
-    .some(({ HostNetwork }) => HostNetwork !== 'loopback');
+  portsOf(groups).some(({ HostNetwork }) => HostNetwork !== 'loopback');
 
 /** Returns the rules of `DOCKER-USER` that may block a packet. */
 function blockingRules(firewall: string): string[] {
@@ -47,6 +51,11 @@ export function hostSettingNotes(
 ): string[] {
   const notes: string[] = [];
   if (publishesPorts(groups)) {
+    // The conversion reports this for a project that needs a host network itself.
+    if (portsOf(groups).every(({ HostNetwork }) => !HostNetwork || HostNetwork === 'default'))
+      notes.push(
+        "if the node has a host_network, ports are published only on the node's default address, not on localhost",
+      );
     notes.push(
       "a service reaches the published ports of its own group at the node's address only with bridge_network_hairpin_mode = true in the node's client block",
       "published ports accept IPv6 only with bridge_network_subnet_ipv6 in the node's client block, and only if the service listens on IPv6",

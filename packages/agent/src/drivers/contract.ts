@@ -63,6 +63,8 @@ export interface TaskSetup {
   readonly env: Readonly<Record<string, string>>;
   /** The environment that templates are rendered with, if it differs from `env` because they add variables. */
   readonly envBeforeTemplates?: Readonly<Record<string, string>>;
+  /** The variables of `env` that a driver must keep off the disk. */
+  readonly secretNames?: readonly string[];
   /** The values of `${secret.<name>.<key>}` references. They are not part of the environment. */
   readonly secrets?: Readonly<Record<string, string>>;
   /** The user to run as. Null for the agent's user, or for a user of the image (`TaskStart.userName`). */

@@ -3,7 +3,7 @@
 // test sandbox.
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync } from 'node:fs';
 import { connect } from 'node:net';
 import { after, test } from 'node:test';
@@ -201,4 +201,51 @@ test('a container is placed and reachable, supports logs and exec, survives an a
     refused.stderr,
     /asks for privileged = true, which no client allows; its operator can allow it .* allow_privileged = true/,
   );
+});
+
+test('variables rendered into secrets/ reach the container, its health check and exec, but not the daemon', async (t) => {
+  const changes = [
+    'USER 1000',
+    'ENV PASSWORD=from-image',
+    'ENTRYPOINT ["sh", "-c"]',
+    'CMD ["echo $PASSWORD $LEVEL; exec sleep 1000"]',
+    'HEALTHCHECK --interval=100ms CMD test $PASSWORD != from-image',
+  ];
+  const base = daemon.docker('create', 'serai/test:1', 'sh');
+  daemon.docker('commit', ...changes.flatMap((change) => ['--change', change]), base, 'serai/secret:1');
+  daemon.docker('rm', base);
+  const stage = new Stage(t);
+  const hcl = `plugin "docker" {\n  config {\n    endpoint = "${daemon.endpoint}"\n  }\n}\n`;
+  const setup = { name: 'agent', address: '127.0.0.1', hcl };
+  let agent = await stage.agent(setup);
+  await agent.ready();
+  const template = (destination: string, data: string): string =>
+    `template {\n destination = "${destination}"\n env = true\n data = ${JSON.stringify(data)}\n }`;
+  const text = `job "db" {
+    group "db" {
+      task "db" {
+        driver       = "docker"
+        kill_timeout = "100ms"
+        config { image = "serai/secret:1" }
+        ${template('secrets/env', 'PASSWORD={{ with nomadVar "nomad/jobs/db" }}{{ .password }}{{ end }}')}
+        ${template('local/env', 'LEVEL=rendered-to-local')}
+      }
+    }
+  }`;
+  await agent.ok('var put nomad/jobs/db password=correct-horse');
+  await agent.ok(`job run -detach ${stage.file('db.nomad.hcl', text)}`);
+  const { ID: id } = await agent.alloc('db', 'running');
+  await eventually('the container is healthy', waitTimeoutMs, async () =>
+    daemon.docker('ps', '-q', '--filter=health=healthy') === '' ? undefined : true,
+  );
+  await agent.running.stop('SIGKILL');
+  agent = await stage.agent(setup);
+  await agent.ready();
+  assert.equal(await agent.ok(`alloc logs ${id}`), 'correct-horse rendered-to-local\n');
+  assert.equal(await agent.ok([...`alloc exec ${id} sh -c`.split(' '), 'echo $PASSWORD']), 'correct-horse\n');
+  const isStored = (value: string): boolean =>
+    spawnSync('grep', ['-rqF', '--exclude=*.log', '--exclude-dir=overlay2', value, daemon.directory('data')])
+      .status === 0;
+  assert.deepEqual([isStored('rendered-to-local'), isStored('correct-horse')], [true, false]);
+  await agent.ok('job stop db');
 });

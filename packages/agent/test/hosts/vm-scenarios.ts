@@ -95,10 +95,16 @@ describe('Debian 13 in a virtual machine', () => {
 
   test('a reboot shuts PostgreSQL and a container down cleanly, and everything returns', async () => {
     const script =
-      "exec >>/alloc/data/log; trap 'sleep 12; echo saved; exit 0' INT; echo started; sleep 9999 & wait";
-    await deploy(
-      batch('export', group('export', 'docker', script, 'kill_signal = "SIGINT"\n kill_timeout = "30s"')),
-    );
+      "exec >>/alloc/data/log; trap 'sleep 12; echo saved; exit 0' INT; [ $PASSWORD ] && echo started; sleep 9999 & wait";
+    const more = `kill_signal = "SIGINT"
+      kill_timeout = "30s"
+      template {
+        destination = "secrets/env"
+        env         = true
+        data        = "PASSWORD={{ with nomadVar \\"nomad/jobs/export\\" }}{{ .password }}{{ end }}"
+      }`;
+    await vm.ok('serai var put nomad/jobs/export password=-', password);
+    await deploy(batch('export', group('export', 'docker', script, more)));
     const log = 'cat /var/lib/serai/alloc/*/alloc/data/log';
     await vm.until(log, /^started\n$/);
     await visit();

@@ -85,6 +85,7 @@ const StoredAllocSetup = struct('setup', { networkStatus: ptr(AllocNetworkStatus
 const StoredTaskSetup = struct('setup', {
   env: map(str),
   envBeforeTemplates: map(str),
+  secretNames: list(str),
   user: ptr(struct('user', { name: str, uid: int, gid: int, groups: list(int), home: str })),
   mounts: list(struct('mount', { source: str, target: str, readOnly: bool, propagation: str })),
   devices: list(str),
@@ -152,10 +153,14 @@ function decodeTask(raw: Record<string, unknown>): TaskRecord {
 
 /** Parses what a task was started with. */
 export function decodeTaskSetup(raw: unknown): TaskSetup {
-  const { env, envBeforeTemplates, user, mounts, devices, network } = decode(StoredTaskSetup, raw);
+  const { env, envBeforeTemplates, secretNames, user, mounts, devices, network } = decode(
+    StoredTaskSetup,
+    raw,
+  );
   return {
     env: env ?? {},
     ...(envBeforeTemplates ? { envBeforeTemplates } : {}),
+    ...(secretNames ? { secretNames } : {}),
     user: user && { ...user, groups: user.groups ?? [] },
     mounts: (mounts ?? []).map(({ propagation, ...mount }) => ({
       ...mount,

@@ -30,9 +30,12 @@ export class HookRunner {
       try {
         const added = await hook.prestart(context, setup);
         if (added.env) context.redact(valuesNotIn(own, added.env));
+        const stillSecret = (setup.secretNames ?? []).filter((name) => added.env?.[name] === undefined);
+        const secretNames = [...stillSecret, ...(added.secretNames ?? [])];
         setup = {
           ...setup,
           ...added,
+          secretNames,
           env: { ...setup.env, ...added.env },
           mounts: [...setup.mounts, ...(added.mounts ?? [])],
         };

@@ -95,3 +95,9 @@ export class RenewedVariables {
     listener(this.#values);
   }
 }
+
+/** What a hook returns for variables that hold secrets. */
+export const secretVariables = (env: TaskSetup['env']): Partial<TaskSetup> => ({
+  env,
+  secretNames: Object.keys(env),
+});

@@ -176,7 +176,10 @@ export class TaskTemplates {
   }
 
   /** Waits for all data, writes the files, and returns the variables for the next start. */
-  async prepare(context: TaskContext, setup: TaskSetup): Promise<TaskSetup['env']> {
+  async prepare(
+    context: TaskContext,
+    setup: TaskSetup,
+  ): Promise<Required<Pick<TaskSetup, 'env' | 'secretNames'>>> {
     this.#env = setup.env;
     this.#turnDeadlineMs = Infinity;
     // A template may read the token that was issued for this start.
@@ -184,6 +187,7 @@ export class TaskTemplates {
     await this.#complete(context);
     const digests: Record<string, string> = {};
     let env: TaskSetup['env'] = {};
+    const secretNames = new Set<string>();
     let envBytes = 0;
     for (const file of this.#all) {
       const bytes = (await this.#firstOutput(file, context.signal)) ?? this.#bytes(file);
@@ -194,7 +198,11 @@ export class TaskTemplates {
           'invalid',
           `template: ${file.name}: the task's templates with env = true exceed the limit of ${maxTemplateEnvBytes} bytes; write large values to files`,
         );
-      if (file.of.Envvars) env = { ...env, ...parseEnvText(textOfBytes(bytes), file.name) };
+      const added = file.of.Envvars ? parseEnvText(textOfBytes(bytes), file.name) : {};
+      env = { ...env, ...added };
+      // What is rendered anywhere else is on the disk already.
+      if (!file.target || file.target.path.startsWith(`${context.task.Name}/secrets/`))
+        for (const name of Object.keys(added)) secretNames.add(name);
       digests[file.name] = this.#notified.digest(bytes);
       if (file.of.Once && !this.#renderer.isFinal(file.name))
         context.emit(
@@ -205,7 +213,7 @@ export class TaskTemplates {
     }
     await this.#notified.record(digests);
     this.#unwritten = undefined;
-    return env;
+    return { env, secretNames: [...secretNames] };
   }
 
   /** Keeps the templates up to date until the process exits. */

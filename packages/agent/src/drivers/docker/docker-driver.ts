@@ -31,6 +31,7 @@ import { addressingOf, containerNetworkOf } from './container/driver-network.ts'
 import { openExec } from './container/exec-process.ts';
 import { containerMounts } from './container/mounts.ts';
 import { DockerTask } from './container/running-task.ts';
+import { launchedExec, usesLauncher, withLauncher } from './container/secret-env.ts';
 import { ContainerSweeper } from './container/sweeper.ts';
 import { DockerFingerprint } from './docker-fingerprint.ts';
 import { type DockerHandle, dockerHandleOf, parseDockerHandle } from './docker-handle.ts';
@@ -279,7 +280,10 @@ export class DockerDriver implements TaskDriver {
     if (task.hasEnded) throw new AppError('not-found', 'the task is not running');
     if ((request.command[0] ?? '') === '') throw new AppError('invalid', 'command must not be empty');
     try {
-      return await openExec(task.containerId, request, { engine: this.#engine, clock: this.#deps.clock });
+      return await openExec(task.containerId, launchedExec(request), {
+        engine: this.#engine,
+        clock: this.#deps.clock,
+      });
     } catch (error) {
       // The task has just exited.
       if (hasErrorCode(error, 'conflict'))
@@ -303,7 +307,10 @@ export class DockerDriver implements TaskDriver {
 
   async #launch(task: TaskStart, image: UsedImage, context: StartContext): Promise<DockerTask> {
     const config = task.config as DockerTaskConfig;
-    const containerId = await this.#containers.create(task, image, (text) => context.report(text));
+    const shown = usesLauncher(task)
+      ? await withLauncher(task, (await this.#images.store.find(image.id))?.Config ?? {})
+      : task;
+    const containerId = await this.#containers.create(shown, image, (text) => context.report(text));
     const running = this.#running(task, { containerId, tty: config.tty, image, reach: addressingOf(config) });
     await running.start();
     return running;

@@ -205,9 +205,17 @@ __attribute__((used, noreturn, visibility("hidden"))) void __stack_chk_fail(void
   __builtin_trap();
 }
 
+#ifdef SERAI_READS_ARGUMENTS
+/* argc, followed by argv and envp, which each end with a null pointer. */
+static u64 *initial_stack;
+#endif
+
 /* Seeds the canary from the kernel's random bytes. `stack` holds argc, argv, envp and the auxiliary vector. */
 __attribute__((used, noreturn, no_stack_protector)) void start_program(u64 *stack) {
   enum { AT_RANDOM_ = 25 };
+#ifdef SERAI_READS_ARGUMENTS
+  initial_stack = stack;
+#endif
   u64 *at = stack + stack[0] + 2;
   while (*at++) {}
   for (; at[0] != 0; at += 2)

@@ -467,3 +467,44 @@ test('a container adopted from a Nomad client keeps running, and its output is n
   await driver.destroy(task.id);
   assert.equal(daemon.docker('ps', '-aq', '--filter', `id=${id}`), '');
 });
+
+test('a container with secret variables runs the command line that Docker would have composed', async (t) => {
+  const base = daemon.docker('create', 'serai/test:1', 'sh');
+  daemon.docker(
+    'commit',
+    '-c',
+    'ENTRYPOINT ["echo", "entry"]',
+    '-c',
+    'CMD ["echo", "cmd"]',
+    base,
+    'serai/entry:1',
+  );
+  daemon.docker('rm', base);
+  const docker = new DockerFixture(t, daemon);
+  const secret = { env: { KEY: 'a=b\nc' }, secretNames: ['KEY'] };
+  let count = 0;
+  const run = async (config: Config, setup = {}) => {
+    const taskName = `task${count++}`;
+    const { task } = await docker.begin(
+      { image: 'serai/entry:1', network_mode: 'none', ...config },
+      { taskName, ...setup },
+    );
+    const { exitCode } = await docker.driver.wait(task.id, never);
+    const output = (stream: 'stdout' | 'stderr'): string =>
+      docker.sandbox.output(stream, taskName).toString();
+    return [exitCode, output('stdout'), output('stderr')];
+  };
+  const args = ['echo', 'args'];
+  for (const config of [
+    {},
+    { args },
+    { entrypoint: ['echo'] },
+    { entrypoint: [] },
+    { entrypoint: [''], args },
+  ])
+    assert.deepEqual(...(await Promise.all([run(config, secret), run(config)])), JSON.stringify(config));
+  const prints = { entrypoint: ['sh', '-c', 'echo "$KEY"'], readonly_rootfs: true };
+  assert.deepEqual(await run(prints, secret), [0, 'a=b\nc\n', '']);
+  const missing = [127, '', 'serai: absent: not found in the container\n'];
+  assert.deepEqual(await run({ entrypoint: ['absent'] }, secret), missing);
+});

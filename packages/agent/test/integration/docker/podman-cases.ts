@@ -53,7 +53,11 @@ test('podman: is detected, and supports output, exit codes, exec, stop and recov
   assert.equal(health, 'healthy');
   assert.equal(attributes['driver.docker.engine'], 'podman');
 
-  const { exitCode, output } = await docker.run('echo one; echo two >&2; exit 3');
+  const { exitCode, output } = await docker.run(
+    'echo $KEY; echo two >&2; exit 3',
+    {},
+    { env: { KEY: 'one' }, secretNames: ['KEY'] },
+  );
   assert.deepEqual([exitCode, output], [3, 'one\n']);
   assert.equal(docker.sandbox.output('stderr').toString(), 'two\n');
 

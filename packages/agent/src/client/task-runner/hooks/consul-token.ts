@@ -8,7 +8,7 @@ import type { ConsulLogins } from '../../consul/consul-logins.ts';
 import type { IdentityDependencies } from '../../identity/identity-renewal.ts';
 import { LastIdentities } from '../../identity/last-identities.ts';
 import { taskEvents } from '../../task/task-events.ts';
-import type { TaskContext, TaskHook } from '../../task/task-hook.ts';
+import { secretVariables, type TaskContext, type TaskHook } from '../../task/task-hook.ts';
 
 /** The external Consul that tasks log in to, if the client has one. */
 export interface ConsulTokenDependencies {
@@ -54,7 +54,7 @@ export function consulTokenHook(
         owner: user ?? undefined,
       });
       const names = ['CONSUL_TOKEN', 'CONSUL_HTTP_TOKEN'].filter((name) => task.Env?.[name] === undefined);
-      return { env: Object.fromEntries(names.map((name) => [name, token])) };
+      return secretVariables(Object.fromEntries(names.map((name) => [name, token])));
     },
     stop: async ({ alloc, task }) => last.forget(alloc.ID, task.Name),
   };

@@ -2,7 +2,7 @@
 // A task's `env` block is interpolated before the hooks run, so references to the values that they obtain are resolved here.
 
 import { taskEnv } from '../../task/env-builder.ts';
-import type { TaskHook } from '../../task/task-hook.ts';
+import { secretVariables, type TaskHook } from '../../task/task-hook.ts';
 
 const reference =
   /secret\.|\$\{(VAULT_TOKEN|VAULT_NAMESPACE|NOMAD_TOKEN[\w-]*|NOMAD_UNIX_ADDR|CONSUL_TOKEN|CONSUL_HTTP_\w+)\}/;
@@ -21,6 +21,6 @@ export const envReferencesHook: TaskHook = {
     const inName = taskEnv(setup.env, context).replace;
     const inValue = taskEnv({ ...setup.env, ...setup.secrets }, context).replace;
     const entries = referring.map(([name, value]) => [inName(name).replace(/[=\0]/g, '_'), inValue(value)]);
-    return { env: Object.fromEntries(entries) };
+    return secretVariables(Object.fromEntries(entries));
   },
 };

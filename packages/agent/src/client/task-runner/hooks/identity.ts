@@ -4,7 +4,7 @@
 import { type IdentityDependencies, renewIdentities } from '../../identity/identity-renewal.ts';
 import { LastIdentities } from '../../identity/last-identities.ts';
 import { issueIdentities, requestedIdentities } from '../../identity/task-identities.ts';
-import type { TaskContext, TaskHook } from '../../task/task-hook.ts';
+import { secretVariables, type TaskContext, type TaskHook } from '../../task/task-hook.ts';
 
 /** The share of its lifetime that a token may have used up when its task starts. */
 const maxAgeAtStart = 0.1;
@@ -27,7 +27,7 @@ export function identityHooks(deps: IdentityDependencies): { issue: TaskHook; re
         const env = await issueIdentities(context, setup, signer);
         if (requestedIdentities(context.task).length > 0)
           issued.set(keyOf(context), { atMs: clock.nowMs(), env });
-        return { env };
+        return secretVariables(env);
       },
       whileRunning: (context, run) => renewIdentities(context, run, { ...deps, identities: last }),
       stop: async (context) => {
@@ -45,7 +45,9 @@ export function identityHooks(deps: IdentityDependencies): { issue: TaskHook; re
           return {};
         const env = Object.entries(await issueIdentities(context, setup, signer));
         // A variable that an env template has overridden keeps its value.
-        return { env: Object.fromEntries(env.filter(([name]) => setup.env[name] === before.env[name])) };
+        return secretVariables(
+          Object.fromEntries(env.filter(([name]) => setup.env[name] === before.env[name])),
+        );
       },
     },
   };

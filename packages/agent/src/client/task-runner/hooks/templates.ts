@@ -40,8 +40,8 @@ export const templatesHook = (given: TemplateDependencies): TaskHook => {
       if (context.task.RestartPolicy?.RenderTemplates) close(key);
       try {
         const templates = await templatesOf(context, setup);
-        const env = await templates.prepare(context, setup);
-        return Object.keys(env).length === 0 ? {} : { env, envBeforeTemplates: setup.env };
+        const { env, secretNames } = await templates.prepare(context, setup);
+        return Object.keys(env).length === 0 ? {} : { env, secretNames, envBeforeTemplates: setup.env };
       } catch (error) {
         close(key);
         throw error;

@@ -21,6 +21,7 @@ export const vaultHook = ({ vaults }: { readonly vaults: TaskVaults }): TaskHook
     const namespace = vaults.namespaceOf(vault);
     return {
       env: { VAULT_TOKEN: token.reveal(), ...(namespace === '' ? {} : { VAULT_NAMESPACE: namespace }) },
+      secretNames: ['VAULT_TOKEN'],
     };
   },
   whileRunning: async (context, run) => {

@@ -12,6 +12,7 @@ import { engineMounts } from './engine-mounts.ts';
 import { containerLabels } from './labels.ts';
 import type { ContainerMounts } from './mounts.ts';
 import { containerNetworking } from './networking.ts';
+import type { LaunchConfig } from './secret-env.ts';
 
 const megabyte = 1024 * 1024;
 /** The daemon's log buffers output until the agent has copied it. It loses part of a burst that spans two rotations. */
@@ -23,7 +24,7 @@ const defaultLogging = { Type: 'json-file', Config: { 'max-size': '20m', 'max-fi
  */
 export interface CreateInput {
   readonly task: TaskStart;
-  readonly config: DockerTaskConfig;
+  readonly config: LaunchConfig;
   readonly plugin: DockerPluginConfig;
   readonly image: string;
   readonly mounts: ContainerMounts;
@@ -42,6 +43,7 @@ export function containerCreateRequest(input: CreateInput): Readonly<Record<stri
   const { task, config, plugin } = input;
   const network = containerNetworking(config, task);
   const command = [...(config.command === '' ? [] : [config.command]), ...config.args];
+  const healthcheck = config.healthchecks.disable ? ['NONE'] : config.healthcheckTest;
   return {
     Image: input.image,
     ...(command.length > 0 ? { Cmd: command } : {}),
@@ -54,7 +56,7 @@ export function containerCreateRequest(input: CreateInput): Readonly<Record<stri
     // The daemon uses these when it shuts down.
     ...(task.stop?.signal ? { StopSignal: String(signalNumber(task.stop.signal)) } : {}),
     ...(task.stop ? { StopTimeout: Math.ceil(task.stop.timeoutMs / 1000) } : {}),
-    ...(config.healthchecks.disable ? { Healthcheck: { Test: ['NONE'] } } : {}),
+    ...(healthcheck ? { Healthcheck: { Test: healthcheck } } : {}),
     Labels: containerLabels(task, { own: config.labels, extra: plugin.extra_labels }),
     ...network.container,
     HostConfig: {

@@ -54,6 +54,12 @@ export interface ContainerSummary {
 export interface ImageInspect {
   readonly Id: string;
   readonly RepoTags: readonly string[] | null;
+  readonly Config?: {
+    readonly Entrypoint?: readonly string[] | null;
+    readonly Cmd?: readonly string[] | null;
+    readonly Shell?: readonly string[] | null;
+    readonly Healthcheck?: { readonly Test?: readonly string[] | null } | null;
+  } | null;
 }
 
 /** A container event from Docker's `GET /events`. */

@@ -8,6 +8,7 @@ import { access, readFile, rmdir, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { AppError, type Clock, makeDirectory, parseMountInfo } from '#base';
 import { type CgroupUsage, type CpuTimes, cgroupUsage, cpuTimesOf } from './cgroup-usage.ts';
+import { cpuWeight, readRuntimeVersion } from './cpu-weight.ts';
 
 /** Number of attempts to remove a cgroup whose last processes are still exiting, and the delay between them. */
 const removeAttempts = 20;
@@ -64,6 +65,7 @@ export class Cgroups {
   readonly #parent: string;
   readonly #legacy: ReadonlyMap<string, string>;
   readonly #clock: Clock;
+  #runtimeVersion: Promise<string> | undefined;
 
   constructor(
     { root, parent = defaultCgroupParent, legacy = new Map() }: CgroupRoots,
@@ -89,7 +91,10 @@ export class Cgroups {
     }
     // The file exists once systemd or a container's runtime has enabled the controller for the tasks' slice.
     const weightFile = join(path, 'cpu.weight');
-    if (cpuShares > 0 && existsSync(weightFile)) await writeFile(weightFile, String(cpuWeight(cpuShares)));
+    if (cpuShares > 0 && existsSync(weightFile)) {
+      this.#runtimeVersion ??= readRuntimeVersion();
+      await writeFile(weightFile, String(cpuWeight(cpuShares, await this.#runtimeVersion)));
+    }
     return path;
   }
 
@@ -166,11 +171,6 @@ export class Cgroups {
       }
     }
   }
-}
-
-/** Converts cgroup v1's shares (2 to 262,144) to a v2 weight (1 to 10,000), as runc does up to 1.3.1. */
-function cpuWeight(shares: number): number {
-  return 1 + Math.floor(((Math.min(Math.max(shares, 2), 262_144) - 2) * 9_999) / 262_142);
 }
 
 /** Rejects a cgroup name that is not a plain directory name. @throws AppError `invalid` */

@@ -10,7 +10,7 @@ export const defaultMaxConnectionsPerClient = 100;
 export const maxConnections = 16_384;
 /** Maximum size in bytes of an HTTP request line and its headers. Larger requests get a 431. */
 export const maxHeaderBytes = 64 * 1024;
-/** Maximum number of header lines in an HTTP request. Further ones are ignored. */
+/** Maximum number of header lines in an HTTP request. A request with more gets a 431. */
 export const maxHeaderCount = 128;
 /** Maximum number of parameters in a query string. Requests with more get a 400. */
 export const maxQueryParameters = 256;

@@ -129,3 +129,33 @@ test('a crash is reported throughout a reschedule delay, and until its replaceme
   const next = { ...mockAlloc(), ID: 'next', Job: job, ClientStatus: 'running', CreateTime: 3_600e9 };
   assert.deepEqual(goneTimes({ ...failed, NextAllocation: 'next' }, next), [4_500_000]);
 });
+
+test('tasks that each restarted once, as after a restart of Docker, are not reported as crashing repeatedly', () => {
+  const job = mockJob();
+  const Events = [
+    make(TaskEvent, { Type: 'Terminated', ExitCode: 137, Time: 1e9 }),
+    make(TaskEvent, { Type: 'Restarting', Time: 1e9 }),
+  ];
+  const reported = (Restarts: number): string => {
+    const task = make(TaskState, { State: 'running', Restarts, Events });
+    const alloc = {
+      ...mockAlloc(),
+      Job: job,
+      ClientStatus: 'running',
+      TaskStates: { web: task, cache: task },
+    };
+    const state = {
+      allocsByJob: () => [alloc],
+      jobVersions: () => [job],
+      evalsByJob: () => [],
+      latestDeployment: () => undefined,
+      servicesByAlloc: () => [],
+      deploymentsByJob: () => [],
+    } as unknown as StateReader;
+    return jobIssues(state, job)
+      .map(({ what }) => what)
+      .join();
+  };
+  assert.doesNotMatch(reported(1), /keeps crashing/);
+  assert.match(reported(2), /keeps crashing/);
+});

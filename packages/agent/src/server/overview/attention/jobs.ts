@@ -120,7 +120,8 @@ function crashIssue(view: JobView): Issue | undefined {
   for (const alloc of live) {
     const states = Object.values(alloc.TaskStates ?? {});
     const restarts = states.reduce((sum, state) => sum + crashRestarts(state), 0);
-    const failure = restarts >= manyRestarts ? lastFailure(alloc) : undefined;
+    const isRepeated = states.some((state) => crashRestarts(state) >= manyRestarts);
+    const failure = isRepeated ? lastFailure(alloc) : undefined;
     if (!failure) continue;
     crashes.push({ failure, restarts });
     const restarted = states

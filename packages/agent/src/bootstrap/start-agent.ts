@@ -24,7 +24,7 @@ const readyMs = 10_000;
 /** How long a responding agent has to write its status file, in milliseconds. On a full disk it never does. */
 const statusMs = 5_000;
 /** How long any other agent has to become ready, in milliseconds. A small, busy machine can be slow. */
-const startMs = 120_000;
+const startMs = 300_000;
 /** How long an agent that is left running afterward has for its own startup, in milliseconds. */
 const ownStartMs = 60_000;
 /** How long a joining server has to become ready, in milliseconds. The first server may have to move its state. */

@@ -106,3 +106,9 @@ test('the limits of the main thread are below those of a worker', () => {
     assert.ok(inlineLimits[key] > 0, key);
   }
 });
+
+test('a file may have at most 1 MiB by default', () => {
+  const mebibyte = `#${'x'.repeat(62)}\n`.repeat(16_384);
+  works(mebibyte, {});
+  refused(`${mebibyte}\n`, {}, 'File too large');
+});

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { linkSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -71,4 +71,18 @@ test('the warning about an unused variable file names the missing job file', (t)
   assert.deepEqual(readRepository({ checkout, path: '', seed: 'a' }).warnings, [
     'b.vars.hcl is ignored: there is no job file b.nomad.hcl',
   ]);
+});
+
+// maxApplyEntries
+test('a directory with more than 20,000 entries is rejected', (t) => {
+  const checkout = mkdtempSync(join(tmpdir(), 'serai-repository-'));
+  t.after(() => rmSync(checkout, { recursive: true }));
+  const job = join(checkout, 'a.nomad.hcl');
+  writeFileSync(job, 'job "a" {}');
+  const read = () => readRepository({ checkout, path: '', seed: 'a' });
+  // Hard links are faster to create than files. The job and the directory itself count too.
+  for (let i = 0; i < 19_998; i++) linkSync(job, join(checkout, `${i}.txt`));
+  assert.equal(read().objects.length, 1);
+  linkSync(job, join(checkout, 'more.txt'));
+  assert.throws(read, /more than 20000 files/);
 });

@@ -214,6 +214,7 @@ test('an invalid policy is reported with line and column', () => {
   for (const [text, message] of refused) assert.throws(() => new Policy('p', text), message, text);
 });
 
+// maxPolicyCalls, maxPolicyText
 test('limits on depth, steps and string size terminate a runaway policy', () => {
   const endless = 'f = func(n) { return f(n + 1) }\nmain = f(0)';
   assert.match(resultOf(endless), /calls are nested more than 500/);

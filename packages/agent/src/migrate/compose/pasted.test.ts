@@ -58,3 +58,11 @@ test('the CLI accepts more uses of nested anchors than a pasted file may have', 
   assert.equal(convertCompose({ text: `${top}services: { a: { image: a } }`, name: 'shop' }).job, 'shop');
   assert.throws(() => convert('', { top }), /alias count/);
 });
+
+// maxPastedComposeServices
+test('a pasted Compose file has at most 50 services', () => {
+  const withOthers = (length: number) =>
+    convert('', { top: Array.from({ length }, (_, i) => `  s${i}: {image: busybox}\n`).join('') });
+  assert.match(withOthers(49).hcl, /"s48"/);
+  assert.throws(() => withOthers(50), /more than 50 services/);
+});

@@ -104,3 +104,22 @@ test('interpolated values are left for the client to check, and malformed values
   const long = denied('docker', { volumes: [`/${'a'.repeat(5000)}:/b`] }, usual);
   assert.ok((long ?? '').length < 200);
 });
+
+// maxDockerLogBytes, maxDockerLogFiles
+test('a Docker log of more than 100 MiB per file, or more than 10 files, needs permission', () => {
+  const requestsOf = (config: Config): number =>
+    privilegeRequests({ Driver: 'docker', Config: { logging: [{ type: 'json-file', config }] } }).length;
+  assert.equal(requestsOf({ 'max-size': '100m', 'max-file': '10' }), 0);
+  assert.equal(requestsOf({ 'max-size': '101m' }), 1);
+  assert.equal(requestsOf({ 'max-file': '11' }), 1);
+});
+
+// maxUserNamespaceSize
+test('a Podman user namespace of more than 65,536 IDs needs allow_privileged', () => {
+  const needsPrivileged = (userns: string): boolean =>
+    privilegeRequests({ Driver: 'podman', Config: { image: 'busybox:1', userns } }).some(
+      ({ setting }) => setting === 'allow_privileged = true',
+    );
+  assert.equal(needsPrivileged('auto:size=65536'), false);
+  assert.equal(needsPrivileged('auto:size=65537'), true);
+});

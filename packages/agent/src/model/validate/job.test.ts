@@ -26,6 +26,7 @@ test('a plain job of each type is valid', () => {
     assert.deepEqual(errorsOf({ Type }), [], Type);
 });
 
+// maxJobIdBytes
 test('names, type, priority and datacenters are validated', () => {
   const cases: [Input<JobSpec>, string][] = [
     [{ ID: '', Name: 'x' }, 'Missing job ID'],
@@ -87,6 +88,7 @@ test('group names must be unique, and system jobs run once per node', () => {
   );
 });
 
+// maxGroupTasks
 test('a group has at most 128 tasks', () => {
   const withTasks = (length: number) => ({
     TaskGroups: [{ Name: 'g', Tasks: Array.from({ length }, (_, i) => ({ ...task, Name: `t${i}` })) }],
@@ -95,6 +97,7 @@ test('a group has at most 128 tasks', () => {
   assert.match(errorsOf(withTasks(129)).join(), /has 129 tasks; at most 128 are allowed/);
 });
 
+// maxListLength
 test('an oversized list is rejected before any other validation', () => {
   const many = (count: number) => Array.from({ length: count }, (_, i) => ({ Name: `n${i}` }));
   const refused = (over: Input<JobSpec>, path: string): void =>
@@ -234,4 +237,19 @@ test('a job cannot be submitted as already dispatched', () => {
   const job = canonicalizeJob(spec({ Dispatched: true }));
   assert.deepEqual(validateJobUpdate(null, job), ["job can't be submitted with 'Dispatched' set"]);
   assert.deepEqual(validateJobUpdate(null, { ...job, ParentID: 'parent' }), []);
+});
+
+// maxJobDependencies
+test('a job depends on at most 32 others', () => {
+  const of = (length: number) => errorsOf({ DependsOn: Array.from({ length }, (_, i) => `j${i}`) });
+  assert.deepEqual(of(32), []);
+  assert.deepEqual(of(33), ['depends_on may name at most 32 jobs']);
+});
+
+// maxCronSpecs
+test('a periodic job has at most 64 cron expressions', () => {
+  const of = (length: number) =>
+    errorsOf({ Type: 'batch', Periodic: { Specs: Array.from({ length }, () => '@daily') } });
+  assert.deepEqual(of(64), []);
+  assert.deepEqual(of(65), ['At most 64 cron expressions are allowed; got 65']);
 });

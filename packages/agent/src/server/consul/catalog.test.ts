@@ -241,6 +241,7 @@ test('a session is invalidated when its node goes down, unless it has no checks'
   );
 });
 
+// maxTreeBytes
 test('transactions and recursive reads are bounded by the size of their results', async (t) => {
   const { rpc } = await stage(t);
   const Value = 'A'.repeat(680_000);
@@ -281,4 +282,27 @@ test('the index of a key prefix does not decrease when keys are deleted', async 
   assert.deepEqual([after.Pairs?.length, after.Index > before.Index], [1, true]);
   await apply('delete-tree', 'a');
   assert.ok((await tree()).Index > after.Index);
+});
+
+// maxTxnOps
+test('a transaction has at most 128 operations', async (t) => {
+  const { rpc } = await stage(t);
+  const apply = (length: number) => {
+    const Ops = Array.from({ length }, () => ({ KV: { Verb: 'get-or-empty', Key: 'a' } }));
+    return rpc.call(Txn_Apply, decode(Txn_Apply.request, { ...region, Ops }));
+  };
+  assert.equal((await apply(128)).Results?.length, 128);
+  await assert.rejects(apply(129), { status: 413, message: /too many operations/ });
+});
+
+// maxSessionTtlMs
+test('the TTL of a session is at most 24 hours', async (t) => {
+  const { rpc, register } = await stage(t);
+  await register('web');
+  const create = (TTL: string) => {
+    const Session = make(CatalogSession, { Node: 'outside', Behavior: 'release', TTL });
+    return rpc.call(Session_Apply, make(Session_Apply.request, { ...region, Op: 'create', Session }));
+  };
+  await create('24h');
+  await assert.rejects(create('24h0m1s'), /Invalid Session TTL/);
 });

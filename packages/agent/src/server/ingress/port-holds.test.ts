@@ -110,3 +110,22 @@ test('a port stays held for an ingress node that is down, even through garbage c
   await cluster.advance(5_000, 1_000);
   assert.equal((await takePort(blue)).length, 0);
 });
+
+// maxHeldPortsPerNamespace
+test('at most 500 ports are held for a namespace on an address, and the newest is released', async (t) => {
+  const { cluster } = await afterPurge(t);
+  const held = () => [...cluster.state.list('ingressPorts')];
+  const first = must(held()[0], 'the held port');
+  const hold = async (ports: readonly number[]): Promise<void> => {
+    await cluster.server.context.writes.write('hold ports', (tx) => {
+      for (const port of ports)
+        tx.put('ingressPorts', { ...first, Port: port, CreateIndex: tx.index, ModifyIndex: tx.index });
+    });
+    await cluster.advance(5_000, 1_000);
+  };
+  await hold(Array.from({ length: 499 }, (_, i) => 2_000 + i));
+  const before = held();
+  assert.equal(before.length, 500);
+  await hold([1_000]);
+  assert.deepEqual(held(), before);
+});

@@ -336,3 +336,13 @@ test('the servers can fix the trust domain, or disable the mesh', async (t) => {
   const TaskGroups = (job.TaskGroups ?? []).map((group) => ({ ...group, Services }));
   await assert.rejects(off.register({ ...job, TaskGroups }), /catalog.connect.enabled = false/);
 });
+
+// maxMeshRoots
+test('the mesh trusts at most five roots, after which only a forced rotation succeeds', async (t) => {
+  const cluster = await TestCluster.start(t, { options: { catalog: true } });
+  const rotate = async (Force = false) =>
+    (await cluster.call(Mesh_UpdateCA, { Rotate: true, Force })).Trust.Roots?.length;
+  for (const roots of [2, 3, 4, 5]) assert.equal(await rotate(), roots);
+  await assert.rejects(rotate(), /trusts 5 roots already/);
+  assert.equal(await rotate(true), 1);
+});

@@ -28,7 +28,8 @@ import {
 import { must } from '#base';
 import { meshInstanceKey, spiffeId } from '#mesh';
 import { noAcls } from '#server';
-import { mockJob, mockNode, TestCluster } from '#testing';
+import { mockJob, mockNode, TestCluster, TestState } from '#testing';
+import { virtualServiceNames } from './versions.ts';
 
 test("each instance follows its own job version's mesh_allow", async (t) => {
   const cluster = await TestCluster.start(t, {
@@ -131,4 +132,17 @@ test("each instance follows its own job version's mesh_allow", async (t) => {
   await submit('third', '1');
   assert.deepEqual(await callersOf(stable), ['default/third'], 'an in-place update applies');
   await assert.rejects(submit('cli', '1', ['ingress.host=a.example.com']), /no effect in sidecar_service/);
+});
+
+// maxVirtualServices
+test('at most 512 services of a namespace get a virtual address, in alphabetical order', () => {
+  const state = new TestState();
+  const names = Array.from({ length: 513 }, (_, i) => `s${1_000 + i}`);
+  state.write((tx) => {
+    for (const [i, name] of names.toReversed().entries()) {
+      const Mesh = { Service: name, ServiceID: '', Native: true };
+      tx.put('services', make(ServiceRegistration, { ID: `${i}`, Namespace: 'default', Mesh }));
+    }
+  });
+  assert.deepEqual(virtualServiceNames(state.snapshot, 'default'), names.slice(0, 512));
 });

@@ -2,8 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Pki_IssueCli } from '@serai/api';
 import { MetricsRegistry, must } from '#base';
-import { PkiServer } from '#testing';
+import { PkiServer, TestMachine, TestState } from '#testing';
+import { grantedAltNames, noAltNames } from './alt-names.ts';
 import { Pki } from './pki.ts';
 
 test('a follower keeps the gauges of the CA up to date', async (t) => {
@@ -16,4 +18,37 @@ test('a follower keeps the gauges of the CA up to date', async (t) => {
   await new Pki(options, server, dependencies).tidy();
   const root = metrics.totals().gauges.find(({ name }) => name === 'nomad.pki.root.expiration_seconds');
   assert.ok((root?.value ?? 0) > 0);
+});
+
+// maxJoinTokenTtlMs, maxJoinTokenUses
+test('a join token lasts at most 24 hours and has at most 1,000 uses', async (t) => {
+  const server = await PkiServer.start(t);
+  await server.token({ TTL: 86_400e9, Uses: 1_000 });
+  await assert.rejects(server.token({ TTL: 86_401e9 }), /between 1 second and 24 hours/);
+  await assert.rejects(server.token({ Uses: 1_001 }), /1 to 1000 uses/);
+});
+
+// maxCliLifetimeMs
+test('the lifetime of a CLI certificate is at most 30 days', async (t) => {
+  const server = await PkiServer.start(t);
+  const RequestPEM = await new TestMachine().request();
+  const issue = (TTL: number) => server.call(Pki_IssueCli, { RequestPEM, Label: 'alice', TTL });
+  await issue(30 * 86_400e9);
+  await assert.rejects(issue(30 * 86_400e9 + 1e9), /between 1 minute and 30 days/);
+});
+
+// maxSubjectAltNames
+test('a certificate has at most 32 DNS names and 32 addresses', () => {
+  const { snapshot } = new TestState();
+  for (const [kind, prefix] of [
+    ['dnsNames', 'host-'],
+    ['ipAddresses', '192.0.2.'],
+  ] as const) {
+    const grant = (length: number) => {
+      const wanted = { ...noAltNames, [kind]: Array.from({ length }, (_, i) => `${prefix}${i}`) };
+      return grantedAltNames(snapshot, { holderId: 'client/a', nowMs: 0, wanted, remoteAddress: '' });
+    };
+    assert.equal(grant(32)[kind].length, 32);
+    assert.throws(() => grant(33), /at most 32 names and addresses/);
+  }
 });

@@ -28,6 +28,7 @@ test('a size is suggested from the largest instance, once one has run for ten mi
   assert.deepEqual(suggested(instance(20, 3000, 100), instance(600, 200, 50)), [250, 144]);
 });
 
+// maxUsageRows
 test('usage is summed over nodes, an unresponsive node is reported, and a node reports only its own usage', async (t) => {
   const cluster = await TestCluster.start(t);
   const Attributes = { ...mockNode().Attributes, 'serai.version': '0.3.0' };

@@ -24,6 +24,7 @@ function check(over: Input<Task>, message: string, group: Input<TaskGroup> = {})
   );
 }
 
+// maxTaskNameBytes
 test('a task requires a driver and a name that is a valid directory name', () => {
   assert.deepEqual(errorsOf({}), []);
   check({ Name: '' }, 'Missing task name');
@@ -254,4 +255,22 @@ test('an unclosed variable in a path is literal text, however often it repeats',
   assert.equal(escapesAllocDir('${a/../../..'), true);
   // With backtracking this input takes hours.
   assert.equal(escapesAllocDir('${'.repeat(2_000_000)), false);
+});
+
+// maxTaskTemplates
+test('a task has at most 1,000 templates', () => {
+  const of = (length: number) =>
+    errorsOf({
+      Templates: Array.from({ length }, (_, i) => ({ EmbeddedTmpl: 'x', DestPath: `local/${i}` })),
+    });
+  assert.deepEqual(of(1_000), []);
+  assert.match(of(1_001).join(), /at most 1000 templates/);
+});
+
+// maxSecretPluginPath, maxSecretPluginEnvBytes
+test('the path and the env that a secret plugin receives are limited', () => {
+  const plugin = { Name: 'a', Provider: 'aws', Path: 'x'.repeat(2_048), Env: { A: 'x'.repeat(32_767) } };
+  assert.deepEqual(errorsOf({ Secrets: [plugin] }), []);
+  check({ Secrets: [{ ...plugin, Path: 'x'.repeat(2_049) }] }, 'path is longer than 2048 characters');
+  check({ Secrets: [{ ...plugin, Env: { A: 'é'.repeat(16_384) } }] }, 'env is larger than 32768 bytes');
 });

@@ -356,6 +356,7 @@ describe('scaling', () => {
     assert.deepEqual(state.snapshot.scalingPoliciesByJob('default', 'web'), []);
   });
 
+  // maxScalingEvents
   test('the newest twenty events of a group are kept, and are deleted with the job', () => {
     const state = new TestState();
     put(state);

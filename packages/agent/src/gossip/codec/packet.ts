@@ -7,16 +7,16 @@ import { compressShape, decodeBody, decodeMessage, type Message, messageType } f
 import { PacketError } from './packet-error.ts';
 
 /** Maximum total decompressed size in bytes of one gossip datagram. Larger ones are rejected. */
-const maxPacketUnpackedBytes = 256 * 1024;
+export const maxPacketUnpackedBytes = 256 * 1024;
 /**
  * Maximum nesting depth of compound and compressed wrappers in a gossip packet. Deeper packets are rejected. Real
  * members use two levels.
  */
-const maxWrapperDepth = 4;
+export const maxWrapperDepth = 4;
 /** Maximum number of messages in one gossip datagram. Further ones are dropped. */
-const maxMessagesPerPacket = 1024;
+export const maxMessagesPerPacket = 1024;
 /** Maximum number of parts in a compound gossip message, whose count is one byte. Encoding more is an error. */
-const maxCompoundParts = 255;
+export const maxCompoundParts = 255;
 const checksumHeaderBytes = 5;
 
 /** The callbacks that receive each message, and each error, found while unpacking a gossip datagram. */

@@ -17,7 +17,7 @@ export const streamHeaderBytes = 5;
  */
 export const maxStreamMessageBytes = 8 * 1024 * 1024;
 /** Maximum decompressed size in bytes of a gossip message over TCP. Larger ones are rejected. */
-const maxStreamUnpackedBytes = 16 * 1024 * 1024;
+export const maxStreamUnpackedBytes = 16 * 1024 * 1024;
 
 /** The random source and keyring needed to encrypt and decrypt gossip messages. */
 export interface EnvelopeDependencies {

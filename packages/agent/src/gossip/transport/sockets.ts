@@ -12,9 +12,9 @@ import { type Address, canonicalIp } from '../codec/address.ts';
  */
 const maxPortAttempts = 20;
 /** Maximum number of concurrent inbound gossip TCP connections. Further ones are closed. */
-const maxConnections = 128;
+export const maxConnections = 128;
 /** Maximum lifetime in milliseconds of an inbound gossip TCP connection. After it, the connection is closed. */
-const inboundTimeoutMs = 30_000;
+export const inboundTimeoutMs = 30_000;
 
 /** Callbacks for incoming gossip datagrams and connections. */
 export interface SocketHandlers {

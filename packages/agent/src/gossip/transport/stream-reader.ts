@@ -6,7 +6,7 @@ import { PacketError } from '../codec/packet-error.ts';
 import { type Envelope, streamHeaderBytes } from './envelope.ts';
 
 /** Maximum total size in bytes of incomplete messages on all gossip TCP connections. The read that exceeds it fails. */
-const maxPendingBytes = 32 * 1024 * 1024;
+export const maxPendingBytes = 32 * 1024 * 1024;
 
 /** Reads and decrypts gossip messages from TCP connections, bounding the memory that unauthenticated peers can use. */
 export class StreamReader {

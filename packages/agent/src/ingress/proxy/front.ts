@@ -13,9 +13,9 @@ import { clientLimitKey, type RequestOrigin } from './headers.ts';
 import { ingressAlpnProtocols, ingressTlsSettings } from './tls-settings.ts';
 
 /** Maximum number of client connections to one ingress node. Further ones are closed. */
-const maxIngressConnections = 32_768;
+export const maxIngressConnections = 32_768;
 /** Maximum number of connections to an ingress node from one IPv4 address or IPv6 /64. Trusted proxies are exempt. */
-const maxConnectionsPerAddress = 1_024;
+export const maxConnectionsPerAddress = 1_024;
 /** Maximum number of concurrent requests on one connection to the ingress. An HTTP/1.1 client that pipelines more is closed. */
 const maxRequestsPerConnection = 128;
 /** Timeout in milliseconds for a client of the ingress to finish its TLS handshake, and to send a request's headers. */

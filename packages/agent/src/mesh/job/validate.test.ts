@@ -233,3 +233,24 @@ test('two upstreams with one destination cause one warning, which names the port
     'group "g" has several upstreams for a/my-db; NOMAD_UPSTREAM_ADDR_my_db is the address of the last one, on port 2',
   ]);
 });
+
+test('limit: a group has at most 128 listeners, counting its sidecars and their upstreams', () => {
+  const errors = (count: number): string => {
+    const Upstreams = Array.from({ length: count }, (_, i) => ({
+      DestinationName: `db-${i}`,
+      LocalBindPort: 10_000 + i,
+    }));
+    return checkMeshJob(jobWith(proxy({ Upstreams }))).errors.join();
+  };
+  assert.equal(errors(127), '');
+  assert.match(errors(128), /has 129 mesh services, upstreams and exposed paths/);
+});
+
+test('limit: a service has at most 100 allowed callers', () => {
+  const errors = (count: number): string => {
+    const callers = Array.from({ length: count }, (_, i) => `web-${i}`).join();
+    return checkMeshJob(jobWith({ Meta: { mesh_allow: callers } })).errors.join();
+  };
+  assert.equal(errors(100), '');
+  assert.match(errors(101), /more than 100 callers/);
+});

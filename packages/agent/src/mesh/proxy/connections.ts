@@ -13,7 +13,7 @@ export const maxAllocConnections = 4_096;
 /** Maximum number of mesh connections of one namespace on a node. Further ones are closed at once. */
 const maxNamespaceConnections = 12_288;
 /** Maximum number of mesh connections on a node, at about 70 KB each. Further ones are closed at once. */
-const maxNodeConnections = 49_152;
+export const maxNodeConnections = 49_152;
 
 const tlsRecordBytes = 16_384;
 

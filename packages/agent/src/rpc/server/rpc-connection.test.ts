@@ -7,12 +7,12 @@ import test from 'node:test';
 import * as api from '@serai/api';
 import { MsgpackReader, nullLogger, nullMetrics, readMsgpack, TaskSet } from '#base';
 import { VirtualClock } from '#testing';
-import { defaultMessageLimits } from '../limits.ts';
+import { defaultMessageLimits, selector } from '../limits.ts';
 import { NodeConnections } from '../node-connections.ts';
 import { Router } from '../router.ts';
 import { RequestHeader, ResponseHeader } from '../wire/envelope.ts';
 import { SequenceNumbers } from '../wire/mux-connection.ts';
-import { FrameParser, frameType } from '../yamux/frame.ts';
+import { encodeHeader, FrameParser, flag, frameType } from '../yamux/frame.ts';
 import { RpcConnection } from './rpc-connection.ts';
 
 interface Accepted {
@@ -165,4 +165,36 @@ test('draining sends a GoAway frame and counts in-flight calls', async () => {
   release.resolve();
   await settle();
   assert.equal(connection.busy, 0);
+});
+
+test('limit: the stream that exceeds the pending bytes of its connection is reset', async (t) => {
+  const { connection, peer } = accept();
+  t.after(() => connection.destroy());
+  const reset = new Set<number>();
+  const parser = new FrameParser({
+    header: ({ flags, streamId }) => {
+      if (flags & flag.rst) reset.add(streamId);
+    },
+    body: () => {},
+    frameEnd: () => {},
+  });
+  peer.on('data', (chunk: Buffer) => parser.push(chunk));
+  const send = async (streamId: number, body: Buffer, flags = 0): Promise<void> => {
+    peer.write(encodeHeader({ type: frameType.data, flags, streamId, length: body.length }));
+    peer.write(body);
+    await settle();
+  };
+  // The first piece on a stream starts a string that is longer than all that follows.
+  const piece = Buffer.alloc(128 * 1024);
+  const bytesPerStream = defaultMessageLimits.maxPendingBytes / 4;
+  piece[0] = 0xdb;
+  piece.writeUInt32BE(bytesPerStream + 100, 1);
+  peer.write(Buffer.of(selector.multiplexV2));
+  for (const streamId of [1, 3, 5, 7]) {
+    await send(streamId, Buffer.of(selector.rpc), flag.syn);
+    for (let sent = 0; sent < bytesPerStream; sent += piece.length) await send(streamId, piece);
+  }
+  assert.deepEqual([...reset], []);
+  await send(3, Buffer.of(0));
+  assert.deepEqual([...reset], [3]);
 });

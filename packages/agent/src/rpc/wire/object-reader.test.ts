@@ -88,3 +88,24 @@ test('the end of the stream is signaled immediately, even if it has already ende
   await ended;
   await new Promise<void>((resolve) => reader.whenEnded(resolve));
 });
+
+test('limit: a message that is too large is rejected as soon as its length arrives', async () => {
+  const announce = (size: number): Promise<unknown> => {
+    const { reader, peer } = pair();
+    const header = Buffer.from('db00000000', 'hex');
+    header.writeUInt32BE(size - header.length, 1);
+    peer.end(header);
+    return reader.next();
+  };
+  await assert.rejects(announce(defaultMessageLimits.maxMessageBytes), { message: 'EOF' });
+  await assert.rejects(announce(defaultMessageLimits.maxMessageBytes + 1), /message is larger than/);
+});
+
+test('limit: a message beyond the maximum nesting depth is rejected', async () => {
+  const { reader, peer } = pair();
+  const nested = (depth: number): Buffer => Buffer.from(`${'91'.repeat(depth)}01`, 'hex');
+  peer.write(nested(defaultMessageLimits.maxDepth));
+  assert.ok(await reader.next());
+  peer.write(nested(defaultMessageLimits.maxDepth + 1));
+  await assert.rejects(reader.next(), /nested deeper than/);
+});

@@ -7,7 +7,7 @@ import test from 'node:test';
 import { nullLogger } from '#base';
 import { VirtualClock } from '#testing';
 import { encodeHeader, type FrameHeader, FrameParser, flag, frameType } from './frame.ts';
-import type { YamuxLimits } from './limits.ts';
+import { defaultYamuxLimits, type YamuxLimits } from './limits.ts';
 import { YamuxSession } from './session.ts';
 import type { YamuxStream } from './stream.ts';
 
@@ -385,4 +385,67 @@ test('the recorded bytes of a client are accepted without errors', async () => {
     [1, 3, 5],
   );
   assert.ok(received > 40_000, `${received} bytes`);
+});
+
+test('limit: by default, opens wait at the maximum number of unacknowledged streams', async () => {
+  const hand = new Hand('client');
+  for (let i = 0; i < defaultYamuxLimits.maxUnackedOpens; i++) await hand.session.open();
+  const waiting = hand.session.open();
+  await hand.settle();
+  assert.equal(hand.session.streamCount, defaultYamuxLimits.maxUnackedOpens);
+  await hand.send({ flags: flag.ack, streamId: 1 });
+  await waiting;
+});
+
+test('limit: by default, incoming streams beyond the maximum are reset', async () => {
+  const hand = new Hand('server');
+  const limit = defaultYamuxLimits.maxIncomingStreams;
+  const opens = Array.from({ length: limit }, (_, i) =>
+    encodeHeader({ type: frameType.windowUpdate, flags: flag.syn, streamId: 2 * i + 1, length: 0 }),
+  );
+  hand.wire.write(Buffer.concat(opens));
+  await hand.send({ flags: flag.syn, streamId: 2 * limit + 1 });
+  assert.equal((await hand.seen()).at(-1), `window ${2 * limit + 1} rst 0`);
+  assert.equal(hand.streams.length, limit);
+});
+
+test('limit: by default, the stream that exceeds the buffered bytes of its session is reset', async () => {
+  const hand = new Hand('server');
+  const body = Buffer.alloc(defaultYamuxLimits.windowBytes);
+  const count = defaultYamuxLimits.maxBufferedBytes / body.length;
+  for (let streamId = 1; streamId < 2 * count; streamId += 2) {
+    hand.wire.write(encodeHeader({ type: frameType.data, flags: flag.syn, streamId, length: body.length }));
+    hand.wire.write(body);
+    await hand.settle();
+  }
+  await hand.data(2 * count + 1, 'x', flag.syn);
+  const resets = (await hand.seen()).filter((frame) => frame.includes('rst'));
+  assert.deepEqual(resets, [`window ${2 * count + 1} rst 0`]);
+});
+
+test('limit: by default, a peer that leaves too many responses unsent is disconnected', async () => {
+  const hand = new Hand('server');
+  hand.wire.removeAllListeners('data');
+  hand.wire.pause();
+  const ping = encodeHeader({ type: frameType.ping, flags: flag.syn, streamId: 0, length: 1 });
+  const sendPings = async (bytes: number): Promise<void> => {
+    hand.wire.write(Buffer.alloc(bytes - (bytes % ping.length), ping));
+    await hand.settle();
+  };
+  await sendPings(defaultYamuxLimits.maxUnsentBytes);
+  assert.equal(hand.reason, undefined);
+  // More than the transport's own buffer has taken.
+  await sendPings(256 * 1024);
+  assert.equal(hand.reason, 'peer does not read');
+});
+
+test('limit: by default, a write that exceeds the maximum frame size is split', async () => {
+  const hand = new Hand('client');
+  const stream = await hand.session.open();
+  stream.write(Buffer.alloc(defaultYamuxLimits.maxFrameBytes + 1));
+  await hand.settle();
+  assert.deepEqual(
+    hand.frames.filter(({ type }) => type === frameType.data).map(({ length }) => length),
+    [defaultYamuxLimits.maxFrameBytes, 1],
+  );
 });

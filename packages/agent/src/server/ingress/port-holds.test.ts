@@ -21,6 +21,7 @@ import {
   System_GarbageCollect,
 } from '@serai/api';
 import { must } from '#base';
+import { maxIngressRouteAgeMs } from '#ingress';
 import { noAcls } from '#server';
 import { mockJob, mockNode, mockRegistration, mockService, mockTaskGroup, TestCluster } from '#testing';
 
@@ -128,4 +129,16 @@ test('at most 500 ports are held for a namespace on an address, and the newest i
   assert.equal(before.length, 500);
   await hold([1_000]);
   assert.deepEqual(held(), before);
+});
+
+test('limit: an ingress node that is down is collected once its routes have reached their maximum age', async (t) => {
+  const { cluster, edge, collect } = await afterPurge(t);
+  edge.goSilent();
+  await cluster.until(() => cluster.state.node(edge.id)?.Status === 'down', 600_000, 5_000);
+  cluster.clock.set(maxIngressRouteAgeMs - 60_000);
+  await collect();
+  assert.ok(cluster.state.node(edge.id));
+  cluster.clock.set(120_000);
+  await collect();
+  assert.ok(!cluster.state.node(edge.id));
 });

@@ -381,3 +381,18 @@ test('backends outside the mesh get no requests once their routes have expired',
   ingress.set(routes, { backendsExpireAtMs: ingress.clock.nowMs() + 2_000 });
   assert.equal((await ingress.get('/')).status, 200);
 });
+
+test('limit: access log entries beyond a rate of 500 per second are only counted', async (t) => {
+  const ingress = await TestIngress.start(t);
+  for (let i = 0; i < 501; i++) await ingress.get('/');
+  await ingress.clock.advance(1_000);
+  await ingress.get('/');
+  await ingress.clock.advance(1_000);
+  assert.deepEqual(
+    ingress.reports.slice(-2).map(({ accessLog, dropped }) => [accessLog.length, dropped]),
+    [
+      [500, 1],
+      [1, 0],
+    ],
+  );
+});

@@ -6,6 +6,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { rootCertificates } from 'node:tls';
 import { Secret, systemClock } from '#base';
+import { VirtualClock } from '#testing';
 import { sendNotification } from './send.ts';
 
 async function sendTo(t: TestContext, serve: (socket: Socket) => void, CACertPEM = ''): Promise<void> {
@@ -42,4 +43,34 @@ test('a target with a CA sends nothing to a mail server without STARTTLS', async
   };
   await assert.rejects(sendTo(t, serve, rootCertificates[0]));
   assert.deepEqual(commands, ['EHLO', 'STARTTLS']);
+});
+
+test('a webhook that exceeds the timeout fails the delivery', async (t) => {
+  // The request must not go to a proxy that the environment names.
+  const { no_proxy: bypassed } = process.env;
+  process.env['no_proxy'] = '*';
+  t.after(() => {
+    if (bypassed === undefined) delete process.env['no_proxy'];
+    else process.env['no_proxy'] = bypassed;
+  });
+  const server = createServer((socket) => socket.on('error', () => {}).resume());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close());
+  const receiver = {
+    Format: 'webhook',
+    From: '',
+    To: [],
+    CACertPEM: '',
+    url: new Secret(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`),
+    signingSecret: new Secret('whsec_a2V5'),
+  };
+  const clock = new VirtualClock();
+  const notification = { ID: 'a', Region: 'global', CreateMs: 0, Alerts: [] };
+  const outcome = sendNotification(receiver, notification, { clock, signal: t.signal }).catch(String);
+  await once(server, 'connection');
+  await clock.advance(14_999);
+  assert.equal(clock.pendingTimers, 1, 'the request still waits');
+  await clock.advance(1);
+  assert.equal(clock.pendingTimers, 0, 'the request has timed out');
+  assert.match(String(await outcome), /no response within 15 s/);
 });

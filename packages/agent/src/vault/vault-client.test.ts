@@ -27,3 +27,18 @@ test('a request that fails quickly is retried twice, and one that times out is n
   assert.equal(await attemptsIfFailingAfter(10), 3);
   assert.equal(await attemptsIfFailingAfter(vaultResponseTimeoutMs), 1);
 });
+
+test('after a burst, at most 500 Vault calls are sent per second, and further ones wait', async (t) => {
+  const clock = new VirtualClock();
+  const server = { address: 'http://vault.test', namespace: '', tls: { serverName: '', skipVerify: false } };
+  const client = new VaultClient(server, { clock, random: seededRandom(1) });
+  const { mock } = t.mock.method(VaultTransport.prototype, 'send', async () => ({ status: 200, text: '{}' }));
+  const calls = Array.from({ length: 601 }, () => client.call({ path: 'secret/a' }));
+  const sent: number[] = [];
+  for (const ms of [0, 1_000, 2]) {
+    await clock.advance(ms);
+    sent.push(mock.callCount());
+  }
+  await Promise.all(calls);
+  assert.deepEqual(sent, [100, 600, 601]);
+});

@@ -17,6 +17,7 @@ const plugin = (name: string, setting: string): string => `plugin "${name}" { co
 test('default values are not reported, even when written out', () => {
   assert.deepEqual(changed(''), []);
   assert.deepEqual(changed(plugin('docker', 'allow_host_network = "false"')), []);
+  // Without a setting, the limit of isolated tasks is `defaultPidsLimit`.
   assert.deepEqual(changed(plugin('exec', 'pids_limit = 4096')), []);
 });
 

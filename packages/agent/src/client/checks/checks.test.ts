@@ -290,3 +290,28 @@ test('an unrelated update does not reset a check, and a changed check counts as 
   await bench.pass(100);
   assert.equal((await results(bench, alloc)).map(({ Check }) => Check).join(), 'other');
 });
+
+test('at most 256 checks run at once, 64 of them for one namespace, and further ones wait', async (t) => {
+  const bench = await ClientHarness.create(t);
+  const put = (Namespace: string, length: number): void => {
+    const Checks = Array.from({ length }, (_, i) =>
+      script({ Name: `check-${i}`, Interval: 60 * second, Timeout: 60 * second }),
+    );
+    const Services = [mockService({ PortLabel: '', Checks })];
+    bench.server.put(fakeAlloc([fakeTask('web')], { job: { Namespace }, group: { Services } }));
+  };
+  const execs = (): FakeExec[] => [...bench.tasks.byId.values()].flatMap((task) => task.execs);
+  const started = async (tasks: number, atLeast: number): Promise<number> => {
+    await bench.until(() => bench.tasks.started.length === tasks && execs().length >= atLeast);
+    await bench.pass(100);
+    return execs().length;
+  };
+  put('a', 65);
+  assert.equal(await started(1, 64), 64);
+  for (const namespace of ['b', 'c', 'd']) put(namespace, 64);
+  assert.equal(await started(4, 256), 256);
+  put('e', 1);
+  assert.equal(await started(5, 256), 256);
+  execs()[0]?.exit(0);
+  assert.equal(await started(5, 257), 257);
+});

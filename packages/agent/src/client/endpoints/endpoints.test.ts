@@ -23,6 +23,7 @@ import {
 import { AppError, nullLogger } from '#base';
 import { LocalCaller, type RpcStream } from '#rpc';
 import { ClientHarness, fakeAlloc, fakeTask } from '#testing';
+import { AllocFiles } from '../files/alloc-files.ts';
 
 async function setUp(t: TestContext, tasks = [fakeTask('web')]) {
   const bench = await ClientHarness.create(t);
@@ -270,4 +271,23 @@ test('followed logs deliver new lines promptly and end when the reader disconnec
   await reading;
   // The file is no longer read. A leaked watcher or file handle would keep the test from exiting.
   await bench.pass(500);
+});
+
+test('a namespace is limited to its share of the file streams, and those that end free their slots', async (t) => {
+  const { bench, alloc, stream } = await setUp(t);
+  const gate = Promise.withResolvers<void>();
+  t.mock.method(AllocFiles.prototype, 'open', async () => {
+    await gate.promise;
+    throw new AppError('not-found', 'the file is gone');
+  });
+  const read = async (): Promise<string> =>
+    (await texts(await stream(FileSystem_Stream, { AllocID: alloc.ID, Path: 'alloc/data/f' }))).join();
+  const share = 384;
+  const reads = Array.from({ length: share + 1 }, read);
+  await bench.clock.advance(0);
+  gate.resolve();
+  const outcomes = await Promise.all(reads);
+  assert.equal(outcomes.filter((text) => text.includes('the file is gone')).length, share);
+  assert.match(outcomes[share] ?? '', /^429: namespace "default" already uses its share .* file streams/);
+  assert.match(await read(), /the file is gone/);
 });

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
+import { linkSync } from 'node:fs';
 import { appendFile, mkdir, mkdtemp, open, rename, rm, symlink, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -238,4 +239,16 @@ test('frames are plain bytes, or JSON objects without empty fields', async () =>
 test('a directory with too many entries is an error that is not retried', async (t) => {
   t.mock.method(SafeDir.prototype, 'list', () => Promise.reject(new AppError('limit', 'too many entries')));
   await assert.rejects(new AllocFiles(await allocDir(t)).list('web/local'), { code: 'invalid', status: 400 });
+});
+
+test('at most 10,000 files of a directory are listed', async (t) => {
+  const dir = await allocDir(t);
+  const original = join(dir, 'alloc/data/empty');
+  await writeFile(original, '');
+  const addFile = (index: number): void => linkSync(original, join(dir, `web/local/${index}`));
+  for (let index = 0; index < 10_000; index++) addFile(index);
+  const files = new AllocFiles(dir);
+  assert.equal((await files.list('web/local')).length, 10_000);
+  addFile(10_000);
+  await assert.rejects(files.list('web/local'), /has more than 10000 entries; list it with "alloc exec"/);
 });

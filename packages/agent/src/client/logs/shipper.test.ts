@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Allocation, make } from '@serai/api';
 import { type Clock, type Metrics, nullLogger, nullMetrics, Secret, systemClock } from '#base';
+import { advanceUntil, VirtualClock } from '#testing';
 import { LogShipper } from './shipper.ts';
 import { encodeSyslog, type ShippedLines } from './sink-formats.ts';
 import { openLogSink } from './sinks.ts';
@@ -30,7 +31,7 @@ async function eventually(holds: () => boolean): Promise<void> {
   while (!holds()) await systemClock.sleep(5, signal);
 }
 
-function setUp(t: TestContext) {
+function setUp(t: TestContext, overrides: Partial<ConstructorParameters<typeof LogShipper>[1]> = {}) {
   const root = mkdtempSync(join(tmpdir(), 'serai-ship-'));
   const runners = ['shop', 'blog'].map((Namespace) => {
     mkdirSync(join(root, Namespace, 'alloc/logs'), { recursive: true });
@@ -71,6 +72,7 @@ function setUp(t: TestContext) {
         metrics,
         node: () => ({ Name: 'n' }),
         runners: () => runners,
+        ...overrides,
       },
     );
     const stopping = new AbortController();
@@ -177,4 +179,35 @@ test('an OTLP batch is retried unless the receiver rejects its data, and a hangi
   for (const rejected of [1, 1, 0]) assert.equal(await sink.send(batch, t.signal), rejected);
   await assert.rejects(sink.send(batch, AbortSignal.timeout(50)));
   assert.equal(seen[0], '/v1/logs Bearer x');
+});
+
+test('a shipped chunk has at most 64 KiB, so a longer line is split', async (t) => {
+  const { receiver, restart, file } = setUp(t);
+  appendFileSync(file(0), `${'x'.repeat(65_535)}\n${'y'.repeat(65_537)}\nend\n`);
+  await restart();
+  await eventually(() => receiver.lines.includes('end'));
+  assert.deepEqual(
+    receiver.lines.map(({ length }) => length),
+    [65_535, 65_536, 1, 3],
+  );
+});
+
+test('a batch is aborted and sent again if the log sink exceeds the timeout', async (t) => {
+  const clock = new VirtualClock();
+  const attempts: { lines: readonly string[]; signal: AbortSignal }[] = [];
+  const send = async ({ lines }: ShippedLines, signal: AbortSignal): Promise<number> => {
+    attempts.push({ lines, signal });
+    await once(signal, 'abort');
+    throw new Error('aborted');
+  };
+  const { restart, file } = setUp(t, { clock, sink: { send, close: () => {} } });
+  appendFileSync(file(0), 'one\n');
+  await restart();
+  await eventually(() => attempts.length === 1);
+  await clock.advance(29_999);
+  assert.equal(attempts[0]?.signal.aborted, false);
+  await clock.advance(1);
+  assert.equal(attempts[0]?.signal.aborted, true);
+  await advanceUntil(clock, () => attempts.length === 2, { stepMs: 100 });
+  assert.deepEqual(attempts[1]?.lines, ['one']);
 });

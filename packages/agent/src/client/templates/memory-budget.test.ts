@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
+import { syncBuiltinESMExports } from 'node:module';
 import { test } from 'node:test';
+import v8 from 'node:v8';
 import { NamespaceBudgets, TaskBudget } from './memory-budget.ts';
 
 test('the tasks of a namespace share a limit that does not affect other namespaces', () => {
@@ -28,4 +30,29 @@ test('the tasks of a namespace share a limit on watched dependencies', () => {
   new TaskBudget(budgets, 'b').holdWatches(20_000);
   first.close();
   second.holdWatches(20_000);
+});
+
+test('the templates of one task hold at most 64 MiB', () => {
+  const budget = new TaskBudget(new NamespaceBudgets(2 ** 30), 'a');
+  budget.hold('x', 64 * 2 ** 20);
+  assert.throws(() => budget.hold('y', 1), { code: 'invalid', message: /exceed the limit of 64 MiB/ });
+});
+
+test('the templates of a namespace hold at most 512 MiB, or a quarter of a small heap', (t) => {
+  const statistics = { ...v8.getHeapStatistics() };
+  const { mock } = t.mock.method(v8, 'getHeapStatistics', () => statistics);
+  syncBuiltinESMExports();
+  t.after(() => {
+    mock.restore();
+    syncBuiltinESMExports();
+  });
+  for (const [heapMib, limitMib] of [
+    [8_192, 512],
+    [1_024, 256],
+  ] as const) {
+    statistics.heap_size_limit = heapMib * 2 ** 20;
+    const budgets = new NamespaceBudgets();
+    budgets.add('a', limitMib * 2 ** 20);
+    assert.throws(() => budgets.add('a', 1), { code: 'limit', message: new RegExp(`of ${limitMib} MiB`) });
+  }
 });

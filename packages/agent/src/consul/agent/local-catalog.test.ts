@@ -11,7 +11,7 @@ import { AppError, nullLogger, seededRandom } from '#base';
 import { advanceUntil, FakeRpc, VirtualClock } from '#testing';
 import { CheckDefinition, ServiceDefinition } from '../catalog/input/definitions.ts';
 import { fullSyncIntervalMs } from './catalog-sync.ts';
-import { LocalCatalog, minReapAfterMs, reapMs } from './local-catalog.ts';
+import { LocalCatalog, maxLocalItems, minReapAfterMs, reapMs } from './local-catalog.ts';
 
 const second = 1e9;
 
@@ -256,4 +256,25 @@ test("with EnableTagOverride a registration sets the tags, and later syncs keep 
   await clock.advance(fullSyncIntervalMs);
   await advanceUntil(clock, () => sent.length >= 2, {});
   assert.deepEqual(sent.slice(0, 2), ['primary', 'outside']);
+});
+
+test('the number of services, and separately of checks, is limited', async () => {
+  // It is not started, so that nothing is synced to the servers.
+  const self = { node: 'one', region: 'global', datacenter: 'dc1', address: '127.0.0.1', nodeId: () => 'id' };
+  const local = new LocalCatalog(
+    { ...self, scripts: false },
+    {
+      ...{ rpc: new FakeRpc(), clock: new VirtualClock(), log: nullLogger, random: seededRandom(1) },
+      token: async () => 'own',
+      runProgram: async () => ({ exitCode: 0, output: '' }),
+    },
+  );
+  const names = Array.from({ length: maxLocalItems + 1 }, (_, i) => `item-${i}`);
+  await local.configure({
+    services: names.map((Name) => make(ServiceDefinition, { Name })),
+    checks: names.map((Name) => ttl({ Name })),
+  });
+  assert.deepEqual([local.services().length, local.checks().length], [maxLocalItems, maxLocalItems]);
+  await assert.rejects(local.registerService(make(ServiceDefinition, { Name: 'web' })), { code: 'limit' });
+  await assert.rejects(local.registerCheck(ttl({ Name: 'disk' })), { code: 'limit' });
 });

@@ -192,3 +192,15 @@ test('frequent queries are served from a cache that follows changes and survives
   assert.equal(await ask(), 2);
   await responder.stop();
 });
+
+test('a plain UDP response has at most eight answers, whatever udp_answer_limit says', async () => {
+  const packet = query('web.service.consul', recordType.a);
+  for (const [udpAnswerLimit, expected] of [
+    [7, 7],
+    [8, 8],
+    [9, 8],
+  ] as const) {
+    const { responder } = setUp(many(40), { settings: { ...defaultDnsSettings, udpAnswerLimit } });
+    assert.equal((await answered(responder, packet)).answers.length, expected);
+  }
+});

@@ -25,6 +25,7 @@ function render(text: string, denied: readonly string[] = []): string {
   return Buffer.from(renderRequest(request, { sockaddr }).bytes).toString();
 }
 
+// Covers, among other limits, `maxRenderedBytes` and `maxTemplateDependencies`.
 test('oversized values are rejected before they are built, with their position', () => {
   const doubled = '{{ $a := sprig_list 1 }}{{ range loop 40 }}{{ $a = sprig_list $a $a }}{{ end }}';
   const cases: readonly (readonly [string, RegExp])[] = [

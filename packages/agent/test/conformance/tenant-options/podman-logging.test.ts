@@ -20,6 +20,7 @@ function logConfiguration(config: Readonly<Record<string, unknown>>): unknown {
   return spec['log_configuration'];
 }
 
+// Also covers the size limit of a log file, `maxPodmanLogBytes`.
 test("the node's log driver applies only to tasks that set none", () => {
   assert.deepEqual(logConfiguration({}), { driver: 'journald', options: { tag: 'node' } });
   assert.deepEqual(logConfiguration({ logging: { driver: 'nomad' } }), {

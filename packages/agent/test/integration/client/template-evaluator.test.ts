@@ -57,6 +57,7 @@ test('an evaluator starts on demand without environment, is reused, and stops wh
   await noneLeft();
 });
 
+// Covers `maxEvaluatorHeapBytes`.
 test('a template that exceeds the memory limit fails alone', async (t) => {
   const { render } = setUp(t);
   const [hog, next] = await Promise.all([render(memoryHog), render('{{ 1 }}')]);

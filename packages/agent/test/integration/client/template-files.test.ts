@@ -231,6 +231,7 @@ test('FIFOs and devices are rejected without blocking, also with the sandbox dis
     }
 });
 
+// Covers the limits `maxTaskTemplateBytes` and `maxTemplateEnvBytes`.
 test('fetched data, output and environment variables of a task are limited', async (t) => {
   const large = '{{ sprig_repeat 16000000 "x" }}';
   const outputs = Array.from({ length: 5 }, (_, i) => ({ EmbeddedTmpl: large, DestPath: `local/${i}` }));

@@ -17,7 +17,7 @@ import { type TestContext, test } from 'node:test';
 import { decode, make, Node, TaskArtifact } from '@serai/api';
 import { AppError, systemRandom } from '#base';
 import { emptyTaskSetup } from '#drivers';
-import { FakeDriver, mockTask, repetitions, VirtualClock } from '#testing';
+import { advanceUntil, FakeDriver, mockTask, repetitions, VirtualClock } from '#testing';
 import type { TaskDownloads } from '../../artifacts/task-downloads.ts';
 import { AllocDir } from '../../task/alloc-dir.ts';
 import type { TaskEventDraft } from '../../task/task-events.ts';
@@ -59,19 +59,19 @@ async function scene(t: TestContext, get: Get = pretend, inspect = true, contain
     },
   };
   const hook = artifactsHook({ clock, artifacts: { downloader, inspect } });
-  const start = async (...artifacts: object[]): Promise<void> => {
+  const startAs = async (Namespace: string, Name: string, artifacts: readonly object[]): Promise<void> => {
     const defaults = { GetterMode: 'any', RelativeDest: 'local/' };
     const context = {
       allocDir,
-      paths: allocDir.taskPaths('web'),
+      paths: allocDir.taskPaths(Name),
       driver: containerUser === undefined ? new FakeDriver() : { capabilities: { fsIsolation: 'image' } },
       node: make(Node, { Meta: { up: '../../../..' } }),
       region: 'global',
-      alloc: { Namespace: 'default' },
+      alloc: { Namespace },
       signal: new AbortController().signal,
       emit: (event: TaskEventDraft) => events.push(event),
       task: mockTask({
-        Name: 'web',
+        Name,
         User: containerUser ?? '',
         Artifacts: artifacts.map((artifact) => decode(TaskArtifact, { ...defaults, ...artifact })),
       }),
@@ -86,8 +86,9 @@ async function scene(t: TestContext, get: Get = pretend, inspect = true, contain
           : null,
     });
   };
+  const start = (...artifacts: object[]): Promise<void> => startAs('default', 'web', artifacts);
   const read = (path: string): string => readFileSync(join(allocDir.path, path), 'utf8');
-  return { allocDir, clock, start, read, sources, events };
+  return { allocDir, clock, start, startAs, read, sources, events };
 }
 
 test("artifacts are downloaded once, to the task's destination", async (t) => {
@@ -336,4 +337,26 @@ test("concurrent downloads each end up in their own task's directory", async (t)
   const numbers = Array.from({ length: repetitions({ quick: 25, full: 100 }) }, (_, index) => index);
   await start(...numbers.map((n) => ({ GetterSource: `https://x.test/${n}`, RelativeDest: `local/${n}` })));
   for (const n of numbers) assert.equal(read(`web/local/${n}/file`), `https://x.test/${n}`);
+});
+
+test('at most 16 downloads run at once, 12 of them for one namespace, and further ones wait', async (t) => {
+  const gate = Promise.withResolvers<void>();
+  const { clock, startAs, sources } = await scene(t, async (order, place) => {
+    await gate.promise;
+    await pretend(order, place);
+  });
+  const artifacts = (length: number) =>
+    Array.from({ length }, (_, n) => ({ GetterSource: `https://x.test/${n}`, RelativeDest: `local/${n}` }));
+  const running = async (atLeast: number): Promise<number> => {
+    await advanceUntil(clock, () => sources.length >= atLeast);
+    await clock.advance(1);
+    return sources.length;
+  };
+  const first = startAs('a', 'web', artifacts(13));
+  const ofOneNamespace = await running(12);
+  const second = startAs('b', 'other', artifacts(5));
+  const ofBoth = await running(16);
+  gate.resolve();
+  await Promise.all([first, second]);
+  assert.deepEqual([ofOneNamespace, ofBoth, sources.length], [12, 16, 18]);
 });

@@ -54,3 +54,9 @@ test('any string round-trips through toJSON', () => {
     }),
   );
 });
+
+test('a template sets at most 10,000 variables', () => {
+  const lines = (length: number): string => Array.from({ length }, (_, i) => `V${i}=1`).join('\n');
+  assert.equal(Object.keys(read(`# comment\n\n${lines(10_000)}`)).length, 10_000);
+  assert.throws(() => read(lines(10_001)), /line 10001 of its text is more than the 10000 variables/);
+});

@@ -48,6 +48,7 @@ test('options that escape the container are rejected with the setting that allow
       { volumes: [{ enabled: true }] },
     ],
     [{ runtime: 'mine' }, 'allow_runtimes = ["mine"]', { allow_runtimes: ['mine'] }],
+    // Without a setting, the client's limit is `defaultPidsLimit`.
     [{ pids_limit: 10_000 }, 'a larger pids_limit (4096 now)', { pids_limit: 20_000 }],
     [{ pids_limit: -1 }, 'a larger pids_limit (4096 now)', { pids_limit: -1 }],
   ] as const) {

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { make, NotifyTargetSpec } from '@serai/api';
+import { checkTargetSpec } from './target.ts';
+
+const check = (fields: Partial<NotifyTargetSpec>) => checkTargetSpec('ops', make(NotifyTargetSpec, fields));
+
+test('a URL has at most 2048 characters', () => {
+  const URL = 'https://x.test/'.padEnd(2_048, 'a');
+  assert.equal(check({ URL }).URL, URL);
+  assert.throws(() => check({ URL: `${URL}a` }), { code: 'invalid', message: /URL/ });
+});
+
+test('the lists of recipients and namespaces have at most 50 entries each', () => {
+  const mail = { URL: 'smtp://x.test', From: 'serai@x.test', To: ['ops@x.test'] };
+  for (const [key, suffix] of [
+    ['To', '@x.test'],
+    ['Namespaces', ''],
+  ] as const) {
+    const withEntries = (length: number) =>
+      check({ ...mail, [key]: Array.from({ length }, (_, i) => `n${i}${suffix}`) });
+    assert.equal(withEntries(50)[key]?.length, 50);
+    assert.throws(() => withEntries(51), /at most 50 recipients and as many namespaces/, key);
+  }
+});

@@ -12,6 +12,7 @@ const maxTestFiles = 8;
 const sweeps: Readonly<Record<string, number>> = {
   'permission packages/api/src/rpc/method.test.ts': 100,
   'guard packages/agent/test/conformance/security/handler-checks.test.ts': 100,
+  'guard packages/agent/test/conformance/security/filtered-answers.test.ts': 99,
   'guard packages/agent/test/conformance/security/rights.test.ts': 10,
 };
 

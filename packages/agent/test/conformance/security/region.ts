@@ -17,7 +17,7 @@ import {
   ServiceRegistration,
   Variable,
 } from '@serai/api';
-import { noAcls } from '#server';
+import { noAcls, type ServerDependencies } from '#server';
 import { secretHash, type Tx, upsertAclTokens } from '#state';
 import { mockAlloc, mockEval, mockJob, mockNode, TestCluster } from '#testing';
 
@@ -73,8 +73,12 @@ export interface Region {
   token(rules: string | undefined): Promise<string>;
 }
 
-export async function region(t: TestContext): Promise<Region> {
-  const cluster = await TestCluster.start(t, { options: { acl: { ...noAcls, enabled: true } } });
+export async function region(
+  t: TestContext,
+  dependencies: Pick<ServerDependencies, 'recentCalls'> = {},
+): Promise<Region> {
+  const options = { acl: { ...noAcls, enabled: true } };
+  const cluster = await TestCluster.start(t, { options, dependencies });
   const write = (operation: (tx: Tx) => unknown) => cluster.server.context.writes.write('test', operation);
   await write((tx) => {
     tx.put('nodes', mockNode({ ID: nodeId, Name: 'node' }));

@@ -29,6 +29,8 @@ const checks: readonly (readonly [file: string, name: string, condition: string]
     'reservedConnections',
     'count.streaming < maxConnectionsPerClient - reservedConnections',
   ],
+  ['server/operator/snapshot-stream.ts', 'maxBytes', 'total > maxBytes'],
+  ['client/task/disk-archive.ts', 'maxEntries', 'count.entries > maxEntries'],
   ['rpc/yamux/session.ts', 'maxBufferedBytes', 'this.#bufferedBytes <= this.#limits.maxBufferedBytes'],
   ['rpc/yamux/session.ts', 'maxIncomingStreams', 'this.#incoming >= this.#limits.maxIncomingStreams'],
   ['rpc/yamux/session.ts', 'maxUnsentBytes', 'this.#outbox.unsentBytes > this.#limits.maxUnsentBytes'],
@@ -63,7 +65,7 @@ export function limitMutant({ file, name, value }: Limit, text: string): Mutant 
     'm',
   ).exec(text);
   if (!start) throw new Error(`${file} does not declare ${name}`);
-  const raised = name.endsWith('Ms') ? 2 ** 31 - 1 : Math.max(2 ** 31 - 1, value * 1024);
+  const raised = name.endsWith('Ms') && value < 2 ** 31 - 1 ? 2 ** 31 - 1 : Math.max(2 ** 31 - 1, value * 1024);
   return {
     id: `limit ${shortPath(file)} ${name}`,
     file,

@@ -118,7 +118,8 @@ function listFiles(
       if (entry.isSymbolicLink() && !filesAt(join(root, directory)).exists(`./${entry.name}`))
         warnings.push(`${path} is ignored: only links to files are followed`);
     }
-    if (files.length + directories.length > maxApplyEntries)
+    // The first directory is the root itself.
+    if (files.length + directories.length - 1 > maxApplyEntries)
       throw new AppError('invalid', `the directory has more than ${maxApplyEntries} files`);
   }
   return { paths: files.sort(), emptyDirectories };

@@ -81,7 +81,7 @@ test('a directory with more than 20,000 entries is rejected', (t) => {
   writeFileSync(job, 'job "a" {}');
   const read = () => readRepository({ checkout, path: '', seed: 'a' });
   // Hard links are faster to create than files. The job and the directory itself count too.
-  for (let i = 0; i < 19_998; i++) linkSync(job, join(checkout, `${i}.txt`));
+  for (let i = 0; i < 19_999; i++) linkSync(job, join(checkout, `${i}.txt`));
   assert.equal(read().objects.length, 1);
   linkSync(job, join(checkout, 'more.txt'));
   assert.throws(read, /more than 20000 files/);

@@ -9,7 +9,7 @@ const check = (fields: Partial<NotifyTargetSpec>) => checkTargetSpec('ops', make
 test('a URL has at most 2048 characters', () => {
   const URL = 'https://x.test/'.padEnd(2_048, 'a');
   assert.equal(check({ URL }).URL, URL);
-  assert.throws(() => check({ URL: `${URL}a` }), { code: 'invalid', message: /URL/ });
+  assert.throws(() => check({ URL: `${URL}a` }), { code: 'invalid', message: /at most 2048/ });
 });
 
 test('the lists of recipients and namespaces have at most 50 entries each', () => {

@@ -26,7 +26,8 @@ function demand(condition: unknown, message: string): asserts condition {
 /** Checks a notification target's name and settings, and returns the settings with their defaults. @throws AppError */
 export function checkTargetSpec(name: string, spec: NotifyTargetSpec): NotifyTargetSpec {
   demand(/^[\w-]{1,64}$/.test(name), 'the name must be 1 to 64 letters, digits, dashes and underscores');
-  const url = spec.URL.length <= maxNotifyUrlLength ? URL.parse(spec.URL.trim()) : null;
+  demand(spec.URL.length <= maxNotifyUrlLength, `the URL may have at most ${maxNotifyUrlLength} characters`);
+  const url = URL.parse(spec.URL.trim());
   demand(
     url?.hostname && /^(http|smtp)s?:$/.test(url.protocol) && url.hash === '' && isDecodable(url),
     'the URL must begin with https://, http://, smtp:// or smtps:// and a host; percent-encode special characters in a password',

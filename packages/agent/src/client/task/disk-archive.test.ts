@@ -16,8 +16,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { type TarEntry, tarEnd, tarHeader } from '#base';
+import { SafeDir, type TarEntry, tarEnd, tarHeader } from '#base';
 import { AllocDir } from './alloc-dir.ts';
+import { unpackDisk } from './disk-archive.ts';
 
 interface Disk {
   readonly dir: AllocDir;
@@ -117,4 +118,12 @@ test('an archive from a compromised node cannot write elsewhere or create a setu
   );
   assert.equal(existsSync(path('alloc/data/up')), false);
   assert.equal(statSync(path('alloc/data/su')).mode & 0o7777, 0o755);
+});
+
+test('an archive with too many entries is rejected', async (t) => {
+  const dir = new SafeDir((await disk(t)).dir.path);
+  const unpack = (...names: string[]): Promise<number> =>
+    unpackDisk(archive(...names.map((name) => ({ path: `alloc/data/${name}` }))), { dir, taskNames: [], keepOwners: false, maxEntries: 2 });
+  await unpack('a', 'b');
+  await assert.rejects(unpack('c', 'd', 'e'), /more than 2 entries/);
 });

@@ -83,6 +83,8 @@ export interface DiskTarget {
   readonly taskNames: readonly string[];
   /** Whether to preserve file owners, which requires root. */
   readonly keepOwners: boolean;
+  /** Defaults to `maxDiskEntries`. */
+  readonly maxEntries?: number;
   /** Called with the path of each symbolic link that is left out because it leads outside the disk. */
   readonly onSkippedLink?: ((path: string) => void) | undefined;
 }
@@ -100,7 +102,7 @@ export async function unpackDisk(source: AsyncIterable<Uint8Array>, target: Disk
   const directories: { readonly path: string; readonly attributes: Attributes }[] = [];
   let bytes = 0;
   for await (const item of readTar(source)) {
-    checkCount(count);
+    checkCount(count, target.maxEntries);
     if (!isInAny(tops, item.path))
       throw new AppError('denied', `${JSON.stringify(item.path)} does not belong to an ephemeral disk`);
     const attributes: Attributes = {
@@ -145,11 +147,11 @@ function isInAny(directories: readonly string[], path: string): boolean {
   return directories.some((directory) => path === directory || path.startsWith(`${directory}/`));
 }
 
-function checkCount(count: { entries: number }): void {
+function checkCount(count: { entries: number }, maxEntries = maxDiskEntries): void {
   count.entries += 1;
-  if (count.entries > maxDiskEntries)
+  if (count.entries > maxEntries)
     throw new AppError(
       'limit',
-      `an ephemeral disk of more than ${maxDiskEntries} entries cannot be migrated`,
+      `an ephemeral disk of more than ${maxEntries} entries cannot be migrated`,
     );
 }

@@ -277,4 +277,6 @@ test('the number of services, and separately of checks, is limited', async () =>
   assert.deepEqual([local.services().length, local.checks().length], [maxLocalItems, maxLocalItems]);
   await assert.rejects(local.registerService(make(ServiceDefinition, { Name: 'web' })), { code: 'limit' });
   await assert.rejects(local.registerCheck(ttl({ Name: 'disk' })), { code: 'limit' });
+  const withCheck = make(ServiceDefinition, { Name: 'item-0', Checks: [ttl({ Name: 'more' })] });
+  await assert.rejects(local.registerService(withCheck), /at most 20000 checks/);
 });

@@ -209,10 +209,10 @@ export class LocalCatalog implements Startable {
   ): CatalogService {
     validateService(definition, rules);
     this.jobs.requireNotOfJob('service', definition.ID || definition.Name);
-    for (const check of namedChecks(definition, definition.ID || definition.Name))
-      this.#requireFreeCheckId(check);
-    if (this.#services.size >= maxLocalItems)
-      throw new AppError('limit', `an agent keeps at most ${maxLocalItems} services`);
+    const named = namedChecks(definition, definition.ID || definition.Name);
+    for (const check of named) this.#requireFreeCheckId(check);
+    requireRoom('services', this.#services, [definition.ID || definition.Name]);
+    requireRoom('checks', this.#checks, named.map(idOf));
     const service = this.#putService(definition);
     const { ID: id, Service, Tags } = service;
     const hidden = [Service, ...(Tags ?? [])].filter((name) => !dnsLabel.test(name));
@@ -221,7 +221,6 @@ export class LocalCatalog implements Startable {
         'service or tag is not discoverable through DNS: use only letters, digits and dashes',
         { service: id, names: hidden.join(' ') },
       );
-    const named = namedChecks(definition, id);
     const wanted = new Set(named.map(idOf));
     if (replaceChecks)
       for (const { CheckID, ServiceID } of this.#ownChecks())
@@ -255,8 +254,7 @@ export class LocalCatalog implements Startable {
     this.jobs.requireNotOfJob('service', definition.ServiceID);
     if (definition.ServiceID !== '' && !this.#services.has(definition.ServiceID))
       throw new AppError('not-found', `ServiceID ${JSON.stringify(definition.ServiceID)} does not exist`);
-    if (this.#checks.size >= maxLocalItems)
-      throw new AppError('limit', `an agent keeps at most ${maxLocalItems} checks`);
+    requireRoom('checks', this.#checks, [idOf(definition)]);
     this.#putCheck(definition);
   }
 
@@ -479,4 +477,9 @@ export class LocalCatalog implements Startable {
       configured: [...this.#configured],
     });
   }
+}
+
+function requireRoom(what: string, known: ReadonlyMap<string, unknown>, ids: readonly string[]): void {
+  if (known.size + ids.filter((id) => !known.has(id)).length > maxLocalItems)
+    throw new AppError('limit', `an agent keeps at most ${maxLocalItems} ${what}`);
 }

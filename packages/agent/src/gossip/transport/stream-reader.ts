@@ -44,9 +44,9 @@ export class StreamReader {
         }
       };
       const onEnd = (): void => {
-        finish();
         if (size === 0) resolve(undefined);
         else reject(new PacketError('size', 'the connection ended within a message'));
+        finish();
       };
       const onError = (error: Error): void => {
         finish();

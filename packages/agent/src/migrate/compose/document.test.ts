@@ -6,7 +6,7 @@ import { maxExpandedSize, readCompose } from './document.ts';
 test('the size to which variables expand a Compose file is limited', () => {
   const read = (uses: number) =>
     readCompose({
-      text: `x-text: "${'$A'.repeat(uses)}"\nservices: { a: { image: a } }`,
+      text: `x-texts: [${'"$A",'.repeat(uses)}]\nservices: { a: { image: a } }`,
       filename: 'compose.yaml',
       scope: { values: { A: 'x'.repeat(maxExpandedSize / 64) }, onMissing: () => {} },
       profiles: [],

@@ -108,7 +108,7 @@ test('interpolated values are left for the client to check, and malformed values
 // maxDockerLogBytes, maxDockerLogFiles
 test('a Docker log of more than 100 MiB per file, or more than 10 files, needs permission', () => {
   const requestsOf = (config: Config): number =>
-    privilegeRequests({ Driver: 'docker', Config: { logging: [{ type: 'json-file', config }] } }).length;
+    privilegeRequests({ Driver: 'docker', Config: { logging: [{ config }] } }).length;
   assert.equal(requestsOf({ 'max-size': '100m', 'max-file': '10' }), 0);
   assert.equal(requestsOf({ 'max-size': '101m' }), 1);
   assert.equal(requestsOf({ 'max-file': '11' }), 1);

@@ -20,8 +20,6 @@ const { values: options } = parseArgs({
 });
 
 const knownFile = 'scripts/mutate/known.json';
-/** The reason of a mutant whose result is unknown. Either result is accepted until it is pruned or gets a reason. */
-const notRun = 'not run';
 const known = new Map(Object.entries<string>(JSON.parse(readFileSync(knownFile, 'utf8'))));
 const all = findMutants();
 const mutants = all.filter(({ id }) => new RegExp(options.only).test(id));
@@ -54,8 +52,7 @@ async function runAll(): Promise<void> {
   }
   for (const id of obsolete) {
     if (options.prune) known.delete(id);
-    else if (known.get(id) !== notRun)
-      problems.push(`${id}: killed or gone; --prune removes it from ${knownFile}`);
+    else problems.push(`${id}: killed or gone; --prune removes it from ${knownFile}`);
   }
   if (options.prune) writeFileSync(knownFile, `${JSON.stringify(Object.fromEntries(known), null, 2)}\n`);
   console.log(`\n${counts.killed} killed, ${counts.survived} survived, ${counts.unclear} unclear`);

@@ -65,7 +65,8 @@ export function limitMutant({ file, name, value }: Limit, text: string): Mutant 
     'm',
   ).exec(text);
   if (!start) throw new Error(`${file} does not declare ${name}`);
-  const raised = name.endsWith('Ms') && value < 2 ** 31 - 1 ? 2 ** 31 - 1 : Math.max(2 ** 31 - 1, value * 1024);
+  const raised =
+    name.endsWith('Ms') && value < 2 ** 31 - 1 ? 2 ** 31 - 1 : Math.max(2 ** 31 - 1, value * 1024);
   return {
     id: `limit ${shortPath(file)} ${name}`,
     file,

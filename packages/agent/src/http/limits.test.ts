@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { type TestContext, test } from 'node:test';
-import { AppError, must, nullLogger, nullMetrics, systemClock } from '#base';
+import { AppError, nullLogger, nullMetrics, systemClock } from '#base';
 import { TlsStore } from '#pki';
 import { TestCa, testHttp, VirtualClock } from '#testing';
 import {

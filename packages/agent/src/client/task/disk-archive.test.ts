@@ -123,7 +123,12 @@ test('an archive from a compromised node cannot write elsewhere or create a setu
 test('an archive with too many entries is rejected', async (t) => {
   const dir = new SafeDir((await disk(t)).dir.path);
   const unpack = (...names: string[]): Promise<number> =>
-    unpackDisk(archive(...names.map((name) => ({ path: `alloc/data/${name}` }))), { dir, taskNames: [], keepOwners: false, maxEntries: 2 });
+    unpackDisk(archive(...names.map((name) => ({ path: `alloc/data/${name}` }))), {
+      dir,
+      taskNames: [],
+      keepOwners: false,
+      maxEntries: 2,
+    });
   await unpack('a', 'b');
   await assert.rejects(unpack('c', 'd', 'e'), /more than 2 entries/);
 });

@@ -150,8 +150,5 @@ function isInAny(directories: readonly string[], path: string): boolean {
 function checkCount(count: { entries: number }, maxEntries = maxDiskEntries): void {
   count.entries += 1;
   if (count.entries > maxEntries)
-    throw new AppError(
-      'limit',
-      `an ephemeral disk of more than ${maxEntries} entries cannot be migrated`,
-    );
+    throw new AppError('limit', `an ephemeral disk of more than ${maxEntries} entries cannot be migrated`);
 }

@@ -80,7 +80,12 @@ export const ACL_ListTokens = method('ACL.ListTokens', readsShared('management',
 });
 /** RPC that returns one ACL token by accessor ID. */
 export const ACL_GetToken = method('ACL.GetToken', readsOwnedObjects, {
-  request: struct('ACLTokenSpecificRequest', { AccessorID: str, ...queryOptions }),
+  request: struct('ACLTokenSpecificRequest', {
+    AccessorID: str,
+    /** Whether the client expects the secret of a token that it created. */
+    ReadsSecrets: opt(bool),
+    ...queryOptions,
+  }),
   reply: struct('SingleACLTokenResponse', { Token: ptr(ACLToken), ...queryMeta }),
 });
 /** Returns the ACL token that has a given secret ID. Knowing the secret is the only requirement. */
@@ -93,7 +98,12 @@ export const ACL_UpsertTokens = method(
   'ACL.UpsertTokens',
   { ...manages, global: 'by-token' },
   {
-    request: struct('ACLTokenUpsertRequest', { Tokens: list(ACLToken), ...writeRequest }),
+    request: struct('ACLTokenUpsertRequest', {
+      Tokens: list(ACLToken),
+      /** Whether the client will read the secrets of new tokens again. */
+      ReadsSecrets: opt(bool),
+      ...writeRequest,
+    }),
     reply: struct('ACLTokenUpsertResponse', { ...Tokens.fields, Warnings: opt(list(str)) }),
   },
 );

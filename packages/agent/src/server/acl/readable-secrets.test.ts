@@ -35,3 +35,28 @@ test('with acl.token_secrets_readable, only management tokens can read a secret 
   const again = await value<ACLTokenResponse>(root, path);
   assert.deepEqual([again.Name, again.SecretID], ['renamed', made.SecretID]);
 });
+
+test('Terraform reads the secret of a token that it created, and with another token gets an error', async (t) => {
+  const { cluster, port, ask, value, root } = await aclCluster(t);
+  const terraform = (as: string, path: string, body?: object): Promise<Response> =>
+    fetch(`http://127.0.0.1:${port}/v1/acl/${path}`, {
+      headers: { 'X-Nomad-Token': as, 'User-Agent': 'Go-http-client/1.1' },
+      ...(body && { method: 'PUT', body: JSON.stringify(body) }),
+    });
+  const fields = { Type: 'client', Policies: ['dev'] };
+  const made = (await (await terraform(root, 'token', fields)).json()) as ACLTokenResponse;
+  const path = `token/${made.AccessorID}`;
+  await terraform(root, path, { ...fields, AccessorID: made.AccessorID, Name: 'renamed' });
+  const read = (await (await terraform(root, path)).json()) as ACLTokenResponse;
+  assert.deepEqual([read.Name, read.SecretID], ['renamed', made.SecretID]);
+
+  const other = await value<ACLTokenResponse>(root, 'PUT /v1/acl/token', { Type: 'management' });
+  const denied = await terraform(other.SecretID, path);
+  assert.equal(denied.status, 400);
+  assert.match(await denied.text(), /only the token that created this token can read its secret/);
+
+  const row = cluster.state.get('aclTokens', made.AccessorID);
+  assert.ok(!JSON.stringify(row).includes(made.SecretID), 'stored encrypted');
+  for (const line of [`GET /v1/acl/${path}`, 'GET /v1/acl/tokens'])
+    assert.doesNotMatch((await ask(root, line)).text, new RegExp(`${made.SecretID}|CreatorSecret`));
+});

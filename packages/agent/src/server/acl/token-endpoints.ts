@@ -28,7 +28,7 @@ import { aclEndpoint, requireAclObjects } from './acl-endpoint.ts';
 import { callerGrants } from './caller-grants.ts';
 import type { AclContext } from './context.ts';
 import { rawExecWarnings } from './raw-exec.ts';
-import { admitToken, currentRoles, readableTokenSecret, toApiToken } from './token.ts';
+import { admitToken, currentRoles, readableTokenSecret, secretForCreator, toApiToken } from './token.ts';
 
 /** Returns the RPC endpoints that read and write ACL tokens. */
 export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
@@ -38,7 +38,10 @@ export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
     aclEndpoint(context, ACL_UpsertTokens, async (args) => {
       const tokens = requireAclObjects(args.Tokens, 'token');
       const snapshot = context.store.snapshot();
-      const admitted = tokens.map((token, at) => admitToken(token, { at, state: snapshot }, context));
+      const readBackBy = args.ReadsSecrets ? args.AuthToken : undefined;
+      const admitted = tokens.map((token, at) =>
+        admitToken(token, { at, state: snapshot, readBackBy }, context),
+      );
       const { index, result } = await context.writes.write('upsert ACL tokens', (tx) =>
         upsertAclTokens(
           tx,
@@ -92,7 +95,13 @@ function* stubs(
 }
 
 function stub(state: StateReader, row: AclTokenRow): ACLTokenListStub {
-  const { SecretHash: _, SealedSecret: _sealed, ExpirationTTL: _ttl, ...shown } = row;
+  const {
+    SecretHash: _,
+    SealedSecret: _sealed,
+    CreatorSecret: _creator,
+    ExpirationTTL: _ttl,
+    ...shown
+  } = row;
   return { ...shown, Roles: currentRoles(state, row) };
 }
 
@@ -105,7 +114,9 @@ function readEndpoints(context: AclContext): readonly Endpoint[] {
         const own = caller.token?.AccessorID === args.AccessorID;
         if (!own) rpc.guard.demand({ on: 'management' });
         const row = aclToken(snapshot, args.AccessorID);
-        const secret = own ? shownSecret(args.AuthToken) : row && readableTokenSecret(row, context);
+        const stored = (of: AclTokenRow): string =>
+          readableTokenSecret(of, context) || (args.ReadsSecrets ? secretForCreator(of, args.AuthToken) : '');
+        const secret = own ? shownSecret(args.AuthToken) : row && stored(row);
         const Token = row ? toApiToken({ ...row, Roles: currentRoles(snapshot, row) }, secret) : null;
         return { index: row?.ModifyIndex ?? snapshot.tableIndex('aclTokens'), value: { Token } };
       }),

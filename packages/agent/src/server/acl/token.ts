@@ -6,6 +6,7 @@ import { AppError, type Clock, type Random } from '#base';
 import { checkTokenTtl, formatErrors, type TtlRange, validateAclToken } from '#model';
 import type { Sealer } from '#secrets';
 import { type AclTokenRow, aclToken, type NewAclToken, rolesOf, type StateReader, secretHash } from '#state';
+import { openWithSecret, sealWithSecret } from '../authz/sealed-secret.ts';
 import { contentHash } from '../core/content-hash.ts';
 import type { AclOptions } from '../core/options.ts';
 import { tokenSecretPurpose } from '../keyring/sealed-fields.ts';
@@ -33,11 +34,12 @@ export const tokenTtlRange = ({ minTokenTtlMs, maxTokenTtlMs }: AclOptions): Ttl
 
 /**
  * Validates a submitted ACL token and builds the record to store. A token with an accessor ID updates the existing one.
+ * `readBackBy` is the secret of the creating token, if that must be able to read the new secret again.
  * @throws AppError `invalid` with Nomad's messages
  */
 export function admitToken(
   token: ACLToken,
-  place: { readonly at: number; readonly state: StateReader },
+  place: { readonly at: number; readonly state: StateReader; readonly readBackBy?: string | undefined },
   dependencies: TokenDependencies,
 ): AdmittedToken {
   const existing = token.AccessorID === '' ? undefined : aclToken(place.state, token.AccessorID);
@@ -56,8 +58,12 @@ export function admitToken(
   const secret = existing ? '' : random.uuid();
   const { SecretID: _, CreateIndex: _created, ModifyIndex: _modified, ...fields } = token;
   const AccessorID = existing?.AccessorID ?? random.uuid();
+  const CreatorSecret = existing
+    ? existing.CreatorSecret
+    : place.readBackBy && sealWithSecret(secret, creatorKey(place.readBackBy, AccessorID), dependencies);
   const row = {
     ...fields,
+    ...(CreatorSecret && { CreatorSecret }),
     AccessorID,
     SecretHash: existing?.SecretHash ?? secretHash(secret),
     CreateTime: existing?.CreateTime ?? new Date(createMs).toISOString(),
@@ -91,8 +97,30 @@ export function readableTokenSecret(
   return keyring.open(SealedSecret, tokenSecretPurpose(AccessorID));
 }
 
+const creatorKey = (creatorSecret: string, accessorId: string): string => `${creatorSecret}/${accessorId}`;
+
+/**
+ * Decrypts a token's secret for the token that created it. Returns '' if it was not stored for its creator.
+ * @throws AppError for any other reader, which would replace the secret that it knows with an empty one
+ */
+export function secretForCreator({ AccessorID, CreatorSecret }: AclTokenRow, readerSecret: string): string {
+  try {
+    return CreatorSecret ? openWithSecret(CreatorSecret, creatorKey(readerSecret, AccessorID)) : '';
+  } catch {
+    throw new AppError(
+      'invalid',
+      'only the token that created this token can read its secret: use that one, or set acl.token_secrets_readable and replace this token. "serai acl token info" shows it without its secret',
+    );
+  }
+}
+
 /** Computes the content hash of an ACL token, excluding everything derived from its secret. */
-export function tokenContentHash({ SecretHash: _, SealedSecret: _sealed, ...content }: NewAclToken): string {
+export function tokenContentHash({
+  SecretHash: _,
+  SealedSecret: _sealed,
+  CreatorSecret: _creator,
+  ...content
+}: NewAclToken): string {
   return contentHash(content);
 }
 
@@ -133,7 +161,7 @@ function expiryErrors(
 
 /** Converts a stored ACL token to its API form. Pass `secret` only if the caller already has it or just created it. */
 export function toApiToken(
-  { SecretHash: _, SealedSecret: _sealed, ...row }: AclTokenRow,
+  { SecretHash: _, SealedSecret: _sealed, CreatorSecret: _creator, ...row }: AclTokenRow,
   secret = '',
 ): ACLToken {
   return { ...row, SecretID: secret };

@@ -22,7 +22,7 @@ export function aclEventOf(change: RowChange): Omit<Event, 'type'> | undefined {
   const row = change.after ?? change.before;
   switch (change.table) {
     case 'aclTokens': {
-      const { SecretHash: _, SealedSecret: _sealed, ...token } = row as AclTokenRow;
+      const { SecretHash: _, SealedSecret: _sealed, CreatorSecret: _creator, ...token } = row as AclTokenRow;
       const payload = { ACLToken: { ...token, SecretID: '' } };
       return event('ACLToken', { key: token.AccessorID }, () => payload);
     }

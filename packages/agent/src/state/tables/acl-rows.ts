@@ -9,6 +9,8 @@ export interface AclTokenRow extends Omit<ACLToken, 'SecretID'> {
   readonly SecretHash: string;
   /** the secret ID, sealed by a root key: only where `acl.token_secrets_readable` was on when the token was made */
   readonly SealedSecret?: string;
+  /** the secret ID, encrypted with a key that only the secret of the creating token gives: for clients that read it back */
+  readonly CreatorSecret?: string;
 }
 
 /** A stored one-time token, which can be exchanged once for an ACL token. */

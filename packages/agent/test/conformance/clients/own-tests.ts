@@ -50,7 +50,6 @@ export const nomadSuite: GoSuite = {
   // The tests expect a development build of Nomad, in which this driver is enabled.
   agentConfig: 'plugin "mock_driver" {\n  config {\n    enabled = true\n  }\n}\n',
   differ: {
-    TestACLTokens_Info: 'the secret of a token is told once',
     TestAgent_Join: gossipKey,
     TestAgent_ForceLeave: gossipKey,
     TestAgent_ForceLeavePrune: gossipKey,

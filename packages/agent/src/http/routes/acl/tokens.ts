@@ -53,7 +53,7 @@ export const aclTokenHandlers: HandlersOf<typeof routes.aclTokens> = {
   },
 
   get: async (call) => {
-    const args = { ...call.read(), AccessorID: call.params.accessor };
+    const args = { ...call.read(), AccessorID: call.params.accessor, ReadsSecrets: readsSecrets(call) };
     const reply = await call.services.rpc.call(ACL_GetToken, args, call);
     return found(reply.Token && tokenResponse(reply.Token), reply, notFound);
   },
@@ -72,10 +72,14 @@ export const aclTokenHandlers: HandlersOf<typeof routes.aclTokens> = {
   },
 };
 
+/** Terraform ignores the secret of a token that it creates and reads it back. It has only the User-Agent of Nomad's Go client. */
+const readsSecrets = ({ caller }: Pick<Call, 'caller'>): boolean =>
+  caller.browser.startsWith('Go-http-client/');
+
 async function put(
-  call: Pick<Call, 'write' | 'services' | 'signal'> & { readonly body: ACLToken },
+  call: Pick<Call, 'write' | 'services' | 'signal' | 'caller'> & { readonly body: ACLToken },
 ): Promise<Outcome> {
-  const args = { ...call.write(), Tokens: [call.body] };
+  const args = { ...call.write(), Tokens: [call.body], ReadsSecrets: readsSecrets(call) };
   const { Tokens, Index, Warnings } = await call.services.rpc.call(ACL_UpsertTokens, args, call);
   const [token = null] = (Tokens ?? []).map(tokenResponse);
   return json(token && Warnings?.length ? { ...token, Warnings } : token, { Index });

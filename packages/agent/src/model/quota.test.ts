@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { decode, QuotaSpec } from '@serai/api';
 import { mockAlloc, mockJob, mockTask, mockTaskGroup } from '#testing';
-import { allocQuotaUsage } from './quota.ts';
+import { allocQuotaUsage, validateQuota } from './quota.ts';
 
 function counted(group: Parameters<typeof mockTaskGroup>[0], ClientStatus = 'running'): number {
   const Job = mockJob({ TaskGroups: [mockTaskGroup(group)] });
@@ -17,4 +18,12 @@ test('a stopping allocation counts against its quota only while its job can keep
   assert.equal(counted({ Tasks: [mockTask({ ShutdownDelay: 3_600e9 })] }), 1);
   assert.equal(counted({ Tasks: [mockTask(), poststop] }), 1);
   assert.equal(counted({ ShutdownDelay: 3_600e9 }, 'complete'), 0);
+});
+
+test('limits on storage and node pools are rejected instead of dropped', () => {
+  const errors = (RegionLimit: object): string =>
+    validateQuota(decode(QuotaSpec, { Name: 'q', Limits: [{ Region: 'global', RegionLimit }] })).join();
+  assert.match(errors({ Storage: { VariablesMB: 10 } }), /storage is not supported/);
+  assert.match(errors({ NodePools: [{ NodePool: 'gpu' }] }), /node_pools is not supported/);
+  assert.equal(errors({ CPU: 100, Storage: { VariablesMB: 0 }, NodePools: null }), '');
 });

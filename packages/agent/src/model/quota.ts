@@ -118,6 +118,9 @@ export function validateQuota(quota: QuotaSpec): string[] {
       errors.push(`more than one limit for region ${JSON.stringify(limit.Region)}`);
     regions.add(limit.Region);
     if (limit.VariablesLimit) errors.push('variables_limit is not supported: leave it out');
+    const { Storage, NodePools } = limit.RegionLimit ?? {};
+    if (Storage?.VariablesMB || Storage?.HostVolumesMB) errors.push('storage is not supported: leave it out');
+    if (NodePools?.length) errors.push('node_pools is not supported: leave it out');
   }
   if (regions.size === 0) errors.push('a quota needs at least one limit');
   return errors;

@@ -1,14 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
 // Quotas: per-region limits on the combined resources of the namespaces that use them.
 
-import { bytes, int, list, map, opt, ptr, type Static, str, struct, uint } from '../schema.ts';
+import { any, bytes, int, list, map, opt, ptr, type Static, str, struct, uint } from '../schema.ts';
 import { Resources } from './job.ts';
+
+/** The resources that a quota limits. */
+export const QuotaResources = struct('Resources', {
+  ...Resources.fields,
+  Storage: opt(ptr(struct('QuotaStorageResources', { VariablesMB: int, HostVolumesMB: int }))),
+  NodePools: opt(list(any)),
+});
 
 /** The resource limits of a quota in one region. */
 export const QuotaLimit = struct('QuotaLimit', {
   Region: str,
-  /** CPU in MHz, Cores, MemoryMB, MemoryMaxMB; 0: no limit, below 0: nothing. The other fields have no effect. */
-  RegionLimit: ptr(Resources),
+  /** CPU in MHz, Cores, MemoryMB, MemoryMaxMB; 0: no limit, below 0: nothing. Storage and NodePools are rejected. */
+  RegionLimit: ptr(QuotaResources),
   VariablesLimit: opt(ptr(int)),
   /** Serai extension: the maximum number of concurrent allocations. 0 is unlimited, and a negative value allows none. */
   CountLimit: opt(int),

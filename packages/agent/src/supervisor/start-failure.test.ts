@@ -59,3 +59,10 @@ test('resource exhaustion on the host is a retryable limit error', () => {
     for (const errno of [EAGAIN, ENOMEM, EMFILE, ENFILE, ENOSPC])
       assert.equal(startFailure({ step, errno }, spec).code, 'limit', `${step} ${errno}`);
 });
+
+test('a missing command of a sandboxed task is reported with where it was searched for', () => {
+  const container = {} as NonNullable<LaunchSpec['container']>;
+  const failure = { step: 'exec', errno: ENOENT };
+  assert.match(startFailure(failure, { ...spec, container }).message, /in the task's root.*chroot_env/);
+  assert.doesNotMatch(startFailure(failure, spec).message, /chroot_env/);
+});

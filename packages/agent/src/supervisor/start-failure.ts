@@ -10,7 +10,7 @@ import type { LaunchSpec, ProcessSpec } from './spec.ts';
  * The specification of a task or exec session process that is being started, used to explain a failure to start it. An
  * exec session has no logs or state directory.
  */
-export type StartingProcess = ProcessSpec & Partial<Pick<LaunchSpec, 'logs' | 'stateDir'>>;
+export type StartingProcess = ProcessSpec & Partial<Pick<LaunchSpec, 'logs' | 'stateDir' | 'container'>>;
 
 /** The step at which the supervisor failed to start a process, and its errno. */
 export interface StartFailure {
@@ -21,6 +21,9 @@ export interface StartFailure {
 }
 
 const { errno } = constants;
+
+const sandboxHint =
+  ". It was searched for in the task's root, which has only the task's directory, its volumes and the host's system directories (client.chroot_env)";
 
 /** Returns the error for a process that a supervisor failed to start. */
 export function startFailure(failure: StartFailure, spec: StartingProcess): AppError {
@@ -84,7 +87,7 @@ function explainExec(number: number, spec: StartingProcess): [ErrorCode, string]
     case errno.ENOENT:
       return [
         'invalid',
-        `can't execute ${command}: it does not exist, or the interpreter or loader it names does not exist`,
+        `can't execute ${command}: it does not exist, or the interpreter or loader it names does not exist${spec.container ? sandboxHint : ''}`,
       ];
     case errno.EACCES:
       return [

@@ -13,6 +13,7 @@ import {
 } from '#model';
 import type { DriverCapabilities, TaskStart } from '../contract.ts';
 import type { DriverDependencies, DriverFactory } from '../driver-factory.ts';
+import { findCommand } from '../supervised/command-path.ts';
 import { checkDeniedIds, type DeniedIds, deniedIdFields } from '../supervised/denied-ids.ts';
 import {
   accountEnv,
@@ -61,12 +62,24 @@ export class RawExecDriver extends SupervisedDriver {
   protected override async processOf(task: TaskStart, cgroup: string): Promise<TaskProcess> {
     if (this.#denied) checkDeniedIds(this.#denied, task.user ?? agentUser());
     const program = await super.processOf(task, cgroup);
-    const { work_dir, denied_envvars } = task.config as RawExecConfig;
+    const { work_dir, denied_envvars, oom_score_adj } = task.config as RawExecConfig;
     const env = Object.entries({ ...accountEnv(task.user), ...task.env }).filter(
       ([key]) =>
         !matchesAnyGlob(denied_envvars, key) && !matchesAnyGlob(this.#denied?.denied_envvars ?? [], key),
     );
-    return { ...program, env: Object.fromEntries(env), workDir: work_dir || program.workDir };
+    // choom sets the score before it executes the command, so that every child inherits it.
+    const adjusted = oom_score_adj > 0 && {
+      command: await findCommand('/usr/bin/choom', { ...task.paths, env: {} }),
+      args: [
+        'choom',
+        '-n',
+        String(oom_score_adj),
+        '--',
+        ...[program.command].flat(),
+        ...program.args.slice(1),
+      ],
+    };
+    return { ...program, ...adjusted, env: Object.fromEntries(env), workDir: work_dir || program.workDir };
   }
 
   protected commandOf(config: unknown): readonly [string, ...string[]] {

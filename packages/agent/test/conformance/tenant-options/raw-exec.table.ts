@@ -16,6 +16,7 @@ export const table: OptionTable<Launch> = {
     command: disabled({ command: '/bin/sh' }),
     args: disabled({ args: ['-c', 'id'] }),
     denied_envvars: disabled({ denied_envvars: ['A*'] }),
+    oom_score_adj: disabled({ oom_score_adj: 500 }),
     work_dir: disabled({ work_dir: '/root' }),
   },
 };

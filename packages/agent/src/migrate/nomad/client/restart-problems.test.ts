@@ -26,7 +26,10 @@ test('a setting that the client denies is reported with the configuration that a
 });
 
 test('what no Serai client can start is reported', () => {
-  assert.match(problems({ Driver: 'raw_exec', Config: { command: 'a', oom_score_adj: 5 } }), /oom_score_adj/);
+  assert.match(
+    problems({ Driver: 'raw_exec', Config: { command: 'a', cgroup_v2_override: 'a' } }),
+    /cgroup_v2_override/,
+  );
   const Templates = [make(Template, { EmbeddedTmpl: '{{ sprig_env "A" }}' })];
   assert.match(problems({ Templates }), /function sprig_env is not supported/);
   assert.match(problems({ Artifacts: [make(TaskArtifact, { GetterSource: 'hg::https://a' })] }), /hg::/);

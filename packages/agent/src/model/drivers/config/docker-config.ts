@@ -167,6 +167,13 @@ export function parseDockerTaskConfig(config: Readonly<Record<string, unknown>>)
 
 function combinations(config: DockerTaskConfig): ConfigProblem[] {
   const problems = dockerMountProblems(config);
+  for (const [at, entry] of config.volumes.entries())
+    if (entry.split(':').length > 3)
+      problems.push({
+        path: ['volumes', at],
+        message: `what follows the third colon in ${JSON.stringify(entry)} has no effect: separate options with commas, as in ":ro,rslave"`,
+        isWarning: true,
+      });
   if (config.image.trim() === '')
     problems.push({
       path: ['image'],

@@ -61,8 +61,8 @@ export function mountPropagationError(mode: string): string | undefined {
 
 /** Returns the error message for an entry of a Docker task's `volumes` that is not `source:target[:options]`. */
 export function volumeEntryError(text: string): string | undefined {
-  const [source = '', target = '', ...options] = text.split(':');
-  if (source !== '' && target.startsWith('/') && options.length <= 1) return undefined;
+  const [source = '', target = ''] = text.split(':');
+  if (source !== '' && target.startsWith('/')) return undefined;
   return `${quoted(text)} in "volumes" must be like "local/site.conf:/etc/site.conf", optionally followed by comma-separated options such as ":ro" or ":ro,rslave"`;
 }
 

@@ -5,7 +5,9 @@ import { capabilitiesField } from './capabilities.ts';
 import {
   type ConfigField,
   type ConfigOf,
+  type ConfigProblem,
   checkedField,
+  intField,
   quoteConfigValue,
   required,
   stringField,
@@ -51,9 +53,22 @@ const isolationFields = (driver: string) => ({
  */
 export type IsolationConfig = ConfigOf<ReturnType<typeof isolationFields>>;
 
+/** Warns about arguments that only a shell would interpret. */
+function shellOperators({ command, args }: { command: string; args: readonly string[] }): ConfigProblem[] {
+  const at = args.findIndex((arg) => /^(&&|\|\|?|>>?|2>&1)$/.test(arg));
+  // These pass their arguments on to a shell.
+  if (at < 0 || /(^|\/)(ssh|watch)$/.test(command)) return [];
+  const message = `no shell runs the command, so ${quoteConfigValue(command)} gets ${quoteConfigValue(args[at] ?? '')} as an argument: use command = "/bin/sh" and args = ["-c", "…"]`;
+  return [{ path: ['args', at], message, isWarning: true }];
+}
+
 const execFields = { command: commandField('exec'), args: stringListField(), ...isolationFields('exec') };
 /** The schema of an exec task's `config` block. */
-export const execTaskSchema: TaskConfigSchema<typeof execFields> = { driver: 'exec', fields: execFields };
+export const execTaskSchema: TaskConfigSchema<typeof execFields> = {
+  driver: 'exec',
+  fields: execFields,
+  combinations: shellOperators,
+};
 /** An exec task's parsed `config` block. */
 export type ExecConfig = ConfigOf<typeof execFields>;
 
@@ -83,11 +98,13 @@ const rawExecFields = {
   work_dir: workDirField,
   /** Patterns of the names of environment variables that the task does not get. */
   denied_envvars: stringListField(),
+  oom_score_adj: intField({ min: 0, max: 1000, fallback: 0 }),
 };
 /** The schema of a raw_exec task's `config` block. */
 export const rawExecTaskSchema: TaskConfigSchema<typeof rawExecFields> = {
   driver: 'raw_exec',
   fields: rawExecFields,
+  combinations: shellOperators,
 };
 /** A raw_exec task's parsed `config` block. */
 export type RawExecConfig = ConfigOf<typeof rawExecFields>;

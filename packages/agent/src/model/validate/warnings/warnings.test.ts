@@ -6,6 +6,7 @@ import {
   EphemeralDisk,
   make,
   NetworkResource,
+  Port,
   RestartPolicy,
   Service,
   second,
@@ -122,4 +123,14 @@ test('a hostname on the host network, and DNS settings that no task uses, are re
   const DNS = { Servers: ['192.0.2.1'], Searches: null, Options: null };
   assert.match(warnings({ DNS }, 'raw_exec'), /network\.dns has no effect/);
   assert.doesNotMatch(warnings({ DNS }), /network\.dns/);
+});
+
+test("port 53 on the host's network causes a warning, since the DNS proxy may have it", () => {
+  const warnings = (Mode: string): string => {
+    const Networks = [make(NetworkResource, { Mode, ReservedPorts: [make(Port, { Label: 'dns', Value: 53 })] })];
+    const job = mockJob({ TaskGroups: [mockTaskGroup({ Networks })] });
+    return runToCompletion(jobWarnings(job, { catalog: true })).join();
+  };
+  assert.match(warnings('host'), /0\.0\.0\.0:53.*NOMAD_IP_dns/);
+  assert.equal(warnings('bridge'), '');
 });

@@ -78,8 +78,19 @@ function consulWarnings(group: TaskGroup): string[] {
     );
 }
 
+/** Linux lets nothing listen on all addresses of a port that the DNS proxy has on one. */
+function dnsPortWarnings({ Networks }: TaskGroup): string[] {
+  return (Networks ?? [])
+    .flatMap(({ Mode, ReservedPorts }) => ((Mode || 'host') === 'host' ? (ReservedPorts ?? []) : []))
+    .filter(({ Value }) => Value === 53)
+    .map(
+      ({ Label }) =>
+        `A task on the host's network can't listen on 0.0.0.0:53 while other tasks of its node use the DNS proxy. Listen on \${NOMAD_IP_${Label}}, or set dns_config { tasks = false } in the client's catalog block`,
+    );
+}
+
 function groupWarnings(group: TaskGroup, job: Job, { catalog = false }: WarningOptions): string[] {
-  const warnings = catalog ? [] : consulWarnings(group);
+  const warnings = catalog ? dnsPortWarnings(group) : consulWarnings(group);
   warnings.push(
     ...surgeWarnings(group, job),
     ...ignoredFieldWarnings(TaskGroup, group),

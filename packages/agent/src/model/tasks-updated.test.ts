@@ -59,7 +59,6 @@ test('destructive group changes force a new allocation', () => {
   assert.equal(reason(job({}, { EphemeralDisk: { SizeMB: 500 } })), 'ephemeral disk');
   assert.equal(reason(job({}, { Networks: [{ DynamicPorts: [{ Label: 'a' }] }] })), 'network');
   assert.equal(reason(job({}, { Volumes: { d: { Type: 'host', Source: 's' } } })), 'volumes');
-  assert.equal(reason(job({}, { Consul: { Namespace: 'x' } })), 'consul namespace');
   assert.equal(reason(job({}, { Tasks: [] })), 'number of tasks');
   assert.equal(reason(job({ Name: 'other' })), 'task "t" removed');
   assert.equal(reason(job({}, { Name: 'h' })), 'task group added or removed');
@@ -135,4 +134,12 @@ test('Vault policies force a new allocation only if the task does not log in wit
   const login = [{ Name: 'vault_default', Audience: ['vault.io'] }];
   assert.equal(reason(policies(['p'], login), policies([], login)), undefined);
   assert.equal(reason(policies(['p'], null), policies(['q'], null)), 'Vault of task "t"');
+});
+
+test("a sidecar's tags and settings without effect are updated in place, and its proxy is not", () => {
+  const meshed = (SidecarService: object): Job =>
+    job({}, { Services: [{ Name: 's', Connect: { SidecarService } }] });
+  assert.equal(reason(meshed({ Tags: ['a'], Meta: { a: 'b' } }), meshed({})), undefined);
+  assert.equal(reason(meshed({ Proxy: { LocalServicePort: 80 } }), meshed({})), 'connect services');
+  assert.equal(reason(job({ Kind: 'a' }, { Consul: { Namespace: 'a' } })), undefined);
 });

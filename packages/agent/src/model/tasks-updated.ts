@@ -31,7 +31,6 @@ function groupReason(a: TaskGroup, b: TaskGroup): string | undefined {
   if (!equalObjects(a.EphemeralDisk, b.EphemeralDisk)) return 'ephemeral disk';
   if (networksUpdated(a.Networks, b.Networks)) return 'network';
   if (!equalObjects(a.Volumes ?? {}, b.Volumes ?? {})) return 'volumes';
-  if ((a.Consul?.Namespace ?? '') !== (b.Consul?.Namespace ?? '')) return 'consul namespace';
   if (connectUpdated(a.Services, b.Services)) return 'connect services';
   // In place, all instances would leave the catalog at once until the new checks pass, which may be never.
   if (b.Update?.Surge && !equalObjects(healthOf(a), healthOf(b))) return 'service names or checks';
@@ -82,7 +81,6 @@ const fixedFields = [
   'Identity',
   'Identities',
   'Secrets',
-  'Kind',
 ] as const satisfies readonly (keyof Task)[];
 
 /** Absent and empty mean the same for these. */
@@ -168,15 +166,16 @@ function connectUpdated(a: readonly Service[] | null, b: readonly Service[] | nu
   if (before.size !== after.size) return true;
   for (const [name, service] of before) {
     const other = after.get(name);
-    // The mesh has no sidecar task.
-    if (
-      !other ||
-      !equalObjects({ ...service.Connect, SidecarTask: null }, { ...other.Connect, SidecarTask: null })
-    )
-      return true;
+    if (!other || !equalObjects(proxySettings(service), proxySettings(other))) return true;
     if (service.PortLabel !== other.PortLabel || exposedChecks(service) !== exposedChecks(other)) return true;
   }
   return false;
+}
+
+/** Leaves out the sidecar's registration, and the sidecar task, which the mesh does not have. */
+function proxySettings({ Connect }: Service): unknown {
+  const sidecar = Connect?.SidecarService;
+  return { ...Connect, SidecarTask: null, SidecarService: sidecar && [sidecar.Port, sidecar.Proxy] };
 }
 
 const exposedChecks = ({ Checks }: Service): string =>

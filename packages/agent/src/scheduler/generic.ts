@@ -205,7 +205,7 @@ class GenericAttempt {
       job,
       group,
       name: placement.name,
-      penalty: placement.reschedule && previous ? avoidedNodes(previous) : [],
+      penalty: previous ? avoidedNodes(previous, placement.reschedule === true) : [],
       leavingNode: placement.surge?.NodeID,
       preferredNode: keepsFiles(group) ? previous?.NodeID : undefined,
       row: this.#rowOf(placement, deploymentId),
@@ -256,8 +256,9 @@ class GenericAttempt {
 }
 
 /** Returns the nodes on which the allocation and its predecessors failed. */
-function avoidedNodes(previous: Allocation): string[] {
-  return [previous.NodeID, ...(previous.RescheduleTracker?.Events ?? []).map((event) => event.PrevNodeID)];
+function avoidedNodes(previous: Allocation, isRescheduled: boolean): string[] {
+  const earlier = (previous.RescheduleTracker?.Events ?? []).map((event) => event.PrevNodeID);
+  return isRescheduled || previous.ClientStatus === 'failed' ? [previous.NodeID, ...earlier] : earlier;
 }
 
 /** Returns the deployment of this exact job version, even if it has finished, so that a resubmission can report it. */

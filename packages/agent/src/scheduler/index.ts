@@ -46,5 +46,6 @@ export { allocsFit, evaluateNodePlan, type NodePlanVerdict } from './node-plan.t
 export { jobTargetsNode } from './place/candidates.ts';
 export { chooseVolumeNode, type VolumePlacementRequest } from './place/volume-node.ts';
 export { schedule } from './process.ts';
+export { hasRescheduleAttempts } from './reconcile/reschedule.ts';
 export { type AsyncOptions, acceptPlan, processEval, processEvalSync, type SyncOptions } from './run.ts';
 export { overlayState } from './state-overlay.ts';

@@ -44,7 +44,7 @@ test('an affinity or a spread is added in place', () => {
 });
 
 /** Stops the only allocation of a batch job as a drain or `alloc stop` does, and evaluates the job twice. */
-function stoppedBatch(Attempts: number, Reschedule: boolean | null = null) {
+function stoppedBatch(Attempts: number, ForceReschedule: boolean | null = null) {
   const harness = new SchedulerHarness();
   harness.putNodes(mockNode());
   const policy = make(ReschedulePolicy, { Attempts, Interval: 3_600e9, DelayFunction: 'constant' });
@@ -53,7 +53,7 @@ function stoppedBatch(Attempts: number, Reschedule: boolean | null = null) {
   harness.evaluate(job);
   const [first] = harness.allocs;
   assert.ok(first);
-  const DesiredTransition = { ...first.DesiredTransition, Migrate: true, Reschedule };
+  const DesiredTransition = { ...first.DesiredTransition, Migrate: true, ForceReschedule };
   harness.updateAlloc(first.ID, { ClientStatus: 'running', DesiredTransition });
   harness.evaluate(job);
   harness.updateAlloc(first.ID, { ClientStatus: 'complete' });

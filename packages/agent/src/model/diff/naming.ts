@@ -37,6 +37,10 @@ const matchingKeys: Readonly<Record<string, string>> = {
   Secrets: 'Name',
   Regions: 'Name',
   Templates: 'DestPath',
+  Artifacts: 'RelativeDest',
+  Devices: 'Name',
+  Upstreams: 'DestinationName',
+  VolumeMounts: 'Destination',
 };
 
 /** Returns the title under which a job diff shows a field's objects, such as `Constraint` for `Constraints`. */

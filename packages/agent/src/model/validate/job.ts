@@ -126,7 +126,7 @@ function* validateGroups(errors: ErrorList, job: Job): SlicedWork<void> {
     else if (before === undefined) first.set(group.Name, i + 1);
     else errors.add(`Job task group ${i + 1} redefines '${group.Name}' from group ${before}`);
     errors.addIf(
-      isSystemLike(job.Type) && group.Count > 1,
+      job.Type === 'system' && group.Count > 1,
       `Job task group ${group.Name} has count ${group.Count}. Count cannot exceed 1 with ${job.Type} scheduler`,
     );
     errors.nest(`Task group ${group.Name} validation failed`, (inner) => validateGroup(inner, group, job));

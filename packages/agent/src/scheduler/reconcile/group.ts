@@ -126,7 +126,7 @@ function stillWanted(
   { isFree, room }: { readonly isFree: (name: string) => boolean; room: number },
 ): Allocation[] {
   const standing = new Set(sets.canaries.map((alloc) => alloc.Name));
-  return sets.rescheduleNow.filter((alloc) => {
+  return sets.rescheduleNow.toSorted(byIndex).filter((alloc) => {
     // The canary of a deployment that ended before its promotion was part of nothing else.
     const wanted = alloc.DeploymentStatus?.Canary
       ? alloc.DeploymentID === context.collected.progress.current?.ID && !standing.has(alloc.Name)

@@ -80,23 +80,24 @@ export function rescheduleVerdict(
   if (ofDeployment && !transition.Reschedule && disconnectedNs === undefined) return never;
   if (transition.ForceReschedule) return { when: 'now', atNs: context.nowNs };
   const policy = reschedulePolicyOf(alloc);
-  if (!policy || !isEligible(alloc, policy, disconnectedNs)) return never;
+  if (!policy || !isEligible(alloc, disconnectedNs)) return never;
   const atNs = (disconnectedNs ?? lastEventNs(alloc)) + rescheduleDelayNs(alloc, policy);
   if (alloc.FollowupEvalID === context.evalId || atNs - context.nowNs <= windowNs)
     return { when: 'now', atNs };
   return alloc.FollowupEvalID === '' ? { when: 'later', atNs } : never;
 }
 
-function isEligible(
-  alloc: Allocation,
-  policy: ReschedulePolicy,
-  disconnectedNs: number | undefined,
-): boolean {
+function isEligible(alloc: Allocation, disconnectedNs: number | undefined): boolean {
   if (isServerTerminal(alloc)) return false;
   if (disconnectedNs === undefined && alloc.ClientStatus !== clientStatus.failed) return false;
+  return hasRescheduleAttempts(alloc, disconnectedNs ?? lastEventNs(alloc));
+}
+
+/** Whether an allocation's policy has attempts left for a failure at this time, in Unix nanoseconds. */
+export function hasRescheduleAttempts(alloc: Allocation, failedNs: number): boolean {
+  const policy = reschedulePolicyOf(alloc);
+  if (!policy) return false;
   if (policy.Unlimited) return true;
-  if (policy.Attempts <= 0) return false;
-  const failedNs = disconnectedNs ?? lastEventNs(alloc);
   const events = alloc.RescheduleTracker?.Events ?? [];
   const recent = events.filter((event) => event.RescheduleTime > failedNs - policy.Interval);
   return recent.length < policy.Attempts;

@@ -28,7 +28,7 @@ function serviceStanding(alloc: Allocation): Standing {
  * and nobody asked for its replacement.
  */
 export function runsOnlyOnce(alloc: Allocation): boolean {
-  if (alloc.Job?.Type !== 'batch' || alloc.DesiredTransition.Reschedule) return false;
+  if (alloc.Job?.Type !== 'batch' || alloc.DesiredTransition.ForceReschedule) return false;
   const policy = reschedulePolicyOf(alloc);
   return policy !== null && !policy.Unlimited && policy.Attempts <= 0;
 }

@@ -40,7 +40,7 @@ export function stopExcess(input: ExcessInput): Allocation[] {
     take(alloc);
     input.names.free(alloc.Name);
   }
-  for (const alloc of input.untainted) {
+  for (const alloc of input.untainted.toSorted((a, b) => byIndex(b, a))) {
     if (excess <= 0 || alloc.ClientStatus !== clientStatus.failed || stopped.has(alloc)) continue;
     take(alloc);
     input.names.free(alloc.Name);

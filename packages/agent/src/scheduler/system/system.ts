@@ -17,6 +17,7 @@ import { jobTargetsNode } from '../place/candidates.ts';
 import { settingsFor } from '../place/settings.ts';
 import { Placer } from '../placer.ts';
 import { PlanBuilder } from '../plan-builder.ts';
+import { KeptAllocs } from '../rank/kept-allocs.ts';
 import { DesiredCounts, stopReason } from '../reconcile/result.ts';
 import { taintedNodes } from '../reconcile/taint.ts';
 import { mergeMetrics, NodePlacer } from './node-placer.ts';
@@ -150,8 +151,11 @@ class SystemAttempt {
   /** Stops the outdated allocations whose nodes the new version excludes, and returns the others. */
   #dropRefused(diff: SystemDiff): Outdated[] {
     const job = this.#job;
-    return diff.update.filter(({ alloc, group }) => {
-      if (job && !this.#isRefused(alloc.NodeID, job, group)) return true;
+    if (diff.update.length === 0) return [];
+    const kept = job && new KeptAllocs(job, this.#allocs, this.#placer.fleet);
+    const byGroup = [...Map.groupBy(diff.update, ({ group }) => group).values()].flat();
+    return byGroup.filter(({ alloc, group }) => {
+      if (job && !this.#isRefused(alloc.NodeID, job, group) && kept?.keep(alloc, group)) return true;
       this.#stop(alloc, stopReason.notNeeded);
       this.#countsOf(group.Name).stop++;
       return false;

@@ -150,6 +150,8 @@ async function stopAlloc(
     const at = stamp();
     const alloc = guard.ifVisible(tx.alloc(args.AllocID));
     if (!alloc) throw new AppError('not-found', `Unknown allocation ${JSON.stringify(args.AllocID)}`);
+    // As in Nomad, `Reschedule` leaves a batch allocation's replacement to its policy.
+    const ForceReschedule = alloc.Job?.Type === 'batch' && !args.Reschedule ? true : null;
     const evaluation = newEvaluation(
       {
         Namespace: alloc.Namespace,
@@ -161,7 +163,7 @@ async function stopAlloc(
       at,
     );
     updateAllocDesiredTransition(tx, {
-      transitions: new Map([[alloc.ID, transition]]),
+      transitions: new Map([[alloc.ID, { ...transition, ForceReschedule }]]),
       evals: [evaluation],
       nowNs: at.nowNs,
     });

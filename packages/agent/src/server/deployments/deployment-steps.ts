@@ -2,7 +2,8 @@
 // State operations that advance, promote, fail and roll back an active deployment.
 
 import type { Allocation, Deployment, DeploymentState, Evaluation, Job } from '@serai/api';
-import { jobSpecChanged, rollbackSuffix } from '#model';
+import { isServerTerminal, jobSpecChanged, rollbackSuffix } from '#model';
+import { hasRescheduleAttempts } from '#scheduler';
 import {
   holdRolledBackJob,
   isTerminalDeployment,
@@ -52,8 +53,10 @@ export function advanceDeployment(tx: Tx, deploymentId: string, options: Deploym
   if (!job) return;
   const { stamp } = options;
   const unhealthy = unhealthyAllocs(tx, deployment);
-  // A system job's unhealthy allocation is not replaced, so waiting for the deadline would only prolong the outage.
-  if (unhealthy.some((alloc) => job.Type === 'system' || deadlineOf(deployment, alloc) === 0)) {
+  // If an unhealthy allocation can't be replaced, waiting for the deadline would only prolong the outage.
+  const isFinal = (alloc: Allocation): boolean =>
+    job.Type === 'system' || (!isServerTerminal(alloc) && !hasRescheduleAttempts(alloc, stamp.nowNs));
+  if (unhealthy.some((alloc) => isFinal(alloc) || deadlineOf(deployment, alloc) === 0)) {
     failDeployment(tx, { deployment, description: failedByAllocation }, options);
     return;
   }

@@ -183,7 +183,6 @@ function withCount({ Origin: _, ...job }: Job, name: string, count: number): Job
 
 function checkCount(state: StateReader, of: { job: Job; group: TaskGroup; count: number }): void {
   const { job, group, count } = of;
-  if (job.Type === 'sysbatch') throw invalid('cannot scale jobs of type "sysbatch"');
   if (job.Type === 'system' && count > 1)
     throw invalid('jobs of type "system" can only be scaled between 0 and 1');
   const policy = group.Scaling;

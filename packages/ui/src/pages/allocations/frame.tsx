@@ -79,6 +79,7 @@ function Actions({ alloc }: { readonly alloc: Allocation }): JSX.Element {
   const disabledReason = isTerminal(alloc) ? strings.alreadyStopped : undefined;
   const permission = `alloc-lifecycle on namespace ${alloc.Namespace}`;
   const target = { params: { id: alloc.ID }, options: { namespace: alloc.Namespace } };
+  const stopRequest = { ...target, query: { reschedule: alloc.Job?.Type === 'batch' } };
   const name = inNamespace(alloc.Name, alloc.Namespace);
   const tasks = Object.keys(alloc.TaskStates ?? {}).length;
   return (
@@ -125,7 +126,7 @@ function Actions({ alloc }: { readonly alloc: Allocation }): JSX.Element {
           title={`${strings.stop} ${name}?`}
           action={strings.stop}
           onClose={() => ask(undefined)}
-          run={() => change(() => client().value(routes.allocations.stop, target), strings.stopped)}
+          run={() => change(() => client().value(routes.allocations.stop, stopRequest), strings.stopped)}
         >
           {strings.stopHint(tasks)}
         </ConfirmDialog>

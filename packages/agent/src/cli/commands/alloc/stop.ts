@@ -26,7 +26,7 @@ export const command = defineCommand({
       'Error stopping allocation',
       api.client.value(routes.allocations.stop, {
         params: { id: alloc.ID },
-        query: { no_shutdown_delay: flags.bool('no-shutdown-delay') },
+        query: { no_shutdown_delay: flags.bool('no-shutdown-delay'), reschedule: alloc.JobType === 'batch' },
       }),
     );
     return followUnlessDetached(api, context, { flags, evalId: response.EvalID });

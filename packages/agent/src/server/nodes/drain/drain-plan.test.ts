@@ -173,8 +173,9 @@ describe('drain order', () => {
     const stopping = on('a', service, 0, { DesiredStatus: 'stop' });
     assert.deepEqual(moved(stateWith({ jobs, allocs: [stopping, on('a', system, 1)] })), []);
     const ended = on('a', service, 0, { DesiredStatus: 'stop', ClientStatus: 'complete' });
-    const state = stateWith({ jobs, allocs: [ended, on('a', system, 1), on('a', sysbatch, 2)] });
-    assert.deepEqual(moved(state), ['a1-agent', 'a2-ping']);
+    assert.deepEqual(moved(stateWith({ jobs, allocs: [on('a', system, 1), on('a', sysbatch, 2)] })), []);
+    const state = stateWith({ jobs, allocs: [ended, on('a', system, 1)] });
+    assert.deepEqual(moved(state), ['a1-agent']);
     assert.deepEqual(completed(state), []);
     const gone = on('a', system, 1, { ...moving, DesiredStatus: 'stop', ClientStatus: 'complete' });
     assert.deepEqual(completed(stateWith({ jobs, allocs: [ended, gone] })), [ids.a]);

@@ -3,8 +3,8 @@
 //
 //   service        as many at a time as the group's migrate block allows, counted over all nodes; with `surge`, each
 //                  keeps running until its replacement is healthy
-//   batch          left to end by themselves until the deadline
-//   system, sysbatch   when everything else is gone; left alone with IgnoreSystemJobs
+//   batch, sysbatch   left to end by themselves until the deadline
+//   system         when everything else is gone; IgnoreSystemJobs leaves these and sysbatch alone
 //   deadline passed (or forced)   everything that is left, at once
 
 import type { Allocation, DrainStrategy, Job, TaskGroup } from '@serai/api';
@@ -72,8 +72,9 @@ class Planner {
     const deadlineMs = drainDeadlineMs(drain);
     const deadlineReached = deadlineMs <= this.#nowMs;
     const left = this.#state.allocsByNode(nodeId).filter((alloc) => !isClientTerminal(alloc));
-    const system = drain.IgnoreSystemJobs ? [] : left.filter(isOfSystemJob);
-    const others = left.filter((alloc) => !isOfSystemJob(alloc));
+    const drained = drain.IgnoreSystemJobs ? left.filter((alloc) => !isSystemLike(typeOf(alloc))) : left;
+    const system = drained.filter((alloc) => typeOf(alloc) === 'system');
+    const others = drained.filter((alloc) => typeOf(alloc) !== 'system');
     if (others.length + system.length === 0) {
       this.#complete.push({ nodeId, deadlineReached });
       return;
@@ -153,8 +154,8 @@ class Planner {
   }
 }
 
-function isOfSystemJob(alloc: Allocation): boolean {
-  return isSystemLike(alloc.Job?.Type ?? '');
+function typeOf(alloc: Allocation): string {
+  return alloc.Job?.Type ?? '';
 }
 
 function isSurging(alloc: Allocation): boolean {

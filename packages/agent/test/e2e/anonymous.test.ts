@@ -353,6 +353,7 @@ const job = (provider: string): string => `job "web" {
       service {
         name     = "web"
         port     = "p"
+        tags     = ["${provider}"]
         provider = "${provider}"
       }
     }
@@ -363,17 +364,29 @@ const job = (provider: string): string => `job "web" {
 async function reservedService(cluster: Cluster): Promise<void> {
   const run = (provider: string): Promise<Result> =>
     cluster.serai(['job', 'run', '-detach', cluster.stage.file('web.nomad.hcl', job(provider))]);
-  const instances = async (of: string): Promise<{ ServiceID: string }[]> =>
+  const instances = async (of: string): Promise<{ ServiceID: string; ServiceTags: string[] }[]> =>
     JSON.parse((await cluster.http('catalog', `GET /v1/catalog/service/${of}`, cluster.root)).text);
   for (const provider of ['consul', 'nomad']) {
     const warned = await run(provider);
     assert.match(warned.stdout + warned.stderr, /"consul" is reserved.*will not appear in the catalog/);
-    await eventually('the other service', waitTimeoutMs, async () => (await instances('web'))[0]);
+    // The tag shows that this version's services have been registered.
+    await eventually('the other service', waitTimeoutMs, async () =>
+      (await instances('web')).find(({ ServiceTags }) => ServiceTags.includes(provider)),
+    );
+    const names = Object.keys(
+      JSON.parse((await cluster.http('catalog', 'GET /v1/catalog/services', cluster.root)).text),
+    );
+    assert.deepEqual(
+      names.filter((name) => /^consul/i.test(name)),
+      ['consul'],
+    );
     assert.deepEqual(
       (await instances('consul')).map(({ ServiceID }) => ServiceID),
       ['consul'],
     );
   }
+  const own = await cluster.serai(['service', 'info', '-provider=nomad', '-json', 'Consul']);
+  assert.equal(JSON.parse(own.stdout).length, 1, 'the service exists outside the catalog');
 }
 
 async function execSessions(cluster: Cluster): Promise<void> {

@@ -4,7 +4,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 
 /** The parts of the comparison. Each has a file in `recorded/`. */
-export const parts = ['tasks', 'events', 'validation', 'templates', 'artifacts'] as const;
+export const parts = ['tasks', 'events', 'validation', 'templates', 'artifacts', 'commands'] as const;
 /** One part of the comparison. */
 export type Part = (typeof parts)[number];
 

@@ -125,7 +125,7 @@ const validation = known(
     where: /: (docker|exec): .*(unknown = 1|"other"|args = "a")|: docker: command = "a":|: exec: args/,
     serai: /^rejected$/,
   },
-).concat(known('`oom_score_adj`', { where: /raw_exec: .*(oom_score_adj|cgroup_v)/, serai: /^rejected$/ }));
+).concat(known('`cgroup_v1_override`', { where: /raw_exec: .*cgroup_v/, serai: /^rejected$/ }));
 
 const binary = 'base64Decode "/wBhgA=="';
 
@@ -199,6 +199,22 @@ const artifacts = [
   known('`artifact`: mistakes', { where: /archive=rar|file\.txt mode:dir/, serai: fails }),
 ].flat();
 
+const missingMetrics = [
+  /raft|memberlist|serf|runtime|state|variables_locks|scheduler_allocs_reschedule/,
+  /nomad_(fsm|rpc|eval|worker|leader|acl|job_summary_get|namespace|service_registration|variables|client_introduction)/,
+  /nomad_(plan_(apply|evaluate|wait)|broker_(eval_waiting|total_cancelable|\w+_time)|blocked_evals_(cpu|memory))/,
+  /client_(alloc_hook|task_hook|file_system|tasks|unallocated_network|allocs_memory_swap)/,
+];
+
+const commands = [
+  known('`operator api` with an error status', { where: /operator api .*: exit$/, serai: /^1$/ }),
+  known('metrics', {
+    where: new RegExp(`metrics: nomad_(${missingMetrics.map(({ source }) => source).join('|')})`),
+    serai: absent,
+  }),
+  known('metrics', { where: /metrics: /, nomad: absent }),
+].flat();
+
 /** The intended differences of each part. */
 export const knownDifferences: Readonly<Record<Part, readonly KnownDifference[]>> = {
   tasks,
@@ -206,4 +222,5 @@ export const knownDifferences: Readonly<Record<Part, readonly KnownDifference[]>
   validation,
   templates,
   artifacts,
+  commands,
 };

@@ -30,7 +30,7 @@ test('artifacts are downloaded as in Nomad', async () =>
   assertExplained('artifacts', recorded('artifacts'), await downloadArtifacts()));
 
 test('jobs run as in Nomad', { skip: skipWithoutMachine(), timeout: 600_000 }, async (t) => {
-  const seen = await runMachine('serai', seraiProgram, ['validation', 'events', 'tasks']);
+  const seen = await runMachine('serai', seraiProgram, ['validation', 'events', 'tasks', 'commands']);
   for (const [part, serai] of seen)
     await t.test(part, () =>
       assertExplained(

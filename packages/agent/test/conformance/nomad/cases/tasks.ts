@@ -18,6 +18,7 @@ export interface TaskCase {
 
 /** Driver options that no case sets, with the reason. */
 export const optionsWithoutCase: Readonly<Record<string, string>> = {
+  'raw_exec oom_score_adj': 'integration/drivers reads the score of a real process',
   'docker storage_opt': 'needs a file system with project quotas under the daemon',
   'docker privileged': 'needs every capability of the kernel, which a test machine in a container lacks',
   'docker isolation': 'has an effect only on Windows',

@@ -63,6 +63,12 @@ advertise {
   rpc = "127.0.0.1"
   serf = "127.0.0.1"
 }
+telemetry {
+  prometheus_metrics = true
+  disable_hostname = true
+  publish_allocation_metrics = true
+  publish_node_metrics = true
+}
 server {
   enabled = true
   bootstrap_expect = 1

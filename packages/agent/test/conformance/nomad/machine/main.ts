@@ -6,6 +6,7 @@ import type { Observations, Part } from '../compare.ts';
 import { type Product, root, startAgent } from './agent.ts';
 import { serveFiles } from './file-server.ts';
 import { observeArtifacts } from './observe-artifacts.ts';
+import { observeCommands } from './observe-commands.ts';
 import { observeEvents, observeValidation } from './observe-messages.ts';
 import { makeImageTree, observeTasks, startDocker } from './observe-tasks.ts';
 import { observeTemplates } from './observe-templates.ts';
@@ -16,6 +17,7 @@ const observers: Readonly<Record<Part, () => Promise<Observations>>> = {
   validation: observeValidation,
   templates: observeTemplates,
   artifacts: observeArtifacts,
+  commands: () => observeCommands(program),
 };
 
 const [product, program = '', ...parts] = process.argv.slice(2) as [Product, string, ...Part[]];

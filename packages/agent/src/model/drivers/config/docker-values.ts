@@ -61,8 +61,9 @@ export function mountPropagationError(mode: string): string | undefined {
 
 /** Returns the error message for an entry of a Docker task's `volumes` that is not `source:target[:options]`. */
 export function volumeEntryError(text: string): string | undefined {
-  const [source = '', target = ''] = text.split(':');
-  if (source !== '' && target.startsWith('/')) return undefined;
+  const [source = '', target = '', , ...ignored] = text.split(':');
+  if (source !== '' && target.startsWith('/') && ignored.every((word) => /^[a-z]+$/i.test(word)))
+    return undefined;
   return `${quoted(text)} in "volumes" must be like "local/site.conf:/etc/site.conf", optionally followed by comma-separated options such as ":ro" or ":ro,rslave"`;
 }
 

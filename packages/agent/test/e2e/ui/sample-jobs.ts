@@ -51,11 +51,11 @@ export const jobs: Readonly<Record<string, string>> = {
     group:
       'update {\n min_healthy_time = "1s"\n}\nnetwork {\n port "http" {}\n}\nservice {\n name = "shop"\n provider = "nomad"\n port = "http"\n}',
   }),
-  // Crashes repeatedly.
+  // Crashes repeatedly, without failing its deployment.
   mailer: hcl('mailer', {
     script: 'echo "cannot reach smtp.internal:25"; exit 3',
     group:
-      'restart {\n attempts = 1\n delay = "1s"\n interval = "1h"\n mode = "fail"\n}\nreschedule {\n attempts = 0\n unlimited = false\n}',
+      'update {\n health_check = "manual"\n}\nrestart {\n attempts = 1\n delay = "1s"\n interval = "1h"\n mode = "fail"\n}\nreschedule {\n attempts = 0\n unlimited = false\n}',
   }),
   // No node has this much memory.
   search: hcl('search', { count: 2, memory: 4_000_000 }),

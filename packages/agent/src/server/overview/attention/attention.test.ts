@@ -90,8 +90,8 @@ describe('issues that need attention', () => {
     for (const node of cluster.nodes) node.outcome = () => ({ status: 'failed', healthy: false });
     const group = mockTaskGroup({ Count: 1, Update: mockUpdate(), ReschedulePolicy: never });
     await cluster.run(mockJob({ ID: 'web', TaskGroups: [group] }));
-    assert.equal(cluster.state.latestDeployment('default', 'web')?.Status, 'running');
-    assert.deepEqual(kinds(await attention(cluster)), ['job-incomplete']);
+    assert.equal(cluster.state.latestDeployment('default', 'web')?.Status, 'failed');
+    assert.deepEqual(kinds(await attention(cluster)), ['deployment-failed']);
   });
 
   test('a failed batch job is reported', async (t) => {

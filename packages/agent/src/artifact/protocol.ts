@@ -17,6 +17,8 @@ export interface FetchRequest {
   readonly fileName: string;
   /** Skips certificate verification. */
   readonly insecure: boolean;
+  /** Whether the job is confined, which keeps the download off the node's own addresses and those of its tasks. */
+  readonly isConfined?: boolean;
   readonly limits: FetchLimits;
   /** The known_hosts file of the agent's user, used in addition to the system's. */
   readonly knownHosts: string;

@@ -203,7 +203,7 @@ function clientBlocks(file: AgentSettings, more: readonly Setting[]): string[] {
       ...(file.isIpv6Only ? [['bridge_network_subnet_ipv6', quoted('fd00:172:26::/64')] as const] : []),
       ...more,
     ]),
-    `# Tasks of this driver run as the agent's user, without isolation.
+    `# Tasks of this driver have no sandbox. They run as the agent's user, unless their job is confined.
 plugin "raw_exec" {
   config {
     enabled = ${file.rawExec}

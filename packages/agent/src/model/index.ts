@@ -14,6 +14,14 @@ export {
 } from './canonicalize/implied-constraints.ts';
 export * from './canonicalize/job.ts';
 export { defaultReschedulePolicy, defaultRestartPolicy, defaultUpdate } from './canonicalize/policies.ts';
+export {
+  confinedGid,
+  confinedUid,
+  confinesAttribute,
+  confinesTasks,
+  usesNodeAccess,
+  usesRawExec,
+} from './confinement.ts';
 export * from './connect-proxy.ts';
 export * from './consul-token.ts';
 export * from './cron/cron.ts';

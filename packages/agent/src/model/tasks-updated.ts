@@ -62,6 +62,7 @@ export function taskUpdatedReason(
   if (!before || !after) return `task "${task}" ${before ? 'removed' : 'added'}`;
   const reason =
     taskReason(before, after) ??
+    (after.Driver === 'raw_exec' && (a.ConfinedAs ?? 0) !== (b.ConfinedAs ?? 0) ? 'account' : undefined) ??
     (equalObjects(combinedMeta(a, group, task), combinedMeta(b, group, task)) ? undefined : 'meta');
   return reason && `${reason} of task "${task}"`;
 }

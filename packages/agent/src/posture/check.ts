@@ -75,6 +75,8 @@ export interface ClusterFacts {
     Record<'id' | 'job' | 'namespace' | 'jobPool' | 'node' | 'nodePool', string>
   >[];
   readonly rawExecExposures?: readonly RawExecExposure[];
+  /** If the cluster does not confine tenants: the jobs that doing so could affect. */
+  readonly unconfinedJobs?: readonly string[];
 }
 
 /**

@@ -3,6 +3,11 @@
 // facts are gathered.
 
 export * from './check.ts';
-export { abbreviateNames, disableRawExecCommand, vaultRoleCheck } from './checks/tenants.ts';
+export {
+  abbreviateNames,
+  confineTenantsCommand,
+  disableRawExecCommand,
+  vaultRoleCheck,
+} from './checks/tenants.ts';
 export * from './report.ts';
 export * from './usage.ts';

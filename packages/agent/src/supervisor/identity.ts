@@ -12,6 +12,8 @@ export interface UserIdentity {
   /** Supplementary groups, including the primary one. */
   readonly groups: readonly number[];
   readonly home: string;
+  /** Whether its processes can't gain privileges, for example through a setuid file. */
+  readonly isConfined?: true;
 }
 
 /** Maximum number of supplementary groups given to a task. Further ones are ignored. The kernel allows 65,536. */

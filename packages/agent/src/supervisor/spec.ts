@@ -33,7 +33,7 @@ export interface ProcessSpec {
   /** Absolute path. */
   readonly workDir: string;
   /** Defaults to the agent's user. */
-  readonly identity?: Pick<UserIdentity, 'uid' | 'gid' | 'groups'> | undefined;
+  readonly identity?: Pick<UserIdentity, 'uid' | 'gid' | 'groups' | 'isConfined'> | undefined;
   /** The network namespace file to join. Defaults to the agent's namespace. */
   readonly network?: string | undefined;
   /** In a container, the seccomp filter as hex-encoded BPF. Undefined allows all system calls. */
@@ -196,6 +196,7 @@ class Fields {
       this.add('u', String(spec.identity.uid), 'user id');
       this.add('g', String(spec.identity.gid), 'group id');
       for (const group of spec.identity.groups) this.add('G', String(group), 'group id');
+      if (spec.identity.isConfined) this.add('P', '', 'no new privileges');
     }
     if (spec.args.length === 0) throw new AppError('invalid', 'args must contain at least the command name');
     for (const argument of spec.args) this.add('a', argument, 'argument');

@@ -716,6 +716,11 @@ export const Job = struct('Job', {
   UI: opt(ptr(JobUIConfig)),
   /** Where this version came from, if `serai apply` or a Git source submitted it. Set by the servers. */
   Origin: opt(ptr(JobOrigin)),
+  /**
+   * The user ID of its `raw_exec` tasks, if it is confined: its submitter had no `alloc-node-exec`. Set by the servers.
+   * A job that is submitted with any value stays confined.
+   */
+  ConfinedAs: opt(uint),
   VersionTag: opt(ptr(JobVersionTag)),
 });
 export interface Job extends Static<typeof Job> {}

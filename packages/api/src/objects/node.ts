@@ -298,6 +298,8 @@ export const SchedulerConfiguration = struct('SchedulerConfiguration', {
   MemoryOversubscriptionEnabled: bool,
   RejectJobRegistration: bool,
   PauseEvalBroker: bool,
+  /** Whether jobs are confined unless their submitter has `alloc-node-exec`. Set in new clusters, and kept if a change omits it. */
+  ConfineTenants: opt(ptr(bool)),
   CreateIndex: uint,
   ModifyIndex: uint,
 });

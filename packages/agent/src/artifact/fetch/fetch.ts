@@ -13,6 +13,7 @@ import { type Checksum, findChecksum, type KnownHash } from '../source/checksum-
 import { redactedSource } from '../source/detect.ts';
 import { DownloadBudget } from './budget.ts';
 import { decompressed } from './decompress.ts';
+import { type AddressCheck, addressCheck, findTaskNetworks } from './denied-addresses.ts';
 import { cloneRepository } from './git.ts';
 import { checkOutBranch } from './git-checkout.ts';
 import { downloadFile, downloadText, type HttpDownloadRequest, HttpStatusError } from './http-download.ts';
@@ -58,6 +59,7 @@ class Work {
   readonly #source: ArtifactSource;
   readonly #deps: FetchDependencies;
   readonly #budget: DownloadBudget;
+  readonly #denied: AddressCheck;
   #received = 0;
 
   constructor(
@@ -66,6 +68,7 @@ class Work {
     deps: FetchDependencies & { readonly directory: string },
   ) {
     this.#request = request;
+    this.#denied = addressCheck(request.isConfined ? findTaskNetworks() : undefined);
     this.#source = source;
     this.#deps = deps;
     this.#budget = new DownloadBudget(request.limits);
@@ -81,17 +84,18 @@ class Work {
         'a repository has no checksum: pin a commit instead with ref = "<commit>"',
       );
     const into = join(this.scratch, 'repository');
-    const { insecure, knownHosts } = this.#request;
+    const { insecure, knownHosts, isConfined } = this.#request;
+    const denied = isConfined ? this.#denied : undefined;
     const { clock, privateDir } = this.#deps;
     const budget = this.#budget;
     const onSize = (bytes: number): void => this.#deps.report({ kind: 'progress', bytes, totalBytes: null });
-    await cloneRepository({ source, into, privateDir, knownHosts, insecure, budget, onSize }, clock);
+    await cloneRepository({ source, into, privateDir, knownHosts, insecure, denied, budget, onSize }, clock);
     await this.#takeDirectory(into);
   }
 
   async readBucket(): Promise<void> {
     const { mode, insecure } = this.#request;
-    const bucket = openBucket(this.#source, { insecure, env: process.env });
+    const bucket = openBucket(this.#source, { insecure, denied: this.#denied, env: process.env });
     const isDirectory = mode === 'dir' || bucket.key.endsWith('/');
     if (!isDirectory || this.#source.archive) {
       try {
@@ -158,7 +162,7 @@ class Work {
     // The first chunk is reported immediately.
     let reported = Number.NEGATIVE_INFINITY;
     const before = this.#received;
-    const { isGzipEncoded } = await downloadFile(from, path, (count, total) => {
+    const { isGzipEncoded } = await downloadFile({ ...from, denied: this.#denied }, path, (count, total) => {
       this.#received += count;
       this.#budget.add('downloadBytes', count);
       if (total !== null) this.#budget.check('downloadBytes', before + total);
@@ -191,7 +195,10 @@ class Work {
       throw new AppError('invalid', `checksum file ${JSON.stringify(redactedSource(address))} is not a URL`);
     const { insecure, headers } = this.#request;
     const own = url.origin === this.#source.url.origin && this.#source.getter === 'http' ? headers : {};
-    const found = findChecksum(await downloadText({ url, headers: own, insecure }), this.#source.fileName);
+    const found = findChecksum(
+      await downloadText({ url, headers: own, insecure, denied: this.#denied }),
+      this.#source.fileName,
+    );
     if (!found)
       throw new AppError(
         'invalid',

@@ -7,7 +7,9 @@ import type { ArtifactSource } from '../source/artifact-source.ts';
 import { redactedSource } from '../source/detect.ts';
 import { walkTree } from '../tree.ts';
 import type { DownloadBudget } from './budget.ts';
+import type { AddressCheck } from './denied-addresses.ts';
 import { gitEnvironment } from './git-environment.ts';
+import { startGitProxy } from './git-proxy.ts';
 
 /** Interval in milliseconds between checks of the repository's size during a clone. */
 const sizeCheckIntervalMs = 2_000;
@@ -26,6 +28,8 @@ export interface CloneRequest {
   readonly privateDir: string;
   readonly knownHosts: string;
   readonly insecure: boolean;
+  /** Checks every address that git connects to. Undefined for direct connections. */
+  readonly denied: AddressCheck | undefined;
   readonly budget: DownloadBudget;
   readonly onSize: (bytes: number) => void;
 }
@@ -40,7 +44,10 @@ export async function cloneRepository(request: CloneRequest, clock: Clock): Prom
   if (depth !== '' && !/^\d{1,9}$/.test(depth))
     throw new AppError('invalid', `depth = ${JSON.stringify(depth)} is not a number`);
   checkGitAuthority(source.url);
-  const env = await gitEnvironment({ ...request, sshKey: source.options.get('sshkey') ?? '' });
+  const direct = await gitEnvironment({ ...request, sshKey: source.options.get('sshkey') ?? '' });
+  const { denied, privateDir } = request;
+  using proxy = denied && (await startGitProxy(direct, { denied, privateDir, host: source.url.hostname }));
+  const env = proxy?.env ?? direct;
   const ended = new AbortController();
   const tooLarge = watchRepositorySize({ path: into, budget, onSize, clock, signal: ended.signal });
   const run = (...args: string[]): Promise<string> => runGit(args, { source, env, signal: ended.signal });
@@ -62,6 +69,8 @@ export async function cloneRepository(request: CloneRequest, clock: Clock): Prom
   try {
     await Promise.race([work(), tooLarge]);
     await checkRepositorySize(into, budget);
+  } catch (error) {
+    throw proxy?.denial() ?? error;
   } finally {
     ended.abort();
   }

@@ -3,12 +3,12 @@
 
 import { lookup } from 'node:dns';
 import { createWriteStream } from 'node:fs';
-import { type BlockList, isIP, type LookupFunction } from 'node:net';
+import type { LookupFunction } from 'node:net';
 import { pipeline } from 'node:stream/promises';
 import { gunzipSync } from 'node:zlib';
 import { AppError, type HttpStream, openHttp, readBody } from '#base';
 import { redactedSource } from '../source/detect.ts';
-import { metadataAddresses } from './metadata-addresses.ts';
+import { type AddressCheck, addressCheck } from './denied-addresses.ts';
 
 /**
  * Maximum number of redirects followed for an artifact, about as many as browsers and Go follow. More fail the
@@ -27,8 +27,8 @@ export interface HttpDownloadRequest {
   readonly headers: Readonly<Record<string, string>>;
   /** Skips certificate verification. */
   readonly insecure: boolean;
-  /** Addresses that are never contacted. Default: those of cloud metadata services. */
-  readonly denied?: BlockList;
+  /** Decides which addresses are never contacted. Default: those of cloud metadata services. */
+  readonly denied?: AddressCheck;
 }
 
 /**
@@ -132,9 +132,13 @@ async function open(request: HttpDownloadRequest): Promise<HttpStream> {
 }
 
 /** Checks the addresses that the connection will use, so that a name cannot resolve differently in between. */
-function checkedLookup(check: (address: string) => AppError | undefined): LookupFunction {
+export function checkedLookup(
+  host: string,
+  check: (address: string) => AppError | undefined,
+): LookupFunction {
   return (hostname, options, callback) =>
     lookup(hostname, options, (error, found, family) => {
+      if (hostname !== host) return callback(error, found, family);
       const addresses = Array.isArray(found) ? found.map(({ address }) => address) : [found];
       callback(error ?? addresses.map(check).find(Boolean) ?? null, found, family);
     });
@@ -144,15 +148,9 @@ async function send({
   url,
   headers,
   insecure,
-  denied = metadataAddresses,
+  denied = addressCheck(),
 }: HttpDownloadRequest): Promise<HttpStream> {
-  const check = (address: string): AppError | undefined =>
-    isIP(address) !== 0 && denied.check(address, isIP(address) === 6 ? 'ipv6' : 'ipv4')
-      ? new AppError(
-          'denied',
-          `${redactedSource(url.href)} is a cloud metadata service (${address}), which artifacts may not use`,
-        )
-      : undefined;
+  const check = (address: string): AppError | undefined => denied(address, redactedSource(url.href));
   const denial = check(url.hostname.replace(/^\[|\]$/g, ''));
   if (denial) throw denial;
   const { username, password } = url;
@@ -161,7 +159,8 @@ async function send({
     target: url,
     connection: 'proxy',
     tls: { rejectUnauthorized: !insecure },
-    lookup: checkedLookup(check),
+    // The operator's proxy may be on the node itself.
+    lookup: checkedLookup(url.hostname, check),
     headers: {
       'user-agent': 'serai',
       accept: '*/*',

@@ -26,9 +26,11 @@ export interface S3Bucket {
 export function openBucket(
   source: Pick<ArtifactSource, 'url' | 'options'>,
   {
-    insecure,
     env,
-  }: { readonly insecure: boolean; readonly env: Readonly<Record<string, string | undefined>> },
+    ...access
+  }: Pick<HttpDownloadRequest, 'insecure' | 'denied'> & {
+    readonly env: Readonly<Record<string, string | undefined>>;
+  },
 ): S3Bucket {
   const { origin, path, key, region } = placeOf(source.url);
   const { accessKeyId, secretAccessKey, sessionToken } = s3CredentialsFor(
@@ -44,7 +46,7 @@ export function openBucket(
   if ((accessKeyId === '') !== (secretAccessKey === ''))
     throw new AppError('invalid', 'S3 credentials need both aws_access_key_id and aws_access_key_secret');
   const signed = async (url: URL): Promise<HttpDownloadRequest> => {
-    if (accessKeyId === '') return { url, headers: {}, insecure };
+    if (accessKeyId === '') return { url, headers: {}, ...access };
     const signer = new AwsV4Signer({
       url: url.href,
       accessKeyId,
@@ -54,7 +56,7 @@ export function openBucket(
       region: source.options.get('region') || region || env['AWS_REGION'] || defaultRegion,
     });
     const request = await signer.sign();
-    return { url: new URL(request.url), headers: Object.fromEntries(request.headers), insecure };
+    return { url: new URL(request.url), headers: Object.fromEntries(request.headers), ...access };
   };
   const version = source.options.get('version');
   return {

@@ -98,7 +98,10 @@ function certificates({ ownCa, config }: LocalAgent): string {
 }
 
 function rawExec(config: CompiledConfig): string {
-  return runsRawExec(config) ? 'on: its tasks run as the agent’s user, without isolation' : 'off';
+  if (!runsRawExec(config)) return 'off';
+  return process.getuid?.() === 0
+    ? 'on: its tasks run without a sandbox, as root unless their job is confined'
+    : 'on: its tasks run as the agent’s user, without isolation';
 }
 
 function catalogRows({ catalog, tls, server }: CompiledConfig): [string, string][] {

@@ -4,6 +4,7 @@
 import { AllocatedTaskResources, LogConfig, zero } from '@serai/api';
 import type { Random } from '#base';
 import type { TaskSetup, TaskStart } from '#drivers';
+import { withoutDeviceFiles } from '../task/confined-account.ts';
 import { taskEnv } from '../task/env-builder.ts';
 import type { TaskContext } from '../task/task-hook.ts';
 
@@ -29,7 +30,7 @@ export function startRequest(context: TaskContext, setup: TaskSetup, random: Ran
     userName: env.replace(task.User),
     ports: Ports ?? [],
     dns: Networks?.[0]?.DNS ?? null,
-    config: driver.parseConfig(env.replaceConfig(task.Config ?? {})),
+    config: withoutDeviceFiles(context.job, driver.parseConfig(env.replaceConfig(task.Config ?? {}))),
     paths,
     resources: alloc.AllocatedResources?.Tasks?.[task.Name] ?? zero(AllocatedTaskResources),
     logs: task.LogConfig ?? { ...zero(LogConfig), MaxFiles: 10, MaxFileSizeMB: 10 },

@@ -7,7 +7,7 @@
 // Tasks write here, so nothing below is touched except through SafeDir. What tasks must not see (pipes, exit files)
 // is kept elsewhere, in the client's state directory.
 
-import { chmod, mkdir } from 'node:fs/promises';
+import { chmod, chown, mkdir } from 'node:fs/promises';
 import { dirname, join, posix } from 'node:path';
 import {
   AppError,
@@ -19,6 +19,7 @@ import {
   wipeDirectory,
 } from '#base';
 import type { TaskDriver, TaskPaths } from '#drivers';
+import { confinedGid } from '#model';
 import { diskPaths, packDisk, unpackDisk } from './disk-archive.ts';
 import type { SecretsMounts } from './secrets-mounts.ts';
 
@@ -27,8 +28,10 @@ const reservedTaskNames: readonly string[] = ['alloc', 'tmp', 'secrets', 'local'
 
 /** Only the agent can enter an allocation directory. Sandboxed tasks and containers reach their part of it by mounts. */
 const baseMode = 0o700;
-/** For tasks that see the host's file system, which reach their directory by its full path. */
-const traversableMode = 0o711;
+/** For tasks that see the host's file system, which reach their directory by its full path: all but its group can enter. */
+const traversableMode = 0o701;
+/** For confined tasks that see the host's file system: only their group can enter. */
+const confinedMode = 0o710;
 /** Tasks of one group may run as different users and share these. */
 const sharedMode = 0o777;
 /** A task's `/tmp`. Some programs refuse a world-writable temporary directory without the sticky bit. */
@@ -144,9 +147,18 @@ export class AllocDir {
     await this.#all.mkdir(this.#options.allocId, { recursive: true, mode: baseMode });
   }
 
-  /** Lets other users of the host pass through the allocation directory, or stops them. */
-  async setTraversable(isTraversable: boolean): Promise<void> {
-    await chmod(this.path, isTraversable ? traversableMode : baseMode);
+  /**
+   * Lets other users of the host pass through the allocation directory, or stops them. With `confinedId`, only that
+   * account passes. Without it, no confined account does.
+   */
+  async setTraversable(isTraversable: boolean, confinedId?: number): Promise<void> {
+    if (!isTraversable) return await chmod(this.path, baseMode);
+    if (process.getuid?.() === 0)
+      await chown(this.path, 0, confinedId ?? confinedGid).catch((error: NodeJS.ErrnoException) => {
+        // In a user namespace without that group, no confined task can run.
+        if (error.code !== 'EINVAL' || confinedId !== undefined) throw error;
+      });
+    await chmod(this.path, confinedId === undefined ? traversableMode : confinedMode);
   }
 
   /** Recreates a task's directories before each start, since the task may have removed them. */

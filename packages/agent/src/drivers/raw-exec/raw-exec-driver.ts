@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // The raw_exec driver: runs a command under a supervisor, without isolation. It is opt-in, since a job can then do
-// anything that the agent's user can.
+// anything that the task's user can.
 
 import { matchesAnyGlob } from '#base';
 import {
   boolField,
+  confinesAttribute,
   parseDriverConfig,
   parseTaskConfig,
   type RawExecConfig,
@@ -52,6 +53,10 @@ export class RawExecDriver extends SupervisedDriver {
 
   parseConfig(config: Readonly<Record<string, unknown>>): RawExecConfig {
     return parseTaskConfig(rawExecTaskSchema, config);
+  }
+
+  protected override async detect(): Promise<Readonly<Record<string, string>>> {
+    return process.getuid?.() === 0 ? { [confinesAttribute]: 'true' } : {};
   }
 
   override checkAllowed(task: TaskStart, options: { readonly withoutHostAccess: boolean }): void {

@@ -64,6 +64,7 @@ const ignored: Readonly<Record<string, ReadonlySet<string>>> = {
     'Version',
     'VersionTag',
     'Origin',
+    'ConfinedAs',
     'Stable',
     'CreateIndex',
     'ModifyIndex',

@@ -176,7 +176,7 @@ export const accessChecks: readonly SecurityCheck[] = [
     id: 'policy-host-shell',
     severity: 'medium',
     title: 'No policy opens shells on machines',
-    why: 'a shell in a task without isolation is a shell on its machine',
+    why: "it allows raw_exec tasks as the agent's user, and shells in them",
     find: ofPolicies(
       (rule) => rule.grants.has('alloc-node-exec'),
       (block, policy) => ({ what: `${block} has alloc-node-exec`, fix: apply(policy) }),

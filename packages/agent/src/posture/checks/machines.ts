@@ -278,7 +278,7 @@ export const machineChecks: readonly SecurityCheck[] = [
     id: 'raw-exec',
     severity: 'low',
     title: 'The raw_exec driver is disabled',
-    why: "anyone who can submit jobs has the agent's privileges on that machine",
+    why: 'its tasks have no sandbox: they reach at least what a local user of that machine reaches',
     find: agentCheck(
       ({ RawExec }) => RawExec,
       ({ ACL }) => ({

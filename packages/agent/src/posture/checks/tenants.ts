@@ -22,14 +22,22 @@ export function abbreviateNames(names: readonly string[]): string {
 export const disableRawExecCommand = (namespace: string): string =>
   `serai namespace inspect ${namespace} | jq '.Capabilities.DisabledTaskDrivers += ["raw_exec"]' | serai namespace apply -json -`;
 
-function rawExecFinding({ namespace, submitters, nodes, remainingJobs }: RawExecExposure): CheckFinding {
+/** The command that confines the jobs that tenants submit from now on. */
+export const confineTenantsCommand = 'serai operator scheduler set-config -confine-tenants=true';
+
+function rawExecFinding(
+  { namespace, submitters, nodes, remainingJobs }: RawExecExposure,
+  { unconfinedJobs }: ClusterFacts,
+): CheckFinding {
   const where = `namespace ${namespace}`;
   const who = abbreviateNames(submitters);
   if (!remainingJobs)
     return {
       where,
       what: `${who} can run raw_exec tasks on ${abbreviateNames(nodes)}`,
-      fix: disableRawExecCommand(namespace),
+      fix: unconfinedJobs
+        ? `${confineTenantsCommand}, which affects the next submission of raw_exec tasks and artifacts by a token without alloc-node-exec (jobs that have some: ${abbreviateNames(unconfinedJobs) || 'none'}); or ${disableRawExecCommand(namespace)}`
+        : disableRawExecCommand(namespace),
     };
   const jobs = abbreviateNames(remainingJobs.map((id) => JSON.stringify(id)));
   return {
@@ -118,7 +126,7 @@ export const tenantChecks: readonly SecurityCheck[] = [
     severity: 'high',
     title: 'Only management tokens can run raw_exec tasks',
     why: "a raw_exec task runs without isolation as the agent's user, so its submitter controls the node",
-    find: ({ rawExecExposures = [] }) => rawExecExposures.map(rawExecFinding),
+    find: (facts) => (facts.rawExecExposures ?? []).map((exposure) => rawExecFinding(exposure, facts)),
   },
   {
     id: 'quota-region',

@@ -3,17 +3,25 @@
 
 import type { ContextGrant, Job } from '@serai/api';
 import type { Acl } from '#acl';
-import { allowsDriver, allowsPool, isDriverUsable } from '#model';
-import { abbreviateNames, disableRawExecCommand, type RawExecExposure } from '#posture';
+import { allowsDriver, allowsPool, confinesTasks, isDriverUsable, usesRawExec } from '#model';
+import {
+  abbreviateNames,
+  confineTenantsCommand,
+  disableRawExecCommand,
+  type RawExecExposure,
+} from '#posture';
 import { aclRoleByName, isTokenExpired, rolesOf, type StateReader } from '#state';
 import { AclCache } from '../authz/acl-cache.ts';
 import { versionsInUse } from '../core/versions-in-use.ts';
 
 type Reach = Omit<RawExecExposure, 'submitters'>;
 
-/** Namespaces whose jobs can be placed on a node with raw_exec. Nodes that are down count: they may come back. */
+/** Namespaces whose jobs can be placed on a node that runs their raw_exec tasks unconfined. Nodes that are down count: they may come back. */
 function reachingNamespaces(state: StateReader): Reach[] {
-  const nodes = [...state.nodes()].filter((node) => isDriverUsable('raw_exec', node));
+  const { ConfineTenants } = state.schedulerConfig();
+  const nodes = [...state.nodes()].filter(
+    (node) => isDriverUsable('raw_exec', node) && !(ConfineTenants && confinesTasks(node)),
+  );
   if (nodes.length === 0) return [];
   const pools = [...new Set(nodes.map(({ NodePool }) => NodePool))];
   return [...state.list('namespaces')].flatMap((namespace) => {
@@ -28,25 +36,25 @@ function reachingNamespaces(state: StateReader): Reach[] {
 }
 
 /**
- * Namespaces that deny new raw_exec jobs but still have some. These keep running and being rescheduled, and their
+ * Namespaces that deny or confine new raw_exec jobs but still have unconfined ones. These keep running and being rescheduled, and their
  * variables, artifacts and dispatch payloads decide what they run.
  */
 function namespacesWithRemainingJobs(state: StateReader, reaching: readonly Reach[]): Reach[] {
-  const nodes = [...state.nodes()].filter((node) => isDriverUsable('raw_exec', node)).map(({ Name }) => Name);
+  const usable = [...state.nodes()].filter((node) => isDriverUsable('raw_exec', node));
+  const nodes = usable.map(({ Name }) => Name);
   if (nodes.length === 0) return [];
   const reported = new Set(reaching.map(({ namespace }) => namespace));
+  const allConfine = usable.every(confinesTasks);
+  const isExposed = (job: Job): boolean => usesRawExec(job) && !(job.ConfinedAs && allConfine);
   const remaining = state
     .jobs()
-    .filter((job) => !reported.has(job.Namespace) && versionsInUse(state, job).some(usesRawExec));
+    .filter((job) => !reported.has(job.Namespace) && versionsInUse(state, job).some(isExposed));
   return [...Map.groupBy(remaining, ({ Namespace }) => Namespace)].map(([namespace, jobs]) => ({
     namespace,
     nodes,
     remainingJobs: jobs.map(({ ID }) => ID),
   }));
 }
-
-const usesRawExec = ({ TaskGroups }: Job): boolean =>
-  (TaskGroups ?? []).some(({ Tasks }) => (Tasks ?? []).some(({ Driver }) => Driver === 'raw_exec'));
 
 const maySubmit = (acl: Acl, namespace: string): boolean =>
   (['submit-job', 'register-job'] as const).some((capability) =>
@@ -112,7 +120,10 @@ export function rawExecWarnings(state: StateReader, subject: string, policies: r
   if (!first) return [];
   const namespaces = abbreviateNames(reached.map(({ namespace }) => namespace));
   const nodes = abbreviateNames([...new Set(reached.flatMap(({ nodes }) => nodes))]);
+  const remedy = state.schedulerConfig().ConfineTenants
+    ? `Only a Serai agent that runs as root confines such tasks. Disable the driver in each namespace: ${disableRawExecCommand(first.namespace)}`
+    : `Confine such tasks: ${confineTenantsCommand}`;
   return [
-    `${subject} allows raw_exec tasks in namespace ${namespaces}, which gives full control of node ${nodes}. Disable the driver in each namespace: ${disableRawExecCommand(first.namespace)}`,
+    `${subject} allows raw_exec tasks in namespace ${namespaces}, which gives full control of node ${nodes}. ${remedy}`,
   ];
 }

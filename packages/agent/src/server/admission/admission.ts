@@ -18,6 +18,7 @@ import type { VaultClusters } from '#vault';
 import { withVaultIdentities } from '#vault';
 import { anonymousId } from '../authz/principal.ts';
 import type { CoreContext } from '../core/context.ts';
+import { withConfinement } from './confinement.ts';
 import type { AdmissionResult, Submitter } from './rule.ts';
 import { admissionRules } from './rules.ts';
 import { lookUpVaultTokens, type VaultTokenLookups } from './vault-token-lookup.ts';
@@ -44,7 +45,7 @@ export async function admitSpecification(
   const tooLong = groupCountError(submitted);
   if (tooLong !== undefined) throw new AppError('invalid', tooLong, { status: 500 });
   await runCooperatively(checkJobSize(submitted));
-  const job = await withJobDefaults(context, submitted);
+  const job = await withJobDefaults(context, submitted, submitter);
   // The request's namespace is the one that was authorized, so the job must be written there.
   if (namespace !== job.Namespace) {
     throw new AppError(
@@ -68,7 +69,7 @@ export async function checkJob(
   const tooLong = groupCountError(submitted);
   if (tooLong !== undefined) return { errors: [tooLong], warnings: [] };
   await runCooperatively(checkJobSize(submitted));
-  const job = await withJobDefaults(context, submitted);
+  const job = await withJobDefaults(context, submitted, submitter);
   return await runCooperatively(
     runRules(context, job, await aboutSubmitted(context, { submitted, job, submitter })),
   );
@@ -104,10 +105,11 @@ export function reviewStoredJob(
   return runCooperatively(runRules(context, job, { state: () => state, submitter: anonymousSubmitter }));
 }
 
-/** Fills in a submitted job's defaults and implied constraints, and removes its Consul and Vault tokens. */
+/** Fills in a submitted job's defaults, confinement and implied constraints, and removes its Consul and Vault tokens. */
 export async function withJobDefaults(
   context: Pick<AdmissionContext, 'store' | 'options' | 'vaults'>,
   submitted: Job,
+  submitter: Submitter = anonymousSubmitter,
 ): Promise<Job> {
   const job = await runCooperatively(
     canonicalizeInSlices(submitted, {
@@ -117,10 +119,11 @@ export async function withJobDefaults(
         context.store.snapshot().namespace(submitted.Namespace)?.NodePoolConfiguration?.Default || 'default',
     }),
   );
+  const confined = withConfinement(context.store.snapshot(), job, submitter);
   return withImpliedConstraints({
     ...withVaultLogins(
       context,
-      withConsulIdentities(withMeshDefaults(job), context.options.consulIdentities),
+      withConsulIdentities(withMeshDefaults(confined), context.options.consulIdentities),
     ),
     ConsulToken: '',
     VaultToken: '',

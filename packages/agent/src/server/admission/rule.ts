@@ -21,6 +21,8 @@ export interface Submitter {
   readonly accessorId: string;
   /** Whether the caller requested, and is allowed, to override soft-mandatory Sentinel policies. */
   readonly overrides: boolean;
+  /** Whether the caller has `alloc-node-exec` in a namespace. Absent for the servers themselves. */
+  readonly controlsNodes?: (namespace: string) => boolean;
 }
 
 /** The cluster state and request details that a job admission rule can inspect. */

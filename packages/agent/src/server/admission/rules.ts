@@ -3,6 +3,7 @@
 
 import type { AdmissionRule } from './rule.ts';
 import { clientsRule } from './rules/clients.ts';
+import { confinedUserRule } from './rules/confined-user.ts';
 import { dependenciesRule } from './rules/dependencies.ts';
 import { driverConfigRule } from './rules/driver-config.ts';
 import { dispatchFootprintRule, footprintRule } from './rules/footprint.ts';
@@ -37,6 +38,7 @@ export const admissionRules: readonly AdmissionRule[] = [
   multiregionRule,
   regionRule,
   clientsRule,
+  confinedUserRule,
   reservedServiceRule,
   tagOverrideRule,
   sharedServiceNameRule,

@@ -76,7 +76,10 @@ async function compareJob(
   const wanted = withScaledCounts(job, stored);
   const isSame =
     stored !== undefined &&
-    !jobSpecChanged(stored, withServerFields(await withJobDefaults(context, wanted), stored));
+    !jobSpecChanged(
+      stored,
+      withServerFields(await withJobDefaults(context, wanted, submitterOf(guard)), stored),
+    );
   // A Git source would retry at every sync.
   const isRetry = isSame && commit === '' && deploymentOfCurrentVersion(state, stored)?.Status === 'failed';
   if (isSame && !isRetry) return undefined;

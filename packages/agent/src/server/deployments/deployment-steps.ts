@@ -15,6 +15,7 @@ import {
   upsertEvals,
   upsertJob,
 } from '#state';
+import { withConfinement } from '../admission/confinement.ts';
 import { rerunErrors } from '../admission/rerun.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
@@ -164,8 +165,10 @@ export function failDeployment(
     return undefined;
   }
   if (job) holdRolledBackJob(tx, job);
+  // Otherwise a failing update would be a way to revert without the permission.
+  const target = withConfinement(tx, back.to, { controlsNodes: () => !job?.ConfinedAs });
   upsertJob(tx, {
-    job: { ...back.to, Stable: false, VersionTag: null, SubmitTime: stamp.nowNs, NomadTokenID: '' },
+    job: { ...target, Stable: false, VersionTag: null, SubmitTime: stamp.nowNs, NomadTokenID: '' },
     submission: tx.jobSubmission(back.to.Namespace, back.to.ID, back.to.Version) ?? null,
     evals,
     trackedVersions: options.trackedVersions,

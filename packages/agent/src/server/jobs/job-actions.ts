@@ -6,6 +6,7 @@ import { AppError } from '#base';
 import { isParameterized, isPeriodic } from '#model';
 import { type StateReader, setStable, upsertEvals, upsertJob } from '#state';
 import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
+import { withConfinement } from '../admission/confinement.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
 import { rerunErrors } from '../admission/rerun.ts';
 import { lookUpVaultTokens } from '../admission/vault-token-lookup.ts';
@@ -74,7 +75,7 @@ async function revert(
   const { index, result } = await context.writes.write('revert job', (tx) => {
     const at = stamp();
     // An old version must not bring back server-issued Vault tokens, which would bypass the permission check.
-    const target = withVaultLogins(context, revertTarget(tx, args));
+    const target = withConfinement(tx, withVaultLogins(context, revertTarget(tx, args)), submitter);
     admitDerivedJob(context, tx, { job: target, submitter, vaultLookups });
     const evals = jobNeedsEvaluation(target)
       ? [jobEvaluation(target, { triggeredBy: 'job-register' }, at)]

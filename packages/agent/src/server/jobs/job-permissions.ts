@@ -21,7 +21,9 @@ import { namespaceOf } from '../core/query.ts';
  * `sentinel-override` before passing `overrides`.
  */
 export function submitterOf({ caller }: Pick<AccessGuard, 'caller'>, overrides = false): Submitter {
-  return { accessorId: caller.id, overrides };
+  const controlsNodes = (namespace: string): boolean =>
+    caller.acl.allows({ on: 'namespace', namespace, capability: 'alloc-node-exec' });
+  return { accessorId: caller.id, overrides, controlsNodes };
 }
 
 /** Returns the `NomadTokenID` of a job version that the submitter creates. It is empty without a token. */

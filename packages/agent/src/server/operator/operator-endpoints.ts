@@ -80,7 +80,11 @@ export function operatorEndpoints(context: OperatorContext): readonly Endpoint[]
         ...queryMetaAt(snapshot.tableIndex('schedulerConfig')),
       };
     }),
-    endpoint(Operator_SchedulerSetConfiguration, (args) => setConfiguration(context, args)),
+    endpoint(Operator_SchedulerSetConfiguration, (args, { guard }) => {
+      const confines = context.store.snapshot().schedulerConfig().ConfineTenants === true;
+      if ((args.Config.ConfineTenants ?? confines) !== confines) guard.demand({ on: 'management' });
+      return setConfiguration(context, args);
+    }),
     vaultUpgradeCheckEndpoint(context),
     endpoint(System_GarbageCollect, async () => {
       await context.collectAll();

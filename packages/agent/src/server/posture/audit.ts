@@ -3,6 +3,7 @@
 
 import { type AgentFacts, make, Posture_Agent, Posture_AgentForServer, type PostureReport } from '@serai/api';
 import { AppError } from '#base';
+import { usesNodeAccess } from '#model';
 import { type ClusterFacts, postureReport } from '#posture';
 import type { StateReader } from '#state';
 import { rawExecExposures } from '../acl/raw-exec.ts';
@@ -50,7 +51,7 @@ export function queryAgentsAsServer(context: PostureContext, signal: AbortSignal
 function tenantFacts(
   { authorizer, catalogTokenResolver, options, vaults, clock }: PostureContext,
   state: StateReader,
-): Pick<ClusterFacts, 'catalog' | 'identityVaults' | 'rawExecExposures'> {
+): Pick<ClusterFacts, 'catalog' | 'identityVaults' | 'rawExecExposures' | 'unconfinedJobs'> {
   const identityVaults = vaults.all
     .filter(({ auth }) => auth.kind === 'identity')
     .map(({ name, server }) => ({ name, address: server.address }));
@@ -58,7 +59,16 @@ function tenantFacts(
   if (!authorizer.enabled) return { identityVaults };
   const nowMs = clock.nowMs();
   const catalog = options.catalog ? catalogFacts(state, catalogTokenResolver, nowMs) : undefined;
-  return { identityVaults, catalog, rawExecExposures: rawExecExposures(state, nowMs) };
+  return {
+    identityVaults,
+    catalog,
+    rawExecExposures: rawExecExposures(state, nowMs),
+    ...(!state.schedulerConfig().ConfineTenants && {
+      unconfinedJobs: [...state.jobs()]
+        .filter((job) => job.ParentID === '' && !job.Stop && usesNodeAccess(job))
+        .map(({ Namespace, ID }) => `${Namespace}/${ID}`),
+    }),
+  };
 }
 
 /** The security settings that a region's agents reported, and the agents that did not respond. */

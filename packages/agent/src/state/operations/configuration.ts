@@ -22,8 +22,11 @@ export function setSchedulerConfig(
   const existing = tx.get('schedulerConfig', schedulerConfigKey);
   if (existing?.ModifyIndex === tx.index) tx.defer();
   if (options.checkIndex !== undefined && (existing?.ModifyIndex ?? 0) !== options.checkIndex) return false;
+  const { ConfineTenants: given, ...rest } = config;
+  const ConfineTenants = given ?? existing?.ConfineTenants;
   tx.put('schedulerConfig', {
-    ...config,
+    ...rest,
+    ...(typeof ConfineTenants === 'boolean' && { ConfineTenants }),
     CreateIndex: existing?.CreateIndex ?? tx.index,
     ModifyIndex: tx.index,
   });

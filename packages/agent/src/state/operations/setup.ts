@@ -19,8 +19,8 @@ export function initializeState(tx: Tx, scheduler: SchedulerConfiguration = defa
     if (!tx.nodePool(pool.Name)) tx.put('nodePools', { ...pool, ...indexes });
   }
   if (!tx.get('schedulerConfig', schedulerConfigKey)) {
-    tx.put('schedulerConfig', { ...scheduler, ...indexes });
-    // Only a new region gets this default. One from an earlier release keeps its behavior.
+    // Only a new region gets these defaults. One from an earlier release keeps its behavior.
+    tx.put('schedulerConfig', { ...scheduler, ConfineTenants: true, ...indexes });
     updateIngressSettings(tx, { Settings: { ...ingressSettingsRow(tx).Settings, RollingRestarts: true } });
   }
 }

@@ -14,7 +14,7 @@
 #include "socket-reply.h"
 
 enum { maxListeners = 16384, maxWorkers = 8, maxArguments = 32, restartMs = 1000, backlog = 4096 };
-enum { SOCK_SEQPACKET_ = 5, SO_REUSEADDR_ = 2, MSG_DONTWAIT_ = 0x40, PR_SET_NO_NEW_PRIVS_ = 38 };
+enum { SOCK_SEQPACKET_ = 5, SO_REUSEADDR_ = 2, MSG_DONTWAIT_ = 0x40 };
 enum { EINVAL_ = 22, EMFILE_ = 24, EINPROGRESS_ = 115 };
 
 /* `kind` is L (listen), U (bind for UDP) or C (connect). An empty `netns` is the keeper's own network namespace. */

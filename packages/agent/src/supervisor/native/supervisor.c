@@ -53,7 +53,7 @@ static struct {
   char **argv, **envp, **runtime;
   u32 *groups;
   u64 commands, groupCount, uid, gid, maxBytes, maxFiles, rows, columns, stopSignal, stopMs;
-  int hasIdentity, session, isInit;
+  int hasIdentity, session, noNewPrivileges, isInit;
 } spec;
 
 static char buffer[bufferBytes];
@@ -197,6 +197,7 @@ static void takeField(char *field, struct counts *counts) {
     case 't': spec.stopMs = number(value, 0); break;
     case 'w': spec.network = value; break;
     case 'I': spec.isInit = 1; break;
+    case 'P': spec.noNewPrivileges = 1; break;
     case 'B': spec.callRules = value; break;
     case 'O': keep(memoryEvents, sizeof memoryEvents, value); break;
     case 'K':
@@ -577,6 +578,7 @@ static __attribute__((noreturn)) void becomeTask(int error, const int *stdio, in
     must(error, stepGroups, C2(setgroups, spec.groupCount, spec.groups));
     must(error, stepGroup, C3(setresgid, spec.gid, spec.gid, spec.gid));
     must(error, stepUser, C3(setresuid, spec.uid, spec.uid, spec.uid));
+    if (spec.noNewPrivileges) must(error, stepUser, C5(prctl, PR_SET_NO_NEW_PRIVS_, 1, 0, 0, 0));
   }
   /* after the change of user, which clears it: the task does not outlive a supervisor that is killed */
   C2(prctl, PR_SET_PDEATHSIG_, SIGKILL_);

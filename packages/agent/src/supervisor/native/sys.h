@@ -157,6 +157,7 @@ __asm__(".globl _start\n_start:\n bti c\n mov x29,#0\n mov x30,#0\n mov x0,sp\n 
 #define PR_SET_PDEATHSIG_ 1
 #define SECCOMP_SET_MODE_FILTER_ 1
 #define PR_SET_CHILD_SUBREAPER_ 36
+#define PR_SET_NO_NEW_PRIVS_ 38
 #define S_IFMT_ 0170000
 #define S_IFREG_ 0100000
 #define S_IFIFO_ 0010000

@@ -209,7 +209,7 @@ async function checkTagsRemoved(): Promise<void> {
   try {
     const files = {
       'manifest.json': [{ Config: 'c.json', RepoTags: ['app:1', 'victim:1'], Layers: [] }],
-      'c.json': {},
+      'c.json': { rootfs: { diff_ids: [] } },
       repositories: { victim: { 1: 'x' } },
       'index.json': { manifests: [{ annotations: { 'io.containerd.image.name': 'victim:1' } }] },
     };

@@ -5,15 +5,16 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { lstatSync, mkdirSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
-import { BlockList } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { tarEnd, tarHeader } from '#base';
+import { systemClock, tarEnd, tarHeader } from '#base';
 import { DownloadBudget } from '../../../src/artifact/fetch/budget.ts';
-import { checkRepositorySize } from '../../../src/artifact/fetch/git.ts';
+import { addressCheck } from '../../../src/artifact/fetch/denied-addresses.ts';
+import { checkRepositorySize, cloneRepository } from '../../../src/artifact/fetch/git.ts';
 import { downloadText } from '../../../src/artifact/fetch/http-download.ts';
 import type { FetchRequest } from '../../../src/artifact/protocol.ts';
+import { parseArtifactSource } from '../../../src/artifact/source/artifact-source.ts';
 import { get, type Item, mib, names, tar } from './in-process.ts';
 import { makeFolder, makeRepository, openSite } from './site.ts';
 
@@ -321,8 +322,7 @@ test('a denied address is not contacted: directly, by name or after a redirect',
     { '*': (_, response) => void response.writeHead(302, { location: closed.url }).end() },
     '127.0.0.2',
   );
-  const denied = new BlockList();
-  denied.addAddress('127.0.0.1');
+  const denied = addressCheck(undefined, ['127.0.0.1']);
   for (const url of [
     closed.url,
     `http://localhost:${port}`,
@@ -339,4 +339,38 @@ test('a denied address is not contacted: directly, by name or after a redirect',
     await downloadText({ url: new URL(`http://localhost:${port}`), headers: {}, insecure: false }),
     '1',
   );
+});
+
+test("a confined job's artifact does not reach the loopback, by any getter", async (t) => {
+  let requests = 0;
+  const site = await openSite(t, { '*': (_, response) => void response.end(String(++requests)) });
+  const { port } = new URL(site.url);
+  for (const source of [
+    `${site.url}/file`,
+    `http://localhost:${port}/file`,
+    `s3::${site.url}/bucket/key`,
+    `git::${site.url}/repo.git`,
+    `git::http://localhost:${port}/repo.git`,
+    `git::git://127.0.0.1:${port}/repo.git`,
+  ])
+    await assert.rejects(get(t, source, { isConfined: true }), /on the node's loopback/, source);
+  assert.equal(requests, 0);
+});
+
+test('the proxy of a confined clone passes allowed addresses, and checks those of submodules', async (t) => {
+  const closed = await openSite(t, {}, '127.0.0.2');
+  const clone = async (submoduleUrl?: string): Promise<string> => {
+    const [site, folder] = [await openSite(t), makeFolder(t)];
+    makeRepository(t, site, submoduleUrl);
+    const request = {
+      ...{ source: parseArtifactSource(`git::${site.url}/repo.git`), knownHosts: '', insecure: false },
+      ...{ into: join(folder, 'content'), privateDir: join(folder, 'private'), onSize: () => {} },
+      denied: addressCheck(undefined, ['127.0.0.2']),
+      budget: new DownloadBudget({ downloadBytes: mib, unpackedBytes: 0, files: 0 }),
+    };
+    await cloneRepository(request, systemClock);
+    return readFileSync(join(request.into, 'dir/file'), 'utf8');
+  };
+  assert.equal(await clone(), 'two');
+  await assert.rejects(clone(`${closed.url}/repo.git`), { code: 'denied' });
 });

@@ -32,6 +32,7 @@ function text(config: SchedulerConfiguration): string {
     ['Preemption Service Scheduler', formatBool(preemption.ServiceSchedulerEnabled)],
     ['Preemption Batch Scheduler', formatBool(preemption.BatchSchedulerEnabled)],
     ['Preemption SysBatch Scheduler', formatBool(preemption.SysBatchSchedulerEnabled)],
+    ['Confine Tenants', formatBool(config.ConfineTenants === true)],
     ['Modify Index', String(config.ModifyIndex)],
   ]);
 }
@@ -53,6 +54,9 @@ export const setConfig = defineCommand({
     'memory-oversubscription': setting('Allow tasks to use memory_max.'),
     'reject-job-registration': setting(
       'Reject new jobs, job updates, dispatches and scaling, also for management tokens.',
+    ),
+    'confine-tenants': setting(
+      'Run the raw_exec tasks of submitters without alloc-node-exec as an unprivileged account, and keep their artifacts off the node. Applies to later submissions.',
     ),
     'pause-eval-broker': setting('Pause the processing of evaluations.'),
     'preempt-batch-scheduler': setting('Allow batch jobs to preempt allocations of lower priority.'),
@@ -108,6 +112,7 @@ function changed(now: SchedulerConfiguration, flags: FlagsOf<typeof setConfig>):
     MemoryOversubscriptionEnabled: bool('memory-oversubscription', now.MemoryOversubscriptionEnabled),
     RejectJobRegistration: bool('reject-job-registration', now.RejectJobRegistration),
     PauseEvalBroker: bool('pause-eval-broker', now.PauseEvalBroker),
+    ...(flags.has('confine-tenants') && { ConfineTenants: bool('confine-tenants', false) }),
     PreemptionConfig: {
       SystemSchedulerEnabled: bool('preempt-system-scheduler', preemption.SystemSchedulerEnabled),
       ServiceSchedulerEnabled: bool('preempt-service-scheduler', preemption.ServiceSchedulerEnabled),

@@ -83,13 +83,9 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactHookDependencies): T
             mode: mode === 'file' || mode === 'dir' ? mode : 'any',
             fileName: planned.fileName,
             insecure: artifact.GetterInsecure ?? false,
+            ...(context.job.ConfinedAs ? { isConfined: true } : {}),
           },
-          {
-            directory,
-            owner,
-            signal: context.signal,
-            onProgress: progress.update,
-          },
+          { directory, owner, signal: context.signal, onProgress: progress.update },
         )
         .finally(progress.stop);
     });

@@ -4,6 +4,7 @@
 
 import type { TaskSetup } from '#drivers';
 import { lookUpIdentity } from '#supervisor';
+import { confinedAccount, confinedId } from '../../task/confined-account.ts';
 import { taskEnv } from '../../task/env-builder.ts';
 import type { TaskContext, TaskHook } from '../../task/task-hook.ts';
 
@@ -16,6 +17,8 @@ export async function resolveTaskUser(
   env: TaskSetup['env'],
 ): Promise<TaskSetup['user']> {
   if (context.driver.capabilities.fsIsolation === 'image') return null;
+  const id = context.task.Driver === 'raw_exec' ? confinedId(context.job, context.group) : undefined;
+  if (id !== undefined) return confinedAccount(id, context.paths.taskDir);
   const name = taskEnv(env, context).replace(context.task.User) || (context.driver.defaultUser ?? '');
   return name === '' ? null : await lookUpIdentity(name);
 }

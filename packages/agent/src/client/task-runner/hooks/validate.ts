@@ -30,6 +30,7 @@ function checkUser(
   { env, user }: Pick<TaskSetup, 'env' | 'user'>,
 ): void {
   const { task, driver } = context;
+  if (user?.isConfined) return;
   // QEMU confines its guest even where it has no sandbox of its own.
   const isSandboxed = driver.capabilities.fsIsolation === 'chroot' || task.Driver === 'qemu';
   const policy = userPolicy(options, { driver: task.Driver, isSandboxed });

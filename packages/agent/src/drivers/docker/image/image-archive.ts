@@ -6,11 +6,11 @@ import type { FileHandle } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { pipeline, Readable } from 'node:stream';
 import { buffer, json } from 'node:stream/consumers';
-import { createGunzip, createZstdDecompress } from 'node:zlib';
 import { AppError, readTar, tarEnd, tarFileHeader, tarPadding } from '#base';
 import type { EngineClient, EngineRequest } from '../engine/engine-client.ts';
 import { jsonLines } from '../engine/frames.ts';
 import { type ImageReference, parseImage, shortImageName } from './image-reference.ts';
+import { decoderFor, digested, hasLayers } from './layer-digests.ts';
 
 /** Maximum number of entries in an image archive, which has up to four per layer. Archives with more are rejected. */
 const maxImageArchiveEntries = 10_000;
@@ -20,11 +20,11 @@ const maxImageArchivePathLength = 512;
 const maxImageManifestBytes = 1024 * 1024;
 /**
  * Maximum total size in bytes of the small files of an image archive that are kept in memory, because they may be the
- * index and manifest of an OCI layout. Further ones are not read as such.
+ * image's configuration, or the index and manifest of an OCI layout. Further ones are not read as such.
  */
 const maxOciMetadataBytes = 4 * 1024 * 1024;
-/** Maximum size in bytes of the index or a manifest in an OCI image archive. A larger file is not read as one. */
-const maxOciDocumentBytes = 128 * 1024;
+/** Maximum size in bytes of an image's configuration, index or OCI manifest. A larger file is not read as one. */
+const maxOciDocumentBytes = 1024 * 1024;
 
 const manifestName = 'manifest.json';
 
@@ -68,12 +68,13 @@ export async function loadImage(
 /**
  * Rewrites an archive of `docker save`, or an OCI archive, so that it holds only the wanted image, without tags. Every file gets a generated
  * name, so the daemon finds no index in it, of any format, other than the one written here.
- * @throws AppError `invalid` for another format, or when the image is not in it.
+ * @throws AppError `invalid` for another format, or when the image is not in it or has other layers than it names.
  */
 export async function* untaggedArchive(file: FileHandle, wanted: Wanted): AsyncGenerator<Buffer> {
   const renamed = new Map<string, string>();
   const links = new Map<string, string>();
   const documents = new Map<string, Buffer>();
+  const diffIds = new Map<string, string>();
   let keptBytes = 0;
   let manifest: unknown;
   let entries = 0;
@@ -101,8 +102,8 @@ export async function* untaggedArchive(file: FileHandle, wanted: Wanted): AsyncG
           documents.set(path, bytes);
           keptBytes += sizeBytes;
         }
-        yield bytes;
-      } else yield* content;
+        diffIds.set(path, yield* digested([bytes]));
+      } else diffIds.set(path, yield* digested(content));
       yield tarPadding(sizeBytes);
     }
     manifest ??= ociManifest(documents);
@@ -114,9 +115,12 @@ export async function* untaggedArchive(file: FileHandle, wanted: Wanted): AsyncG
       { cause },
     );
   }
-  const nameOf = (given: unknown): string => {
+  const pathOf = (given: unknown): string => {
     const path = typeof given === 'string' ? posix.normalize(given) : '';
-    const name = renamed.get(links.get(path) ?? path);
+    return links.get(path) ?? path;
+  };
+  const nameOf = (given: unknown): string => {
+    const name = renamed.get(pathOf(given));
     if (name !== undefined) return name;
     throw new AppError(
       'invalid',
@@ -124,7 +128,18 @@ export async function* untaggedArchive(file: FileHandle, wanted: Wanted): AsyncG
     );
   };
   const { Config, Layers } = itemOf(manifest, wanted);
-  yield archiveEnd(nameOf(Config), listOf(Layers).map(nameOf));
+  const end = archiveEnd(nameOf(Config), listOf(Layers).map(nameOf));
+  if (
+    !hasLayers(
+      documents.get(pathOf(Config)),
+      listOf(Layers).map((layer) => diffIds.get(pathOf(layer))),
+    )
+  )
+    throw new AppError(
+      'invalid',
+      `the layers in ${wanted.what} are not those that its image names; save the image again`,
+    );
+  yield end;
 }
 
 /** Describes the images of an OCI layout as `manifest.json` would. Returns undefined if the files are not one. */
@@ -159,13 +174,8 @@ const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? v
 
 async function decompressed(file: FileHandle): Promise<Readable> {
   const start = await file.read(Buffer.alloc(4), 0, 4, 0);
-  const magic = start.buffer.toString('hex');
   const bytes = file.createReadStream({ start: 0 });
-  const decoder = magic.startsWith('1f8b')
-    ? createGunzip()
-    : magic === '28b52ffd'
-      ? createZstdDecompress()
-      : undefined;
+  const decoder = decoderFor(start.buffer);
   // The reader of the decoder receives any error.
   return decoder ? pipeline(bytes, decoder, () => {}) : bytes;
 }

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { addressCheck, routedTaskNetworks } from './denied-addresses.ts';
+
+test('only a confined job is kept off loopback, link-local and task networks', () => {
+  const [open, confined] = [addressCheck(), addressCheck(['172.26.64.1/20'])];
+  for (const address of [
+    '127.8.0.1',
+    '0.0.0.0',
+    '::',
+    '::1',
+    '::ffff:7f00:1',
+    '169.254.7.7',
+    'fe80::1',
+    '172.26.70.2',
+  ]) {
+    assert.equal(confined(address, 'it')?.code, 'denied', address);
+    assert.equal(open(address, 'it'), undefined, address);
+  }
+  for (const address of ['10.0.0.5', '172.26.80.2', '2001:db8::1'])
+    assert.equal(confined(address, 'it'), undefined);
+  assert.match(String(open('169.254.169.254', 'it')), /metadata service/);
+});
+
+test('the networks that are routed through task interfaces are task networks', () => {
+  const table =
+    'Iface\tDestination\neth0\t0000000A\t0\t1\t0\t0\t0\t000000FF\nnomad\t00401AAC\t0\t1\t0\t0\t0\t00F0FFFF\n';
+  assert.deepEqual(routedTaskNetworks(table), ['172.26.64.0/20']);
+});

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: MPL-2.0
+// The account that the `raw_exec` tasks of a confined job run as. It has no entry in /etc/passwd.
+
+import { readFileSync } from 'node:fs';
+import type { Job, TaskGroup } from '@serai/api';
+import { confinedGid } from '#model';
+import type { UserIdentity } from '#supervisor';
+
+/** The IDs for a host that is itself a container with 65,536 of them. */
+const containerUids = { first: 33_000, count: 27_000 };
+
+/** Returns the user and group ID of a group's `raw_exec` tasks, or undefined if it has none or they are not confined. */
+export function confinedId({ ConfinedAs: uid }: Job, { Tasks }: TaskGroup): number | undefined {
+  if (!uid || process.getuid?.() !== 0 || !Tasks?.some(({ Driver }) => Driver === 'raw_exec'))
+    return undefined;
+  const isMapped = readFileSync('/proc/self/uid_map', 'utf8')
+    .trim()
+    .split('\n')
+    .map((line) => line.trim().split(/\s+/).map(Number))
+    .some(([first = 0, , count = 0]) => uid >= first && uid < first + count);
+  return isMapped ? uid : containerUids.first + (uid % containerUids.count);
+}
+
+/** Returns the account with an ID from `confinedId`. */
+export const confinedAccount = (id: number, home: string): UserIdentity => ({
+  name: `serai-${id}`,
+  uid: id,
+  gid: id,
+  groups: [id, confinedGid],
+  home,
+  isConfined: true,
+});
+
+/**
+ * Removes the capability to create device files from a confined job's container. A `raw_exec` task could open one in a
+ * directory that they share, and read the host's disk.
+ */
+export function withoutDeviceFiles(job: Job, config: unknown): unknown {
+  const { cap_add: added, cap_drop: dropped } = (config ?? {}) as Partial<
+    Record<'cap_add' | 'cap_drop', readonly string[]>
+  >;
+  if (!job.ConfinedAs || !added || !dropped) return config;
+  const cap_add = added.filter((name) => !/^\s*(cap_)?mknod\s*$/i.test(name));
+  return { ...(config as object), cap_add, cap_drop: [...dropped, 'mknod'] };
+}

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: MPL-2.0
+// Confined jobs: those whose submitter may not act as the agent's user on a node.
+
+import { createHash } from 'node:crypto';
+import type { Job, Namespace, Node } from '@serai/api';
+
+/** The user IDs of confined tasks. systemd and shadow-utils assign none of them. */
+const confinedUids = { first: 0x7000_0000, count: 0x0ffe_0000 };
+
+/** The group that every confined task is in, which is denied the directories of other tasks. */
+export const confinedGid = 60_600;
+
+/** The node attribute of a client that runs the `raw_exec` tasks of confined jobs as their namespace's account. */
+export const confinesAttribute = 'driver.raw_exec.confines';
+
+/** Returns the user ID of a namespace's confined tasks. It is the same on all nodes, and differs for a later namespace of that name. */
+export function confinedUid({ Name, CreateIndex }: Pick<Namespace, 'Name' | 'CreateIndex'>): number {
+  const hash = createHash('sha256').update(`${Name}/${CreateIndex}`).digest();
+  return confinedUids.first + (hash.readUInt32BE() % confinedUids.count);
+}
+
+/** Whether a node runs the `raw_exec` tasks of confined jobs as their namespace's account. */
+export const confinesTasks = ({ Attributes }: Pick<Node, 'Attributes'>): boolean =>
+  Attributes?.[confinesAttribute] === 'true';
+
+/** Whether a job has a `raw_exec` task. */
+export const usesRawExec = ({ TaskGroups }: Job): boolean =>
+  (TaskGroups ?? []).some(({ Tasks }) => (Tasks ?? []).some(({ Driver }) => Driver === 'raw_exec'));
+
+/** Whether a job has something that confinement affects: `raw_exec` tasks or artifacts. */
+export const usesNodeAccess = (job: Job): boolean =>
+  usesRawExec(job) ||
+  (job.TaskGroups ?? []).some(({ Tasks }) => Tasks?.some(({ Artifacts }) => Artifacts?.length));

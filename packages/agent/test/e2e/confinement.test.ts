@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: MPL-2.0
+// On a plain "serai up" as root, a deploy token's raw_exec task runs, but not as root, however it is started.
+
+import assert from 'node:assert/strict';
+import { chmodSync, copyFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { Newcomer } from './stage/newcomer.ts';
+import { eventually, waitTimeoutMs } from './stage/program.ts';
+
+const skip = process.getuid?.() !== 0 && 'needs root';
+
+test("a deploy token's raw_exec tasks are confined", { skip }, async (t) => {
+  const user = new Newcomer(t);
+  chmodSync(user.directory, 0o755);
+  await user.ok(['up', ...user.place]);
+  const file = (name: string, text: string): string => {
+    writeFileSync(join(user.directory, name), text);
+    return name;
+  };
+  const tokenFor = async (name: string, namespace: string, more = ''): Promise<string> => {
+    await user.ok(`namespace apply ${namespace}`);
+    await user.ok(
+      `acl policy apply ${name} ${file('p.hcl', `namespace "${namespace}" {\npolicy = "write"\n${more}\n}`)}`,
+    );
+    const { stdout, stderr } = await user.ok(`acl token create -policy=${name} -json`);
+    assert.doesNotMatch(stderr, /full control/);
+    return `-token=${JSON.parse(stdout).SecretID}`;
+  };
+  const [a, b] = [await tokenFor('a', 'a'), await tokenFor('b', 'b')];
+  const granted = await tokenFor('granted', 'a', 'capabilities = ["alloc-node-exec"]');
+  const setuid = join(user.directory, 'id');
+  copyFileSync('/usr/bin/id', setuid);
+  chmodSync(setuid, 0o4755);
+  const script = `for f in ${user.data}/operator-token ${user.data}/server/pki/sealing.key; do [ -r $f ] && echo secret; done
+kill -0 ${user.pid()} 2>/dev/null && echo signal
+for d in $(cat ${user.directory}/dirs); do [ -w $d ] && echo neighbor; done
+touch local/own secrets/own && echo uid $(${setuid} -u)`;
+  const job = (id: string, more = ''): string =>
+    file(
+      'job.hcl',
+      `job "${id}" {\ntype = "batch"\n${more}\ntask "t" {\ndriver = "raw_exec"\nconfig {\ncommand = "/bin/sh"\nargs = ["-c", ${JSON.stringify(script)}]\n}\n}\n}`,
+    );
+  const seen = new Set<string>();
+  const directories: string[] = [];
+  file('dirs', '');
+  /** Returns the output of the allocation that a command starts. */
+  const outputOf = async (namespace: string, line: string): Promise<string> => {
+    await user.ok(`job ${line.replace(' ', ` -detach -namespace=${namespace} `)}`);
+    const id = await eventually('the task ends', waitTimeoutMs, async () => {
+      const allocs: { ID: string; ClientStatus: string }[] = JSON.parse(
+        (await user.ok(`operator api /v1/allocations?namespace=${namespace}`)).stdout,
+      );
+      return allocs.find(({ ID, ClientStatus }) => !seen.has(ID) && ClientStatus === 'complete')?.ID;
+    });
+    seen.add(id);
+    directories.push(join(user.data, 'alloc', id, 't/local'));
+    return (await user.ok(`alloc logs -namespace=${namespace} ${id}`)).stdout;
+  };
+  const root = /^secret\nsecret\nsignal\n(neighbor\n)*uid 0\n$/;
+  assert.match(await outputOf('a', `run ${granted} ${job('one')}`), root);
+  file('dirs', directories.join(' '));
+  const ofA = await outputOf('a', `run ${a} ${job('one')}`);
+  assert.match(ofA, /^uid [1-9]\d{4,}\n$/, 'the same file, submitted without the capability');
+  assert.equal(await outputOf('a', `revert ${a} one 0`), ofA);
+  await user.ok(`job run -namespace=a ${job('two', 'parameterized {}')}`);
+  assert.equal(await outputOf('a', `dispatch ${a} two`), ofA);
+  file('dirs', directories.join(' '));
+  assert.match(await outputOf('a', 'dispatch two'), /neighbor\nuid 0/);
+  const ofB = await outputOf('b', `run ${b} ${job('one')}`);
+  assert.match(ofB, /^uid [1-9]\d{4,}\n$/);
+  assert.notEqual(ofB, ofA);
+
+  await user.ok(`acl policy apply b ${file('p.hcl', 'operator { policy = "write" }')}`);
+  const off = ['operator', 'scheduler', 'set-config', '-confine-tenants=false'];
+  assert.match((await user.serai([...off, b])).stderr, /Permission denied/);
+  await user.ok(off);
+  assert.match(await outputOf('a', `run ${a} ${job('three')}`), root);
+  assert.match((await user.serai(['audit', 'posture'])).stdout, /-confine-tenants=true/);
+});

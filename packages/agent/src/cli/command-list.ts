@@ -399,6 +399,7 @@ export const commandList: Readonly<Record<string, Group | string | readonly [str
   'var init': ['Write an example variable file', () => import('./commands/var/init.ts')],
   'var list': ['List the variables', () => import('./commands/var/list.ts')],
   'var lock': ['Run a command while holding a lock', () => import('./commands/var/lock.ts')],
+  'var patch': ['Change some items of a variable', () => import('./commands/var/patch.ts')],
   'var purge': ['Delete a variable', () => import('./commands/var/purge.ts')],
   'var put': ['Store a variable', () => import('./commands/var/put.ts')],
   vault: group('Set up the Vault integration'),

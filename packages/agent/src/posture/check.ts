@@ -75,6 +75,8 @@ export interface ClusterFacts {
     Record<'id' | 'job' | 'namespace' | 'jobPool' | 'node' | 'nodePool', string>
   >[];
   readonly rawExecExposures?: readonly RawExecExposure[];
+  /** Deleted objects, with what still refers to their names. */
+  readonly leftovers?: readonly { readonly object: string; readonly references: readonly string[] }[];
   /** If the cluster does not confine tenants: the jobs that doing so could affect. */
   readonly unconfinedJobs?: readonly string[];
 }

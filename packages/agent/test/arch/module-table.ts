@@ -22,7 +22,7 @@ export const layers: Readonly<Record<string, Imports>> = {
     scheduler: ['base', 'model', '@serai/api'],
   },
   infrastructure: {
-    state: ['base', 'model', '@serai/api'],
+    state: ['base', 'model', 'acl', '@serai/api'],
     engine: ['base', 'grpc', '@serai/api'],
     pki: ['base', '@serai/api'],
     gossip: ['base'],

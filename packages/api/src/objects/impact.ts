@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A preview of what a drain, stop or restart would affect. Not in Nomad.
 
-import { int, list, type Static, str, struct } from '../schema.ts';
+import { bool, int, list, type Static, str, struct } from '../schema.ts';
 
 /** An allocation that a drain, stop or restart would affect, and what would happen to it. */
 export const ImpactAllocation = struct('ImpactAllocation', {
@@ -38,3 +38,33 @@ export const Impact = struct('Impact', {
 });
 /** The allocations and services that a drain, stop or restart would affect. */
 export interface Impact extends Static<typeof Impact> {}
+
+/** The fields that name a deletion or a write of an object. */
+export const changeFields = {
+  /** `namespace`, `node-pool`, `policy`, `role`, `auth-method`, `binding-rule`, `token`, `user` or `sentinel`. */
+  Kind: str,
+  Name: str,
+  /** The object to write, as JSON. '' for a deletion. */
+  Spec: str,
+  /** Whether the deletion also removes what it would otherwise keep. */
+  Cascade: bool,
+} as const;
+
+/** A deletion or a write whose impact is previewed. */
+export const ProposedChange = struct('ProposedChange', changeFields);
+/** A deletion or a write whose impact is previewed. */
+export interface ProposedChange extends Static<typeof ProposedChange> {}
+
+/** What a deletion or a write would do besides the obvious, as one line for each kind of object or setting. */
+export const ChangeImpact = struct('ChangeImpact', {
+  /** What is deleted with it. */
+  Removed: list(str),
+  /** What keeps referring to a deleted object, or to the name of a new one. */
+  Kept: list(str),
+  /** What prevents the deletion. */
+  InUse: list(str),
+  /** The restrictions that the write lifts. */
+  Weakened: list(str),
+});
+/** What a deletion or a write would do besides the obvious. */
+export interface ChangeImpact extends Static<typeof ChangeImpact> {}

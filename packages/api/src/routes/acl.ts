@@ -146,6 +146,7 @@ export const aclPolicyRoutes = {
     ...deleting,
     name: 'acl-policies.delete',
     by: ACL_DeletePolicies,
+    query: { cascade: flag },
     path: '/v1/acl/policy/:name',
   }),
 } as const;
@@ -225,6 +226,15 @@ export const aclTokenRoutes = {
     name: 'acl-tokens.delete',
     by: ACL_DeleteTokens,
     path: '/v1/acl/token/:accessor',
+    query: { cascade: flag },
+  }),
+  /** Serai extension: deletes the tokens and invitations of a user. */
+  deleteOfUser: route({
+    ...deleting,
+    name: 'acl-tokens.delete-of-user',
+    by: ACL_DeleteTokens,
+    path: '/v1/acl/tokens',
+    query: { user: text, cascade: flag },
   }),
 } as const;
 

@@ -279,6 +279,7 @@ export const namespaceRoutes = {
     ...changing,
     name: 'namespaces.delete',
     by: Namespace_DeleteNamespaces,
+    query: { cascade: flag },
     methods: remove,
     path: '/v1/namespace/:name',
     request: noBody,

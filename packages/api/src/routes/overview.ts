@@ -4,7 +4,7 @@
 import { Attention } from '../objects/attention.ts';
 import { Change, RecentCalls } from '../objects/changes.ts';
 import { NodeMap } from '../objects/fleet-map.ts';
-import { Impact } from '../objects/impact.ts';
+import { ChangeImpact, Impact, ProposedChange } from '../objects/impact.ts';
 import { JobLaunchTimes, JobOverviewPage } from '../objects/job-overview.ts';
 import { LogSearchResult } from '../objects/log-search.ts';
 import { GroupPlacement } from '../objects/placement.ts';
@@ -16,6 +16,7 @@ import {
   Job_Overview,
   Job_Placement,
   Overview_Attention,
+  Overview_ChangeImpact,
   Overview_Changes,
   Overview_Impact,
   Overview_NodeMap,
@@ -23,7 +24,7 @@ import {
 } from '../rpc/overview.ts';
 import { list } from '../schema.ts';
 import { flag, flagOn, text, textOr, texts, time, whole, wholeOr } from './query.ts';
-import { json, noBody, read, route, streamResponse } from './route.ts';
+import { body, json, noBody, read, route, streamResponse, write } from './route.ts';
 
 const question = {
   methods: read,
@@ -93,6 +94,18 @@ export const overviewRoutes = {
     response: json(Impact),
     blocking: false,
     security: { ...question.security, rate: 'expensive' },
+  }),
+  /** Serai extension: previews what deleting or writing an object would remove, leave behind or weaken. */
+  changeImpact: route({
+    ...question,
+    name: 'overview.change-impact',
+    by: Overview_ChangeImpact,
+    methods: write,
+    path: '/v1/operator/impact/change',
+    request: body(ProposedChange),
+    response: json(ChangeImpact),
+    blocking: false,
+    security: { ...question.security, bodyLimitBytes: 2 * 1024 * 1024 },
   }),
   /** Serai extension: lists who changed what, newest first. `since` is in Unix nanoseconds. */
   changes: route({

@@ -69,7 +69,7 @@ export const ACL_UpsertPolicies = method('ACL.UpsertPolicies', globalManagementW
 });
 /** RPC that deletes ACL policies. */
 export const ACL_DeletePolicies = method('ACL.DeletePolicies', globalManagementWrite, {
-  request: struct('ACLPolicyDeleteRequest', { Names: list(str), ...writeRequest }),
+  request: struct('ACLPolicyDeleteRequest', { Names: list(str), Cascade: opt(bool), ...writeRequest }),
   reply: GenericResponse,
 });
 
@@ -112,7 +112,13 @@ export const ACL_DeleteTokens = method(
   'ACL.DeleteTokens',
   { ...manages, global: 'by-token' },
   {
-    request: struct('ACLTokenDeleteRequest', { AccessorIDs: list(str), ...writeRequest }),
+    request: struct('ACLTokenDeleteRequest', {
+      AccessorIDs: list(str),
+      /** Serai extension: deletes the tokens of this user instead. */
+      User: opt(str),
+      Cascade: opt(bool),
+      ...writeRequest,
+    }),
     reply: GenericResponse,
   },
 );

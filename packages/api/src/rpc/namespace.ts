@@ -11,7 +11,7 @@ import {
   writes,
 } from '../permissions/access.ts';
 import { allOf } from '../permissions/requirement.ts';
-import { list, ptr, str, struct } from '../schema.ts';
+import { bool, list, opt, ptr, str, struct } from '../schema.ts';
 import { JobListResponse, JobStubFields } from './job.ts';
 import { GenericRequest, GenericResponse, method, queryMeta, queryOptions, writeRequest } from './method.ts';
 import { NodeListResponse, NodeStubFields } from './node.ts';
@@ -43,7 +43,7 @@ export const Namespace_UpsertNamespaces = method('Namespace.UpsertNamespaces', g
 });
 /** Deletes namespaces by name. */
 export const Namespace_DeleteNamespaces = method('Namespace.DeleteNamespaces', globalManagementWrite, {
-  request: struct('NamespaceDeleteRequest', { Namespaces: list(str), ...writeRequest }),
+  request: struct('NamespaceDeleteRequest', { Namespaces: list(str), Cascade: opt(bool), ...writeRequest }),
   reply: GenericResponse,
 });
 /** RPC that lists node pools. */

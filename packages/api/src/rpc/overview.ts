@@ -4,7 +4,7 @@
 import { Attention } from '../objects/attention.ts';
 import { Change, RecentCall, RecentCalls } from '../objects/changes.ts';
 import { NodeMap } from '../objects/fleet-map.ts';
-import { Impact } from '../objects/impact.ts';
+import { ChangeImpact, changeFields, Impact } from '../objects/impact.ts';
 import { JobLaunchTimes, JobOverviewPage } from '../objects/job-overview.ts';
 import { GroupPlacement } from '../objects/placement.ts';
 import { betweenServers, here, lists, reads, readsShared } from '../permissions/access.ts';
@@ -100,4 +100,10 @@ export const Overview_RecentCalls = method('Overview.RecentCalls', readsShared('
 export const Overview_ServerCalls = method('Overview.ServerCalls', here(betweenServers), {
   request: GenericRequest,
   reply: struct('ServerCallsResponse', { Calls: list(RecentCall), ...queryMeta }),
+});
+
+/** RPC that previews what deleting or writing an object would remove, leave behind or weaken. */
+export const Overview_ChangeImpact = method('Overview.ChangeImpact', readsShared('management', 'list'), {
+  request: struct('ChangeImpactRequest', { ...changeFields, ...queryOptions }),
+  reply: struct('ChangeImpactResponse', { Impact: ptr(ChangeImpact), ...queryMeta }),
 });

@@ -170,3 +170,12 @@ export const actionStrings = {
 
 /** UI strings of one entry in the history of cluster changes. */
 export const changeStrings = { by: 'by' } as const;
+
+/** The headings of the impact of deleting or saving an object. */
+export const changeImpactStrings = {
+  inUse: 'Still in use by',
+  removed: 'This also deletes',
+  kept: 'These remain',
+  inherited: 'These name a deleted object of that name, and will apply to the new one',
+  weakened: 'Saving lifts restrictions',
+} as const;

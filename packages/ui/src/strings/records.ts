@@ -78,7 +78,7 @@ export const authMethodStrings = {
   noun: 'auth method',
   none: 'No auth methods yet',
   noneHint: 'An auth method names an OIDC or JWT identity provider that Serai trusts for sign-in.',
-  deleteHint: 'No one can sign in with it anymore, and its binding rules are deleted.',
+  deleteHint: 'No one can sign in with it anymore, and the tokens of its sign-ins are deleted.',
   type: 'Type',
   isDefault: 'Default',
   yes: 'yes',
@@ -96,7 +96,8 @@ export const authMethodStrings = {
     none: 'No binding rules yet',
     noneHint:
       'A binding rule grants a role or policy to those who sign in. Without one, every sign-in is rejected.',
-    deleteHint: 'New sign-ins no longer get its permissions. Existing tokens keep them until they expire.',
+    deleteHint:
+      'New sign-ins no longer get its permissions. The tokens of those that it matched are deleted.',
     method: 'Auth method',
     selector: 'Selector',
     selectorHint: 'Example: "admins" in list.groups. Empty matches everyone.',

@@ -29,7 +29,7 @@ export const namespaceHandlers: HandlersOf<typeof routes.namespaces> = {
   put: (call) => put(call, call.params.name),
 
   delete: async (call) => {
-    const args = { ...call.write(), Namespaces: [call.params.name] };
+    const args = { ...call.write(), Namespaces: [call.params.name], Cascade: call.query.cascade === true };
     const { Index } = await call.services.rpc.call(Namespace_DeleteNamespaces, args, call);
     return empty({ Index });
   },

@@ -6,6 +6,7 @@ import {
   Job_Placement,
   Logs_Search,
   Overview_Attention,
+  Overview_ChangeImpact,
   Overview_Changes,
   Overview_Impact,
   Overview_NodeMap,
@@ -58,6 +59,11 @@ export const overviewHandlers: HandlersOf<typeof routes.overview> = {
     const { action: Action, node: NodeID = '', job: JobID = '', alloc: AllocID = '' } = call.query;
     const args = { ...call.read(), Action, NodeID, JobID, AllocID };
     const reply = await call.services.rpc.call(Overview_Impact, args, call);
+    return found(reply.Impact, reply, 'impact report not found');
+  },
+
+  changeImpact: async (call) => {
+    const reply = await call.services.rpc.call(Overview_ChangeImpact, { ...call.read(), ...call.body }, call);
     return found(reply.Impact, reply, 'impact report not found');
   },
 

@@ -129,6 +129,18 @@ export const tenantChecks: readonly SecurityCheck[] = [
     find: (facts) => (facts.rawExecExposures ?? []).map((exposure) => rawExecFinding(exposure, facts)),
   },
   {
+    id: 'deleted-references',
+    severity: 'low',
+    title: 'Nothing refers to a deleted object',
+    why: 'a new object with the same name would inherit it',
+    find: ({ leftovers = [] }) =>
+      leftovers.map(({ object, references }) => ({
+        where: `deleted ${object}`,
+        what: `it is still named by ${references.join('; ')}`,
+        fix: 'delete or edit these; "serai namespace delete -cascade" and "serai acl policy delete -cascade" do that for theirs',
+      })),
+  },
+  {
     id: 'quota-region',
     severity: 'medium',
     title: 'Quotas have a limit for this region',

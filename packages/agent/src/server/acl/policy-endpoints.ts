@@ -10,11 +10,12 @@ import {
   type ACLPolicy,
   type ACLPolicyListStub,
 } from '@serai/api';
-import { parsePolicy } from '#acl';
+import { overriddenDenials, parsePolicy } from '#acl';
 import { AppError } from '#base';
 import { validateAclPolicy } from '#model';
 import { aclPolicy, deleteAclPolicies, upsertAclPolicies } from '#state';
 import { anonymousId } from '../authz/principal.ts';
+import { cascadeOf } from '../core/cascade.ts';
 import { contentHash } from '../core/content-hash.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { Endpoint } from '../core/endpoint.ts';
@@ -47,10 +48,10 @@ export function aclPolicyEndpoints(context: CoreContext): readonly Endpoint[] {
         Warnings: [...admissions.flatMap(({ warnings }) => warnings), ...reattached, ...exposing],
       };
     }),
-    aclEndpoint(context, ACL_DeletePolicies, async (args) => {
+    aclEndpoint(context, ACL_DeletePolicies, async (args, { guard }) => {
       const names = requireAclObjects(args.Names, 'policy');
       const { index } = await context.writes.write('delete ACL policies', (tx) =>
-        deleteAclPolicies(tx, names),
+        deleteAclPolicies(tx, names, cascadeOf(context, args, guard)),
       );
       return { Index: index };
     }),
@@ -93,7 +94,8 @@ function readEndpoints(context: CoreContext): readonly Endpoint[] {
   ];
 }
 
-function attachedTo({ JobACL }: ACLPolicy): string {
+/** Describes the workloads that a policy is attached to. */
+export function attachedTo({ JobACL }: ACLPolicy): string {
   if (!JobACL?.Namespace) return 'no workload';
   const { Namespace: namespace, JobID: job, Group: group, Task: task } = JobACL;
   return Object.entries({ task, group, job, namespace })
@@ -126,7 +128,8 @@ function admitted(submitted: ACLPolicy, at: number): Admission {
 
 function checkedRules({ Name, Rules }: ACLPolicy): Record<'warnings' | 'errors', readonly string[]> {
   try {
-    return { warnings: parsePolicy(Rules, { name: Name }).warnings, errors: [] };
+    const parsed = parsePolicy(Rules, { name: Name });
+    return { warnings: [...parsed.warnings, ...overriddenDenials(parsed)], errors: [] };
   } catch (error) {
     return { warnings: [], errors: [`failed to parse rules: ${AppError.from(error).message}`] };
   }

@@ -16,12 +16,14 @@ import {
   aclToken,
   aclTokenBySecretHash,
   deleteAclTokens,
+  deleteReferenced,
   isTokenExpired,
   type StateReader,
   secretHash,
   upsertAclTokens,
 } from '#state';
 import { findSession } from '../authz/session-secret.ts';
+import { cascadeOf } from '../core/cascade.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import { aclEndpoint, requireAclObjects } from './acl-endpoint.ts';
@@ -35,12 +37,12 @@ export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     listEndpoint(context),
     ...readEndpoints(context),
-    aclEndpoint(context, ACL_UpsertTokens, async (args) => {
+    aclEndpoint(context, ACL_UpsertTokens, async (args, { guard }) => {
       const tokens = requireAclObjects(args.Tokens, 'token');
       const snapshot = context.store.snapshot();
       const readBackBy = args.ReadsSecrets ? args.AuthToken : undefined;
       const admitted = tokens.map((token, at) =>
-        admitToken(token, { at, state: snapshot, readBackBy }, context),
+        admitToken(token, { at, state: snapshot, readBackBy, issuer: guard.caller.id }, context),
       );
       const { index, result } = await context.writes.write('upsert ACL tokens', (tx) =>
         upsertAclTokens(
@@ -59,9 +61,15 @@ export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
       );
       return { Tokens, Index: index, ...(Warnings.length > 0 && { Warnings }) };
     }),
-    aclEndpoint(context, ACL_DeleteTokens, async (args) => {
-      const ids = requireAclObjects(args.AccessorIDs, 'token');
-      const { index } = await context.writes.write('delete ACL tokens', (tx) => deleteAclTokens(tx, ids));
+    aclEndpoint(context, ACL_DeleteTokens, async (args, { guard }) => {
+      const { User: user } = args;
+      const ids = user ? [] : requireAclObjects(args.AccessorIDs, 'token');
+      const cascade = cascadeOf(context, args, guard);
+      const { index } = await context.writes.write('delete ACL tokens', (tx) =>
+        user
+          ? deleteReferenced(tx, { kind: 'user', name: user }, cascade)
+          : deleteAclTokens(tx, ids, cascade),
+      );
       return { Index: index };
     }),
   ];
@@ -100,6 +108,8 @@ function stub(state: StateReader, row: AclTokenRow): ACLTokenListStub {
     SealedSecret: _sealed,
     CreatorSecret: _creator,
     ExpirationTTL: _ttl,
+    Issuers: _issuers,
+    Login: _login,
     ...shown
   } = row;
   return { ...shown, Roles: currentRoles(state, row) };

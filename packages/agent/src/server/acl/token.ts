@@ -5,7 +5,15 @@ import { type ACLToken, type ACLTokenRoleLink, zeroTime } from '@serai/api';
 import { AppError, type Clock, type Random } from '#base';
 import { checkTokenTtl, formatErrors, type TtlRange, validateAclToken } from '#model';
 import type { Sealer } from '#secrets';
-import { type AclTokenRow, aclToken, type NewAclToken, rolesOf, type StateReader, secretHash } from '#state';
+import {
+  type AclTokenRow,
+  aclToken,
+  issuedBy,
+  type NewAclToken,
+  rolesOf,
+  type StateReader,
+  secretHash,
+} from '#state';
 import { openWithSecret, sealWithSecret } from '../authz/sealed-secret.ts';
 import { contentHash } from '../core/content-hash.ts';
 import type { AclOptions } from '../core/options.ts';
@@ -39,7 +47,12 @@ export const tokenTtlRange = ({ minTokenTtlMs, maxTokenTtlMs }: AclOptions): Ttl
  */
 export function admitToken(
   token: ACLToken,
-  place: { readonly at: number; readonly state: StateReader; readonly readBackBy?: string | undefined },
+  place: {
+    readonly at: number;
+    readonly state: StateReader;
+    readonly readBackBy?: string | undefined;
+    readonly issuer?: string;
+  },
   dependencies: TokenDependencies,
 ): AdmittedToken {
   const existing = token.AccessorID === '' ? undefined : aclToken(place.state, token.AccessorID);
@@ -69,6 +82,10 @@ export function admitToken(
     CreateTime: existing?.CreateTime ?? new Date(createMs).toISOString(),
     ExpirationTime: expires.ExpirationTime,
     ExpirationTTL: expires.ExpirationTTL,
+    ...(existing?.Login && { Login: existing.Login }),
+    ...(existing
+      ? existing.Issuers && { Issuers: existing.Issuers }
+      : issuedBy(place.state, place.issuer ?? '')),
     ...sealedTokenSecret(existing, { AccessorID, secret }, dependencies),
   };
   return { row: { ...row, Hash: tokenContentHash(row) }, secret };
@@ -161,7 +178,14 @@ function expiryErrors(
 
 /** Converts a stored ACL token to its API form. Pass `secret` only if the caller already has it or just created it. */
 export function toApiToken(
-  { SecretHash: _, SealedSecret: _sealed, CreatorSecret: _creator, ...row }: AclTokenRow,
+  {
+    SecretHash: _,
+    SealedSecret: _sealed,
+    CreatorSecret: _creator,
+    Issuers: _issuers,
+    Login: _login,
+    ...row
+  }: AclTokenRow,
   secret = '',
 ): ACLToken {
   return { ...row, SecretID: secret };

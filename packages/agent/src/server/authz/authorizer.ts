@@ -3,9 +3,10 @@
 // effect at its commit.
 
 import { hash, timingSafeEqual } from 'node:crypto';
+import { zeroTime } from '@serai/api';
 import type { Acl, Action, WorkloadClaims } from '#acl';
 import { AppError, type Clock } from '#base';
-import type { StateReader, StateStore } from '#state';
+import { findCertSubject, type StateReader, type StateStore } from '#state';
 import type { Principal } from './principal.ts';
 
 // Tokens are looked up by hash, often several times per request, so the last hash is cached.
@@ -141,6 +142,8 @@ export class RegionAuthorizer {
     const found = identities.token(state, key);
     if (!found) {
       const node = state.nodeBySecret(token);
+      const revoked = node && findCertSubject(state, 'client', node.ID)?.Revoked;
+      if (revoked && revoked !== zeroTime) return undefined;
       const acl = node && nodeAcl(node.ID, () => store.snapshot());
       return acl && { kind: 'node', id: node.ID, name: node.Name, acl };
     }

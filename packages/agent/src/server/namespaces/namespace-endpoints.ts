@@ -9,15 +9,30 @@ import {
   Namespace_UpsertNamespaces,
 } from '@serai/api';
 import { AppError } from '#base';
-import { formatErrors, validateNamespace } from '#model';
-import { deleteNamespaces, upsertNamespaces } from '#state';
+import { formatErrors, isParameterized, isPeriodic, validateNamespace } from '#model';
+import {
+  type Cascade,
+  deleteNamespaces,
+  removeDependents,
+  requireDeletableNamespace,
+  type StateReader,
+  stopJob,
+  upsertNamespaces,
+  wasDeleted,
+} from '#state';
+import { cascadeOf } from '../core/cascade.ts';
 import { contentHash } from '../core/content-hash.ts';
 import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
+import { stampFor } from '../core/stamp.ts';
+import { jobEvaluation } from '../evals/evaluations.ts';
 
 /** Maximum number of namespaces, node pools or quotas in one request. */
 export const maxObjectsPerRequest = 100;
+
+/** Number of a namespace's dependents that one write removes. */
+const dependentsPerWrite = 200;
 
 /** Returns the RPC endpoints that read and write namespaces. */
 export function namespaceEndpoints(context: CoreContext): readonly Endpoint[] {
@@ -44,7 +59,9 @@ export function namespaceEndpoints(context: CoreContext): readonly Endpoint[] {
       }),
     ),
     endpoint(Namespace_UpsertNamespaces, (args) => upsert(context, args)),
-    endpoint(Namespace_DeleteNamespaces, (args) => remove(context, args)),
+    endpoint(Namespace_DeleteNamespaces, (args, { guard }) =>
+      remove(context, args, cascadeOf(context, args, guard)),
+    ),
   ];
 }
 
@@ -90,12 +107,54 @@ function admitted(namespace: Namespace): Namespace {
 async function remove(
   context: CoreContext,
   args: Args<typeof Namespace_DeleteNamespaces>,
+  cascade: Cascade | undefined,
 ): Promise<Reply<typeof Namespace_DeleteNamespaces>> {
   const names = requireBatch(args.Namespaces ?? [], 'namespace', 'delete');
+  const { region } = context.options;
+  const before = context.store.snapshot();
+  // A cascade also removes what an earlier deletion left.
+  const existing = names.filter(
+    (name) => !cascade || before.namespace(name) || !wasDeleted(before, 'namespace', name),
+  );
+  const check = (state: StateReader): void => {
+    for (const name of existing) requireDeletableNamespace(state, name, cascade ? undefined : region);
+  };
+  for (const name of names) {
+    if (cascade) await stopJobs(context, name, check);
+    for (let isLeft = true; isLeft; )
+      ({ result: isLeft } = await context.writes.write('empty namespace', (tx) => {
+        check(tx);
+        return removeDependents(tx, { kind: 'namespace', name }, { cascade, most: dependentsPerWrite });
+      }));
+  }
   const { index } = await context.writes.write('delete namespaces', (tx) =>
-    deleteNamespaces(tx, names, context.options.region),
+    deleteNamespaces(tx, existing, region),
   );
   return { Index: index };
+}
+
+/** Stops the jobs of a namespace. The deletion is rejected until their allocations have stopped. */
+async function stopJobs(
+  context: CoreContext,
+  namespace: string,
+  check: (state: StateReader) => void,
+): Promise<void> {
+  const stamp = stampFor(context);
+  const { jobTrackedVersions: trackedVersions } = context.options;
+  const running = [...context.store.snapshot().jobs({ namespace })].filter(
+    ({ Stop, Status }) => !Stop && Status !== 'dead',
+  );
+  for (const { ID: jobId } of running)
+    await context.writes.write('deregister job', (tx) => {
+      check(tx);
+      const [job, at] = [tx.job(namespace, jobId), stamp()];
+      if (!job || job.Stop) return;
+      const evals =
+        isPeriodic(job) || isParameterized(job)
+          ? []
+          : [jobEvaluation(job, { triggeredBy: 'job-deregister' }, at)];
+      stopJob(tx, { namespace, jobId, evals, nowNs: at.nowNs, trackedVersions });
+    });
 }
 
 /** Returns the namespaces, node pools or quotas of a request. Throws if there are none or too many. */

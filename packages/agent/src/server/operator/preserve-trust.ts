@@ -14,10 +14,11 @@ import {
   type StateReader,
   type Tx,
   trustedRoots,
+  wasDeleted,
 } from '#state';
 
 /**
- * Copies the running cluster's CA rotations, revocations, join tokens and keyring rotations into the state that is about
+ * Copies the running cluster's CA rotations, revocations, deleted tokens and keyring rotations into the state that is about
  * to be restored from a snapshot. A snapshot of another cluster is left unchanged. The snapshot can be newer than the
  * running state, so neither side always wins.
  */
@@ -31,6 +32,7 @@ export function preserveTrust(restored: Tx, current: StateReader): void {
   preserveMeshCa(restored, current);
   preserveCertificates(restored, current);
   preserveJoinTokens(restored, current);
+  preserveDeletedTokens(restored, current);
   preserveRootKeys(restored, current);
 }
 
@@ -63,6 +65,24 @@ function preserveCertificates(restored: Tx, current: StateReader): void {
     if (replaces(row, restored.get('pkiCertificates', row.Serial))) restored.put('pkiCertificates', row);
   for (const row of current.list('pkiHolders'))
     if (replaces(row, restored.get('pkiHolders', row.ID))) restored.put('pkiHolders', row);
+}
+
+/** Keeps deleted tokens deleted. If one was a management token, the current ones stay, since one may have replaced it. */
+function preserveDeletedTokens(restored: Tx, current: StateReader): void {
+  for (const row of current.list('deletions'))
+    if (!wasDeleted(restored, row.Kind, row.Name)) restored.put('deletions', row);
+  const isDeleted = (table: 'aclTokens' | 'catalogTokens', hash: string): boolean =>
+    wasDeleted(current, 'secret', hash) && current.byIndex(table, 'secret', hash).length === 0;
+  for (const { AccessorID, SecretHash } of [...restored.list('catalogTokens')])
+    if (isDeleted('catalogTokens', SecretHash)) restored.delete('catalogTokens', AccessorID);
+  const deleted = [...restored.list('aclTokens')].filter(({ SecretHash }) =>
+    isDeleted('aclTokens', SecretHash),
+  );
+  for (const { AccessorID } of deleted) restored.delete('aclTokens', AccessorID);
+  if (!deleted.some(({ Type }) => Type === 'management')) return;
+  for (const { SealedSecret: _, ...token } of current.list('aclTokens'))
+    if (token.Type === 'management' && !restored.get('aclTokens', token.AccessorID))
+      restored.put('aclTokens', token);
 }
 
 /** Keeps join tokens and invitations that were deleted or used from becoming valid again. */

@@ -5,6 +5,7 @@ import type { Endpoint } from '../core/endpoint.ts';
 import { attentionEndpoint } from './attention/endpoint.ts';
 import { changesEndpoints } from './changes/endpoints.ts';
 import type { OverviewContext } from './context.ts';
+import { changeImpactEndpoint } from './impact/change.ts';
 import { impactEndpoint } from './impact/endpoint.ts';
 import { jobOverviewEndpoints } from './jobs/endpoint.ts';
 import { nodeMapEndpoint } from './nodes/node-map.ts';
@@ -18,6 +19,7 @@ export function overviewEndpoints(context: OverviewContext): readonly Endpoint[]
     ...jobOverviewEndpoints(context),
     nodeMapEndpoint(context),
     impactEndpoint(context),
+    changeImpactEndpoint(context),
     ...changesEndpoints(context),
   ];
 }

@@ -53,7 +53,7 @@ export function checkContextGrant(context: PkiContext, grant: ContextGrant): rea
  */
 export function contextToken(
   context: PkiContext,
-  { id, grant }: { readonly id: string; readonly grant: ContextGrant },
+  { id, grant, issuer = '' }: { readonly id: string; readonly grant: ContextGrant; readonly issuer?: string },
 ): ReturnType<typeof admitToken> {
   const token = make(ACLToken, {
     Name: `${grant.Name} (invitation ${id})`,
@@ -62,7 +62,7 @@ export function contextToken(
     Roles: grant.Roles?.map((Name) => ({ ID: '', Name })) ?? null,
     ExpirationTTL: grant.TokenTTL,
   });
-  return admitToken(token, { at: 0, state: context.store.snapshot() }, context);
+  return admitToken(token, { at: 0, state: context.store.snapshot(), issuer }, context);
 }
 
 /**

@@ -34,7 +34,7 @@ interface LeafCertificateRequest {
   readonly remoteAddress: string;
   /** Defaults to the configured lifetime. */
   readonly lifetimeMs?: number;
-  readonly node?: { readonly name: string; readonly pool: string };
+  readonly node?: { readonly name: string; readonly pool: string; readonly Issuers?: readonly string[] };
   /** Runs first in the operation that records the certificate. If it throws, nothing is issued. */
   readonly before?: (tx: Tx) => void;
 }

@@ -8,6 +8,7 @@ import { type ClusterFacts, postureReport } from '#posture';
 import type { StateReader } from '#state';
 import { rawExecExposures } from '../acl/raw-exec.ts';
 import { callNode } from '../cluster/to-node.ts';
+import { recentLeftovers } from '../core/dependents.ts';
 import { auditInputFromState, catalogFacts } from './cluster-facts.ts';
 import type { PostureContext } from './context.ts';
 import { MisplacedAllocFinder } from './misplaced-allocs.ts';
@@ -51,7 +52,7 @@ export function queryAgentsAsServer(context: PostureContext, signal: AbortSignal
 function tenantFacts(
   { authorizer, catalogTokenResolver, options, vaults, clock }: PostureContext,
   state: StateReader,
-): Pick<ClusterFacts, 'catalog' | 'identityVaults' | 'rawExecExposures' | 'unconfinedJobs'> {
+): Pick<ClusterFacts, 'catalog' | 'identityVaults' | 'rawExecExposures' | 'unconfinedJobs' | 'leftovers'> {
   const identityVaults = vaults.all
     .filter(({ auth }) => auth.kind === 'identity')
     .map(({ name, server }) => ({ name, address: server.address }));
@@ -63,6 +64,7 @@ function tenantFacts(
     identityVaults,
     catalog,
     rawExecExposures: rawExecExposures(state, nowMs),
+    leftovers: recentLeftovers(state),
     ...(!state.schedulerConfig().ConfineTenants && {
       unconfinedJobs: [...state.jobs()]
         .filter((job) => job.ParentID === '' && !job.Stop && usesNodeAccess(job))

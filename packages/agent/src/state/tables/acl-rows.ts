@@ -3,8 +3,20 @@
 
 import type { ACLToken } from '@serai/api';
 
+/** Records where a credential came from. */
+export interface Issued {
+  /** The accessor IDs of the tokens through which it was created, and their users as `user:<name>`, oldest first. */
+  readonly Issuers?: readonly string[];
+}
+
 /** A stored ACL token, with a hash in place of its secret. */
-export interface AclTokenRow extends Omit<ACLToken, 'SecretID'> {
+export interface AclTokenRow extends Omit<ACLToken, 'SecretID'>, Issued {
+  /** For a token from a login: its auth method, the binding rules that matched, and the names of the user. */
+  readonly Login?: {
+    readonly Method: string;
+    readonly Rules: readonly string[];
+    readonly Users: readonly string[];
+  };
   /** hex SHA-256 of the secret ID, which is a random UUID */
   readonly SecretHash: string;
   /** the secret ID, sealed by a root key: only where `acl.token_secrets_readable` was on when the token was made */
@@ -45,6 +57,16 @@ export interface SessionRow {
 export interface AclBootstrap {
   /** The index of the latest bootstrap. Writing it to the reset file allows another. */
   readonly ResetIndex: number;
+  readonly CreateIndex: number;
+  readonly ModifyIndex: number;
+}
+
+/** The record that something was deleted, which outlives a restore. */
+export interface DeletionRow {
+  /** The kind of object, or `secret` for a token of either API. */
+  readonly Kind: string;
+  /** The object's name, or the hash of the secret. */
+  readonly Name: string;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }

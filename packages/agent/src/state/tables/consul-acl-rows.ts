@@ -8,13 +8,14 @@ import type {
   CatalogRole,
   CatalogToken,
 } from '@serai/api';
+import type { Issued } from './acl-rows.ts';
 
 /**
  * The cluster state's record of an ACL token for Serai's built-in Consul-compatible API, as opposed to a Nomad ACL
  * token. It holds a hash of the secret, and an encrypted copy only if `acl.token_secrets_readable` was on when it was
  * created.
  */
-export interface CatalogTokenRow extends Omit<CatalogToken, 'SecretID'> {
+export interface CatalogTokenRow extends Omit<CatalogToken, 'SecretID'>, Issued {
   /** hex SHA-256 of the secret ID */
   readonly SecretHash: string;
   /** the secret ID, sealed by a root key: only where `acl.token_secrets_readable` was on when the token was made */

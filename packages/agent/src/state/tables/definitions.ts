@@ -31,7 +31,7 @@ import {
   runsCsiPlugins,
 } from '#model';
 import type { IndexDefinition } from '../tree/table.ts';
-import type { AclTokenRow, OneTimeTokenRow, SessionRow } from './acl-rows.ts';
+import type { AclTokenRow, DeletionRow, OneTimeTokenRow, SessionRow } from './acl-rows.ts';
 import type { AllocOutline } from './alloc-outline.ts';
 import { type AppliedObjectRow, appliedObjectId, appliedObjectKey } from './apply-rows.ts';
 import type { CatalogGrantRow, CatalogTokenRow } from './consul-acl-rows.ts';
@@ -60,6 +60,7 @@ import {
   clusterKey,
   csiClaimKey,
   csiVolumeKey,
+  deletionKey,
   dispatchKey,
   gossipRotationKey,
   jobKey,
@@ -361,6 +362,14 @@ const tableDefinitions = {
   appliedObjects: {
     key: appliedObjectKey,
     indexes: { owner: (row: AppliedObjectRow) => row.Owner, object: appliedObjectId },
+  },
+  deletions: {
+    key: deletionKey,
+    indexes: {
+      name: ({ Kind, Name }: DeletionRow) => `${Kind}/${Name}`,
+      /** value `yes` for those of objects whose name can be used again */
+      named: ({ Kind }: DeletionRow) => (Kind === 'secret' ? undefined : 'yes'),
+    },
   },
   gitSources: named,
   notifyTargets: named,

@@ -135,3 +135,8 @@ export function catalogNodeKey(name: string): string {
 export function catalogKey(node: string, id: string): string {
   return catalogNodeKey(node) + separator + id.toLowerCase();
 }
+
+/** Returns the primary key of the record of a deletion, which sorts from oldest to newest. */
+export function deletionKey(row: { CreateIndex: number; Kind: string; Name: string }): string {
+  return numberKey(row.CreateIndex) + row.Kind + separator + row.Name;
+}

@@ -2,6 +2,7 @@
 // Rows of the built-in CA. Private keys are encrypted before they are stored.
 
 import type { JoinTokenStub, PkiAuthority, PkiCertificate } from '@serai/api';
+import type { Issued } from './acl-rows.ts';
 
 /** The single row that holds the cluster's unique ID. */
 export interface ClusterMetadata {
@@ -33,7 +34,7 @@ export interface PkiCertificateRow extends PkiCertificate {}
  * An identity that holds certificates of the built-in CA. The row outlives them, so that a machine that was offline can
  * rejoin.
  */
-export interface CertSubjectRow {
+export interface CertSubjectRow extends Issued {
   /** `<role>/<holder>` */
   readonly ID: string;
   readonly Role: string;

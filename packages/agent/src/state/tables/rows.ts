@@ -33,7 +33,7 @@ import type {
   TaskGroupHostVolumeClaim,
 } from '@serai/api';
 import type { CsiClaimRow, CsiVolumeRow, QuotaUsage } from '#model';
-import type { AclBootstrap, AclTokenRow, OneTimeTokenRow, SessionRow } from './acl-rows.ts';
+import type { AclBootstrap, AclTokenRow, DeletionRow, OneTimeTokenRow, SessionRow } from './acl-rows.ts';
 import type { AppliedObjectRow, GitSourceRow } from './apply-rows.ts';
 import type { CatalogGrantRow, CatalogTokenRow } from './consul-acl-rows.ts';
 import type {
@@ -200,6 +200,7 @@ export interface TableRows {
   ingressCertificates: IngressCertificateRow;
   notifyTargets: NotifyTargetRow;
   notifyMessages: NotifyMessageRow;
+  deletions: DeletionRow;
   appliedObjects: AppliedObjectRow;
   gitSources: GitSourceRow;
 }
@@ -273,6 +274,7 @@ export const tableNames = [
   'ingressCertificates',
   'notifyTargets',
   'notifyMessages',
+  'deletions',
   'appliedObjects',
   'gitSources',
 ] as const satisfies readonly TableName[];

@@ -34,6 +34,7 @@ const textField = <T,>(key: keyof T, field: Omit<RecordField<T>, 'get' | 'set'>)
 });
 
 const methodKind: RecordKind<Method> = {
+  impact: 'auth-method',
   strings,
   idOf: ({ Name }) => Name,
   permission: () => 'management',
@@ -85,6 +86,7 @@ const methodKind: RecordKind<Method> = {
 };
 
 const ruleKind = (methods: readonly string[]): RecordKind<ACLBindingRule> => ({
+  impact: 'binding-rule',
   strings: strings.rule,
   idOf: ({ ID }) => ID,
   hasAssignedId: true,

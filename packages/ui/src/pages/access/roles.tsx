@@ -24,6 +24,7 @@ import {
   Table,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
+import { ChangeImpact } from '../../objects/index.ts';
 import { accessStrings as strings } from '../../strings/security.ts';
 
 const detailColumns: readonly Column<ACLRole>[] = [
@@ -130,6 +131,7 @@ export function Roles(): JSX.Element {
           }}
         >
           <p>{strings.deleteRoleHint}</p>
+          <ChangeImpact kind="role" name={pending.ID} />
         </ConfirmDialog>
       )}
     </>

@@ -18,7 +18,7 @@ import {
 } from '../../app/index.ts';
 import { ConfirmDialog, Field, PageHeader, Select } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { Loaded } from '../../objects/index.ts';
+import { ChangeImpact, Loaded } from '../../objects/index.ts';
 import { recordStrings } from '../../strings/records.ts';
 import { sentinelStrings as strings } from '../../strings/sentinel.ts';
 import { Editor } from '../../widgets/editor/index.ts';
@@ -87,6 +87,7 @@ function PolicyForm({ stored }: { readonly stored: SentinelPolicy }): JSX.Elemen
           </>
         }
       />
+      {draft.value && <ChangeImpact kind="sentinel" name={name} saved={policy} />}
       <div class="row">
         {isNew && (
           <Field

@@ -34,6 +34,7 @@ const driverField = (
 });
 
 const kindWith = (quotas: readonly string[]): RecordKind<Namespace> => ({
+  impact: 'namespace',
   strings,
   idOf: ({ Name }) => Name,
   permission: () => 'management',

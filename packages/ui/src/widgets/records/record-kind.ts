@@ -28,6 +28,8 @@ export interface RecordKind<T extends { readonly ModifyIndex: number }> {
     readonly noneHint: string;
     readonly deleteHint: string;
   };
+  /** Its kind in `/v1/operator/impact/change`, if other objects can depend on it. */
+  readonly impact?: string;
   /** The name or ID by which the API addresses the object. */
   readonly idOf: (record: T) => string;
   /** Set if the server assigns IDs, so that a new object has none. */

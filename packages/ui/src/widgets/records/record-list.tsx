@@ -6,7 +6,7 @@ import { useState } from 'preact/hooks';
 import { DiscardDraft, findExisting, GuardedButton, useClusterActions, useDraft } from '../../app/index.ts';
 import { type Column, ConfirmDialog, EmptyState, Field, Select, Table } from '../../design/index.ts';
 import type { LiveResult } from '../../live/index.ts';
-import { Loaded } from '../../objects/index.ts';
+import { ChangeImpact, Loaded } from '../../objects/index.ts';
 import { recordStrings as strings } from '../../strings/records.ts';
 import type { RecordKind } from './record-kind.ts';
 
@@ -99,6 +99,7 @@ export function RecordList<T extends Stored, Row>({
           onClose={() => setDoomed(undefined)}
         >
           <p>{deleteHint}</p>
+          {kind.impact && <ChangeImpact kind={kind.impact} name={doomed} />}
         </ConfirmDialog>
       )}
     </>
@@ -169,9 +170,26 @@ function EditRecord<T extends Stored>({
           />
         );
       })}
+      {draft.value && <EditImpact kind={kind} form={form} />}
       <DiscardDraft draft={draft} />
     </ConfirmDialog>
   );
+}
+
+function EditImpact<T extends Stored>({
+  kind,
+  form,
+}: {
+  readonly kind: RecordKind<T>;
+  readonly form: Form<T>;
+}): JSX.Element | null {
+  try {
+    const saved = applyForm(kind, form);
+    return kind.impact ? <ChangeImpact kind={kind.impact} name={kind.idOf(saved)} saved={saved} /> : null;
+  } catch {
+    // Saving reports the invalid field.
+    return null;
+  }
 }
 
 /** Applies the fields that were changed, so that everything else in the object stays as it is. */

@@ -8,6 +8,7 @@ import { exactArgs, readDocument } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
+import { guardDeletion, guardFlags, guardWrite } from '../../guard.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { changeCommand, listCommand, showCommand } from '../../verbs.ts';
 import { authMethodText } from './show.ts';
@@ -55,6 +56,7 @@ export const create = defineCommand({
 Creates an auth method for logging in through an identity provider (OIDC) or with tokens signed by another system
 (JWT). Binding rules determine the permissions of a login.`,
   flags: {
+    ...guardFlags,
     name: { kind: 'text', help: 'Name of the method: letters, digits and "-".' },
     type: { kind: 'text', help: 'Type of the auth method: OIDC or JWT.' },
     ...authMethodFlags,
@@ -74,7 +76,9 @@ Creates an auth method for logging in through an identity provider (OIDC) or wit
       Default: flags.bool('default'),
       Config: await readAuthMethodConfig(context, flags),
     });
-    const { client } = connect(context, flags);
+    const api = connect(context, flags);
+    const { client } = api;
+    await guardWrite({ ...context, api, flags }, 'auth-method', { Name: body.Name });
     const route = routes.aclAuthMethods.create;
     const method = await attempting('Error creating ACL auth method', client.value(route, { body }));
     if (await printData(context, flags, { value: method, schema: schemaOf(route) })) return 0;
@@ -87,11 +91,14 @@ Creates an auth method for logging in through an identity provider (OIDC) or wit
 export const remove = changeCommand({
   usage: 'acl auth-method delete [options] <name>',
   help: `
-Deletes an auth method. Tokens from earlier logins remain valid until they expire. Its binding rules
+Deletes an auth method and the tokens of its logins. Its binding rules
 remain, and apply again if you create a method with the same name.`,
+  flags: guardFlags,
   argument: 'the name of the auth method',
   attempt: 'Error deleting ACL auth method',
-  change: async ({ api, argument: name }) => {
+  change: async (call) => {
+    const { api, argument: name } = call;
+    await guardDeletion(call, 'auth-method', name);
     await api.client.value(routes.aclAuthMethods.delete, { params: { name } });
     return `ACL auth method ${name} successfully deleted`;
   },

@@ -8,6 +8,7 @@ import { connect } from '../../connection/api.ts';
 import { findBindingRuleId } from '../../connection/find-acl.ts';
 import { attempting } from '../../failure.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
+import { guardDeletion, guardFlags } from '../../guard.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { changeCommand, listCommand, showCommand } from '../../verbs.ts';
 import { bindingRuleText } from './show.ts';
@@ -49,11 +50,14 @@ All rules whose selector matches apply.`,
 /** The `serai acl binding-rule delete` command. */
 export const remove = changeCommand({
   usage: 'acl binding-rule delete [options] <id>',
-  help: 'Deletes a binding rule. Tokens from earlier logins keep their permissions until they expire.',
+  help: 'Deletes a binding rule and the tokens of the logins that it matched.',
+  flags: guardFlags,
   argument: 'the id of the binding rule',
   attempt: 'Error deleting ACL binding rule',
-  change: async ({ api, argument }) => {
+  change: async (call) => {
+    const { api, argument } = call;
     const id = await findBindingRuleId(api, argument);
+    await guardDeletion(call, 'binding-rule', id);
     await api.client.value(routes.aclBindingRules.delete, { params: { id } });
     return `ACL binding rule ${id} successfully deleted`;
   },

@@ -8,6 +8,7 @@ import { connect } from '../../connection/api.ts';
 import { findRoleId } from '../../connection/find-acl.ts';
 import { attempting } from '../../failure.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
+import { guardDeletion, guardFlags, guardWrite } from '../../guard.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { changeCommand, listCommand, showCommand } from '../../verbs.ts';
 import { policyNames, roleText } from './show.ts';
@@ -23,10 +24,14 @@ const roleFlags = {
 export const create = showCommand({
   usage: 'acl role create [options]',
   help: 'Creates an ACL role: a named set of policies for tokens and logins.',
-  flags: roleFlags,
+  flags: { ...roleFlags, ...guardFlags },
   attempt: 'Error creating ACL role',
   route: routes.aclRoles.create,
-  input: ({ flags }) => ({ body: merged(make(ACLRole, {}), flags) }),
+  input: async (call) => {
+    const body = merged(make(ACLRole, {}), call.flags);
+    await guardWrite(call, 'role', body);
+    return { body };
+  },
   text: roleText,
 });
 
@@ -34,10 +39,13 @@ export const create = showCommand({
 export const remove = changeCommand({
   usage: 'acl role delete [options] <id>',
   help: 'Deletes an ACL role. Tokens that have the role remain, but lose its permissions.',
+  flags: guardFlags,
   argument: 'the id of the role',
   attempt: 'Error deleting ACL role',
-  change: async ({ api, argument }) => {
+  change: async (call) => {
+    const { api, argument } = call;
     const id = await findRoleId(api, argument);
+    await guardDeletion(call, 'role', id);
     await api.client.value(routes.aclRoles.delete, { params: { id } });
     return `ACL role ${id} successfully deleted`;
   },

@@ -8,6 +8,7 @@ import { connect } from '../../connection/api.ts';
 import { findTokenAccessorId } from '../../connection/find-acl.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
+import { guardDeletion, guardFlags } from '../../guard.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { changeCommand, listCommand, showCommand } from '../../verbs.ts';
 import { tokenText } from './show.ts';
@@ -68,12 +69,40 @@ Creates an ACL token with the permissions of its policies and roles. The secret 
 /** The `serai acl token delete` command. */
 export const remove = changeCommand({
   usage: 'acl token delete [options] <accessor id>',
-  help: 'Deletes an ACL token. It stops working immediately, and streams and sessions that use it are closed.',
+  help: `
+Deletes an ACL token. It stops working immediately, its streams and sessions are closed, and its open invitations and join
+tokens are withdrawn. The tokens that were created with it are listed, and remain unless you pass -cascade.
+
+To off-board a person: serai acl token delete -cascade -user alice@example.com`,
+  flags: {
+    cascade: {
+      kind: 'bool',
+      help: 'Also revoke the tokens, catalog tokens and CLI certificates that derive from it, except your own token.',
+    },
+    user: {
+      kind: 'bool',
+      help: "The argument is a person instead: the name of tokens or invitations, or a login's sub, email or preferred_username.",
+    },
+    ...guardFlags,
+  },
   argument: 'the accessor id of the token',
   attempt: 'Error deleting token',
-  change: async ({ api, argument }) => {
+  change: async (call) => {
+    const { api, argument, flags } = call;
+    const cascade = flags.bool('cascade');
+    if (flags.bool('user')) {
+      const impact = await guardDeletion(call, 'user', argument, cascade);
+      if (impact && !impact.Removed?.length)
+        throw new Error(`${JSON.stringify(argument)} has no token or invitation: see "serai acl token list"`);
+      await api.client.value(routes.aclTokens.deleteOfUser, { query: { user: argument, cascade } });
+      return `The tokens of ${argument} were deleted`;
+    }
     const accessor = await findTokenAccessorId(api, argument);
-    await api.client.value(routes.aclTokens.delete, { params: { accessor } });
+    await guardDeletion(call, 'token', accessor, cascade);
+    await api.client.value(routes.aclTokens.delete, {
+      params: { accessor },
+      query: { ...(cascade && { cascade }) },
+    });
     return `Token ${accessor} successfully deleted`;
   },
 });

@@ -11,6 +11,7 @@ import { type Api, connect } from '../../connection/api.ts';
 import { undefinedIfNotFound } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
+import { guardFlags, guardWrite } from '../../guard.ts';
 
 /** The `serai namespace apply` command. */
 export const command = defineCommand({
@@ -19,6 +20,7 @@ export const command = defineCommand({
 Creates or updates a namespace. The input is either an HCL file ("-" for standard input) with the full specification,
 or a name. With a name, only the fields given as flags are changed.`,
   flags: {
+    ...guardFlags,
     description: { kind: 'text', help: 'Description of the namespace. Not valid with a file.' },
     quota: { kind: 'text', help: 'Quota to attach to the namespace. Not valid with a file.' },
     json: { kind: 'bool', help: "Parse the file as JSON in the HTTP API's format." },
@@ -31,6 +33,7 @@ or a name. With a name, only the fields given as flags are changed.`,
     const path = resolve(context.cwd, input);
     const isFile = input === '-' || (existsSync(path) && !statSync(path).isDirectory());
     const namespace = isFile ? await fromFile(context, flags, input) : await fromFlags(api, flags, input);
+    await guardWrite({ ...context, api, flags }, 'namespace', namespace);
     await attempting(
       'Error applying namespace',
       api.client.value(routes.namespaces.put, { params: { name: namespace.Name }, body: namespace }),

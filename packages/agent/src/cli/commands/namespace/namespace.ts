@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `namespace` commands that need no specification file.
 
-import { type Namespace, routes } from '@serai/api';
+import { ApiError, type Namespace, routes } from '@serai/api';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
+import { guardDeletion, guardFlags } from '../../guard.ts';
 import { dataFlags, printData, schemaOf, templateFlag } from '../../output/data.ts';
 import { formatJson } from '../../output/format.ts';
 import { formatKeyValue, heading } from '../../output/ui.ts';
@@ -86,14 +87,46 @@ export const inspect = defineCommand({
   },
 });
 
+/** Time in milliseconds that `namespace delete -cascade` waits for allocations to stop. After it, the command fails. */
+const stopTimeoutMs = 600_000;
+
 /** The `serai namespace delete` command. */
 export const remove = changeCommand({
   usage: 'namespace delete [options] <namespace>',
-  help: 'Deletes a namespace. It must have no running jobs or allocations, no volumes and no variables. The "default" namespace cannot be deleted.',
+  help: `
+Deletes a namespace with its stopped jobs and their files. It must have no running jobs or allocations, no volumes and no
+variables. What else names it is listed. The "default" namespace cannot be deleted.
+
+-cascade off-boards a team: it also stops the jobs, and deletes the variables, KV keys, and the policies and tokens that are for
+this namespace alone. Volumes are never deleted: delete them yourself, and run it again.`,
+  flags: {
+    cascade: {
+      kind: 'bool',
+      help: 'Stop its jobs, and delete everything that belongs to it except volumes.',
+    },
+    ...guardFlags,
+  },
   argument: 'the namespace',
   attempt: 'Error deleting namespace',
-  change: async ({ api, argument: name }) => {
-    await api.client.value(routes.namespaces.delete, { params: { name } });
-    return `Successfully deleted namespace ${JSON.stringify(name)}!`;
+  change: async (call) => {
+    const { api, argument: name, clock, signal, ui } = call;
+    const cascade = call.flags.bool('cascade');
+    await guardDeletion(call, 'namespace', name, cascade);
+    const endMs = clock.monotonicMs() + stopTimeoutMs;
+    for (let attempt = 0; ; attempt++) {
+      try {
+        await api.client.value(routes.namespaces.delete, {
+          params: { name },
+          query: { ...(cascade && { cascade }) },
+        });
+        return `Successfully deleted namespace ${JSON.stringify(name)}!`;
+      } catch (error) {
+        const isStopping = cascade && error instanceof ApiError && error.text.includes('has non-terminal');
+        if (!isStopping || clock.monotonicMs() > endMs) throw error;
+        if (attempt === 0)
+          ui.warn('Its tokens and policies are deleted. Waiting for its allocations to stop.');
+        await clock.sleep(1_000, signal);
+      }
+    }
   },
 });

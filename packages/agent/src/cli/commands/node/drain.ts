@@ -7,6 +7,7 @@ import { type Api, connect } from '../../connection/api.ts';
 import { findNode } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
+import { confirmLoss } from '../../guard.ts';
 import { DrainMonitor } from '../../monitor/drain-monitor.ts';
 import { localNodeId } from './target.ts';
 
@@ -48,6 +49,7 @@ The command monitors the drain until it ends. Interrupting it does not cancel th
     const node = await findNode(api, input);
     if (node.ID !== input && !flags.bool('yes') && !flags.bool('monitor'))
       await confirm(context, node, flags.bool('enable') ? 'enable' : 'disable');
+    if (flags.bool('enable')) await confirmLoss(context, await stranded(api, node), flags.bool('yes'));
     if (!flags.bool('monitor') || flags.bool('enable') || flags.bool('disable')) {
       await change(api, node, flags);
       const what = flags.bool('enable') ? 'set' : 'unset';
@@ -72,6 +74,20 @@ function check(flags: FlagsOf<typeof command>, args: readonly string[]): void {
     throw new UsageError('A positive drain duration must be given');
   if (args.length !== (flags.bool('self') ? 0 : 1))
     throw new UsageError('Node ID must be specified if -self isn’t being used');
+}
+
+/** Names the allocations that a drain would stop although no other node has capacity for them. */
+async function stranded({ client }: Api, { ID }: NodeListStub): Promise<string[]> {
+  const impact = await client
+    .value(routes.overview.impact, { query: { action: 'drain', node: ID } })
+    .catch(() => undefined);
+  const waiting = (impact?.Allocations ?? []).filter(({ Fate }) => Fate === 'waits');
+  const lines = waiting.map(
+    ({ Namespace, JobID, Group, Why }) => `  job ${JobID} (${Namespace}), group ${Group}: ${Why}`,
+  );
+  return lines.length === 0
+    ? []
+    : ['No other node can run these, so the drain takes them down:', ...new Set(lines)];
 }
 
 async function confirm({ ask }: CommandContext, node: NodeListStub, verb: string): Promise<void> {

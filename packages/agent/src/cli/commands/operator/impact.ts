@@ -5,6 +5,7 @@ import { UsageError } from '#base';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
+import { impactLines } from '../../guard.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { shortId } from '../../output/format.ts';
 import { formatList, paint } from '../../output/ui.ts';
@@ -18,6 +19,7 @@ which would fit on no other node, and which services would temporarily have no i
 
     serai operator impact -action=drain -node=4d2ba53b-…
     serai operator impact -job=web
+    serai operator impact -delete=namespace/staging -cascade
 
 It requires full IDs, not prefixes.`,
   flags: {
@@ -26,10 +28,24 @@ It requires full IDs, not prefixes.`,
     node: { kind: 'text', hint: 'id', help: 'All allocations on this node.' },
     job: { kind: 'text', hint: 'id', help: 'All allocations of this job.' },
     alloc: { kind: 'text', hint: 'id', help: 'This allocation.' },
+    delete: {
+      kind: 'text',
+      hint: 'kind/name',
+      help: 'Preview deleting a namespace, node-pool, policy, role, auth-method, binding-rule, token or user.',
+    },
+    cascade: { kind: 'bool', help: 'With -delete: preview the deletion with -cascade.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
+    if (flags.has('delete')) {
+      const [Kind = '', ...name] = flags.text('delete').split('/');
+      const body = { Kind, Name: name.join('/'), Cascade: flags.bool('cascade'), Spec: '' };
+      const value = await connect(context, flags).client.value(routes.overview.changeImpact, { body });
+      if (!(await printData(context, flags, { value, schema: schemaOf(routes.overview.changeImpact) })))
+        context.ui.output(impactLines(value, body).join('\n') || 'Nothing refers to it');
+      return 0;
+    }
     const [node, job, alloc] = (['node', 'job', 'alloc'] as const).map((name) => flags.text(name));
     if ([node, job, alloc].filter(Boolean).length !== 1)
       throw new UsageError('specify one of -node, -job and -alloc');

@@ -7,6 +7,7 @@ import { type CommandContext, defineCommand } from '../../command.ts';
 import { readDocument } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
+import { guardFlags, guardWrite } from '../../guard.ts';
 
 const imports = new Map([['nomad', nomadImport]]);
 
@@ -59,6 +60,7 @@ reverted. The file defaults to <name>.sentinel; use "-" for standard input.
 With -namespace, the policy applies only to jobs in that namespace and is named <name>-<namespace>. With -builtin, no
 file is needed; "sentinel list -builtin" lists the built-in policies.`,
   flags: {
+    ...guardFlags,
     description: { kind: 'text', help: 'Description of the policy.' },
     level: {
       kind: 'text',
@@ -94,7 +96,9 @@ file is needed; "sentinel list -builtin" lists the built-in policies.`,
       EnforcementLevel: flags.text('level') || flags.text('enforcement-level') || 'advisory',
       Policy: found.text,
     });
-    const { client } = connect(context, flags);
+    const api = connect(context, flags);
+    const { client } = api;
+    await guardWrite({ ...context, api, flags }, 'sentinel', policy);
     await attempting(
       'Error writing Sentinel policy',
       client.value(routes.sentinel.put, { params: { name: stored }, body: policy }),

@@ -6,6 +6,7 @@ import { type CommandContext, defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
+import { confirmLoss } from '../../guard.ts';
 import { formatUnixNano } from '../../output/format.ts';
 import { variableFromArgs } from './arguments.ts';
 import { printVariable, variableOutputFlags, variableOutputFormat } from './output.ts';
@@ -60,7 +61,9 @@ since. -force skips this check. If -namespace differs from the file's, it stores
     const dropped = Object.keys(replaced?.Items ?? {}).filter(
       (key) => !Object.hasOwn(input.Items ?? {}, key),
     );
-    if (dropped.length > 0 && !(await mayDelete(context, input.Path, dropped))) return 1;
+    const names = dropped.map((key) => JSON.stringify(key)).join(', ');
+    const loss = `Warning: replacing ${JSON.stringify(input.Path)} deletes its other items: ${names}. "serai var patch" keeps them, and -force skips this check.`;
+    await confirmLoss(context, names ? [loss] : [], false);
     try {
       const variable = await client.value(routes.variables.put, { params, query, body: input, ...options });
       await printVariable(context, flags, { out, variable });
@@ -74,19 +77,6 @@ since. -force skips this check. If -namespace differs from the file's, it stores
     }
   },
 });
-
-/** Names the items that a write deletes. On a terminal, it asks first. */
-async function mayDelete(
-  { ui, ask }: CommandContext,
-  path: string,
-  keys: readonly string[],
-): Promise<boolean> {
-  const names = keys.map((key) => JSON.stringify(key)).join(', ');
-  ui.warn(
-    `Warning: replacing ${JSON.stringify(path)} deletes its other items: ${names}. -force skips this check.`,
-  );
-  return !ask || /^y(es)?$/i.test((await ask('Delete them? [y/N] ')).trim());
-}
 
 /**
  * Returns the check-and-set index for a CLI write of a Nomad variable: `-check-index`, or else the variable's `known`

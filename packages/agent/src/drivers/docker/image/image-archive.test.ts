@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-import { buffer } from 'node:stream/consumers';
+
 import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
 import { mkdtempDisposable, open, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { archiveEnd, tarFile, untaggedArchive } from './image-archive.ts';

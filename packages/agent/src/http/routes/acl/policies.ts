@@ -51,7 +51,7 @@ export const aclPolicyHandlers: HandlersOf<typeof routes.aclPolicies> = {
   },
 
   delete: async (call) => {
-    const args = { ...call.write(), Names: [call.params.name] };
+    const args = { ...call.write(), Names: [call.params.name], Cascade: call.query.cascade === true };
     const { Index } = await call.services.rpc.call(ACL_DeletePolicies, args, call);
     return empty({ Index });
   },

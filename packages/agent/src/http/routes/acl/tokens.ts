@@ -66,7 +66,18 @@ export const aclTokenHandlers: HandlersOf<typeof routes.aclTokens> = {
   },
 
   delete: async (call) => {
-    const args = { ...call.write(), AccessorIDs: [call.params.accessor] };
+    const args = {
+      ...call.write(),
+      AccessorIDs: [call.params.accessor],
+      Cascade: call.query.cascade === true,
+    };
+    const { Index } = await call.services.rpc.call(ACL_DeleteTokens, args, call);
+    return empty({ Index });
+  },
+
+  deleteOfUser: async (call) => {
+    const { user: User = '', cascade } = call.query;
+    const args = { ...call.write(), AccessorIDs: null, User, Cascade: cascade === true };
     const { Index } = await call.services.rpc.call(ACL_DeleteTokens, args, call);
     return empty({ Index });
   },

@@ -72,7 +72,8 @@ export function applyBindingRules(
   return { management: false, policies: [...policies], roles: [...roles.values()] };
 }
 
-function selects(selector: string, mapped: MappedClaims): boolean {
+/** Whether a binding rule's selector matches a login. */
+export function selects(selector: string, mapped: MappedClaims): boolean {
   if (selector === '') return true;
   try {
     return compileFilter(selector)(mapped);

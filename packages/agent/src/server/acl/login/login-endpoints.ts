@@ -17,7 +17,7 @@ import { clientSecretPurpose } from '../../keyring/sealed-fields.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
 import type { AclContext } from '../context.ts';
 import { admitToken, toApiToken } from '../token.ts';
-import { applyBindingRules, fillClaimTemplate } from './bindings.ts';
+import { applyBindingRules, fillClaimTemplate, selects } from './bindings.ts';
 import { type Claims, mapClaims } from './claims.ts';
 import { JwksCache } from './jwks-cache.ts';
 import { oidcAuthUrl, oidcClaims, requireAuthMethodConfig } from './oidc.ts';
@@ -99,7 +99,12 @@ async function logIn(
   });
   // The secret is returned once and never stored in readable form.
   const { row: admitted, secret } = admitToken(token, { at: 0, state }, context);
-  const { SealedSecret: _, ...row } = admitted;
+  const { SealedSecret: _, ...unsealed } = admitted;
+  const matched = bindingRulesOf(state, method.Name).filter(({ Selector }) => selects(Selector, mapped));
+  const Users = ['sub', 'email', 'preferred_username'].flatMap((claim) =>
+    typeof claims[claim] === 'string' ? claims[claim].slice(0, maxNameLength) : [],
+  );
+  const row = { ...unsealed, Login: { Method: method.Name, Rules: matched.map(({ ID }) => ID), Users } };
   const { index, result } = await writes.write('log in', (tx) => upsertAclTokens(tx, [row]));
   log.info('logged in', { auth_method: method.Name, accessor_id: row.AccessorID });
   const [made] = result;

@@ -61,9 +61,10 @@ export function catalogAclEndpoints(context: CatalogContext): readonly Endpoint[
       if (op === 'delete') return { ...nothing, ...(await removeGrant(context, args)) };
       if (op !== 'set' && op !== 'clone') throw invalidRequest(`unknown operation ${JSON.stringify(op)}`);
       if (!Token) return { ...nothing, ...(await setGrant(context, args)) };
+      const issuer = catalogTokenResolver.resolve(args.AuthToken).principal.id;
       const { token, index } = await (op === 'clone'
-        ? cloneToken(context, Token)
-        : setToken(context, Token, args.ExpirationTTL));
+        ? cloneToken(context, Token, issuer)
+        : setToken(context, Token, { ttl: args.ExpirationTTL, issuer }));
       return { ...nothing, Token: token, Index: index };
     }),
     endpoint(CatalogACL_Login, async ({ AuthMethod: method, BearerToken: bearerToken }) => {

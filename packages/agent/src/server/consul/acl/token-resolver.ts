@@ -165,7 +165,8 @@ export class CatalogTokenResolver {
       const ruleSets = [agentPermissions(principal.name)];
       return this.#keep(key, { ...base, ruleSets, authorizer: this.#compile(ruleSets) });
     }
-    const attached = attachedPolicyNames(principal)
+    const policies = (principal.policies ?? []).filter((name) => state.get('aclPolicies', name));
+    const attached = attachedPolicyNames({ ...principal, policies })
       .flatMap((name) => policyByName(state, name) ?? [])
       .filter(({ Datacenters }) => this.#isHere(Datacenters));
     const ruleSets = [...attached.map((policy) => this.#read(policy)), ...impliedRules(principal)];

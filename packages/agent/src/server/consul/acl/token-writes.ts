@@ -9,6 +9,7 @@ import {
   catalogGrant,
   catalogTokenByHash,
   deleteCatalogToken,
+  issuedBy,
   type NewCatalogToken,
   putCatalogToken,
   secretHash,
@@ -31,7 +32,7 @@ export const secretPurpose = (accessorId: string): string => `catalog token ${ac
 
 /** Converts a stored Consul token to its API form, with the given secret or placeholder. */
 export function catalogTokenResponse(
-  { SecretHash: _, SealedSecret: _sealed, ...row }: CatalogTokenRow,
+  { SecretHash: _, SealedSecret: _sealed, Issuers: _issuers, ...row }: CatalogTokenRow,
   secret: string,
 ): CatalogToken {
   return { ...row, SecretID: secret };
@@ -46,7 +47,11 @@ export interface StoredToken {
 type Context = Pick<CatalogContext, 'store' | 'writes' | 'clock' | 'random' | 'options' | 'keyring'>;
 
 /** Creates a Consul ACL token, or updates the one with this accessor ID. */
-export async function setToken(context: Context, given: CatalogToken, ttl: string): Promise<StoredToken> {
+export async function setToken(
+  context: Context,
+  given: CatalogToken,
+  { ttl, issuer }: { readonly ttl: string; readonly issuer: string },
+): Promise<StoredToken> {
   const state = context.store.snapshot();
   const existing = given.AccessorID === '' ? undefined : tokenById(state, given.AccessorID);
   const grants = validateGrants(state, given);
@@ -57,6 +62,7 @@ export async function setToken(context: Context, given: CatalogToken, ttl: strin
     const expires = expiryOf(given.ExpirationTime, ttl, nowMs);
     return await createToken(context, {
       ...common,
+      ...issuedBy(state, issuer),
       AccessorID: given.AccessorID,
       secret: given.SecretID,
       Local: given.Local,
@@ -147,7 +153,11 @@ export function readableSecret(
 }
 
 /** Creates a Consul ACL token with the same permissions and expiration as an existing one. */
-export async function cloneToken(context: Context, given: CatalogToken): Promise<StoredToken> {
+export async function cloneToken(
+  context: Context,
+  given: CatalogToken,
+  issuer: string,
+): Promise<StoredToken> {
   const existing = tokenById(context.store.snapshot(), given.AccessorID);
   if (!existing) throw tokenMissing();
   if (existing.AuthMethod !== undefined)
@@ -156,7 +166,14 @@ export async function cloneToken(context: Context, given: CatalogToken): Promise
   const defined = { Policies, Roles, ServiceIdentities, NodeIdentities, ExpirationTime };
   const kept = Object.fromEntries(Object.entries(defined).filter(([, value]) => value !== undefined));
   const Description = given.Description || existing.Description;
-  return await createToken(context, { ...kept, Description, Local, AccessorID: '', secret: '' });
+  return await createToken(context, {
+    ...kept,
+    ...issuedBy(context.store.snapshot(), issuer),
+    Description,
+    Local,
+    AccessorID: '',
+    secret: '',
+  });
 }
 
 /** Creates Consul's error for an unknown token accessor. */

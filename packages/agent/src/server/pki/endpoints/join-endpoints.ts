@@ -9,6 +9,7 @@ import type { RpcContext } from '#rpc';
 import {
   type CertSubjectRow,
   findCertSubject,
+  issuedBy,
   type JoinTokenRow,
   revokedError,
   type StateReader,
@@ -65,7 +66,8 @@ async function claim(
   const wrong = tokenProblem(token, new Secret(args.Secret), clock.nowMs());
   if (!token || wrong !== undefined) throw denyJoin(context, { args, rpc, reason: wrong ?? 'unknown token' });
   const { Role: role, Grant: grant } = token;
-  if (role === 'cli' && grant) return await claimContext(context, { id: token.ID, grant }, { args, rpc });
+  if (role === 'cli' && grant)
+    return await claimContext(context, { id: token.ID, grant, issuer: token.CreatedBy }, { args, rpc });
   if (role !== 'client' && role !== 'server')
     throw new AppError('internal', 'the join token has an unknown role');
   const unfit = checkJoiner(token, args);
@@ -86,7 +88,11 @@ async function claim(
     publicKey,
     names: { dnsNames: args.DNSNames ?? [], ipAddresses: args.IPAddresses ?? [] },
     remoteAddress: rpc.remoteAddress,
-    node: { name: args.NodeName, pool: token.NodePool === '' ? args.NodePool : token.NodePool },
+    node: {
+      name: args.NodeName,
+      pool: token.NodePool === '' ? args.NodePool : token.NodePool,
+      ...issuedBy(state, token.CreatedBy),
+    },
     before: (tx) => {
       if (!useJoinToken(tx, token.ID, nowMs)) throw badToken();
       const meanwhile = checkIdentity(tx, { role, holder: args.Holder, keyId: spkiId(publicKey) });
@@ -109,7 +115,7 @@ async function claim(
 /** Exchanges an invitation for a CLI certificate and an ACL token, which are stored in the write that uses it up. */
 async function claimContext(
   context: PkiContext,
-  invitation: { readonly id: string; readonly grant: ContextGrant },
+  invitation: { readonly id: string; readonly grant: ContextGrant; readonly issuer: string },
   { args, rpc }: Omit<DeniedJoin, 'reason'>,
 ): Promise<Reply<typeof Join_Claim>> {
   const { clock, options, random } = context;

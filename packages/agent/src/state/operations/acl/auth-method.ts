@@ -45,14 +45,6 @@ export function upsertAuthMethods(tx: Tx, methods: readonly ACLAuthMethod[]): AC
   });
 }
 
-/** Deletes auth methods. Their binding rules remain but have no effect. @throws AppError `not-found` */
-export function deleteAuthMethods(tx: Tx, names: readonly string[]): void {
-  for (const name of names) {
-    if (!authMethod(tx, name)) throw new AppError('not-found', 'ACL auth method not found');
-    tx.delete('aclAuthMethods', name);
-  }
-}
-
 /** Creates or updates ACL binding rules and returns the rows. Their auth method must exist and can't change. */
 export function upsertBindingRules(tx: Tx, rules: readonly ACLBindingRule[]): ACLBindingRule[] {
   return rules.map((rule) => {
@@ -75,12 +67,4 @@ export function upsertBindingRules(tx: Tx, rules: readonly ACLBindingRule[]): AC
     tx.put('aclBindingRules', row);
     return row;
   });
-}
-
-/** Deletes ACL binding rules. @throws AppError `not-found` */
-export function deleteBindingRules(tx: Tx, ids: readonly string[]): void {
-  for (const id of ids) {
-    if (!tx.get('aclBindingRules', id)) throw new AppError('not-found', 'ACL binding rule not found');
-    tx.delete('aclBindingRules', id);
-  }
 }

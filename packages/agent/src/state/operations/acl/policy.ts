@@ -52,8 +52,3 @@ export function upsertAclPolicies(tx: Tx, policies: readonly ACLPolicy[]): void 
     });
   }
 }
-
-/** Deletes ACL policies. Tokens and roles may still name a deleted policy, which then grants nothing. */
-export function deleteAclPolicies(tx: Tx, names: readonly string[]): void {
-  for (const name of names) tx.delete('aclPolicies', name);
-}

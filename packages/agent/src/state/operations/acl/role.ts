@@ -34,11 +34,3 @@ export function upsertAclRoles(tx: Tx, roles: readonly ACLRole[]): void {
     tx.put('aclRoles', { ...role, CreateIndex: existing?.CreateIndex ?? tx.index, ModifyIndex: tx.index });
   }
 }
-
-/** Deletes ACL roles. Tokens may still name a deleted role, which then grants nothing. */
-export function deleteAclRoles(tx: Tx, ids: readonly string[]): void {
-  for (const id of ids) {
-    if (!aclRole(tx, id)) throw new AppError('not-found', 'ACL role not found');
-    tx.delete('aclRoles', id);
-  }
-}

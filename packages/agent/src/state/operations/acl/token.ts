@@ -4,7 +4,7 @@
 import type { ACLRole, ACLTokenRoleLink } from '@serai/api';
 import { AppError } from '#base';
 import type { StateReader } from '../../reader.ts';
-import type { AclTokenRow } from '../../tables/acl-rows.ts';
+import type { AclTokenRow, Issued } from '../../tables/acl-rows.ts';
 import type { Tx } from '../../tx.ts';
 import { aclRole, aclRoleByName } from './role.ts';
 
@@ -69,17 +69,21 @@ function linkOf(tx: Tx, { ID, Name }: ACLTokenRoleLink): ACLTokenRoleLink {
   return { ID: role.ID, Name: role.Name };
 }
 
-/** Deletes ACL tokens and their web UI sessions. Throws if one does not exist. */
-export function deleteAclTokens(tx: Tx, accessorIds: readonly string[]): void {
-  const missing = accessorIds.filter((id) => !aclToken(tx, id));
-  if (missing.length > 0) {
-    throw new AppError('invalid', `Cannot delete nonexistent tokens: ${missing.join(', ')}`);
-  }
-  for (const id of accessorIds) {
-    tx.delete('aclTokens', id);
-    for (const { SecretHash } of [...tx.byIndex('aclSessions', 'token', id)])
-      tx.delete('aclSessions', SecretHash);
-  }
+/** Maximum number of issuers that a credential records. With more, it keeps the oldest and its direct issuer. */
+const maxIssuers = 32;
+
+/** Returns the `Issuers` of a credential that the token with this accessor ID creates, in either API. */
+export function issuedBy(state: StateReader, accessorId: string): Issued {
+  const token = aclToken(state, accessorId);
+  const issuer = token ?? state.get('catalogTokens', accessorId);
+  if (!issuer) return {};
+  const users = token ? usersOf(token).map((name) => `user:${name}`) : [];
+  return { Issuers: [...[...(issuer.Issuers ?? []), ...users].slice(0, maxIssuers - 1), accessorId] };
+}
+
+/** Returns the names of the person who has a token: those of the login, or else the token's or its invitation's. */
+export function usersOf({ Login, Name }: AclTokenRow): readonly string[] {
+  return Login?.Users ?? (Name === '' ? [] : [Name.replace(/ \(invitation \w+\)$/, '')]);
 }
 
 /**

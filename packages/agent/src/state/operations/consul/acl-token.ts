@@ -6,6 +6,7 @@ import type { StateReader } from '../../reader.ts';
 import type { CatalogTokenRow } from '../../tables/consul-acl-rows.ts';
 import { catalogGrantKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
+import { recordDeletion } from '../deletion-record.ts';
 import { catalogGrant, catalogGrantsOf, deleteCatalogGrant } from './acl-grant.ts';
 
 /** Maximum number of Consul ACL tokens, including those from logins. Creating more fails. */
@@ -54,6 +55,8 @@ export function putCatalogToken(tx: Tx, token: NewCatalogToken, nowMs: number): 
 
 /** Deletes a Consul ACL token from the state by accessor ID. */
 export function deleteCatalogToken(tx: Tx, accessorId: string): void {
+  const token = catalogToken(tx, accessorId);
+  if (token && token.AuthMethod === undefined) recordDeletion(tx, 'secret', token.SecretHash);
   tx.delete('catalogTokens', accessorId);
 }
 

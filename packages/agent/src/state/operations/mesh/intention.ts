@@ -77,10 +77,3 @@ function touchDestination(tx: Tx, removed: MeshIntention): void {
   const remaining = firstOfDestination(tx, removed);
   if (remaining) tx.put('meshIntentions', { ...remaining, ModifyIndex: tx.index });
 }
-
-/** Deletes the mesh intentions from and to a namespace, so that a later one with its name inherits no access. */
-export function deleteIntentionsOfNamespace(tx: Tx, namespace: string): void {
-  for (const row of [...tx.list('meshIntentions')])
-    if (row.DestinationNS === namespace) tx.delete('meshIntentions', row.ID);
-    else if (row.SourceNS === namespace) deleteIntention(tx, row);
-}

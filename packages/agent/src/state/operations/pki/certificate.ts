@@ -12,7 +12,9 @@ import type { Tx } from '../../tx.ts';
 interface IssuedLeaf {
   readonly certificate: Omit<PkiCertificate, 'CreateIndex' | 'ModifyIndex' | 'Revoked' | 'RevokedReason'>;
   /** If undefined, the recorded name and pool are kept. */
-  readonly node?: { readonly name: string; readonly pool: string } | undefined;
+  readonly node?:
+    | { readonly name: string; readonly pool: string; readonly Issuers?: readonly string[] }
+    | undefined;
   readonly dnsNames: readonly string[];
   readonly ipAddresses: readonly string[];
 }
@@ -61,7 +63,9 @@ export function recordCertificate(tx: Tx, issued: IssuedLeaf): void {
   const known = checkCertSubject(tx, Role, Holder);
   const indexes = { CreateIndex: tx.index, ModifyIndex: tx.index };
   tx.put('pkiCertificates', { ...certificate, Revoked: zeroTime, RevokedReason: '', ...indexes });
+  const Issuers = issued.node?.Issuers ?? known?.Issuers;
   tx.put('pkiHolders', {
+    ...(Issuers && { Issuers }),
     ID: certSubjectKey(Role, Holder),
     Role,
     Holder,

@@ -28,6 +28,7 @@ import {
   PageHeader,
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
+import { ChangeImpact } from '../../../objects/index.ts';
 import { accessStrings, policyStrings as strings } from '../../../strings/security.ts';
 import { Editor } from '../../../widgets/editor/index.ts';
 import { Explanation, policyDiagnostics, usePolicyCheck } from './explanation.tsx';
@@ -80,6 +81,7 @@ function Policy({ policy, isNew }: { readonly policy: ACLPolicy; readonly isNew:
         }
       />
       <Workload scope={policy.JobACL} />
+      {draft.value && !disabledReason && <ChangeImpact kind="policy" name={name.trim()} saved={edited} />}
       <div class="row">
         {isNew && (
           <Field
@@ -169,6 +171,7 @@ function PolicyActions({
           }}
         >
           <p>{accessStrings.deletePolicyHint}</p>
+          <ChangeImpact kind="policy" name={name} />
         </ConfirmDialog>
       )}
     </>

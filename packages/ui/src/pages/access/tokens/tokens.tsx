@@ -22,7 +22,7 @@ import {
   Time,
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { shortId } from '../../../objects/index.ts';
+import { ChangeImpact, shortId } from '../../../objects/index.ts';
 import { accessStrings as strings } from '../../../strings/security.ts';
 import { NewToken } from './new-token.tsx';
 
@@ -149,6 +149,7 @@ function DeleteToken(props: {
       onClose={onClose}
     >
       <p>{strings.deleteTokenHint}</p>
+      <ChangeImpact kind="token" name={token.AccessorID} />
     </ConfirmDialog>
   );
 }

@@ -6,9 +6,10 @@ import { ACLPolicy, ApiError, JobACL, make, routes } from '@serai/api';
 import { UsageError } from '#base';
 import { type CommandContext, defineCommand } from '../../../command.ts';
 import { exactArgs, readDocument } from '../../../common-flags.ts';
-import { type Api, connect } from '../../../connection/api.ts';
+import { connect } from '../../../connection/api.ts';
 import { attempting } from '../../../failure.ts';
 import type { FlagSpecs, Flags } from '../../../flags.ts';
+import { type Guarded, guardDeletion, guardFlags, guardWrite } from '../../../guard.ts';
 import { listCommand, showCommand } from '../../../verbs.ts';
 import { policyText } from '../show.ts';
 
@@ -18,6 +19,7 @@ const policyFlags = {
   job: { kind: 'text', hint: 'id', help: 'Attach the policy to this job of the namespace.' },
   group: { kind: 'text', help: 'Attach the policy to this group of the job only.' },
   task: { kind: 'text', help: 'Attach the policy to this task of the group only.' },
+  ...guardFlags,
 } satisfies FlagSpecs;
 
 /**
@@ -52,11 +54,12 @@ interface PolicyFile {
 
 /** Reads an ACL policy file, writes the policy to the servers, and prints warnings and the result. */
 async function applyPolicy(
-  { context, api }: { readonly context: CommandContext; readonly api: Api },
+  { context, api, flags }: { readonly context: CommandContext } & Pick<Guarded, 'api' | 'flags'>,
   { name, path, description, workload }: PolicyFile,
 ): Promise<void> {
   const Rules = await readDocument(context, path, 'policy');
   const body = make(ACLPolicy, { Name: name, Description: description, Rules, JobACL: workload });
+  await guardWrite({ ...context, api, flags }, 'policy', body);
   const response = await attempting(
     'Error writing ACL policy',
     api.client.value(routes.aclPolicies.put, { params: { name }, body }),
@@ -81,7 +84,10 @@ token. Each takes an exact name. -namespace alone attaches it to every job in th
     const [name = '', path = ''] = args;
     const api = connect(context, flags);
     const workload = policyWorkload(context, flags, { attach: flags.has('namespace') || flags.has('job') });
-    await applyPolicy({ context, api }, { name, path, description: flags.text('description'), workload });
+    await applyPolicy(
+      { context, api, flags },
+      { name, path, description: flags.text('description'), workload },
+    );
     return 0;
   },
 });
@@ -111,7 +117,7 @@ namespace of the job whose tasks get the permissions.`,
     const api = connect(context, flags);
     const workload = policyWorkload(context, flags, { attach: flags.has('job') });
     await applyPolicy(
-      { context, api },
+      { context, api, flags },
       { name, path: last, description: flags.text('description'), workload },
     );
     return 0;
@@ -127,12 +133,21 @@ function nameOf(path: string): string {
 export const remove = defineCommand({
   usage: 'acl policy delete [options] <name>',
   help: 'Deletes an ACL policy. Tokens and roles that reference it remain, but lose its permissions.',
-  flags: {},
+  flags: {
+    cascade: {
+      kind: 'bool',
+      help: 'Also remove it from tokens and roles, and delete its binding rules, invitations and catalog policy.',
+    },
+    ...guardFlags,
+  },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the name of the policy');
     const name = args[0] ?? '';
-    const { client } = connect(context, flags);
+    const api = connect(context, flags);
+    const { client } = api;
+    const cascade = flags.bool('cascade');
+    await guardDeletion({ ...context, api, flags }, 'policy', name, cascade);
     // As in Nomad, deleting an unknown policy succeeds, which would hide a mistyped name.
     const isMissing = await client.value(routes.aclPolicies.get, { params: { name } }).then(
       () => false,
@@ -140,7 +155,7 @@ export const remove = defineCommand({
     );
     await attempting(
       'Error deleting ACL policy',
-      client.value(routes.aclPolicies.delete, { params: { name } }),
+      client.value(routes.aclPolicies.delete, { params: { name }, query: { ...(cascade && { cascade }) } }),
     );
     if (isMissing)
       context.ui.warn(

@@ -5,6 +5,7 @@ import { routes } from '@serai/api';
 import { defineCommand } from '../../../command.ts';
 import { exactArgs, nextPageText, pageFlags, pageOptions, verboseFlag } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
+import { guardDeletion, guardFlags } from '../../../guard.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { formatBool, shortId } from '../../../output/format.ts';
 import { formatList } from '../../../output/ui.ts';
@@ -69,9 +70,12 @@ export const remove = changeCommand({
   usage: 'node pool delete [options] <node-pool>',
   help: `
 Deletes a node pool. It must have no nodes and no running jobs. The "default" and "all" pools cannot be deleted.`,
+  flags: guardFlags,
   argument: 'the node pool',
   attempt: 'Error deleting node pool',
-  change: async ({ api, argument: name }) => {
+  change: async (call) => {
+    const { api, argument: name } = call;
+    await guardDeletion(call, 'node-pool', name);
     await api.client.value(routes.nodePools.delete, { params: { name } });
     return `Successfully deleted node pool ${JSON.stringify(name)}!`;
   },

@@ -19,8 +19,9 @@ import type { StateReader } from '../../reader.ts';
 import type { AclTokenRow } from '../../tables/acl-rows.ts';
 import type { TableRows } from '../../tables/rows.ts';
 import type { Tx } from '../../tx.ts';
-import { deleteNamespaces, deleteNodePools, upsertNamespaces, upsertNodePools } from '../configuration.ts';
+import { upsertNamespaces, upsertNodePools } from '../configuration.ts';
 import { deleteQuotas, upsertQuotas } from '../quota.ts';
+import { deleteNamespaces, deleteNodePools, deleteReferenced } from '../references/deletion.ts';
 
 /**
  * The ACL objects and other global objects, such as namespaces, that the authoritative region replicates to the other
@@ -89,14 +90,29 @@ export function replaceGlobalAcl(tx: Tx, given: Partial<GlobalAcl>): number {
   return (
     replace(tx, 'aclPolicies', { here: here.policies, from: from.policies, key: byName }) +
     replace(tx, 'aclRoles', { here: here.roles, from: from.roles, key: byId }) +
-    replace(tx, 'aclAuthMethods', { here: here.authMethods, from: from.authMethods, key: byName }) +
-    replace(tx, 'aclBindingRules', { here: here.bindingRules, from: from.bindingRules, key: byId }) +
+    replace(tx, 'aclAuthMethods', {
+      here: here.authMethods,
+      from: from.authMethods,
+      key: byName,
+      remove: (name) => deleteReferenced(tx, { kind: 'auth-method', name }),
+    }) +
+    replace(tx, 'aclBindingRules', {
+      here: here.bindingRules,
+      from: from.bindingRules,
+      key: byId,
+      remove: (name) => deleteReferenced(tx, { kind: 'binding-rule', name }),
+    }) +
     replace(tx, 'sentinelPolicies', {
       here: here.sentinelPolicies,
       from: from.sentinelPolicies,
       key: byName,
     }) +
-    replace(tx, 'aclTokens', { here: here.tokens, from: from.tokens, key: ({ AccessorID }) => AccessorID }) +
+    replace(tx, 'aclTokens', {
+      here: here.tokens,
+      from: from.tokens,
+      key: ({ AccessorID }) => AccessorID,
+      remove: (name) => deleteReferenced(tx, { kind: 'token', name }),
+    }) +
     replaceSettings(tx, { here, from })
   );
 }

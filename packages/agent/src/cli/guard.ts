@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: MPL-2.0
+// The guard for destructive changes: it shows the loss, and asks on a terminal. Without one, the command goes on.
+
+import { ApiError, type ChangeImpact, type ProposedChange, routes } from '@serai/api';
+import type { CommandContext } from './command.ts';
+import type { Api } from './connection/api.ts';
+import type { FlagSpecs } from './flags.ts';
+
+/** The flag of commands that have the guard. */
+export const guardFlags = {
+  yes: {
+    kind: 'bool',
+    help: 'Do not ask before a change that deletes other objects or lifts a restriction.',
+  },
+} as const satisfies FlagSpecs;
+
+/** What the guard needs of a command. */
+export interface Guarded extends Pick<CommandContext, 'ui' | 'ask'> {
+  readonly api: Api;
+  readonly flags: { bool(name: 'yes'): boolean };
+}
+
+/** Prints a loss to standard error, and asks on a terminal unless `isConfirmed`. @throws Error if the answer is no */
+export async function confirmLoss(
+  { ui, ask }: Pick<CommandContext, 'ui' | 'ask'>,
+  lines: readonly string[],
+  isConfirmed: boolean,
+): Promise<void> {
+  if (lines.length === 0) return;
+  ui.warn(lines.join('\n'));
+  if (ask && !isConfirmed && !/^y(es)?$/i.test((await ask('Continue? [y/N] ')).trim()))
+    throw new Error('Canceled: nothing was changed');
+}
+
+/** Formats the impact of a deletion or write. */
+export function impactLines(
+  { Removed, Kept, InUse, Weakened }: ChangeImpact,
+  { Kind, Spec, Cascade }: ProposedChange,
+): string[] {
+  const section = (title: string, lines: readonly string[] | null): string[] =>
+    lines?.length ? [title, ...lines.map((line) => `  ${line}`)] : [];
+  const hint =
+    !Cascade && ['namespace', 'policy', 'token', 'user'].includes(Kind)
+      ? ' (-cascade removes them, also afterwards)'
+      : '';
+  return [
+    ...section('Still in use by:', InUse),
+    ...section('This also deletes:', Removed),
+    ...section(
+      Spec === ''
+        ? `These remain${hint}:`
+        : `These name a deleted ${Kind} of that name, and will apply to the new one:`,
+      Kept,
+    ),
+    ...section('This lifts restrictions:', Weakened),
+  ];
+}
+
+/** Previews a change. A token that may not do so, and a server from before 0.4.0, leave the answer to the change itself. */
+async function preview({ api }: Guarded, body: ProposedChange): Promise<ChangeImpact | undefined> {
+  return await api.client.value(routes.overview.changeImpact, { body }).catch((error: unknown) => {
+    // An older server would ignore the cascade.
+    if (body.Cascade || !(error instanceof ApiError)) throw error;
+    return undefined;
+  });
+}
+
+/** Guards the deletion of an object, and returns its impact. */
+export async function guardDeletion(
+  call: Guarded,
+  Kind: string,
+  Name: string,
+  Cascade = false,
+): Promise<ChangeImpact | undefined> {
+  const change = { Kind, Name, Cascade, Spec: '' };
+  const impact = await preview(call, change);
+  // The deletion is about to be rejected.
+  const isRejected = !Cascade && Boolean(impact?.InUse?.length);
+  if (impact && !isRejected) await confirmLoss(call, impactLines(impact, change), call.flags.bool('yes'));
+  return impact;
+}
+
+/** Guards the creation or replacement of an object. */
+export async function guardWrite(
+  call: Guarded,
+  Kind: string,
+  object: { readonly Name: string },
+): Promise<void> {
+  const change = { Kind, Name: object.Name, Cascade: false, Spec: JSON.stringify(object) };
+  const impact = await preview(call, change);
+  if (impact) await confirmLoss(call, impactLines(impact, change), call.flags.bool('yes'));
+}

@@ -1,0 +1,11 @@
+// SPDX-License-Identifier: MPL-2.0
+import type { Cascade } from '#state';
+import type { AccessGuard } from '../authz/guard.ts';
+import type { CoreContext } from './context.ts';
+
+/** Returns the settings of a cascading deletion if a request asks for one. */
+export const cascadeOf = (
+  { clock }: Pick<CoreContext, 'clock'>,
+  args: { readonly Cascade?: boolean },
+  { caller }: Pick<AccessGuard, 'caller'>,
+): Cascade | undefined => (args.Cascade ? { nowMs: clock.nowMs(), spared: caller.id } : undefined);

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: MPL-2.0
+// Records deletions, so that a restore revives no token and a reused name can be reported.
+
+import type { StateReader } from '../reader.ts';
+import { deletionKey } from '../tables/keys.ts';
+import type { Tx } from '../tx.ts';
+
+/** Maximum number of recorded deletions of tokens and other objects. The oldest record is dropped first. */
+const maxDeletionRecords = 100_000;
+
+/** Records that an object was deleted. A token is recorded as the kind `secret`, by its hash. */
+export function recordDeletion(tx: Tx, Kind: string, Name: string, most = maxDeletionRecords): void {
+  const [oldest] = tx.count('deletions') >= most ? tx.list('deletions') : [];
+  for (const row of [...tx.byIndex('deletions', 'name', `${Kind}/${Name}`), ...(oldest ? [oldest] : [])])
+    tx.delete('deletions', deletionKey(row));
+  tx.put('deletions', { Kind, Name, CreateIndex: tx.index, ModifyIndex: tx.index });
+}
+
+/** Whether an object of this kind and name was deleted at some time. */
+export const wasDeleted = (state: StateReader, kind: string, name: string): boolean =>
+  state.byIndex('deletions', 'name', `${kind}/${name}`).length > 0;

@@ -37,6 +37,8 @@ export interface BranchCheckout {
   readonly signers: string;
   /** If the branch is still at this commit, no files are fetched. */
   readonly knownCommit: string;
+  /** With `signers`, the commit must be this one or descend from it. */
+  readonly appliedCommit: string;
 }
 
 /** Name of the file with the ID of the commit that was checked out for a Git source, beside the result. */

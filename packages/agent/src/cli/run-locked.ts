@@ -8,6 +8,9 @@ import type { CommandContext } from './command.ts';
 /** Maximum number of child processes that are terminated with a locked command. Further ones keep running. */
 const maxDescendants = 10_000;
 
+/** Interval in milliseconds at which terminated child processes are checked. */
+const exitPollMs = 50;
+
 /** An acquired lock, which renews itself until it is released. */
 export interface HeldLock {
   /** Aborts when the lock is lost. Its reason is the message for the user. */
@@ -24,8 +27,8 @@ interface LockedCommand {
   readonly env?: CommandContext['env'];
   /** Milliseconds between SIGTERM and SIGKILL. By default, there is no SIGKILL. */
   readonly killAfterMs?: number;
-  /** Lists the processes that also receive SIGTERM. A shell does not pass it on to the command that it waits for. */
-  readonly descendantsOf?: (pid: number, limit: number) => number[];
+  /** Finds the child processes, which also receive SIGTERM and are waited for. A shell does not pass it on to the command that it waits for. */
+  readonly processes?: Pick<typeof import('#supervisor'), 'descendantsOf' | 'isRunning' | 'readStat'>;
 }
 
 /** How a locked command ended, or why it did not start. */
@@ -35,12 +38,19 @@ export type LockedExit = { readonly code: number } | { readonly signal: string }
 export async function runLocked(
   { clock, signal, ui }: CommandContext,
   { lost }: HeldLock,
-  { argv: [program = '', ...args], shell, stdio, env, killAfterMs, descendantsOf }: LockedCommand,
+  { argv: [program = '', ...args], shell, stdio, env, killAfterMs, processes }: LockedCommand,
 ): Promise<LockedExit> {
   const child = spawn(program, args, { stdio, env, shell: shell && args.length === 0 });
   let killing: Timer | undefined;
+  const terminated: (() => boolean)[] = [];
   const stop = (): void => {
-    terminate(child, child.pid === undefined ? [] : (descendantsOf?.(child.pid, maxDescendants) ?? []));
+    const descendants =
+      child.pid === undefined ? [] : (processes?.descendantsOf(child.pid, maxDescendants) ?? []);
+    for (const pid of descendants) {
+      const startTicks = processes?.readStat(pid)?.startTicks ?? 0;
+      terminated.push(() => processes?.isRunning(pid, startTicks) === true);
+    }
+    terminate(child, descendants);
     if (killAfterMs !== undefined) killing ??= clock.after(killAfterMs, () => void child.kill('SIGKILL'));
   };
   const onLost = (): void => {
@@ -50,10 +60,12 @@ export async function runLocked(
   signal.addEventListener('abort', stop);
   lost.addEventListener('abort', onLost);
   try {
-    return await new Promise((resolve) => {
+    const exit = await new Promise<LockedExit>((resolve) => {
       child.once('error', (error) => resolve({ error }));
       child.once('exit', (code, by) => resolve(by === null ? { code: code ?? 1 } : { signal: by }));
     });
+    while (terminated.some((isRunning) => isRunning())) await clock.sleep(exitPollMs);
+    return exit;
   } finally {
     killing?.cancel();
     signal.removeEventListener('abort', stop);

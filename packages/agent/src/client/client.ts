@@ -46,6 +46,7 @@ import { buildStats } from './stats/build-stats.ts';
 import { AllocSync } from './sync/alloc-sync.ts';
 import { AllocWatcher } from './sync/alloc-watcher.ts';
 import { clientFingerprinters } from './vault/build-vaults.ts';
+import { InheritedVaults } from './vault/inherited-vaults.ts';
 import { openVolumes } from './volumes/open.ts';
 
 /** The client role of an agent: registers the node, and runs the allocations that are placed on it. */
@@ -60,6 +61,7 @@ export class Client {
   readonly #taskApi: TaskApi | undefined;
   readonly #network: ClientNetworks;
   readonly #vaults: ClientVaultConfig;
+  readonly #inheritedVaults: InheritedVaults;
   readonly #mesh: NodeMesh;
   readonly #secretPlugins: SecretPlugins | undefined;
   #parts: Parts | undefined;
@@ -81,6 +83,7 @@ export class Client {
     this.#work = new TaskSet(this.#log);
     this.#orphans = new OrphanReaper({ supervisor: dependencies.supervisor, log: this.#log });
     this.#vaults = new ClientVaultConfig(options.vaults);
+    this.#inheritedVaults = new InheritedVaults(options.stateDir, this.#vaults);
     this.#secretPlugins = openSecretPlugins(options.secretPlugins, dependencies);
     this.#network = buildNetworks(options, dependencies, {
       log: this.#log.child('network'),
@@ -104,6 +107,7 @@ export class Client {
     await mkdir(this.#taskStateDir, { recursive: true, mode: 0o700 });
     const parts = this.#build(identity);
     await parts.meta.load();
+    await this.#inheritedVaults.load();
     this.#parts = parts;
     await this.#lifecycle.start('fingerprints', parts.fingerprints);
     await this.#lifecycle.start('host volumes', parts.volumes);
@@ -230,6 +234,7 @@ export class Client {
     const registration = new Registration(options, {
       ...this.#deps,
       identityToken,
+      vaults: this.#inheritedVaults,
       log: this.#log,
       node: () => this.node,
       hasAllocs: () => allocs.size > 0,

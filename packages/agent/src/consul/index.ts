@@ -37,6 +37,7 @@ export { type CatalogOptions, catalogOptions } from './config/catalog-options.ts
 export { type ConsulConfig, loadConsulConfig } from './config/load.ts';
 export { parseConsul } from './config/read.ts';
 export { type ConsulService, readConsulServices } from './config/services.ts';
+export { ownApiPort } from './config/translate.ts';
 export { DnsServer, type DnsServerOptions } from './dns/dns-server.ts';
 export type { DnsResponder } from './dns/respond.ts';
 export { type DnsSettings, defaultDnsSettings } from './dns/settings.ts';

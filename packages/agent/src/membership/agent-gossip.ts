@@ -3,7 +3,7 @@
 
 import { join } from 'node:path';
 import { AppError, type Clock, type Lifecycle, type Logger, type Metrics, type Random, TaskSet } from '#base';
-import { Gossip, GossipKey, type KeyringFile, type MemberChange, parseJoinAddress } from '#gossip';
+import { Gossip, GossipKey, Keyring, type KeyringFile, type MemberChange, parseJoinAddress } from '#gossip';
 import type { TlsStore } from '#pki';
 import type { Server, ServerGossip, ServerOptions } from '#server';
 import { clusterMetadata, ensureCluster } from '#state';
@@ -88,6 +88,7 @@ export class AgentGossip {
     return {
       membership: gossip,
       keys: () => keyring.ring.keys.map((key) => key.text),
+      replaceKeys: (key) => keyring.replace(new Keyring([GossipKey.fromText(key.reveal())])),
       changeKeys: (operation, key) => gossip.keys.run(operation, key && GossipKey.fromText(key.reveal())),
     };
   }
@@ -97,7 +98,11 @@ export class AgentGossip {
     const { settings, server, directory } = this.#options;
     const { clock, random, log, metrics } = this.#deps;
     const known = await this.#members.load();
-    const keyring = await openKeyring(join(directory, 'serf.keyring'), settings, { log, random });
+    const keyring = await openKeyring(join(directory, 'serf.keyring'), settings, {
+      log,
+      random,
+      isAlone: known.gossip.length === 0,
+    });
     const gossip = new Gossip(
       {
         name: `${server.name}.${server.region}`,

@@ -15,7 +15,11 @@ import type { GossipSettings } from './settings.ts';
 export async function openKeyring(
   path: string,
   settings: GossipSettings,
-  { log, random }: { readonly log: Logger; readonly random: Random },
+  {
+    log,
+    random,
+    isAlone = false,
+  }: { readonly log: Logger; readonly random: Random; readonly isAlone?: boolean },
 ): Promise<KeyringFile> {
   const configured = settings.key && GossipKey.fromText(settings.key.reveal());
   const stored = await KeyringFile.load(path);
@@ -23,8 +27,10 @@ export async function openKeyring(
   if (stored) {
     if (!configured || stored.ring.has(configured)) return stored;
     if (existsSync(ownMark)) {
-      // Keep the generated key for servers that have not restarted yet.
-      await stored.replace(stored.ring.install(configured).use(configured));
+      // Other servers that have not restarted yet still need the generated key.
+      await stored.replace(
+        isAlone ? new Keyring([configured]) : stored.ring.install(configured).use(configured),
+      );
       await rm(ownMark);
       log.info('the configured gossip key replaces the generated one', { keyring: path });
     } else log.warn('keyring exists but another key is configured: using the keyring', { keyring: path });

@@ -75,6 +75,8 @@ export interface ClusterFacts {
     Record<'id' | 'job' | 'namespace' | 'jobPool' | 'node' | 'nodePool', string>
   >[];
   readonly rawExecExposures?: readonly RawExecExposure[];
+  /** The hosts that namespaces other than `default` publish without a reservation. */
+  readonly unreservedHosts?: readonly { readonly Name: string; readonly Namespace: string }[];
   /** Deleted objects, with what still refers to their names. */
   readonly leftovers?: readonly { readonly object: string; readonly references: readonly string[] }[];
   /** If the cluster does not confine tenants: the jobs that doing so could affect. */

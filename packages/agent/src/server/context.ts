@@ -49,6 +49,7 @@ export interface ServerContext
     VaultContext,
     VolumeContext {
   readonly options: ServerOptions;
+  readonly vaults: VaultContext['vaults'];
   readonly pki: PkiContext['pki'];
   /** Ends open calls whose caller has lost the permission for them. */
   readonly reauthorizer: Reauthorizer;

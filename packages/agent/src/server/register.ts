@@ -63,6 +63,7 @@ import { quotaEndpoints } from './quotas/quota-endpoints.ts';
 import { searchEndpoints } from './search/search-endpoints.ts';
 import { sentinelEndpoints } from './sentinel/endpoints.ts';
 import { serviceEndpoints } from './services/service-endpoints.ts';
+import { stolenEndpoints } from './stolen/endpoints.ts';
 import { usageEndpoints } from './usage/endpoints.ts';
 import { variableEndpoints } from './variables/variable-endpoints.ts';
 import { vaultEndpoints } from './vault/derive-tokens.ts';
@@ -106,6 +107,7 @@ export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
     ...serviceEndpoints(context),
     ...certificateEndpoints(context),
     ...caEndpoints(context),
+    ...stolenEndpoints(context),
     ...joinTokenEndpoints(context),
     ...variableEndpoints(context),
     ...volumeEndpoints(context),

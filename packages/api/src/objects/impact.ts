@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A preview of what a drain, stop or restart would affect. Not in Nomad.
 
-import { bool, int, list, type Static, str, struct } from '../schema.ts';
+import { bool, int, list, opt, type Static, str, struct } from '../schema.ts';
 
 /** An allocation that a drain, stop or restart would affect, and what would happen to it. */
 export const ImpactAllocation = struct('ImpactAllocation', {
@@ -65,6 +65,8 @@ export const ChangeImpact = struct('ChangeImpact', {
   InUse: list(str),
   /** The restrictions that the write lifts. */
   Weakened: list(str),
+  /** For a namespace's deletion: the auth methods through which its jobs log in to Vault. */
+  VaultMounts: opt(list(str)),
 });
 /** What a deletion or a write would do besides the obvious. */
 export interface ChangeImpact extends Static<typeof ChangeImpact> {}

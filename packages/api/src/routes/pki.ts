@@ -9,9 +9,12 @@ import {
   Pki_IssueCli,
   Pki_ListCertificates,
   Pki_ListJoinTokens,
+  Pki_ReplaceGossipKey,
   Pki_Revoke,
+  Pki_RevokeStolen,
   Pki_Rotate,
   Pki_Status,
+  StolenMachineBody,
 } from '../rpc/pki.ts';
 import { bool, duration, int, list, opt, str, struct } from '../schema.ts';
 import {
@@ -120,6 +123,22 @@ export const pkiRoutes = {
     path: '/v1/pki/revoke',
     request: body(PkiRevokeBody),
     response: json(Pki_Revoke.reply),
+  }),
+  revokeStolen: route({
+    ...changing,
+    name: 'pki.revoke-stolen',
+    by: Pki_RevokeStolen,
+    path: '/v1/pki/revoke-stolen',
+    request: body(StolenMachineBody),
+    response: json(Pki_RevokeStolen.reply),
+  }),
+  replaceGossipKey: route({
+    ...changing,
+    name: 'pki.replace-gossip-key',
+    by: Pki_ReplaceGossipKey,
+    path: '/v1/pki/gossip-key',
+    request: noBody,
+    response: json(Pki_ReplaceGossipKey.reply),
   }),
   cli: route({
     ...changing,

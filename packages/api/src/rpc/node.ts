@@ -39,6 +39,18 @@ export const instanceAttribute = 'unique.serai.instance';
  */
 export const heldByOther = 'another agent runs with the identity of this node';
 
+/** The settings of a server's `vault` block that a client needs. None of them is secret. */
+export const SharedVault = struct('SharedVault', {
+  Name: str,
+  Address: str,
+  Namespace: str,
+  CA: str,
+  ServerName: str,
+  JWTMount: str,
+});
+/** The settings of a server's `vault` block that a client needs. */
+export interface SharedVault extends Static<typeof SharedVault> {}
+
 /**
  * The reply to a node's registration or heartbeat. HeartbeatTTL is in nanoseconds. Servers replaces the client's list
  * if the set of addresses differs.
@@ -57,6 +69,8 @@ export const NodeUpdateResponse = struct('NodeUpdateResponse', {
   SignedIdentity: opt(str),
   /** Serai extension: the ingress setting of this name. */
   RollingRestarts: opt(bool),
+  /** Serai extension: the servers' Vault clusters, for a client that configures none. */
+  Vaults: opt(list(SharedVault)),
   ...queryMeta,
 });
 export interface NodeUpdateResponse extends Static<typeof NodeUpdateResponse> {}

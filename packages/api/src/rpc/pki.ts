@@ -187,3 +187,40 @@ export const Join_Rejoin = method(
     reply: struct('JoinRejoinResponse', { Issued: ptr(IssuedCertificate), Servers: list(str), ...writeMeta }),
   },
 );
+
+/** RPC that replaces the gossip key on all servers over mTLS. It fails if a member of the pool can't be reached that way. */
+export const Pki_ReplaceGossipKey = method('Pki.ReplaceGossipKey', manages, {
+  request: struct('ReplaceGossipKeyRequest', { ...writeRequest }),
+  reply: struct('ReplaceGossipKeyResponse', { Servers: int, ...writeMeta }),
+});
+
+/** The fields of a request to lock out a stolen machine. */
+const stolenFields = {
+  /** The name of a node or server, or a prefix of its ID. */
+  Machine: str,
+  Reason: str,
+  /** Whether to take the next step. Otherwise nothing changes. */
+  Advance: bool,
+} as const;
+/** The body of a request to lock out a stolen machine. */
+export const StolenMachineBody = struct('StolenMachineBody', stolenFields);
+
+/** RPC that locks out a stolen machine, one step per call. The steps that remain are stored, so any caller can resume. */
+export const Pki_RevokeStolen = method('Pki.RevokeStolen', manages, {
+  request: struct('RevokeStolenRequest', { ...stolenFields, ...writeRequest }),
+  reply: struct('RevokeStolenResponse', {
+    /** `<role>/<ID>`, which identifies it in later calls. */
+    Holder: str,
+    Name: str,
+    /** Describes the steps that remain. */
+    Pending: list(str),
+    /** What the next step waits for, or ''. */
+    Waiting: str,
+    /** What the operator has to replace or do. */
+    Remaining: list(str),
+    /** The auth methods through which it got Vault tokens, and its jobs as `<namespace>/<job>`. `*` stands for all jobs. */
+    VaultMounts: list(str),
+    VaultJobs: list(str),
+    ...writeMeta,
+  }),
+});

@@ -2,8 +2,8 @@
 // ServerJoin.*: RPCs between a region's servers, which require a server certificate. Not in Nomad.
 
 import { betweenServers, here, writesBetweenServers } from '../permissions/access.ts';
-import { list, ptr, str, struct } from '../schema.ts';
-import { GenericRequest, method, writeMeta, writeRequest } from './method.ts';
+import { bool, list, ptr, str, struct } from '../schema.ts';
+import { GenericRequest, method, queryOptions, writeMeta, writeRequest } from './method.ts';
 import { Join_Claim, Join_Rejoin, Pki_Renew } from './pki.ts';
 
 /**
@@ -73,4 +73,13 @@ export const ServerJoin_Claim = method('ServerJoin.Claim', writesBetweenServers,
 export const ServerJoin_Rejoin = method('ServerJoin.Rejoin', writesBetweenServers, {
   request: struct('PassedRejoin', { Request: ptr(Join_Rejoin.request), ...callerFields }),
   reply: Join_Rejoin.reply,
+});
+
+/**
+ * RPC with which the leader gives another server the key that replaces all of its gossip keys, or new sealing keys. With
+ * both empty, it only checks that the server can be reached.
+ */
+export const ServerJoin_ReplaceKeys = method('ServerJoin.ReplaceKeys', here(betweenServers), {
+  request: struct('ReplaceKeysRequest', { GossipKey: str, SealingKeys: str, ...queryOptions }),
+  reply: struct('ReplaceKeysResponse', { Replaced: bool }),
 });

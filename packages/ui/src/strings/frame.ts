@@ -73,6 +73,8 @@ export const frameStrings = {
 
 /** UI strings of the web UI's sign-in page and dialog. */
 export const signInStrings = {
+  needsHttps:
+    'The browser did not keep the session, because this page is not served over HTTPS. Turn on HTTPS in the proxy.',
   title: 'Sign in to Serai',
   byCommand: 'Run this command where your CLI is signed in to open a signed-in browser:',
   byToken: 'Secret ID of a token',

@@ -58,6 +58,8 @@ export async function checkOutBranch(
           { cause },
         );
       });
+    if (checkout.signers !== '')
+      await requireDescendant(git, { commit, applied: checkout.appliedCommit, url: source.url.href, ref });
     await mkdir(content);
     await git(`--work-tree=${content}`, 'read-tree', '--reset', '-u', commit);
     await checkRepositorySize(directory, budget);
@@ -73,6 +75,31 @@ export async function checkOutBranch(
     ended.abort();
   }
   await rm(repository, { recursive: true, force: true });
+}
+
+/** Depths of history in which the applied commit is looked for. */
+const historyDepths = [20, 2_000];
+
+/** Rejects a branch that was reset, since an older commit has a valid signature too. */
+async function requireDescendant(
+  git: (...args: string[]) => Promise<string>,
+  { commit, applied, url, ref }: Readonly<Record<'commit' | 'applied' | 'url' | 'ref', string>>,
+): Promise<void> {
+  if (applied === '' || applied === commit) return;
+  for (const depth of historyDepths) {
+    await git('fetch', '--quiet', `--depth=${depth}`, '--no-tags', '--no-auto-gc', url, ref);
+    if (
+      await git('merge-base', '--is-ancestor', applied, commit).then(
+        () => true,
+        () => false,
+      )
+    )
+      return;
+  }
+  throw new AppError(
+    'invalid',
+    `commit ${commit.slice(0, 12)} does not descend from the applied commit ${applied.slice(0, 12)}: merge that one, or delete and add the source`,
+  );
 }
 
 /** Writes the source's keys to the private directory, and returns git's environment and `-c` options. */

@@ -167,6 +167,10 @@ Creates a key and a certificate for an agent or a user, signed by the CA from "t
     if (wrong !== undefined) throw new UsageError(`-additional-ipaddress ${wrong}: not an IP address`);
     const nowMs = context.clock.nowMs();
     const { validFromDate, validToDate } = new X509Certificate(ca.issuer.certificatePem);
+    if (nowMs + days * dayMs > validToDate.getTime())
+      context.ui.warn(
+        `==> The certificate expires with its CA on ${validToDate.toISOString().slice(0, 10)}, not in ${days} days. For longer, create a CA with a larger -days.`,
+      );
     const key = newKey();
     const leaf = await signCertificate(
       {

@@ -55,6 +55,8 @@ export interface RegistrationDependencies {
   readonly introduction?: () => Promise<string>;
   /** The node's signed identity, which heartbeats renew. */
   readonly identityToken?: NodeIdentityToken;
+  /** Receives the servers' Vault clusters from each response. */
+  readonly vaults?: { accept(reply: NodeUpdateResponse): Promise<void> };
   /** Receives the server addresses from each response. */
   readonly onServers: (addresses: readonly string[]) => void;
   /** Called after the servers had lost contact with this node, so that its allocations are reported again. */
@@ -318,6 +320,7 @@ export class Registration {
     if (reply.SchedulingEligibility !== '') this.#eligibility = reply.SchedulingEligibility;
     const { SignedIdentity: token } = reply;
     if (token) this.#work.run('node identity', async () => this.#deps.identityToken?.accept(token));
+    this.#work.run('vault clusters', async () => this.#deps.vaults?.accept(reply));
     const servers = (reply.Servers ?? []).map((server) => server.RPCAdvertiseAddr).filter((a) => a !== '');
     if (servers.length > 0) this.#deps.onServers(servers);
   }

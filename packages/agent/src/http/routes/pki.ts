@@ -6,7 +6,9 @@ import {
   Pki_IssueCli,
   Pki_ListCertificates,
   Pki_ListJoinTokens,
+  Pki_ReplaceGossipKey,
   Pki_Revoke,
+  Pki_RevokeStolen,
   Pki_Rotate,
   Pki_Status,
   type routes,
@@ -41,6 +43,16 @@ export const pkiHandlers: HandlersOf<typeof routes.pki> = {
 
   revoke: async (call) => {
     const reply = await call.services.rpc.call(Pki_Revoke, { ...call.write(), ...call.body }, call);
+    return json(reply, { Index: reply.Index });
+  },
+
+  revokeStolen: async (call) => {
+    const reply = await call.services.rpc.call(Pki_RevokeStolen, { ...call.write(), ...call.body }, call);
+    return json(reply, { Index: reply.Index });
+  },
+
+  replaceGossipKey: async (call) => {
+    const reply = await call.services.rpc.call(Pki_ReplaceGossipKey, call.write(), call);
     return json(reply, { Index: reply.Index });
   },
 

@@ -141,6 +141,18 @@ export const tenantChecks: readonly SecurityCheck[] = [
       })),
   },
   {
+    id: 'ingress-reservation',
+    severity: 'low',
+    title: 'Tenants publish only reserved domains',
+    why: 'otherwise a tenant can publish any unused name that resolves to the ingress, with a valid certificate',
+    find: ({ unreservedHosts = [] }) =>
+      unreservedHosts.map(({ Name, Namespace }) => ({
+        where: `namespace ${Namespace}`,
+        what: `it publishes ${Name} without a reservation`,
+        fix: `serai ingress reserve -namespace=${Namespace} ${Name}; when all hosts are reserved: serai ingress configure -require-reservation`,
+      })),
+  },
+  {
     id: 'quota-region',
     severity: 'medium',
     title: 'Quotas have a limit for this region',

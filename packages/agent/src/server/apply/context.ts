@@ -42,7 +42,8 @@ export type ReadGitSource = (
       | 'caCertPem'
       | 'signers'
       | 'seed'
-      | 'knownCommit',
+      | 'knownCommit'
+      | 'appliedCommit',
       string
     >
   >,

@@ -95,6 +95,8 @@ async function putSource(
       tx.put('gitSources', {
         ...(replacedSource(tx, Name, spec) ?? make(GitSource, { Name, CreateIndex: tx.index })),
         ...settings,
+        // Another branch need not descend from what was applied.
+        ...((before?.URL !== spec.URL || before.Branch !== spec.Branch) && { AppliedCommit: '' }),
         AccessorID: token.AccessorID,
         Sealed: sealGitSecrets(keyring, Name, secrets),
         ModifyIndex: tx.index,

@@ -83,6 +83,7 @@ export class GitSourceSync {
       ...{ url: source.URL, branch: source.Branch, path: source.Path, signers: source.Signers },
       ...{ username: source.Username, password: Password, caCertPem: source.CACertPEM },
       ...{ sshKey: SSHKey, knownHosts: source.KnownHosts, knownCommit: progress.parsed?.commit ?? '' },
+      appliedCommit: source.AppliedCommit,
       seed: Seed || Token,
     };
     const { commit, declared, error } = await must(readGitSource, 'Git support')(request, signal);

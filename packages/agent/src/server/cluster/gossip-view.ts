@@ -10,6 +10,8 @@ export interface ServerGossip {
   readonly membership: Membership;
   /** Returns the base64 keys, primary first. */
   readonly keys: () => readonly Secret[];
+  /** Makes a key the only one of this server. */
+  readonly replaceKeys: (key: Secret) => Promise<void>;
   /** Runs a keyring operation on all members, including this one. */
   readonly changeKeys: (operation: KeyOperation, key?: Secret) => Promise<KeyReport>;
 }

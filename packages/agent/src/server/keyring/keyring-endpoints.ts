@@ -44,7 +44,9 @@ export function keyringEndpoints(context: KeyringContext): readonly Endpoint[] {
     endpoint(Keyring_ListPublic, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('rootKeys');
-        const PublicKeys = rootKeys(snapshot).flatMap(jsonWebKeys);
+        const PublicKeys = rootKeys(snapshot)
+          .filter(({ Withdrawn }) => !Withdrawn)
+          .flatMap(jsonWebKeys);
         const RotationThreshold = context.keyring.options.rotationThresholdMs * 1e6;
         return { index: snapshot.tableIndex('rootKeys'), value: { PublicKeys, RotationThreshold } };
       }),

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import type { VaultClusters } from '#vault';
 import type { RegionAuthorizer } from '../authz/authorizer.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';
@@ -11,6 +12,7 @@ import type { IntroductionOptions } from './options.ts';
 
 /** The server's services and settings that the node RPC endpoints use. */
 export interface NodeContext extends CoreContext {
+  readonly vaults: Pick<VaultClusters, 'all'>;
   readonly options: CoreOptions & { readonly introduction?: IntroductionOptions };
   readonly authorizer: RegionAuthorizer;
   readonly heartbeats: Heartbeats;

@@ -3,6 +3,7 @@
 
 import { type Evaluation, make, type NodeServerInfo, NodeUpdateResponse } from '@serai/api';
 import { ingressSettingsRow } from '#state';
+import { sharedVaults } from '#vault';
 import type { NodeContext } from './context.ts';
 
 /** The outcome of a node update, from which its response is built. */
@@ -17,6 +18,7 @@ interface NodeUpdateOutcome {
 /** Builds the response to a node update, with the heartbeat TTL and the current server list. */
 export function nodeResponse(context: NodeContext, of: NodeUpdateOutcome): NodeUpdateResponse {
   const { options, store } = context;
+  const Vaults = sharedVaults(context.vaults.all);
   return make(NodeUpdateResponse, {
     HeartbeatTTL: Math.round(of.ttlMs * 1e6),
     ...evalFields(of),
@@ -29,6 +31,7 @@ export function nodeResponse(context: NodeContext, of: NodeUpdateOutcome): NodeU
       ...context.servers.livePeers.map(({ address, datacenter }) => server(address, datacenter)),
     ],
     ...(ingressSettingsRow(store.snapshot()).Settings.RollingRestarts && { RollingRestarts: true }),
+    ...(Vaults.length > 0 && { Vaults }),
     Index: of.index,
   });
 }

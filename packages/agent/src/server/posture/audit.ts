@@ -3,9 +3,10 @@
 
 import { type AgentFacts, make, Posture_Agent, Posture_AgentForServer, type PostureReport } from '@serai/api';
 import { AppError } from '#base';
+import { ingressHostProblem } from '#ingress';
 import { usesNodeAccess } from '#model';
 import { type ClusterFacts, postureReport } from '#posture';
-import type { StateReader } from '#state';
+import { ingressSettingsRow, type StateReader } from '#state';
 import { rawExecExposures } from '../acl/raw-exec.ts';
 import { callNode } from '../cluster/to-node.ts';
 import { recentLeftovers } from '../core/dependents.ts';
@@ -28,6 +29,7 @@ export function auditCluster(
   const report = postureReport({
     ...auditInputFromState(state),
     ...tenantFacts(context, state),
+    unreservedHosts: unreservedHosts(state),
     ...agents,
     misplacedAllocs: misplaced.find(state),
     region: context.options.region,
@@ -162,4 +164,13 @@ async function queryAgent(
   } finally {
     timer.cancel();
   }
+}
+
+function unreservedHosts(state: StateReader): NonNullable<ClusterFacts['unreservedHosts']> {
+  const settings = { ...ingressSettingsRow(state).Settings, RequireReservation: true };
+  return [...state.list('ingressHosts')].filter(
+    ({ Name, Namespace: namespace }) =>
+      namespace !== 'default' &&
+      ingressHostProblem(Name, { namespace, holder: namespace, settings }) !== undefined,
+  );
 }

@@ -52,32 +52,43 @@ export class VaultKeyPublisher {
       this.#changed.abort();
   }
 
-  async #publish(cluster: VaultClusterOptions, signal: AbortSignal): Promise<void> {
+  /** Copies the keys to one cluster now. @throws AppError if Vault is unavailable */
+  async sync(cluster: VaultClusterOptions, signal: AbortSignal): ReturnType<typeof syncVaultKeys> {
     const { store, keyring, vaults, log } = this.#context;
-    const { name, jwtMount: mount, auth } = cluster;
-    if (mount === undefined || auth.kind !== 'identity') return;
     await keyring.settled();
     const rows = rootKeys(store.snapshot()).toSorted((a, b) => b.CreateTime - a.CreateTime);
-    const ids = rows.map(({ KeyID }) => KeyID);
-    if (this.#outcomes.get(cluster) === ids.join()) return;
+    const published = rows.filter(({ Withdrawn }) => !Withdrawn);
+    const pems = vaultPublicKeys(
+      published.flatMap(({ PublicKeys }) => PublicKeys.map(({ jwk }) => jwk as JsonWebKey)),
+    );
+    const jwts = this.#jwts(rows.map(({ KeyID }) => KeyID));
+    const result = await syncVaultKeys(vaults.caller(cluster), {
+      mount: cluster.jwtMount ?? '',
+      pems,
+      jwts,
+      signal,
+    });
+    if (result === 'written')
+      log.info('copied the public keys to Vault', { cluster: cluster.name, keys: pems.length });
+    return result;
+  }
+
+  async #publish(cluster: VaultClusterOptions, signal: AbortSignal): Promise<void> {
+    const { store, log } = this.#context;
+    if (cluster.jwtMount === undefined || cluster.auth.kind !== 'identity') return;
+    const ids = rootKeys(store.snapshot())
+      .filter(({ Withdrawn }) => !Withdrawn)
+      .map(({ KeyID }) => KeyID)
+      .join();
+    if (this.#outcomes.get(cluster) === ids) return;
     try {
-      const pems = vaultPublicKeys(
-        rows.flatMap(({ PublicKeys }) => PublicKeys.map(({ jwk }) => jwk as JsonWebKey)),
-      );
-      const result = await syncVaultKeys(vaults.caller(cluster), {
-        mount,
-        pems,
-        jwts: this.#jwts(ids),
-        signal,
-      });
-      if (result === 'written')
-        log.info('copied the public keys to Vault', { cluster: name, keys: pems.length });
-      this.#outcomes.set(cluster, ids.join());
+      await this.sync(cluster, signal);
+      this.#outcomes.set(cluster, ids);
     } catch (error) {
       const reason = AppError.from(error).message;
       if (signal.aborted || this.#outcomes.get(cluster) === reason) return;
       this.#outcomes.set(cluster, reason);
-      log.warn('failed to copy the public keys to Vault; retrying', { cluster: name, reason });
+      log.warn('failed to copy the public keys to Vault; retrying', { cluster: cluster.name, reason });
     }
   }
 

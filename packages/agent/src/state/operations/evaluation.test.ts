@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
+
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { AllocMetric, type Evaluation, make, Namespace, NodePool, SchedulerConfiguration } from '@serai/api';
@@ -10,15 +11,10 @@ import {
   updateAllocDesiredTransition,
   updateAllocsFromClient,
 } from './alloc/alloc.ts';
-import {
-  deleteNamespaces,
-  deleteNodePools,
-  setSchedulerConfig,
-  upsertNamespaces,
-  upsertNodePools,
-} from './configuration.ts';
+import { setSchedulerConfig, upsertNamespaces, upsertNodePools } from './configuration.ts';
 import { upsertEvals } from './evaluation.ts';
 import { stopJob, upsertJob } from './job/job.ts';
+import { deleteNamespaces, deleteNodePools } from './references/deletion.ts';
 import { initializeState } from './setup.ts';
 
 const web = mockJob({ ID: 'web' });

@@ -55,8 +55,22 @@ export interface CertSubjectRow extends Issued {
   /** zero time: not revoked */
   readonly Revoked: string;
   readonly RevokedReason: string;
+  /** Set once the machine is reported as stolen. */
+  readonly Theft?: Theft;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
+}
+
+/** What a stolen machine held when it was reported, and the steps that remain to replace that. */
+export interface Theft {
+  readonly Name: string;
+  /** Its node, or '' for a server without a client. */
+  readonly NodeID: string;
+  readonly Steps: readonly string[];
+  /** The jobs that used Vault on it, as `<namespace>/<job>`, or `*`. */
+  readonly VaultJobs: readonly string[];
+  /** What the operator has to replace or do. */
+  readonly Remaining: readonly string[];
 }
 
 /**

@@ -16,6 +16,8 @@ export interface RootKeyRow extends RootKeyMeta {
   /** sealing key → the root key, wrapped by it */
   readonly Wrapped: Readonly<Record<string, string>>;
   readonly PublicKeys: readonly PublicKeyRow[];
+  /** Set if identities that it signed were stolen. Its public keys are then no longer published. */
+  readonly Withdrawn?: true;
   /** When another key became active, in Unix nanoseconds, or 0. */
   readonly RetiredTime: number;
 }

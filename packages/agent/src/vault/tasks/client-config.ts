@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A client's `vault` blocks, which can be reloaded while it runs.
 
+import type { SharedVault } from '@serai/api';
 import type { VaultServer } from '../vault-transport.ts';
 
 /** One `vault` block of a client's configuration. */
@@ -17,9 +18,12 @@ export interface ClientVaultOptions {
 /** The Vault clusters that a client is configured with. */
 export class ClientVaultConfig {
   #list: readonly ClientVaultOptions[];
+  #own: readonly ClientVaultOptions[];
+  #shared: readonly SharedVault[] = [];
 
   constructor(list: readonly ClientVaultOptions[]) {
     this.#list = list;
+    this.#own = list;
   }
 
   /** The current blocks. An unchanged block keeps its object identity across reloads. */
@@ -27,10 +31,36 @@ export class ClientVaultConfig {
     return this.#list;
   }
 
-  configure(list: readonly ClientVaultOptions[]): void {
+  /** Sets the servers' clusters, which apply while the client configures none. */
+  inherit(shared: readonly SharedVault[]): void {
+    this.#shared = shared;
+    this.configure(this.#own);
+  }
+
+  configure(own: readonly ClientVaultOptions[]): void {
+    this.#own = own;
+    const list = own.length > 0 ? own : this.#shared.map(inherited);
     const known = new Map(this.#list.map((each) => [JSON.stringify(each), each]));
     const next = list.map((each) => known.get(JSON.stringify(each)) ?? each);
     if (next.length === this.#list.length && next.every((each, at) => each === this.#list[at])) return;
     this.#list = next;
   }
 }
+
+const inherited = ({
+  Name,
+  Address,
+  Namespace,
+  CA,
+  ServerName,
+  JWTMount,
+}: SharedVault): ClientVaultOptions => ({
+  name: Name,
+  server: {
+    address: Address,
+    namespace: Namespace,
+    tls: { ca: CA || undefined, serverName: ServerName, skipVerify: false },
+  },
+  jwtMount: JWTMount,
+  role: '',
+});

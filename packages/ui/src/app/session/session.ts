@@ -73,6 +73,8 @@ async function createSession(credentials: {
   await sessionClient().value(routes.sessions.create, {
     body: { SecretID: '', OneTimeSecretID: '', JWT: null, OIDC: null, ...credentials, Root: apiRoot },
   });
+  // The browser drops the agent's secure cookie behind a proxy that serves plain HTTP.
+  if (!isSecureContext && (await fetchCurrentUser()).kind === 'nobody') throw new Error(strings.needsHttps);
 }
 
 /**

@@ -31,7 +31,11 @@ and pass it with -key, and ship the log to another machine as well.`,
     key: {
       kind: 'text',
       hint: 'path',
-      help: 'Public key that must have signed the log. Default: audit/public-key.pem in the data directory. If that is missing, signatures are not checked.',
+      help: 'Public key that must have signed the log. Default: audit/public-key.pem in the data directory.',
+    },
+    'allow-unsigned': {
+      kind: 'bool',
+      help: 'Check only the hash chain if the key or all signatures are missing.',
     },
   },
   run: async (context, flags, args) => {
@@ -44,8 +48,11 @@ and pass it with -key, and ship the log to another machine as well.`,
     if (args.length === 0) context.ui.output(`==> ${files.at(-1) ?? ''}`);
     if (!whole)
       context.ui.output('==> Truncation at the end can be detected only in the live log of the agent');
-    report(context, verdict, { files: files.length, signed: publicKey !== undefined });
-    return verdict.findings.some(({ fault }) => fault) ? 1 : 0;
+    const isUnproven =
+      (publicKey === undefined || (verdict.signedTo === 0 && verdict.lines > 0)) &&
+      !flags.bool('allow-unsigned');
+    report(context, verdict, { files: files.length, signed: publicKey !== undefined, isUnproven });
+    return isUnproven || verdict.findings.some(({ fault }) => fault) ? 1 : 0;
   },
 });
 
@@ -70,7 +77,11 @@ async function findKey(context: CommandContext, flags: Flags<'key'>, directory: 
 function report(
   { ui }: CommandContext,
   verdict: Verdict,
-  { files, signed }: { readonly files: number; readonly signed: boolean },
+  {
+    files,
+    signed,
+    isUnproven,
+  }: { readonly files: number; readonly signed: boolean; readonly isUnproven: boolean },
 ): void {
   const { findings, lines, first, last, signedTo } = verdict;
   ui.output(`==> ${lines} lines in ${files} ${files === 1 ? 'file' : 'files'}, numbers ${first} to ${last}`);
@@ -82,6 +93,11 @@ function report(
   if (first > 1)
     ui.output(`==> Lines before number ${first} are missing: their rotated files were deleted or moved`);
   const faults = findings.filter(({ fault }) => fault).length;
-  if (faults === 0) ui.output(`==> No line ${first > 1 ? 'after that ' : ''}was changed, removed or moved`);
+  if (faults === 0 && isUnproven)
+    ui.error(
+      '==> The chain is intact, but without a signature anyone could have rewritten it. -allow-unsigned accepts that',
+    );
+  else if (faults === 0)
+    ui.output(`==> No line ${first > 1 ? 'after that ' : ''}was changed, removed or moved`);
   else ui.error(`==> This log is not what the agent wrote: ${faults} ${faults === 1 ? 'fault' : 'faults'}`);
 }

@@ -75,7 +75,12 @@ error or when interrupted.`,
     });
     const response = await attempting(
       'Error submitting job',
-      locatingProblems(file, submitted).catch(explainIndex),
+      locatingProblems(file, submitted)
+        .catch(explainIndex)
+        .catch(async (error: unknown) => {
+          if (error instanceof ApiError && error.status === 403) await nameDeniedVolumes(context, api, job);
+          throw error;
+        }),
     );
     if (response.Warnings !== '') {
       context.ui.output(paint(context.ui, 'yellow', `Job Warnings:\n${response.Warnings}\n`));
@@ -83,6 +88,25 @@ error or when interrupted.`,
     return follow(api, context, { flags, job, evalId: response.EvalID, printedWarnings: response.Warnings });
   },
 });
+
+/** Names the `host_volume` rules that a denied job needs and the token lacks. That reveals nothing beyond the job's file. */
+async function nameDeniedVolumes(
+  { ui }: Pick<CommandContext, 'ui'>,
+  { client }: Pick<Api, 'client'>,
+  job: Input<JobSpec>,
+): Promise<void> {
+  const volumes = (job.TaskGroups ?? [])
+    .flatMap((group) => Object.values(group?.Volumes ?? {}))
+    .filter((volume) => volume && volume.Type !== 'csi');
+  const Actions = volumes.map(
+    (volume) =>
+      `mount-${volume?.ReadOnly ? 'readonly' : 'readwrite'} on host volume ${JSON.stringify(volume?.Source)}`,
+  );
+  if (Actions.length === 0) return;
+  const reply = await client.value(routes.aclExplain.may, { body: { Actions } }).catch(() => undefined);
+  for (const [at, { Allowed }] of (reply?.Answers ?? []).entries())
+    if (!Allowed) ui.warn(`The token needs a host_volume rule that allows ${Actions[at]}.`);
+}
 
 function withFlags(
   job: Input<JobSpec>,

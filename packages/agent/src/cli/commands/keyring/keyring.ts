@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `operator gossip keyring` commands.
 
-import { type GossipKeyring, routes } from '@serai/api';
+import { ApiError, type GossipKeyring, routes } from '@serai/api';
 import { UsageError } from '#base';
 import type { ApiFlag } from '../../api-flags.ts';
 import { type CommandContext, defineCommand } from '../../command.ts';
@@ -195,7 +195,8 @@ export const rotate = defineCommand({
   help: `
 Rotates the gossip key: generates a key, installs it on all servers, makes it primary and removes all others. It is
 safe to interrupt and rerun, because it first cleans up an unfinished rotation. Servers that are offline get the new
-key from the others when they return.`,
+key from the others when they return. With a management token and only this region's servers in the pool, the key travels
+over mTLS, which locks out whoever has the old one.`,
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {
@@ -207,6 +208,17 @@ key from the others when they return.`,
         context.ui.output(`    ${servers} of ${servers} servers`);
       }
     };
+    const done = 'All servers use the new key. If their configuration sets "encrypt", update it.';
+    const direct = await client.value(routes.pki.replaceGossipKey, {}).catch((error: unknown) => {
+      if (!(error instanceof ApiError)) throw error;
+      context.ui.warn(`The new key is sent under the old one instead of over mTLS: ${error.text}`);
+    });
+    if (direct) {
+      context.ui.output(
+        `==> ${progress.install}\n    ${direct.Servers} of ${direct.Servers} servers\n${done}`,
+      );
+      return 0;
+    }
     await run(stepsToOneKey(await listGossipKeys(client)));
     const old = Object.keys((await listGossipKeys(client)).Keys ?? {});
     const key = newGossipKey().reveal();
@@ -215,7 +227,7 @@ key from the others when they return.`,
       { operation: 'use', key },
       ...old.map((each) => ({ operation: 'remove', key: each }) as const),
     ]);
-    context.ui.output('All servers use the new key. If their configuration sets "encrypt", update it.');
+    context.ui.output(done);
     return 0;
   },
 });

@@ -14,12 +14,21 @@ import { OidcCallback } from './oidc-callback.ts';
 /** Length in bytes of the client nonce, which binds the callback to this login. */
 const clientNonceBytes = 32;
 
+/** The callback address if the default is taken, as it is by the web UI of `serai up`. */
+const spareCallbackAddress = 'localhost:4650';
+
 /** Logs in through an OIDC provider in the browser and returns the resulting ACL token. */
 async function oidcLogin(
   { context, api }: { readonly context: CommandContext; readonly api: Api },
-  options: { readonly method: string; readonly callbackAddress: string },
+  options: { readonly method: string; readonly callbackAddress: string; readonly isDefault: boolean },
 ): Promise<ACLTokenResponse> {
-  const callback = await OidcCallback.listen(options.callbackAddress);
+  const callback = await OidcCallback.listen(options.callbackAddress).catch((error: unknown) => {
+    if (!options.isDefault) throw error;
+    context.ui.warn(
+      `${options.callbackAddress} is taken, so the callback is http://${spareCallbackAddress}/oidc/callback, which the auth method must allow.`,
+    );
+    return OidcCallback.listen(spareCallbackAddress);
+  });
   try {
     const common = {
       AuthMethodName: options.method,
@@ -56,7 +65,7 @@ Set NOMAD_TOKEN to the secret ID that is printed. Without -method, it uses the d
       kind: 'text',
       default: 'localhost:4649',
       hint: 'address',
-      help: 'Local address for the OIDC callback. The auth method must allow http://<address>/oidc/callback. Choose another port where "serai up" serves the web UI on 4649.',
+      help: 'Local address for the OIDC callback. The auth method must allow http://<address>/oidc/callback. If the default is taken, as by the web UI of "serai up", localhost:4650 is used.',
     },
     ...dataFlags,
   },
@@ -75,7 +84,11 @@ Set NOMAD_TOKEN to the secret ID that is printed. Without -method, it uses the d
         ? api.client.value(routes.login.jwt, { body: { AuthMethodName: method.Name, LoginToken: input } })
         : oidcLogin(
             { context, api },
-            { method: method.Name, callbackAddress: flags.text('oidc-callback-addr') },
+            {
+              method: method.Name,
+              callbackAddress: flags.text('oidc-callback-addr'),
+              isDefault: !flags.has('oidc-callback-addr'),
+            },
           ),
     );
     if (await printData(context, flags, { value: token, schema: schemaOf(routes.login.jwt) })) return 0;

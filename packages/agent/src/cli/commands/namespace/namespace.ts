@@ -10,6 +10,7 @@ import { dataFlags, printData, schemaOf, templateFlag } from '../../output/data.
 import { formatJson } from '../../output/format.ts';
 import { formatKeyValue, heading } from '../../output/ui.ts';
 import type { Ui } from '../../terminal.ts';
+import { revokeInVault } from '../../vault-logins.ts';
 import { changeCommand, listCommand } from '../../verbs.ts';
 import { quotaLimitsText } from '../quota/limits.ts';
 
@@ -98,7 +99,7 @@ Deletes a namespace with its stopped jobs and their files. It must have no runni
 variables. What else names it is listed. The "default" namespace cannot be deleted.
 
 -cascade off-boards a team: it also stops the jobs, and deletes the variables, KV keys, and the policies and tokens that are for
-this namespace alone. Volumes are never deleted: delete them yourself, and run it again.`,
+this namespace alone, and revokes its Vault tokens with your VAULT_ADDR and VAULT_TOKEN. Volumes are never deleted: delete them yourself, and run it again.`,
   flags: {
     cascade: {
       kind: 'bool',
@@ -111,22 +112,38 @@ this namespace alone. Volumes are never deleted: delete them yourself, and run i
   change: async (call) => {
     const { api, argument: name, clock, signal, ui } = call;
     const cascade = call.flags.bool('cascade');
-    await guardDeletion(call, 'namespace', name, cascade);
+    const impact = await guardDeletion(call, 'namespace', name, cascade);
     const endMs = clock.monotonicMs() + stopTimeoutMs;
+    let failure: unknown;
     for (let attempt = 0; ; attempt++) {
       try {
         await api.client.value(routes.namespaces.delete, {
           params: { name },
           query: { ...(cascade && { cascade }) },
         });
-        return `Successfully deleted namespace ${JSON.stringify(name)}!`;
+        break;
       } catch (error) {
         const isStopping = cascade && error instanceof ApiError && error.text.includes('has non-terminal');
-        if (!isStopping || clock.monotonicMs() > endMs) throw error;
+        if (!isStopping || clock.monotonicMs() > endMs) {
+          failure = error;
+          break;
+        }
         if (attempt === 0)
           ui.warn('Its tokens and policies are deleted. Waiting for its allocations to stop.');
         await clock.sleep(1_000, signal);
       }
     }
+    // Also while a volume keeps the namespace, since the team is locked out by now.
+    const mounts =
+      cascade && (!failure || (failure instanceof ApiError && failure.text.includes(' in regions: ')))
+        ? (impact?.VaultMounts ?? [])
+        : [];
+    await revokeInVault(call, { mounts, matches: (namespace) => namespace === name }).catch(
+      (error: unknown) => {
+        failure ??= error;
+      },
+    );
+    if (failure) throw failure;
+    return `Successfully deleted namespace ${JSON.stringify(name)}!`;
   },
 });

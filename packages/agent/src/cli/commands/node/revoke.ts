@@ -6,6 +6,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { findNode } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
+import { guardFlags } from '../../guard.ts';
 
 /** The `serai node revoke` command. */
 export const command = defineCommand({
@@ -16,13 +17,23 @@ seconds, it can neither renew nor rejoin, and its allocations are rescheduled. T
 no longer be controlled, so power it off. To readmit the machine, delete its data directory and join with a new token.
 That also deletes its dynamic host volumes, so first move host_volumes out of the directory.
 
-A machine that is also a server has only a server certificate: revoke it with "serai cert revoke server/<id>".`,
+-stolen also replaces the keys that the machine held, revokes its Vault tokens with your VAULT_ADDR and VAULT_TOKEN, and lists
+the secrets that it could read. It takes a client or a server, by name or ID, and resumes where it was interrupted.`,
   flags: {
+    stolen: {
+      kind: 'bool',
+      help: 'Also replace everything that the machine held. It shows the steps first.',
+    },
+    ...guardFlags,
     reason: { kind: 'text', hint: 'text', help: 'Reason for the revocation, stored with the certificates.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the node');
+    if (flags.bool('stolen')) {
+      await (await import('./stolen.ts')).revokeStolen(context, flags, args[0] ?? '');
+      return 0;
+    }
     const api = connect(context, flags);
     const node = await findNode(api, args[0] ?? '');
     await attempting(
@@ -33,6 +44,9 @@ A machine that is also a server has only a server certificate: revoke it with "s
     );
     context.ui.output(
       `Node ${node.ID} (${node.Name}) is revoked: its certificates are rejected, and its allocations are rescheduled.`,
+    );
+    context.ui.warn(
+      `Its Vault tokens, keys and secrets still work. If it was compromised: serai node revoke -stolen ${node.ID}`,
     );
     return 0;
   },

@@ -19,7 +19,7 @@ export const command = defineCommand({
   help: `
 Runs a command while holding the lock on a variable, so that only one such command runs at a time. It waits for the
 lock, renews it while the command runs, and then releases it. If the lock is lost, or cannot be renewed within its
-TTL, the command and, on Linux, its child processes receive SIGTERM, and must exit. Exits with the command's exit
+TTL, the command and, on Linux, its child processes receive SIGTERM, and are waited for. Exits with the command's exit
 code, or with 128 if a signal ended it.`,
   flags: {
     ttl: {
@@ -57,7 +57,7 @@ code, or with 128 if a signal ended it.`,
     const [TTL, LockDelay] = [durationOf(flags, 'ttl'), durationOf(flags, 'delay')];
     const arg = await variableFromArgs(context, [target], '');
     // Loaded now, because an upgrade may remove the module's file while the command runs.
-    const { descendantsOf } = await import('#supervisor');
+    const processes = await import('#supervisor');
     const api = connect(context, flags);
     const lockRequest = { ...arg, Lock: { ID: '', TTL, LockDelay } };
     const id = await acquire(context, flags, { api, lockRequest });
@@ -65,7 +65,7 @@ code, or with 128 if a signal ended it.`,
     const held = hold(context, api, { ...lockRequest, Items: null, Lock: { ID: id, TTL, LockDelay } });
     try {
       const shell = flags.bool('shell');
-      const exit = await runLocked(context, held, { argv: program, shell, stdio: 'inherit', descendantsOf });
+      const exit = await runLocked(context, held, { argv: program, shell, stdio: 'inherit', processes });
       if ('error' in exit) throw new Error(`cannot run the command: ${exit.error.message}`);
       return 'code' in exit ? exit.code : 128;
     } finally {

@@ -9,6 +9,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { apiSettings } from '../../connection/settings.ts';
 import type { Flags } from '../../flags.ts';
+import { confirmLoss, guardFlags } from '../../guard.ts';
 import { performSetup } from '../../setup-steps.ts';
 
 /** Maximum size in bytes of the CA file that `vault setup` reads. Larger files are rejected. */
@@ -37,6 +38,7 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
       kind: 'bool',
       help: 'Delete the auth method and its policies, which revokes the tokens and leases of running tasks. Requires -y.',
     },
+    ...guardFlags,
     y: { kind: 'bool', help: 'Confirm -destroy.' },
     'jwks-url': {
       kind: 'text',
@@ -70,19 +72,34 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
   usesApi: true,
   run: async (context, flags, args): Promise<number> => {
     exactArgs(args, 0, '');
-    const { identityRemoval, identitySetup, tokenSetup, vaultOf } = await import('#vault');
+    const { identityRemoval, identitySetup, tokenSetup, vaultOf, vaultPublicKeys } = await import('#vault');
     const { caller, token, address } = vaultOf(context.env, { clock: context.clock, random: systemRandom });
     const changes = !flags.bool('check') && !flags.bool('dry-run');
     const legacy = flags.bool('legacy');
+    const guard = async (): Promise<void> => {
+      const path = `auth/${plain(flags, 'auth-path')}/config`;
+      const found = await caller.call({ path, token }).catch(() => undefined);
+      const theirs = (found?.data['jwt_validation_pubkeys'] ?? []) as readonly string[];
+      if (!changes || theirs.length === 0) return;
+      const keys = await connect(context, flags)
+        .client.value(routes.wellKnown.keys, {})
+        .catch(() => undefined);
+      const own = vaultPublicKeys((keys?.keys ?? []) as JsonWebKey[]);
+      if (!keys || theirs.some((pem) => own.includes(pem.trim()))) return;
+      const loss = `${path} has none of this cluster's keys. If it is another cluster's, its tasks can no longer log in: pass this cluster's -auth-path.`;
+      await confirmLoss(context, [loss], flags.bool('yes'));
+    };
     if (flags.bool('destroy')) {
       if (legacy) throw new UsageError('-destroy removes only the workload identity setup: omit -legacy');
       if (changes && !flags.bool('y'))
         throw new UsageError(
           '-destroy revokes the Vault tokens of running tasks: pass -y to confirm, or -check to see what it deletes',
         );
+      await guard();
       const names = { mount: plain(flags, 'auth-path'), role: plain(flags, 'role') };
       return (await performSetup(context, identityRemoval(caller, token, names), changes)) > 0 ? 1 : 0;
     }
+    if (!legacy) await guard();
     const steps = legacy
       ? tokenSetup(caller, token, 'nomad-cluster')
       : identitySetup(caller, token, await setupOf(context, flags));
@@ -144,7 +161,7 @@ const identityAdvice = (
   flags: Flags<'auth-path' | 'audience' | 'kv-path'>,
   env: CommandContext['env'],
 ): string => `
-Add this to the configuration of servers and clients, and reload them:
+Add this to the configuration of the servers, and reload them:
 
 vault {
   enabled = true

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { UsageError } from '#base';
 import { testLeafTtlMs, warningText } from '#bootstrap';
 import { type CompiledConfig, compileConfig, systemNetwork } from '#config';
-import { type ConsulConfig, loadConsulConfig, parseConfiguredRegistrations } from '#consul';
+import { type ConsulConfig, loadConsulConfig, ownApiPort, parseConfiguredRegistrations } from '#consul';
 import { downgradeFlag, runAgent } from '../../agent/run-agent.ts';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import type { FlagSpec, FlagSpecs, Flags } from '../../flags.ts';
@@ -264,6 +264,12 @@ To run the catalog and jobs in one agent, set catalog { enabled = true } in that
         written = pidFile;
       };
       return await runAgent(context, config, { readAgain: compiled, endsByApi: true, onStarted });
+    } catch (error) {
+      if (String(error).includes(`:${ownApiPort}`))
+        context.ui.error(
+          `Port ${ownApiPort} is Serai's own API. For a second agent on this machine, change ports.http or use a loopback bind_addr of its own.`,
+        );
+      throw error;
     } finally {
       if (written !== '') await rm(written, { force: true });
       if (temporary !== '') await rm(temporary, { recursive: true, force: true });

@@ -32,6 +32,7 @@ class Pool {
       setTags: () => {},
     },
     keys: () => [],
+    replaceKeys: () => assert.fail('an automatic rotation goes through gossip'),
     changeKeys: async (operation, key) => this.#run(operation, key && GossipKey.fromText(key.reveal())),
   };
 

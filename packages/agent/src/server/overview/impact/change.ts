@@ -13,19 +13,26 @@ import {
 import { parsePolicy } from '#acl';
 import { AppError } from '#base';
 import { affectedBy, type Cascade, referencedKinds, type StateReader } from '#state';
+import { jwtMounts } from '#vault';
 import { attachedTo } from '../../acl/policy-endpoints.ts';
 import { cascadeOf } from '../../core/cascade.ts';
-import type { CoreContext } from '../../core/context.ts';
 import { describeAffected, leftovers } from '../../core/dependents.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { queryMetaAt } from '../../core/query.ts';
+import type { VaultContext } from '../../vault/context.ts';
 
 /** Returns the Overview.ChangeImpact endpoint. */
-export function changeImpactEndpoint(context: CoreContext): Endpoint {
+export function changeImpactEndpoint(context: VaultContext): Endpoint {
   return endpoint(Overview_ChangeImpact, (args, { guard }) => {
     const state = context.store.snapshot();
+    const impact = changeImpact(state, args, cascadeOf(context, args, guard));
+    const VaultMounts = args.Kind === 'namespace' && args.Spec === '' ? jwtMounts(context.vaults.all) : [];
+    const Kept = [
+      ...(impact.Kept ?? []),
+      `in Vault: any secrets under ${args.Name}/, which you delete there`,
+    ];
     return {
-      Impact: changeImpact(state, args, cascadeOf(context, args, guard)),
+      Impact: VaultMounts.length > 0 ? { ...impact, Kept, VaultMounts } : impact,
       ...queryMetaAt(state.index),
     };
   });

@@ -101,7 +101,7 @@ function rejectServerNode({ store, gossip, options }: PkiContext, nodeId: string
   if (id === undefined) return;
   throw new AppError(
     'invalid',
-    `node ${node.Name} is also a server and uses that server's certificate. Nothing was revoked. To revoke the server and remove it from the cluster, run "serai cert revoke server/${id}" while another server is the leader`,
+    `node ${node.Name} is also a server and uses that server's certificate. Nothing was revoked. To revoke the server and remove it from the cluster, run "serai cert revoke server/${id}" while another server is the leader, or add -stolen`,
   );
 }
 

@@ -107,7 +107,7 @@ async function joinState(
 const peerAddress = /^(https:\/\/[^\s,=]{1,255}|unix:\/\/[^\s,=/]{1,255}:[1-9]\d{0,4})$/;
 
 /** Requires a verified server certificate, even where other methods are open because names are not verified. */
-function mustBeServer(context: PkiContext, { peer }: RpcContext): void {
+export function mustBeServer(context: PkiContext, { peer }: RpcContext): void {
   const { options, store } = context;
   const clusterId = clusterMetadata(store.snapshot())?.ClusterID;
   // Two clusters may have been given the same CA.

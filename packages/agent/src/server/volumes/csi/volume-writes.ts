@@ -82,11 +82,18 @@ interface Stored {
 }
 
 async function create(context: VolumeContext, volume: CSIVolume, { signal }: ServerCall): Promise<Stored> {
+  const foreign = (): CSIVolume[] =>
+    [...context.store.snapshot().list('csiVolumes')]
+      .map((row) => row.Volume)
+      .filter(({ Namespace, PluginID }) => PluginID === volume.PluginID && Namespace !== volume.Namespace);
+  // Plugins identify storage by its name alone, and would return the other namespace's.
+  const name = volume.Name || volume.ID;
+  const isTaken = foreign().some(({ Name, ID }) => (Name || ID) === name);
   const answer = await callCsiController(context, csiCalls.create, {
     pluginId: volume.PluginID,
     signal,
     args: {
-      Name: volume.Name || volume.ID,
+      Name: isTaken ? `${volume.Namespace}-${name}` : name,
       VolumeCapabilities: volume.RequestedCapabilities,
       MountOptions: volume.MountOptions,
       Parameters: volume.Parameters,
@@ -98,6 +105,11 @@ async function create(context: VolumeContext, volume: CSIVolume, { signal }: Ser
       RequestedTopologies: volume.RequestedTopologies,
     },
   });
+  if (foreign().some(({ ExternalID }) => ExternalID === answer.ExternalVolumeID))
+    throw new AppError(
+      'conflict',
+      `the plugin has storage named ${JSON.stringify(name)} for another namespace: choose another name`,
+    );
   return await store(context, {
     ...volume,
     ExternalID: answer.ExternalVolumeID,

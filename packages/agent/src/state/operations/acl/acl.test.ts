@@ -8,15 +8,15 @@ import { GatedEngine, VirtualClock } from '#testing';
 import { StateStore } from '../../store.ts';
 import type { Tx } from '../../tx.ts';
 import { WriteLoop } from '../../write-loop.ts';
-import { deleteAuthMethods, upsertAuthMethods, upsertBindingRules } from './auth-method.ts';
+import { deleteAclRoles, deleteAclTokens, deleteAuthMethods } from '../references/deletion.ts';
+import { upsertAuthMethods, upsertBindingRules } from './auth-method.ts';
 import { aclBootstrap, bootstrapAcl } from './bootstrap.ts';
 import { putOneTimeToken, takeOneTimeToken } from './one-time-token.ts';
 import { attachedPolicies, upsertAclPolicies } from './policy.ts';
-import { deleteAclRoles, upsertAclRoles } from './role.ts';
+import { upsertAclRoles } from './role.ts';
 import { secretHash } from './secret-hash.ts';
 import {
   aclTokenBySecretHash,
-  deleteAclTokens,
   expireAclTokens,
   isTokenExpired,
   type NewAclToken,

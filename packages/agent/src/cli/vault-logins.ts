@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: MPL-2.0
+// Revokes Vault tokens for the commands that off-board a machine or a team.
+
+import { AppError, systemRandom } from '#base';
+import type { VaultLoginFilter } from '#vault';
+import type { CommandContext } from './command.ts';
+
+/** Revokes the matching logins with the user's Vault token, and reports their number. @throws Error that says how to resume */
+export async function revokeInVault(
+  { env, clock, ui }: Pick<CommandContext, 'env' | 'clock' | 'ui'>,
+  filter: VaultLoginFilter,
+): Promise<void> {
+  if (filter.mounts.length === 0) return;
+  const { revokeVaultLogins, vaultOf } = await import('#vault');
+  try {
+    const { caller, token, address } = vaultOf(env, { clock, random: systemRandom });
+    ui.output(`Revoked ${await revokeVaultLogins(caller, token, filter)} tokens in Vault at ${address}`);
+  } catch (cause) {
+    throw new Error(
+      `Everything else is done, but its Vault tokens may still work: ${AppError.from(cause).message}\nRun this command again with VAULT_ADDR, and a VAULT_TOKEN that may list, look up and revoke accessors.`,
+      { cause },
+    );
+  }
+}

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: MPL-2.0
+import type { SharedVault } from '@serai/api';
+import type { VaultClusterOptions } from './options.ts';
+
+/** Maximum size in bytes of a Vault CA that servers pass on with each heartbeat. With a larger one, clients need their own block. */
+const maxSharedCaBytes = 8 * 1024;
+
+/** Returns the Vault clusters that clients can take from a server: not those with a client certificate or without verification. */
+export function sharedVaults(clusters: readonly VaultClusterOptions[]): SharedVault[] {
+  return clusters.flatMap(({ name, jwtMount = '', server: { address, namespace, tls } }) =>
+    tls.certificate || tls.skipVerify || (tls.ca?.length ?? 0) > maxSharedCaBytes
+      ? []
+      : {
+          Name: name,
+          Address: address,
+          Namespace: namespace,
+          CA: tls.ca ?? '',
+          ServerName: tls.serverName,
+          JWTMount: jwtMount,
+        },
+  );
+}

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: MPL-2.0
+// A person, a team and a machine are each off-boarded by one command, after which none of their credentials works.
+
+import assert from 'node:assert/strict';
+import { appendFileSync, chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import type { Secret } from '#base';
+import { loginByJwt, lookUpSelf } from '#vault';
+import { Newcomer } from './stage/newcomer.ts';
+import { peerProgram } from './stage/peers.ts';
+import { eventually, waitTimeoutMs } from './stage/program.ts';
+import { VaultProgram } from './stage/vault-program.ts';
+
+const program = peerProgram('vault');
+
+test('off-boarding', { skip: program === undefined && 'Vault is not installed here' }, async (t) => {
+  const [admin, worker] = [new Newcomer(t), new Newcomer(t)];
+  const vault = await VaultProgram.start(t, program ?? '');
+  const withVault = async (line: string): Promise<string> => {
+    const { code, stdout, stderr } = await admin.serai(line.split(' '), {
+      VAULT_ADDR: vault.address,
+      VAULT_TOKEN: vault.root.reveal(),
+    });
+    assert.equal(code, 0, stdout + stderr);
+    return stdout + stderr;
+  };
+  const file = (name: string, text: string): string => {
+    writeFileSync(join(admin.directory, name), text);
+    return name;
+  };
+  const create = async (flags: string): Promise<string> =>
+    JSON.parse((await admin.ok(`acl token create -json ${flags}`)).stdout).SecretID;
+  const works = async (token: string): Promise<boolean> =>
+    (await admin.serai(['acl', 'token', 'self', `-token=${token}`])).code === 0;
+  await admin.ok(['up', '-no-client', ...admin.place]);
+  await withVault('vault setup');
+  appendFileSync(
+    join(admin.data, 'serai.hcl'),
+    `vault {\nenabled = true\naddress = "${vault.address}"\ndefault_identity {\naud = ["vault.io"]\nttl = "1h"\nfile = true\n}\n}\n`,
+  );
+  process.kill(admin.pid(), 'SIGHUP');
+
+  await t.test('a person, who stays locked out after a restore', async () => {
+    const alice = await create('-type=management -name=alice');
+    const derived = await create(`-type=management -name=ci -token=${alice}`);
+    await admin.ok(`context invite -management -token=${derived} laptop`);
+    await admin.ok('operator snapshot save before.snap');
+    const { stderr } = await admin.ok('acl token delete -cascade -user alice');
+    assert.match(stderr, /token: \w+ "alice"[^]*open invitation or join token: \w+ for "laptop"/);
+    await admin.ok('operator snapshot restore before.snap');
+    assert.deepEqual(await Promise.all([alice, derived].map(works)), [false, false]);
+    assert.doesNotMatch((await admin.ok('join-token list')).stdout, /laptop/);
+  });
+
+  const joinToken = /serai-1-client-\S+/.exec((await admin.ok('join-token create')).stdout)?.[0];
+  chmodSync(worker.directory, 0o755);
+  // It has no vault block of its own.
+  await worker.ok(['join', ...worker.place, '-name=worker', `${joinToken}@${admin.address}`]);
+  /** Runs a job that uses Vault, and returns its identity and a token that only a thief of that identity knows. */
+  const run = async (namespace: string, flags = ''): Promise<{ jwt: string; token: Secret }> => {
+    const job =
+      'job "web" {\ntask "t" {\ndriver = "raw_exec"\nvault {}\nconfig {\ncommand = "/bin/sleep"\nargs = ["600"]\n}\n}\n}';
+    await admin.ok(`job run -detach -namespace=${namespace} ${flags}${file('web.hcl', job)}`);
+    const jwt = await eventually('the task has its identity', waitTimeoutMs, async () => {
+      const [alloc] =
+        JSON.parse((await admin.ok(`job allocs -json -namespace=${namespace} web`)).stdout) ?? [];
+      const path = join(worker.data, 'alloc', alloc?.ID ?? '', 't/secrets/nomad_vault_default.jwt');
+      return alloc?.ClientStatus === 'running' && existsSync(path) ? readFileSync(path, 'utf8') : undefined;
+    });
+    return { jwt, token: (await loginByJwt(vault.client(), { mount: 'jwt-nomad', role: '', jwt })).token };
+  };
+  await admin.ok('var put nomad/jobs/web password=x level=info');
+  const bystander = await run('default');
+
+  await t.test('a team', async () => {
+    await admin.ok('namespace apply acme');
+    await admin.ok(`acl policy apply acme ${file('p.hcl', 'namespace "acme" { policy = "write" }')}`);
+    const token = await create('-policy=acme -name=team');
+    await admin.ok('var put -namespace=acme secret a=b');
+    const stolen = await run('acme', `-token=${token} `);
+    assert.match(
+      await withVault('namespace delete -cascade acme'),
+      /variable: secret[^]*token: \w+ "team"[^]*Successfully deleted/,
+    );
+    assert.equal(await works(token), false);
+    await assert.rejects(lookUpSelf(vault.client(), stolen.token), { code: 'denied' });
+    await lookUpSelf(vault.client(), bystander.token);
+    assert.equal((await admin.ok('namespace apply acme')).stderr, '');
+    assert.deepEqual(JSON.parse((await admin.ok('operator api /v1/allocations?namespace=acme')).stdout), []);
+  });
+
+  await t.test('a reused name and a lifted restriction are reported, and var patch keeps items', async () => {
+    await admin.ok(`acl policy apply -job=web old ${file('p.hcl', 'node { policy = "deny" }')}`);
+    const weakened = await admin.ok(`acl policy apply old ${file('p.hcl', 'node { policy = "read" }')}`);
+    assert.match(weakened.stderr, /no longer applies to job "web"[^]*no longer denies node/);
+    await create('-policy=old -name=holder');
+    assert.match((await admin.ok('acl policy delete old')).stderr, /These remain[^]*"holder"/);
+    assert.match(
+      (await admin.ok('acl policy apply old p.hcl')).stderr,
+      /will apply to the new one[^]*"holder"/,
+    );
+    const patched = await admin.ok('var patch -out=json -remove=level nomad/jobs/web user=app');
+    assert.deepEqual(JSON.parse(patched.stdout).Items, { password: 'x', user: 'app' });
+  });
+
+  await t.test('a machine, in two runs because the first has no Vault token', async () => {
+    const nodeSecret = readFileSync(join(worker.data, 'client/secret-id'), 'utf8').trim();
+    const first = await admin.serai(['node', 'revoke', '-stolen', 'worker']);
+    assert.equal(first.code, 1);
+    assert.match(first.stdout, /variable nomad\/jobs\/web in namespace default/);
+    assert.match(first.stderr, /Vault tokens may still work/);
+    assert.doesNotMatch(await withVault('node revoke -stolen worker'), /==>/);
+    await assert.rejects(lookUpSelf(vault.client(), bystander.token), { code: 'denied' });
+    await assert.rejects(
+      loginByJwt(vault.client(), { mount: 'jwt-nomad', role: '', jwt: bystander.jwt }),
+      /signature|no known key/,
+    );
+    assert.match((await admin.serai(['node', 'status', `-token=${nodeSecret}`])).stderr, /403/);
+  });
+});

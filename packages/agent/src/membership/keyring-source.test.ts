@@ -15,7 +15,7 @@ const second = 'LsuYyj93KVfT3pAJPMMCgA==';
 test('the first configured key replaces a generated one, and after that the keyring file takes precedence', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'serai-keyring-'));
   t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
-  const keys = async (path: string, key?: string): Promise<string[]> => {
+  const keys = async (path: string, key?: string, isAlone = false): Promise<string[]> => {
     const settings = {
       key: key === undefined ? undefined : new Secret(key),
       expect: 1,
@@ -24,6 +24,7 @@ test('the first configured key replaces a generated one, and after that the keyr
     const { ring } = await openKeyring(join(directory, path), settings, {
       log: nullLogger,
       random: seededRandom(1),
+      isAlone,
     });
     return ring.keys.map(({ text }) => text.reveal());
   };
@@ -31,6 +32,8 @@ test('the first configured key replaces a generated one, and after that the keyr
   assert.deepEqual(await keys('own'), [made]);
   assert.deepEqual(await keys('own', first), [first, made]);
   assert.deepEqual(await keys('own', second), [first, made]);
+  await keys('alone');
+  assert.deepEqual(await keys('alone', first, true), [first]);
 
   assert.deepEqual(await keys('given', first), [first]);
   assert.deepEqual(await keys('given', second), [first]);

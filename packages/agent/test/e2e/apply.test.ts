@@ -304,8 +304,12 @@ test('a Git source deploys signed commits with its own token, and holds a versio
   assert.match(await ok('job status -namespace=shop extra'), /stopped/);
   await eventually('the rollback', waitTimeoutMs, async () => (await web()).Version === 2 || undefined);
   assert.match(await ok('git sync site', tenant), /Held: job shop\/web: its deployment failed/);
-  commit({});
+  const last = commit({});
   assert.match(await ok('git sync site', tenant), /Status += synced/);
+  const reset = (to: string): unknown => execFileSync('git', ['reset', '-q', '--hard', to], { cwd: join(directory, 'site') });
+  reset(first);
+  await fails(/does not descend from the applied commit/);
+  reset(last);
 
   await ok(`acl token delete ${/^git:site .* (\S{36}) /m.exec(await ok('acl token list'))?.[1]}`);
   await fails(/"serai git update site" creates a new one/);

@@ -23,7 +23,7 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
       VAULT_TOKEN: vault.root.reveal(),
     });
     assert.equal(code, 0, stdout + stderr);
-    return stdout + stderr;
+    return stderr + stdout;
   };
   const file = (name: string, text: string): string => {
     writeFileSync(join(admin.directory, name), text);
@@ -47,7 +47,7 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
     await admin.ok(`context invite -management -token=${derived} laptop`);
     await admin.ok('operator snapshot save before.snap');
     const { stderr } = await admin.ok('acl token delete -cascade -user alice');
-    assert.match(stderr, /token: \w+ "alice"[^]*open invitation or join token: \w+ for "laptop"/);
+    assert.match(stderr, /token: \w+ "alice"[\s\S]*open invitation or join token: \w+ for "laptop"/);
     await admin.ok('operator snapshot restore before.snap');
     assert.deepEqual(await Promise.all([alice, derived].map(works)), [false, false]);
     assert.doesNotMatch((await admin.ok('join-token list')).stdout, /laptop/);
@@ -81,7 +81,7 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
     const stolen = await run('acme', `-token=${token} `);
     assert.match(
       await withVault('namespace delete -cascade acme'),
-      /variable: secret[^]*token: \w+ "team"[^]*Successfully deleted/,
+      /variable: secret[\s\S]*token: \w+ "team"[\s\S]*Successfully deleted/,
     );
     assert.equal(await works(token), false);
     await assert.rejects(lookUpSelf(vault.client(), stolen.token), { code: 'denied' });
@@ -93,12 +93,17 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
   await t.test('a reused name and a lifted restriction are reported, and var patch keeps items', async () => {
     await admin.ok(`acl policy apply -job=web old ${file('p.hcl', 'node { policy = "deny" }')}`);
     const weakened = await admin.ok(`acl policy apply old ${file('p.hcl', 'node { policy = "read" }')}`);
-    assert.match(weakened.stderr, /no longer applies to job "web"[^]*no longer denies node/);
-    await create('-policy=old -name=holder');
-    assert.match((await admin.ok('acl policy delete old')).stderr, /These remain[^]*"holder"/);
+    assert.match(weakened.stderr, /no longer applies to job "web"[\s\S]*no longer denies node/);
+    const holder = await create('-policy=old -name=holder');
+    await admin.ok(['consul', 'acl', 'policy', 'create', '-name=serai-policy-old', '-rules=key_prefix "" { policy = "write" }']);
+    const writes = async (): Promise<boolean> => (await admin.serai(['consul', 'kv', 'put', `-token=${holder}`, 'k', 'v'])).code === 0;
+    assert.equal(await writes(), true);
+    assert.match((await admin.ok('acl policy delete old')).stderr, /These remain[\s\S]*"holder"/);
+    assert.equal(await writes(), false);
+    assert.match((await admin.serai(['audit', 'posture'])).stdout, /deleted policy old/);
     assert.match(
       (await admin.ok('acl policy apply old p.hcl')).stderr,
-      /will apply to the new one[^]*"holder"/,
+      /will apply to the new one[\s\S]*"holder"/,
     );
     const patched = await admin.ok('var patch -out=json -remove=level nomad/jobs/web user=app');
     assert.deepEqual(JSON.parse(patched.stdout).Items, { password: 'x', user: 'app' });

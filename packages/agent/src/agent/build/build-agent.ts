@@ -121,6 +121,7 @@ export async function buildAgent(
   if (options.tls.http && !tls.store.http)
     throw new AppError('internal', 'there is no certificate for HTTPS');
   const catalog = await startCatalog(base, { rpc, client, server: side?.server }, late);
+  if (options.telemetry.prometheus && options.acl.enabled) base.hub.logger('http').warn(metricsNeedToken);
   const ports = new HttpPorts();
   const parts = { tls, client, drivers: late.drivers, server: side?.server, catalog, ports };
   const reload = createReloader(base, { ...parts, ...audit });
@@ -330,3 +331,6 @@ function authenticatorOf(
   lifecycle.onStop('authenticator', () => tasks.stop());
   return authenticator;
 }
+
+const metricsNeedToken =
+  'to scrape /v1/metrics, Prometheus needs a token with agent { policy = "read" } in its authorization setting';

@@ -74,10 +74,6 @@ export class HttpPorts {
     { options, lifecycle }: Pick<AgentBase, 'options' | 'lifecycle'>,
     dependencies: HttpDependencies,
   ): Promise<HttpServer> {
-    if (options.telemetry.prometheus && options.acl.enabled)
-      dependencies.log.warn(
-        'Prometheus needs a token with agent { policy = "read" } in its authorization setting to scrape /v1/metrics',
-      );
     const make = (port: HttpPort, addresses = port.options(options).addresses): HttpServer =>
       new HttpServer(
         { ...port.options(options), addresses },

@@ -107,6 +107,8 @@ const valid: Readonly<Record<string, { readonly query?: string; readonly body?: 
   'search.prefix': { body: { Prefix: 'x', Context: 'all' } },
   'search.fuzzy': { body: { Text: 'x1', Context: 'all' } },
   'pki.rotate': { body: {} },
+  'pki.revoke-stolen': { body: { Machine: 'x1' } },
+  'overview.change-impact': { body: { Kind: 'policy', Name: 'x1' } },
   'pki.revoke': { body: { NodeID: 'x1' } },
   'pki.cli': { body: { Label: 'x1' } },
   'pki.create-join-token': { body: { Role: 'client' } },

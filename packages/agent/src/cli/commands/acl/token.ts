@@ -73,7 +73,7 @@ export const remove = changeCommand({
 Deletes an ACL token. It stops working immediately, its streams and sessions are closed, and its open invitations and join
 tokens are withdrawn. The tokens that were created with it are listed, and remain unless you pass -cascade.
 
-To off-board a person: serai acl token delete -cascade -user alice@example.com`,
+To off-board a person, run "serai acl token delete -cascade -user alice@example.com".`,
   flags: {
     cascade: {
       kind: 'bool',

@@ -44,6 +44,9 @@ test("without a file argument, the audit log in the context's data directory is 
   const log = join(dataDir, 'audit', 'audit.log');
   const ui = await verify();
   assert.ok(ui.out.startsWith(`==> ${log}\n`), ui.out + ui.err);
+  assert.match(ui.err, /without a signature anyone could have rewritten it/);
+  assert.doesNotMatch(ui.out, /No line was changed/);
+  assert.match((await verify('-allow-unsigned')).out, /No line was changed/);
 
   // The last entry of the agent's own log is known, even if the log is given by path. That of a copy is not.
   writeFileSync(join(dataDir, 'audit', 'head.json'), '{"seq":9,"hash":"x"}');

@@ -22,3 +22,21 @@ test('node drain -monitor returns when the drain has ended and left allocations 
   assert.equal(code, 0, ui.err);
   assert.match(ui.out, /1 allocation\(s\) keep running/);
 });
+
+test('a drain without capacity elsewhere names the job, and is canceled on a terminal', async (t) => {
+  const cluster = await TestCluster.start(t);
+  await cluster.addNode();
+  await cluster.run(mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Count: 1 })] }));
+  const http = await testHttp(t, { dependencies: { rpc: cluster.rpc } });
+  for (const ask of [async () => 'n', undefined]) {
+    const ui = new FakeTerminal();
+    const code = await dispatch(['node', 'drain', '-enable', '-detach', cluster.live('web')[0]?.NodeID ?? ''], {
+      ...{ ui, ask, cwd: '/', signal: t.signal, stdinIsPiped: false, clock: systemClock },
+      env: { NOMAD_ADDR: `http://127.0.0.1:${http.port}` },
+      readInput: () => assert.fail('reads no file'),
+      readBytes: () => assert.fail('reads no file'),
+    });
+    assert.match(ui.err, /No other node can run these.*job web/s);
+    assert.deepEqual([code, /drain strategy set/.test(ui.out)], ask ? [1, false] : [0, true]);
+  }
+});

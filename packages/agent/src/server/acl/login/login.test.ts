@@ -206,3 +206,18 @@ test("an auth method's client secret is encrypted and never returned", async (t)
   await value(root, 'PUT /v1/acl/auth-method/ci', { ...made, MaxTokenTTL: '1h' });
   assert.equal(stored(), before, 'what nobody is shown is not lost by a change');
 });
+
+test('a login token is revoked with its user, with a binding rule that it matched, and with its auth method', async (t) => {
+  const { rule, token, login, ask, root } = await setUp(t);
+  await rule({ BindName: 'read' });
+  const { ID } = (await rule({ BindName: 'deploy', Selector: '"admins" in list.groups' })).json<{ ID: string }>();
+  const secrets: string[] = [];
+  for (const claims of [{ email: 'anna@example.com' }, { groups: ['admins'] }, {}])
+    secrets.push((await login(await token({ claims }))).json<ACLTokenResponse>().SecretID);
+  const paths = ['tokens?user=anna@example.com', `binding-rule/${ID}`, 'auth-method/ci'];
+  for (const [at, path] of paths.entries()) {
+    assert.equal((await ask(root, `DELETE /v1/acl/${path}`)).status, 200);
+    for (const [other, secret] of secrets.entries())
+      assert.equal((await ask(secret, 'GET /v1/acl/token/self')).status, other <= at ? 403 : 200, path);
+  }
+});

@@ -218,6 +218,6 @@ test('a login token is revoked with its user, with a binding rule that it matche
   for (const [at, path] of paths.entries()) {
     assert.equal((await ask(root, `DELETE /v1/acl/${path}`)).status, 200);
     for (const [other, secret] of secrets.entries())
-      assert.equal((await ask(secret, 'GET /v1/acl/token/self')).status, other <= at ? 403 : 200, path);
+      assert.equal((await ask(secret, 'GET /v1/acl/policies')).status, other <= at ? 403 : 200, path);
   }
 });

@@ -6,11 +6,15 @@ import { parsePolicy } from './parse/parse-policy.ts';
 
 const block = (namespace: string, path: string, capability: string): string =>
   `namespace "${namespace}" {\nvariables {\npath "${path}" { capabilities = ["${capability}"] }\n}\n}\n`;
-const warnings = (...blocks: string[]): string[] => overriddenDenials(parsePolicy(blocks.join(''), { name: 'p' }));
+const warnings = (...blocks: string[]): string[] =>
+  overriddenDenials(parsePolicy(blocks.join(''), { name: 'p' }));
 
 test('a denial of variables that a closer namespace overrides gets a warning', () => {
   const denial = block('*', 'keys/*', 'deny');
-  assert.match(warnings(denial, block('production', '*', 'read')).join(), /"keys\/\*" has no effect in namespace "production"/);
+  assert.match(
+    warnings(denial, block('production', '*', 'read')).join(),
+    /"keys\/\*" has no effect in namespace "production"/,
+  );
   assert.deepEqual(warnings(denial, block('production', 'app/*', 'read')), []);
   assert.deepEqual(warnings(denial, block('qa', '*', 'read')), [], 'the denial is closer');
 });

@@ -44,7 +44,10 @@ export function impactLines(
       ? ' (-cascade removes them, also afterwards)'
       : '';
   return [
-    ...section(Cascade ? 'Still in use; jobs are stopped, but volumes are yours to delete:' : 'Still in use by:', InUse),
+    ...section(
+      Cascade ? 'Still in use; jobs are stopped, but volumes are yours to delete:' : 'Still in use by:',
+      InUse,
+    ),
     ...section('This also deletes:', Removed),
     ...section(
       Spec === ''

@@ -4,7 +4,16 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, before, test } from 'node:test';
@@ -41,6 +50,8 @@ const job = (
 const idle = (name: string, head = ''): string => job(name, { head, count: 0 });
 
 const directory = mkdtempSync(join(tmpdir(), 'serai-apply-'));
+// Confined tasks reach their directories by path.
+chmodSync(directory, 0o711);
 const data = join(directory, 'data');
 const host = `127.${randomInt(1, 255)}.${randomInt(0, 255)}.1`;
 let tenant = {};
@@ -306,7 +317,8 @@ test('a Git source deploys signed commits with its own token, and holds a versio
   assert.match(await ok('git sync site', tenant), /Held: job shop\/web: its deployment failed/);
   const last = commit({});
   assert.match(await ok('git sync site', tenant), /Status += synced/);
-  const reset = (to: string): unknown => execFileSync('git', ['reset', '-q', '--hard', to], { cwd: join(directory, 'site') });
+  const reset = (to: string): unknown =>
+    execFileSync('git', ['reset', '-q', '--hard', to], { cwd: join(directory, 'site') });
   reset(first);
   await fails(/does not descend from the applied commit/);
   reset(last);

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { createHmac, randomInt, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { globSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, globSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { get } from 'node:https';
 import { tmpdir } from 'node:os';
@@ -49,6 +49,8 @@ test('a rollback is notified once to its namespace, despite a restart and a rece
   skip,
 }, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-notify-'));
+  // Confined tasks reach their directories by path.
+  chmodSync(directory, 0o711);
   const data = join(directory, 'data');
   const host = `127.${randomInt(1, 255)}.${randomInt(0, 255)}.1`;
   const run = (line: string, env = {}) =>

@@ -95,8 +95,16 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
     const weakened = await admin.ok(`acl policy apply old ${file('p.hcl', 'node { policy = "read" }')}`);
     assert.match(weakened.stderr, /no longer applies to job "web"[\s\S]*no longer denies node/);
     const holder = await create('-policy=old -name=holder');
-    await admin.ok(['consul', 'acl', 'policy', 'create', '-name=serai-policy-old', '-rules=key_prefix "" { policy = "write" }']);
-    const writes = async (): Promise<boolean> => (await admin.serai(['consul', 'kv', 'put', `-token=${holder}`, 'k', 'v'])).code === 0;
+    await admin.ok([
+      'consul',
+      'acl',
+      'policy',
+      'create',
+      '-name=serai-policy-old',
+      '-rules=key_prefix "" { policy = "write" }',
+    ]);
+    const writes = async (): Promise<boolean> =>
+      (await admin.serai(['consul', 'kv', 'put', `-token=${holder}`, 'k', 'v'])).code === 0;
     assert.equal(await writes(), true);
     assert.match((await admin.ok('acl policy delete old')).stderr, /These remain[\s\S]*"holder"/);
     assert.equal(await writes(), false);

@@ -121,7 +121,7 @@ export async function buildAgent(
   if (options.tls.http && !tls.store.http)
     throw new AppError('internal', 'there is no certificate for HTTPS');
   const catalog = await startCatalog(base, { rpc, client, server: side?.server }, late);
-  if (options.telemetry.prometheus && options.acl.enabled) base.hub.logger('http').warn(metricsNeedToken);
+  warnOfClosedMetrics(base);
   const ports = new HttpPorts();
   const parts = { tls, client, drivers: late.drivers, server: side?.server, catalog, ports };
   const reload = createReloader(base, { ...parts, ...audit });
@@ -332,5 +332,8 @@ function authenticatorOf(
   return authenticator;
 }
 
-const metricsNeedToken =
-  'to scrape /v1/metrics, Prometheus needs a token with agent { policy = "read" } in its authorization setting';
+/** Nomad serves metrics without a token, so a scrape configuration from its guides is denied. */
+function warnOfClosedMetrics({ options, hub }: AgentBase): void {
+  if (!options.telemetry.prometheus || !options.acl.enabled) return;
+  hub.logger('http').warn('to scrape /v1/metrics, Prometheus needs a token with agent { policy = "read" }');
+}

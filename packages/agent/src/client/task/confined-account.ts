@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // The account that the `raw_exec` tasks of a confined job run as. It has no entry in /etc/passwd.
 
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
 import type { Job, TaskGroup } from '@serai/api';
+import { AppError } from '#base';
 import { confinedGid } from '#model';
 import type { UserIdentity } from '#supervisor';
 
@@ -42,4 +44,14 @@ export function withoutDeviceFiles(job: Job, config: unknown): unknown {
   if (!job.ConfinedAs || !added || !dropped) return config;
   const cap_add = added.filter((name) => !/^\s*(cap_)?mknod\s*$/i.test(name));
   return { ...(config as object), cap_add, cap_drop: [...dropped, 'mknod'] };
+}
+
+/** Throws if a directory above an allocation's keeps confined accounts out, as that of root's home does. */
+export function requireReachable(allocDir: string): void {
+  for (let path = dirname(allocDir); path !== dirname(path); path = dirname(path))
+    if ((statSync(path).mode & 0o001) === 0)
+      throw new AppError(
+        'denied',
+        `the task's unprivileged account can't pass through ${path}: run "chmod o+x ${path}" on the node, or submit the job with the capability alloc-node-exec`,
+      );
 }

@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -16,6 +16,8 @@ import { Newcomer } from './stage/newcomer.ts';
 
 async function bootMachines(t: TestContext): Promise<readonly [Newcomer, Newcomer]> {
   const directory = mkdtempSync(join(tmpdir(), 'serai-registry-'));
+  // Confined tasks reach their directories by path.
+  chmodSync(directory, 0o711);
   const net = await Switch.boot();
   const machines = [net.machine];
   t.after(async () => {

@@ -30,12 +30,15 @@ test('a drain without capacity elsewhere names the job, and is canceled on a ter
   const http = await testHttp(t, { dependencies: { rpc: cluster.rpc } });
   for (const ask of [async () => 'n', undefined]) {
     const ui = new FakeTerminal();
-    const code = await dispatch(['node', 'drain', '-enable', '-detach', cluster.live('web')[0]?.NodeID ?? ''], {
-      ...{ ui, ask, cwd: '/', signal: t.signal, stdinIsPiped: false, clock: systemClock },
-      env: { NOMAD_ADDR: `http://127.0.0.1:${http.port}` },
-      readInput: () => assert.fail('reads no file'),
-      readBytes: () => assert.fail('reads no file'),
-    });
+    const code = await dispatch(
+      ['node', 'drain', '-enable', '-detach', cluster.live('web')[0]?.NodeID ?? ''],
+      {
+        ...{ ui, ask, cwd: '/', signal: t.signal, stdinIsPiped: false, clock: systemClock },
+        env: { NOMAD_ADDR: `http://127.0.0.1:${http.port}` },
+        readInput: () => assert.fail('reads no file'),
+        readBytes: () => assert.fail('reads no file'),
+      },
+    );
     assert.match(ui.err, /No other node can run these.*job web/s);
     assert.deepEqual([code, /drain strategy set/.test(ui.out)], ask ? [1, false] : [0, true]);
   }

@@ -46,13 +46,16 @@ test('-early-return does not run the command while another process holds the loc
   assert.match(ui.err, /the command was not run/);
 });
 
-test('a lost lock also terminates the program that the shell waits for, and waits for it', { timeout: 60_000 }, async (t) => {
+test('a lost lock also terminates the program that the shell waits for, and waits for it', {
+  timeout: 60_000,
+}, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-lock-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const created = async (name: string): Promise<void> => {
     while (!existsSync(join(directory, name))) await sleep(20, undefined, { signal: t.signal });
   };
-  const inner = 'trap "sleep 0.3; touch stopped; exit" TERM; touch started; for i in $(seq 60); do sleep 1; done';
+  const inner =
+    'trap "sleep 0.3; touch stopped; exit" TERM; touch started; for i in $(seq 60); do sleep 1; done';
   const { clock, code } = lock(['app/db', `cd ${directory} && sh -c '${inner}'; true`], (path) =>
     path.includes('lock-renew') ? 409 : 200,
   );

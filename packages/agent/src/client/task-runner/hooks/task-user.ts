@@ -4,7 +4,7 @@
 
 import type { TaskSetup } from '#drivers';
 import { lookUpIdentity } from '#supervisor';
-import { confinedAccount, confinedId } from '../../task/confined-account.ts';
+import { confinedAccount, confinedId, requireReachable } from '../../task/confined-account.ts';
 import { taskEnv } from '../../task/env-builder.ts';
 import type { TaskContext, TaskHook } from '../../task/task-hook.ts';
 
@@ -27,6 +27,7 @@ export async function resolveTaskUser(
 export const taskUserHook: TaskHook = {
   name: 'task_user',
   prestart: async ({ allocDir, task, driver }, { user }) => {
+    if (user?.isConfined) requireReachable(allocDir.path);
     if (user) await allocDir.giveSecrets(task.Name, user);
     if (driver.capabilities.fsIsolation === 'image') await allocDir.giveToImage(task.Name);
     return {};

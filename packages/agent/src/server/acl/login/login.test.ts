@@ -210,7 +210,9 @@ test("an auth method's client secret is encrypted and never returned", async (t)
 test('a login token is revoked with its user, with a binding rule that it matched, and with its auth method', async (t) => {
   const { rule, token, login, ask, root } = await setUp(t);
   await rule({ BindName: 'read' });
-  const { ID } = (await rule({ BindName: 'deploy', Selector: '"admins" in list.groups' })).json<{ ID: string }>();
+  const { ID } = (await rule({ BindName: 'deploy', Selector: '"admins" in list.groups' })).json<{
+    ID: string;
+  }>();
   const secrets: string[] = [];
   for (const claims of [{ email: 'anna@example.com' }, { groups: ['admins'] }, {}])
     secrets.push((await login(await token({ claims }))).json<ACLTokenResponse>().SecretID);

@@ -121,7 +121,6 @@ export async function buildAgent(
   if (options.tls.http && !tls.store.http)
     throw new AppError('internal', 'there is no certificate for HTTPS');
   const catalog = await startCatalog(base, { rpc, client, server: side?.server }, late);
-  warnOfClosedMetrics(base);
   const ports = new HttpPorts();
   const parts = { tls, client, drivers: late.drivers, server: side?.server, catalog, ports };
   const reload = createReloader(base, { ...parts, ...audit });
@@ -330,10 +329,4 @@ function authenticatorOf(
   tasks.run('learn of ACLs', (signal) => authenticator.learn(signal));
   lifecycle.onStop('authenticator', () => tasks.stop());
   return authenticator;
-}
-
-/** Nomad serves metrics without a token, so a scrape configuration from its guides is denied. */
-function warnOfClosedMetrics({ options, hub }: AgentBase): void {
-  if (!options.telemetry.prometheus || !options.acl.enabled) return;
-  hub.logger('http').warn('to scrape /v1/metrics, Prometheus needs a token with agent { policy = "read" }');
 }

@@ -55,6 +55,10 @@ export class Agent {
       await this.#base.lifecycle.stop();
       throw AppError.from(error);
     }
+    const { telemetry, acl } = this.#base.options;
+    // Nomad serves metrics without a token, so a scrape configuration from its guides is denied.
+    if (telemetry.prometheus && acl.enabled)
+      this.#base.hub.logger('http').warn('Prometheus needs a token with agent:read to scrape /v1/metrics');
   }
 
   /** Stops the agent. Its tasks keep running unless `tasks` is set. */

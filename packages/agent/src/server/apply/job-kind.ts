@@ -74,12 +74,9 @@ async function compareJob(
   const context = afterEarlierSteps(planning);
   await runCooperatively(checkJobSize(job));
   const wanted = withScaledCounts(job, stored);
-  const isSame =
-    stored !== undefined &&
-    !jobSpecChanged(
-      stored,
-      withServerFields(await withJobDefaults(context, wanted, submitterOf(guard)), stored),
-    );
+  // An unchanged file leaves the job as it is, whoever applies it.
+  const defaulted = { ...(await withJobDefaults(context, wanted)), ConfinedAs: stored?.ConfinedAs ?? 0 };
+  const isSame = stored !== undefined && !jobSpecChanged(stored, withServerFields(defaulted, stored));
   // A Git source would retry at every sync.
   const isRetry = isSame && commit === '' && deploymentOfCurrentVersion(state, stored)?.Status === 'failed';
   if (isSame && !isRetry) return undefined;

@@ -15,7 +15,7 @@ import { OidcCallback } from './oidc-callback.ts';
 const clientNonceBytes = 32;
 
 /** The callback address if the default is taken, as it is by the web UI of `serai up`. */
-const spareCallbackAddress = 'localhost:4650';
+const spareCallbackAddress = 'localhost:4250';
 
 /** Logs in through an OIDC provider in the browser and returns the resulting ACL token. */
 async function oidcLogin(
@@ -65,7 +65,7 @@ Set NOMAD_TOKEN to the secret ID that is printed. Without -method, it uses the d
       kind: 'text',
       default: 'localhost:4649',
       hint: 'address',
-      help: 'Local address for the OIDC callback. The auth method must allow http://<address>/oidc/callback. If the default is taken, as by the web UI of "serai up", localhost:4650 is used.',
+      help: 'Local address for the OIDC callback. The auth method must allow http://<address>/oidc/callback. If the default is taken, as by the web UI of "serai up", localhost:4250 is used.',
     },
     ...dataFlags,
   },

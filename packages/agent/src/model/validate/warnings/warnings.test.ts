@@ -127,7 +127,9 @@ test('a hostname on the host network, and DNS settings that no task uses, are re
 
 test("port 53 on the host's network causes a warning, since the DNS proxy may have it", () => {
   const warnings = (Mode: string): string => {
-    const Networks = [make(NetworkResource, { Mode, ReservedPorts: [make(Port, { Label: 'dns', Value: 53 })] })];
+    const Networks = [
+      make(NetworkResource, { Mode, ReservedPorts: [make(Port, { Label: 'dns', Value: 53 })] }),
+    ];
     const job = mockJob({ TaskGroups: [mockTaskGroup({ Networks })] });
     return runToCompletion(jobWarnings(job, { catalog: true })).join();
   };

@@ -91,6 +91,11 @@ const tasks = [
     where: /docker \w+: (container\.SecurityOpt|status NoNewPrivs)$/,
     serai: /no-new-privileges|^1$/,
   }),
+  known(
+    "a container's entrypoint",
+    { where: /docker process: container\.Entrypoint$/, serai: /^\/\.serai\/launch$/ },
+    { where: /docker process: container\.Cmd$/, serai: / \/bin\/env / },
+  ),
   known('`load`', { where: /docker network: container\.Image$/, serai: /^sha256:/ }),
   known('`cpuset_cpus`', { where: /docker process: container\.CpusetCpus$/, serai: /^0$/ }),
 ].flat();

@@ -39,7 +39,7 @@ const web = `group "web" {
  * Traefik as users typically configure it: a native service that reads the agent's address and its token from the
  * environment.
  */
-const proxy = `group "traefik" {
+const proxy = (program: string): string => `group "traefik" {
   network {
     mode = "bridge"
     port "http" { static = 8088 }
@@ -52,7 +52,7 @@ const proxy = `group "traefik" {
   task "traefik" {
     driver = "raw_exec"
     config {
-      command = "${traefik}"
+      command = "${program}"
       args = [
         "--entrypoints.web.address=:8088", "--global.checknewversion=false", "--log.level=info",
         "--providers.consulcatalog.connectaware=true", "--providers.consulcatalog.exposedbydefault=false",
@@ -121,7 +121,10 @@ test('real peers in the service mesh', { skip: skipWithoutMachines(), timeout: 9
   await server.ok(['up', ...server.place()]);
   const tenant = await meshTenant(server, 'default');
   const spiffe = await spiffeGroup(join(server.home, 'spiffe'));
-  await tenant.run([api, web, spiffe, ...(traefik ? [proxy] : [])]);
+  // The original may be in a directory that a confined task can't enter.
+  const traefikCopy = join(server.home, 'traefik');
+  if (traefik) copyFileSync(traefik, traefikCopy);
+  await tenant.run([api, web, spiffe, ...(traefik ? [proxy(traefikCopy)] : [])]);
 
   await t.test("Consul's proxy calls a job's sidecar, as Consul's CLI allows", async () => {
     const token = await consulToken('caller');

@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
@@ -104,6 +104,8 @@ export class Stage {
 
   constructor(t: Pick<TestContext, 'after'>) {
     this.directory = mkdtempSync(join(tmpdir(), 'serai-e2e-'));
+    // Confined tasks reach their directories by path.
+    chmodSync(this.directory, 0o711);
     t.after(() => this.#close());
   }
 

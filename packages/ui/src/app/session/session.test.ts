@@ -15,7 +15,7 @@ registerHooks({
 test("the session stays in the agent's own region while the page shows another", async (t) => {
   const location = new URL('https://agent/ui/?region=west');
   const page = { location, document: { baseURI: 'https://agent/ui/' }, addEventListener: () => {} };
-  Object.assign(globalThis, page, { window: globalThis });
+  Object.assign(globalThis, page, { window: globalThis, isSecureContext: true });
   const urls: string[] = [];
   t.mock.method(globalThis, 'fetch', async (url: string) => {
     urls.push(String(url));

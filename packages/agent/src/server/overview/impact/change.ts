@@ -51,7 +51,9 @@ function changeImpact(state: StateReader, change: ProposedChange, cascade?: Casc
       Kept: kind ? leftovers(state, { kind, name }) : null,
       Weakened: weakened(state, change),
     };
-  const affected = kind ? affectedBy(state, { kind, name }, cascade) : [];
+  const all = kind ? affectedBy(state, { kind, name }, cascade) : [];
+  // Evaluations are the scheduler's bookkeeping, so their removal is no loss to ask about.
+  const affected = all.filter(({ what }) => what !== 'evaluation');
   const having = (wanted: string): string[] =>
     describeAffected(affected.filter(({ fate }) => fate === wanted));
   return { Removed: having('removed'), Kept: having('kept'), InUse: having('in use'), Weakened: null };

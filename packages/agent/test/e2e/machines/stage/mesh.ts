@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import {
+  chmodSync,
   globSync,
   mkdtempSync,
   readdirSync,
@@ -26,6 +27,8 @@ export async function meshNetwork(
   t: TestContext,
 ): Promise<(name: string, address: string) => Promise<Newcomer>> {
   const directory = mkdtempSync(join(tmpdir(), 'serai-mesh-'));
+  // Confined tasks reach their directories by path.
+  chmodSync(directory, 0o711);
   const net = await Switch.boot();
   const machines = [net.machine];
   t.after(async () => {

@@ -348,7 +348,9 @@ test('a second server joins and leaves, and the first continues alone and migrat
   assert.match((await user.ok('server members')).stdout, /^two\..* left /m);
 
   // The only server has no cluster to leave.
-  assert.match((await user.ok('down -leave')).stderr, /did not leave the cluster/);
+  const stayed = await user.serai(['down', '-leave']);
+  assert.equal(stayed.code, 1);
+  assert.match(stayed.stderr, /did not leave the cluster/);
   // The command uses the settings of "serai up".
   const move = ['server', 'migrate-state', '-to=embedded', `-data-dir=${user.data}`];
   assert.match((await user.ok(move)).stdout, /Moved \d+ rows/);

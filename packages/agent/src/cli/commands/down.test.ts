@@ -33,17 +33,18 @@ async function run(home: string, argv: readonly string[]): Promise<{ code: numbe
   return { code, err: ui.err };
 }
 
-test('-leave warns that a stopped server is still a member', async (t) => {
+test('-leave fails if a stopped server is still a member', async (t) => {
   const dataDir = await dataDirectory(t);
-  const leave = async (): Promise<string> =>
-    (await run(dataDir, ['down', '-leave', `-data-dir=${dataDir}`])).err;
-  assert.equal(await leave(), '', 'a client has nothing to leave');
+  const leave = () => run(dataDir, ['down', '-leave', `-data-dir=${dataDir}`]);
+  assert.deepEqual(await leave(), { code: 0, err: '' }, 'a client has nothing to leave');
   const { memberFile } = dataDirLayout(dataDir);
   await mkdir(dirname(memberFile), { recursive: true });
   await writeFile(memberFile, '{"peerUrl":"https://10.0.0.1:4650"}');
-  assert.match(await leave(), /did not leave the cluster, because it is not running/);
+  const { code, err } = await leave();
+  assert.equal(code, 1);
+  assert.match(err, /did not leave the cluster, because it is not running/);
   await writeFile(memberFile, '{"lost":true}');
-  assert.equal(await leave(), '', 'it has already left');
+  assert.deepEqual(await leave(), { code: 0, err: '' }, 'it has already left');
 });
 
 test('-stop-tasks stops the proxies of an agent that has already exited', {

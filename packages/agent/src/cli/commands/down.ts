@@ -33,7 +33,7 @@ the agent has already exited. An agent that starts at boot still does so.
 
 A stopped server remains a member, and the other servers wait for it to return. With -leave, it leaves the cluster
 first, so that the remaining servers keep quorum, even if only one remains. -leave also stops its tasks and
-disables its start at boot. "serai up" rejoins the cluster.`,
+disables its start at boot. "serai up" rejoins the cluster. If the server did not leave, the command exits with 1.`,
   usesApi: false,
   flags: {
     ...dataDirFlag,
@@ -56,20 +56,22 @@ disables its start at boot. "serai up" rejoins the cluster.`,
     const tasks = flags.bool('stop-tasks') || leaves;
     if (!running) {
       context.ui.output(`==> No agent is running for ${layout.dataDir}`);
-      if (leaves && existsSync(layout.memberFile) && !hasLeft(layout)) {
-        context.ui.warn(
+      const stays = leaves && existsSync(layout.memberFile) && !hasLeft(layout);
+      if (stays) {
+        context.ui.error(
           '==> The server did not leave the cluster, because it is not running. Start it and repeat this command, or run "serai operator raft remove-peer" on another server.',
         );
       }
       if (tasks) await stopLeft(context, layout);
-      return 0;
+      return stays ? 1 : 0;
     }
     if (leaves) await writeFileAtomic(layout.leaveFile, '');
     await stop(context, running, tasks);
     await removePidFile(layout.pidFile, running);
     if (leaves && hasLeft(layout)) await disableService(context, layout);
-    if (leaves && existsSync(join(layout.dataDir, 'server')) && !hasLeft(layout)) {
-      context.ui.warn(
+    const stays = leaves && storesState(layout) && !hasLeft(layout);
+    if (stays) {
+      context.ui.error(
         '==> The server did not leave the cluster: it is the only one, or the others rejected the change. See its log.',
       );
     }
@@ -78,7 +80,7 @@ disables its start at boot. "serai up" rejoins the cluster.`,
         ? `==> The agent (pid ${running.pid}) stopped its tasks and exited`
         : `==> The agent (pid ${running.pid}) exited; its tasks keep running`,
     );
-    return 0;
+    return stays ? 1 : 0;
   },
 });
 
@@ -95,6 +97,11 @@ async function stopLeft({ ui, clock }: CommandContext, { dataDir }: DataDirLayou
   const count = await stopOrphanedTasks({ dataDir, clock, log: nullLogger });
   if (count > 0)
     ui.output(`==> Stopped ${count === 1 ? '1 task' : `${count} tasks`} that the agent had left running`);
+}
+
+/** Whether the agent is a server with a copy of the cluster's state. One with an external etcd has no membership to give up. */
+function storesState({ dataDir, memberFile }: DataDirLayout): boolean {
+  return existsSync(memberFile) || existsSync(join(dataDir, 'server/state'));
 }
 
 function hasLeft({ memberFile }: DataDirLayout): boolean {

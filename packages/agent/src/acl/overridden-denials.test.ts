@@ -18,3 +18,10 @@ test('a denial of variables that a closer namespace overrides gets a warning', (
   assert.deepEqual(warnings(denial, block('production', 'app/*', 'read')), []);
   assert.deepEqual(warnings(denial, block('qa', '*', 'read')), [], 'the denial is closer');
 });
+
+// maxComparedRules
+test('at most 50 denials are compared', () => {
+  const paths = Array.from({ length: 51 }, (_, n) => `path "keys/${n}" { capabilities = ["deny"] }`);
+  const denials = `namespace "*" {\nvariables {\n${paths.join('\n')}\n}\n}\n`;
+  assert.equal(warnings(denials, block('production', '*', 'read')).length, 50);
+});

@@ -72,11 +72,12 @@ test("the guide's certificate commands work, with the nonstandard -d flag treate
   const made = await run(['tls', 'cert', 'create', '-server', '-d=3650'], { cwd });
   assert.equal(made.code, 0, made.ui.err);
   assert.match(made.ui.err, /-d is treated as -days/);
+  assert.match(made.ui.err, /expires with its CA on \d{4}-\d\d-\d\d, not in 3650 days/);
   assert.match(
     made.ui.out,
     /==> Using consul-agent-ca\.pem and consul-agent-ca-key\.pem\n==> Saved dc1-server-consul-0\.pem/,
   );
-  await run(['tls', 'cert', 'create', '-server'], { cwd });
+  assert.doesNotMatch((await run(['tls', 'cert', 'create', '-server'], { cwd })).ui.err, /expires with/);
   await run(['tls', 'cert', 'create', '-client', '-dc=eu'], { cwd });
   const files = readdirSync(cwd).filter((name) => !name.includes('-key'));
   assert.deepEqual(files, [

@@ -5,9 +5,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CatalogACL_Bootstrap, Deployment, DriverInfo, make, TaskLifecycleConfig } from '@serai/api';
 import { postureReport } from '#posture';
+import { ingressSettingsRow, replaceIngressHosts, updateIngressSettings } from '#state';
 import { aclCluster, mockAlloc, mockJob, mockNode, mockTask, mockTaskGroup } from '#testing';
 import { rawExecExposures } from '../acl/raw-exec.ts';
 import { bootstrapToken } from '../consul/acl/token-writes.ts';
+import { auditCluster } from './audit.ts';
 import { auditInputFromState, catalogFacts } from './cluster-facts.ts';
 
 test('raw_exec is reported for exactly the namespaces in which a tenant can reach it', async (t) => {
@@ -160,4 +162,39 @@ test('a stopped allocation that its namespace does not allow is reported until i
   for (const alloc of allocs)
     await writes.write('setup', (tx) => tx.put('allocs', { ...alloc, ClientStatus: 'complete' }));
   assert.deepEqual(found(), []);
+});
+
+test("a tenant's ingress host is reported unless its domain is reserved", async (t) => {
+  const { cluster } = await aclCluster(t);
+  const { context } = cluster.server;
+  const hosts = [
+    { Name: 'www.example.com', Namespace: 'default', JobID: 'web' },
+    { Name: 'www.shop.example.com', Namespace: 'shop', JobID: 'web' },
+    { Name: 'blog.example.com', Namespace: 'blog', JobID: 'web' },
+  ];
+  const { result } = await context.writes.write('setup', (tx) => {
+    const Reservations = { 'shop.example.com': 'shop' };
+    updateIngressSettings(tx, { Settings: { ...ingressSettingsRow(tx).Settings, Reservations } });
+    replaceIngressHosts(tx, new Map(hosts.map((host) => [host.Name, host])));
+    // The leader would soon drop hosts that no job declares.
+    return auditCluster(context, tx, { agents: [], silent: [] }).Findings ?? [];
+  });
+  assert.deepEqual(
+    result.filter(({ Check }) => Check === 'ingress-reservation').map(({ Where }) => Where),
+    ['namespace blog'],
+  );
+});
+
+test('only a management token turns the confinement of tenants off', async (t) => {
+  const { cluster, root, ask, value, token } = await aclCluster(t);
+  await value(root, 'PUT /v1/acl/policy/ops', { Name: 'ops', Rules: 'operator { policy = "write" }' });
+  const ops = (await token('ops')).SecretID;
+  const set = async (as: string, config: object): Promise<unknown> => {
+    const body = { SchedulerAlgorithm: 'spread', ...config };
+    const { status } = await ask(as, 'PUT /v1/operator/scheduler/configuration', body);
+    return [status, cluster.state.schedulerConfig().ConfineTenants];
+  };
+  assert.deepEqual(await set(ops, {}), [200, true]);
+  assert.deepEqual(await set(ops, { ConfineTenants: false }), [403, true]);
+  assert.deepEqual(await set(root, { ConfineTenants: false }), [200, false]);
 });

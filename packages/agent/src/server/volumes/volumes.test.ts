@@ -8,7 +8,9 @@ import {
   ClientHostVolume_Delete,
   CSIInfo,
   CSIVolume,
+  CSIVolume_Create,
   CSIVolume_Register,
+  csiCalls,
   decode,
   HostVolume,
   HostVolume_Create,
@@ -342,4 +344,29 @@ test('an allocation with a sticky or migrating ephemeral disk stays on its node 
       assert.equal(cluster.live('db')[0]?.NodeID, home, JSON.stringify(disk));
     }
   }
+});
+
+test("a CSI volume does not get the storage of another namespace's volume with the same name", async (t) => {
+  const cluster = await TestCluster.start(t);
+  const disks = decode(CSIInfo, { PluginID: 'disks', Healthy: true, ControllerInfo: {} });
+  const node = await cluster.addNode({ CSIControllerPlugins: { disks } });
+  const client = new FakeRpc();
+  const caller = cluster.server.localCaller({ reverse: client });
+  t.after(() => caller.stop());
+  const beat = make(Node_UpdateStatus.request, { Region: 'global', NodeID: node.id, Status: 'ready' });
+  await caller.call(Node_UpdateStatus, beat);
+  // Like real plugins, it returns the existing storage for a name that it knows.
+  const { to } = csiCalls.create;
+  client.on(to, ({ Name }) => make(to.reply, { ExternalVolumeID: `disk-${Name}` }));
+  const Namespaces = ['red', 'blue'].map((Name) => make(Namespace, { Name }));
+  await cluster.call(Namespace_UpsertNamespaces, { Namespaces });
+  const create = async (namespace: string, ID: string): Promise<string | undefined> => {
+    const RequestedCapabilities = [{ AccessMode: 'single-node-writer', AttachmentMode: 'file-system' }];
+    const Volumes = [decode(CSIVolume, { ID, PluginID: 'disks', RequestedCapabilities })];
+    await cluster.call(CSIVolume_Create, { Volumes, Namespace: namespace });
+    return cluster.state.csiVolume(namespace, ID)?.Volume.ExternalID;
+  };
+  assert.equal(await create('red', 'data'), 'disk-data');
+  assert.equal(await create('blue', 'data'), 'disk-blue-data');
+  await assert.rejects(create('red', 'blue-data'), /has storage named "blue-data" for another namespace/);
 });

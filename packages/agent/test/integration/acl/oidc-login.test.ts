@@ -6,6 +6,7 @@ import { type TestContext, test } from 'node:test';
 import type { ACLTokenResponse } from '@serai/api';
 import { systemClock } from '#base';
 import { type AclCluster, aclCluster, FakeTerminal, freePort } from '#testing';
+import { OidcCallback } from '../../../src/cli/commands/login/oidc-callback.ts';
 import { dispatch } from '../../../src/cli/run.ts';
 import { browse, client, startProvider } from './oidc-provider.ts';
 
@@ -116,4 +117,22 @@ test('a login cannot be completed with the wrong code, nonce, redirect URI or st
     assert.doesNotMatch(answer.text, new RegExp(client.secret));
   }
   assert.equal(cluster.state.count('aclTokens'), 1);
+});
+
+test('login uses a spare port if the default is taken, but never instead of a given one', async (t) => {
+  const { port } = await setUp(t);
+  const listen = t.mock.method(OidcCallback, 'listen', (_: string) => Promise.reject(new Error('taken')));
+  for (const flags of [[], ['-oidc-callback-addr=localhost:4649']]) {
+    const code = await dispatch(['login', ...flags], {
+      ...{ ui: new FakeTerminal(), cwd: '/', signal: t.signal, stdinIsPiped: false, clock: systemClock },
+      env: { NOMAD_ADDR: `http://127.0.0.1:${port}` },
+      readInput: () => assert.fail('reads no file'),
+      readBytes: () => assert.fail('reads no file'),
+    });
+    assert.equal(code, 1);
+  }
+  assert.deepEqual(
+    listen.mock.calls.map((call) => call.arguments[0]),
+    ['localhost:4649', 'localhost:4250', 'localhost:4649'],
+  );
 });

@@ -11,8 +11,9 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Agent } from '#agent';
 import { systemClock } from '#base';
+import { noAcls } from '#server';
 import { freePort } from '#testing';
-import { testAgentOptions } from '../../../src/testing/agent-options.ts';
+import { testAgentOptions, testServerOptions } from '../../../src/testing/agent-options.ts';
 
 const examples = join(import.meta.dirname, '../../../../../examples/prometheus');
 const installed = spawnSync('promtool', ['--version']).status === 0;
@@ -83,4 +84,18 @@ test('Prometheus scrapes an agent and evaluates the rules', { skip }, async (t) 
     return rules.length >= 6 && rules.every(({ health }) => health === 'ok');
   };
   await ask(port, 'rules', healthy);
+});
+
+test('an agent with ACLs says at startup that Prometheus needs a token', async (t) => {
+  for (const enabled of [true, false]) {
+    const directory = mkdtempSync(join(tmpdir(), 'serai-prometheus-'));
+    t.after(() => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }));
+    const server = testServerOptions({ acl: { ...noAcls, enabled } });
+    const options = testAgentOptions(directory, { client: null, server, acl: { enabled, ttlMs: 30_000 } });
+    const lines: string[] = [];
+    const agent = new Agent(options, (line) => void lines.push(line));
+    await agent.start();
+    await agent.stop();
+    assert.equal(lines.join('').includes('Prometheus needs a token with agent:read'), enabled);
+  }
 });

@@ -27,3 +27,12 @@ test("the session stays in the agent's own region while the page shows another",
   assert.equal(urls.length, 3);
   for (const url of urls) assert.doesNotMatch(url, /region/);
 });
+
+test('a sign-in over plain HTTP fails with the reason if the browser drops the cookie', async (t) => {
+  const location = new URL('http://agent/ui/');
+  const page = { location, document: { baseURI: 'http://agent/ui/' }, addEventListener: () => {} };
+  Object.assign(globalThis, page, { window: globalThis, isSecureContext: false });
+  t.mock.method(globalThis, 'fetch', async () => Response.json({ AccessorID: 'anonymous' }));
+  const { signIn } = await import('./session.ts');
+  await assert.rejects(signIn('secret'), /not served over HTTPS/);
+});

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import type { JsonWebKey } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { test } from 'node:test';
+import { Keyring_ListPublic } from '@serai/api';
+import { systemClock } from '#base';
+import { FakeTerminal, TestCluster, testHttp } from '#testing';
+import { vaultPublicKeys } from '#vault';
+import { dispatch } from '../../run.ts';
+
+test("vault setup asks before it changes or deletes an auth method with another cluster's keys", async (t) => {
+  const cluster = await TestCluster.start(t);
+  const http = await testHttp(t, { dependencies: { rpc: cluster.rpc } });
+  let keys: readonly string[] = ['the key of another cluster'];
+  const requests: string[] = [];
+  const vault = createServer(({ method, url }, response) => {
+    requests.push(`${method} ${url}`);
+    const isConfig = method === 'GET' && url === '/v1/auth/jwt-nomad/config';
+    const body = isConfig ? { data: { jwt_validation_pubkeys: keys } } : { errors: ['permission denied'] };
+    response.writeHead(isConfig ? 200 : 403).end(JSON.stringify(body));
+  });
+  await once(vault.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => vault.close().closeAllConnections());
+  const env = {
+    NOMAD_ADDR: `http://127.0.0.1:${http.port}`,
+    VAULT_ADDR: `http://127.0.0.1:${(vault.address() as AddressInfo).port}`,
+    VAULT_TOKEN: 'token',
+  };
+  const setUp = async (...flags: readonly string[]): Promise<string> => {
+    const ui = new FakeTerminal();
+    const code = await dispatch(['vault', 'setup', ...flags], {
+      ...{ ui, env, cwd: '/', signal: t.signal, stdinIsPiped: false, clock: systemClock },
+      ask: async () => 'n',
+      readInput: () => assert.fail('reads no file'),
+      readBytes: () => assert.fail('reads no file'),
+    });
+    return `${code} ${ui.err}`;
+  };
+  for (const flags of [[], ['-destroy', '-y']])
+    assert.match(await setUp(...flags), /^1 .*has none of this cluster's keys.*Canceled/s);
+  assert.deepEqual([...new Set(requests)], ['GET /v1/auth/jwt-nomad/config']);
+
+  const { PublicKeys } = await cluster.call(Keyring_ListPublic, {});
+  keys = vaultPublicKeys((PublicKeys ?? []) as JsonWebKey[]);
+  assert.doesNotMatch(await setUp('-destroy', '-y'), /has none of|Canceled/);
+});

@@ -196,7 +196,7 @@ class Fields {
       this.add('u', String(spec.identity.uid), 'user id');
       this.add('g', String(spec.identity.gid), 'group id');
       for (const group of spec.identity.groups) this.add('G', String(group), 'group id');
-      if (spec.identity.isConfined) this.add('P', '', 'no new privileges');
+      if (spec.identity.isConfined) this.add('P', '', 'confinement');
     }
     if (spec.args.length === 0) throw new AppError('invalid', 'args must contain at least the command name');
     for (const argument of spec.args) this.add('a', argument, 'argument');

@@ -32,9 +32,11 @@ test("a deploy token's raw_exec tasks are confined", { skip }, async (t) => {
   const setuid = join(user.directory, 'id');
   copyFileSync('/usr/bin/id', setuid);
   chmodSync(setuid, 0o4755);
+  // 0x400 is the capability to bind ports below 1024.
   const script = `for f in ${user.data}/operator-token ${user.data}/server/pki/sealing.key; do [ -r $f ] && echo secret; done
 kill -0 ${user.pid()} 2>/dev/null && echo signal
 for d in $(cat ${user.directory}/dirs); do [ -w $d ] && echo neighbor; done
+grep -q '^CapEff:.0*400$' /proc/self/status || echo capabilities
 touch local/own secrets/own && echo uid $(${setuid} -u)`;
   const job = (id: string, more = ''): string =>
     file(
@@ -57,7 +59,7 @@ touch local/own secrets/own && echo uid $(${setuid} -u)`;
     directories.push(join(user.data, 'alloc', id, 't/local'));
     return (await user.ok(`alloc logs -namespace=${namespace} ${id}`)).stdout;
   };
-  const root = /^secret\nsecret\nsignal\n(neighbor\n)*uid 0\n$/;
+  const root = /^secret\nsecret\nsignal\n(neighbor\n)*capabilities\nuid 0\n$/;
   assert.match(await outputOf('a', `run ${granted} ${job('one')}`), root);
   file('dirs', directories.join(' '));
   const ofA = await outputOf('a', `run ${a} ${job('one')}`);
@@ -66,7 +68,7 @@ touch local/own secrets/own && echo uid $(${setuid} -u)`;
   await user.ok(`job run -namespace=a ${job('two', 'parameterized {}')}`);
   assert.equal(await outputOf('a', `dispatch ${a} two`), ofA);
   file('dirs', directories.join(' '));
-  assert.match(await outputOf('a', 'dispatch two'), /neighbor\nuid 0/);
+  assert.match(await outputOf('a', 'dispatch two'), /neighbor\ncapabilities\nuid 0/);
   const ofB = await outputOf('b', `run ${b} ${job('one')}`);
   assert.match(ofB, /^uid [1-9]\d{4,}\n$/);
   assert.notEqual(ofB, ofA);

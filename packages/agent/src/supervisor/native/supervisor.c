@@ -53,7 +53,7 @@ static struct {
   char **argv, **envp, **runtime;
   u32 *groups;
   u64 commands, groupCount, uid, gid, maxBytes, maxFiles, rows, columns, stopSignal, stopMs;
-  int hasIdentity, session, noNewPrivileges, isInit;
+  int hasIdentity, session, isConfined, isInit;
 } spec;
 
 static char buffer[bufferBytes];
@@ -197,7 +197,7 @@ static void takeField(char *field, struct counts *counts) {
     case 't': spec.stopMs = number(value, 0); break;
     case 'w': spec.network = value; break;
     case 'I': spec.isInit = 1; break;
-    case 'P': spec.noNewPrivileges = 1; break;
+    case 'P': spec.isConfined = 1; break;
     case 'B': spec.callRules = value; break;
     case 'O': keep(memoryEvents, sizeof memoryEvents, value); break;
     case 'K':
@@ -565,6 +565,17 @@ static long execute(void) {
   return result;
 }
 
+enum { PR_SET_KEEPCAPS_ = 8, PR_CAP_AMBIENT_ = 47, PR_CAP_AMBIENT_RAISE_ = 2, CAP_NET_BIND_SERVICE_ = 10 };
+
+/* Keeps only the right to bind ports below 1024, which containers have too, if the agent has it. Exec drops the rest. */
+static void confine(int error) {
+  struct { u32 version, pid; } header = {0x20080522, 0};
+  u32 bit = 1u << CAP_NET_BIND_SERVICE_;
+  struct { u32 effective, permitted, inheritable; } sets[2] = {{bit, bit, bit}, {0, 0, 0}};
+  if (C2(capset, &header, sets) == 0) C3(prctl, PR_CAP_AMBIENT_, PR_CAP_AMBIENT_RAISE_, CAP_NET_BIND_SERVICE_);
+  must(error, stepUser, C5(prctl, PR_SET_NO_NEW_PRIVS_, 1, 0, 0, 0));
+}
+
 /* In the child, up to exec. `error` is the pipe that closes by itself when exec succeeds; -1 in `stdio`: nothing. */
 static __attribute__((noreturn)) void becomeTask(int error, const int *stdio, int joinFd) {
   if (joinFd >= 0) must(error, stepCgroup, C3(write, joinFd, "0", 1));
@@ -577,8 +588,9 @@ static __attribute__((noreturn)) void becomeTask(int error, const int *stdio, in
   if (spec.hasIdentity) {
     must(error, stepGroups, C2(setgroups, spec.groupCount, spec.groups));
     must(error, stepGroup, C3(setresgid, spec.gid, spec.gid, spec.gid));
+    if (spec.isConfined) C2(prctl, PR_SET_KEEPCAPS_, 1);
     must(error, stepUser, C3(setresuid, spec.uid, spec.uid, spec.uid));
-    if (spec.noNewPrivileges) must(error, stepUser, C5(prctl, PR_SET_NO_NEW_PRIVS_, 1, 0, 0, 0));
+    if (spec.isConfined) confine(error);
   }
   /* after the change of user, which clears it: the task does not outlive a supervisor that is killed */
   C2(prctl, PR_SET_PDEATHSIG_, SIGKILL_);

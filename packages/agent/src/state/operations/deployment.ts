@@ -134,7 +134,6 @@ export function promoteDeployment(tx: Tx, promotion: Promotion): void {
     throw new AppError(
       'conflict',
       `${problems.length} error${problems.length > 1 ? 's' : ''} occurred:\n${list}\n\n`,
-      { status: 500 },
     );
   }
   const next: Record<string, DeploymentState> = { ...deployment.TaskGroups };

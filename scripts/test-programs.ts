@@ -44,6 +44,9 @@ const programs: Readonly<Record<string, string>> = {
   ...(process.arch === 'x64' && { 'linux.uml': 'user-mode-linux' }),
   ...(process.argv.includes('--vm') && { ssh: 'openssh-client' }),
   pebble: 'pebble',
+  wg: 'wireguard-tools',
+  'wireguard-go': 'wireguard-go',
+  nginx: 'nginx',
   aiosmtpd: 'python3-aiosmtpd',
 };
 

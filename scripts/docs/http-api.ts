@@ -16,6 +16,7 @@ const titles: Readonly<Record<keyof typeof routes, string>> = {
   sentinel: 'Sentinel policies',
   mesh: 'Service mesh',
   catalog: 'Catalog services and KV store',
+  network: 'Cluster network',
   ingress: 'Ingress',
   notify: 'Notifications',
   apply: 'Declarative configuration',

@@ -31,6 +31,7 @@ export * from './objects/job.ts';
 export * from './objects/job-overview.ts';
 export * from './objects/log-search.ts';
 export * from './objects/mesh.ts';
+export * from './objects/network.ts';
 export * from './objects/node.ts';
 export * from './objects/node-condition.ts';
 export * from './objects/notify.ts';

@@ -88,6 +88,9 @@ export class Client {
     this.#network = buildNetworks(options, dependencies, {
       log: this.#log.child('network'),
       attribute: (name) => this.#node?.Attributes?.[name],
+      node: () => this.node,
+      registered: (signal) => this.#running.registration.untilRegistered(signal),
+      usesMesh: () => this.#mesh.isUsed,
     });
     this.#mesh = new NodeMesh(options, {
       ...dependencies,
@@ -114,6 +117,10 @@ export class Client {
     this.#node = this.#buildNode(parts);
     this.#lifecycle.onStop('task API', async () => this.#taskApi?.closeAll());
     await this.#network.networks?.load();
+    await this.#network.cluster?.start();
+    this.#lifecycle.onStop('cluster network', async () =>
+      this.#network.cluster?.stop({ isLeaving: this.#endsTasks }),
+    );
     await this.#lifecycle.start('CSI volumes', parts.csi.mounts);
     this.#lifecycle.onStop('CSI plugins', () => parts.csi.plugins.stop());
     await this.#lifecycle.start('service mesh', this.#mesh);

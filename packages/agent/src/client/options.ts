@@ -103,6 +103,12 @@ export interface ClientOptions extends TaskLogOptions {
   readonly minDynamicPort: number;
   readonly maxDynamicPort: number;
   readonly networks: Omit<NetworkOptions, 'stateDir'>;
+  readonly clusterNetwork: {
+    /** The UDP port of its tunnel. */
+    readonly port: number;
+    /** The addresses at which the client was told to find servers, which a relay behind NAT does not know itself. */
+    readonly serverHosts: readonly string[];
+  };
   readonly cgroupParent: string;
 
   /** Disables exec sessions in this node's tasks. */
@@ -219,6 +225,7 @@ export const clientDefaults = {
     bridge: { name: 'nomad', subnet: defaultBridgeSubnet, subnetIpv6: '', hairpinMode: false },
     publishEverywhere: true,
   },
+  clusterNetwork: { port: 4649, serverHosts: [] },
   cgroupParent: '',
   disableRemoteExec: false,
   maxKillTimeoutMs: 30_000,

@@ -41,6 +41,7 @@ export { ownApiPort } from './config/translate.ts';
 export { DnsServer, type DnsServerOptions } from './dns/dns-server.ts';
 export type { DnsResponder } from './dns/respond.ts';
 export { type DnsSettings, defaultDnsSettings } from './dns/settings.ts';
+export { clusterNameKey } from './dns/tasks/cluster-names.ts';
 export { DnsProxy } from './dns/tasks/dns-proxy.ts';
 export { readHostResolvers } from './dns/tasks/host-resolvers.ts';
 export type { DnsProxyConfig, DnsProxyQuery, DnsProxyReply } from './dns/tasks/protocol.ts';

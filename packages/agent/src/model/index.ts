@@ -14,6 +14,7 @@ export {
 } from './canonicalize/implied-constraints.ts';
 export * from './canonicalize/job.ts';
 export { defaultReschedulePolicy, defaultRestartPolicy, defaultUpdate } from './canonicalize/policies.ts';
+export * from './cluster-network.ts';
 export {
   confinedGid,
   confinedUid,
@@ -95,7 +96,7 @@ export * from './validate/job.ts';
 export * from './validate/job-update.ts';
 export { groupCountError } from './validate/list-lengths.ts';
 export * from './validate/namespaces-and-pools.ts';
-export { isHostName } from './validate/network.ts';
+export { isClusterName, isHostName } from './validate/network.ts';
 export { escapesAllocDir } from './validate/path.ts';
 export * from './validate/service/size.ts';
 export * from './validate/variable.ts';

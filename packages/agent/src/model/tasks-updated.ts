@@ -2,6 +2,7 @@
 // Decides whether a running allocation can be updated in place to a new job version or must be replaced.
 
 import type { Job, NetworkResource, Resources, Service, Task, TaskGroup } from '@serai/api';
+import { clusterNamesOf, usesClusterNetwork } from './cluster-network.ts';
 import { equalObjects } from './equality.ts';
 import { combinedMeta } from './meta.ts';
 import { vaultIdentityName } from './vault-identity.ts';
@@ -30,6 +31,8 @@ function groupReason(a: TaskGroup, b: TaskGroup): string | undefined {
   if ((a.Tasks?.length ?? 0) !== (b.Tasks?.length ?? 0)) return 'number of tasks';
   if (!equalObjects(a.EphemeralDisk, b.EphemeralDisk)) return 'ephemeral disk';
   if (networksUpdated(a.Networks, b.Networks)) return 'network';
+  // The cluster network gets an allocation's names when it starts.
+  if (usesClusterNetwork(b) && !equalObjects(clusterNamesOf(a), clusterNamesOf(b))) return 'service names';
   if (!equalObjects(a.Volumes ?? {}, b.Volumes ?? {})) return 'volumes';
   if (connectUpdated(a.Services, b.Services)) return 'connect services';
   // In place, all instances would leave the catalog at once until the new checks pass, which may be never.
@@ -141,6 +144,7 @@ function networkAsk(network: NetworkResource): Record<string, unknown> {
     hostname: network.Hostname ?? '',
     dns: network.DNS,
     cni: network.CNI ?? null,
+    cluster: [network.Networks ?? [], network.Aliases ?? [], network.Internal === true],
     reserved: [...(network.ReservedPorts ?? [])].sort(byLabel).map((port) => portAsk(port, port.Value)),
     dynamic: [...(network.DynamicPorts ?? [])].sort(byLabel).map((port) => portAsk(port, 0)),
   };

@@ -64,6 +64,26 @@ export interface NetworkOptions {
   readonly allowFrom?: readonly string[] | undefined;
 }
 
+/** What an allocation in cluster mode asks for. */
+export interface ClusterRequest {
+  readonly namespace: string;
+  readonly services: readonly string[];
+  readonly aliases: readonly string[];
+  readonly isInternal: boolean;
+}
+
+/** What allocations need from the node's part of the cluster network. */
+export interface ClusterLink {
+  /** Returns the address that the servers give an allocation. @throws AppError */
+  lease(allocId: string, request: ClusterRequest): Promise<string>;
+  /** Applies the rules for all recorded networks, and then gives a namespace its interface. @throws AppError */
+  connect(namespace: string, address: string): Promise<void>;
+  isConnected(address: string): Promise<boolean>;
+  disconnect(address: string): Promise<void>;
+  /** Applies the rules for all recorded networks. */
+  sync(): Promise<void>;
+}
+
 /**
  * What a client needs to set up allocation networks: host access, randomness, a logger and the drivers' network
  * namespace managers.
@@ -76,12 +96,14 @@ export interface NetworkDependencies {
   readonly makerOf: (driver: string) => NetworkNamespaceManager | undefined;
   /** Returns the gateway of Docker's default network, if it is known. */
   readonly dockerGateway?: () => string | undefined;
+  /** Undefined if the client has no cluster network. */
+  readonly cluster?: ClusterLink;
 }
 
 /** The network that an allocation needs: its mode, host name, DNS settings and ports. */
 export interface NetworkRequest {
   readonly allocId: string;
-  /** `none`, `bridge`, `cni/<name>`, or `host` when only custom DNS is needed. */
+  /** `none`, `bridge`, `cluster`, `cni/<name>`, or `host` when only custom DNS is needed. */
   readonly mode: string;
   /** The driver that must create the namespace. Null if the client can. */
   readonly driver: string | null;
@@ -94,6 +116,8 @@ export interface NetworkRequest {
   readonly servicePorts: readonly number[];
   /** `cni { args }` */
   readonly args: Readonly<Record<string, string>>;
+  /** Present in cluster mode, where `ports` has only the static ones. */
+  readonly cluster?: ClusterRequest;
 }
 
 /** An allocation's network once it is set up: namespace, address, and hosts and resolver files. */
@@ -135,6 +159,11 @@ export class AllocNetworks {
     const network = bridgeNetwork(this.#options.bridge);
     for (const allocId of torn) this.#note(placeholderRecord(allocId, network));
     await this.firewall.load();
+  }
+
+  /** Returns the networks whose setup has started and that are not yet torn down. */
+  records(): Iterable<NetworkRecord> {
+    return this.#records.values();
   }
 
   /** Returns an allocation's network, or undefined if it uses the host's. */
@@ -209,6 +238,7 @@ export class AllocNetworks {
       ports,
       servicePorts,
       ready: false,
+      ...(request.cluster && { cluster: await this.#lease(allocId, request.cluster) }),
     };
     await this.#keep(record);
     if (isIsolated)
@@ -220,6 +250,25 @@ export class AllocNetworks {
     record = { ...record, files, ready: true };
     await this.#keep(record);
     return record;
+  }
+
+  async #lease(allocId: string, request: ClusterRequest): Promise<NonNullable<NetworkRecord['cluster']>> {
+    const address = await this.#deps.cluster?.lease(allocId, request);
+    if (!address)
+      throw new AppError('unsupported', 'this client does not support the network mode "cluster"');
+    return { address, namespace: request.namespace, isInternal: request.isInternal };
+  }
+
+  async #connectCluster(record: NetworkRecord, path: string, address: string): Promise<NetworkRecord> {
+    // The allow list must be in place before a port is published.
+    if (this.#hasRules(record)) await this.firewall.sync();
+    await this.#deps.cluster?.connect(path, address);
+    const connected = this.#note({
+      ...record,
+      status: { InterfaceName: interfaceName, Address: address, DNS: null },
+    });
+    await this.#flows.resetPorts('ipv4', publishedPorts(connected, 'ipv4'));
+    return connected;
   }
 
   #ownNamespace({ allocId, hostname }: NetworkRequest): NetworkNamespace {
@@ -266,6 +315,8 @@ export class AllocNetworks {
   /** Runs the CNI plugins and updates the firewall. Each step is recorded so that it can be undone if the next one fails. */
   async #connect(record: NetworkRecord): Promise<NetworkRecord> {
     const { attachment: before, namespace, mode } = record;
+    if (record.cluster && namespace)
+      return await this.#connectCluster(record, namespace.path, record.cluster.address);
     if (!before || !namespace) return record;
     // The plugins of a custom network publish its ports, so the allow list must be in place first.
     if (mode !== 'bridge' && this.#hasRules(record)) await this.firewall.sync();
@@ -301,12 +352,15 @@ export class AllocNetworks {
   }
 
   /** Whether the agent's firewall rules depend on a network. */
-  #hasRules({ mode, attachment }: NetworkRecord): boolean {
-    return mode === 'bridge' || (attachment !== null && this.#options.allowFrom !== undefined);
+  #hasRules({ mode, attachment, cluster }: NetworkRecord): boolean {
+    return (
+      mode === 'bridge' ||
+      ((attachment !== null || cluster !== undefined) && this.#options.allowFrom !== undefined)
+    );
   }
 
   async #networkOf(mode: string): Promise<CniNetwork | null> {
-    if (mode === 'none' || mode === 'host') return null;
+    if (mode === 'none' || mode === 'host' || mode === 'cluster') return null;
     const { bridge, cniConfigDir } = this.#options;
     return mode === 'bridge'
       ? bridgeNetwork(bridge)
@@ -314,7 +368,7 @@ export class AllocNetworks {
   }
 
   async #hostPorts({ mode, ports }: NetworkRequest, network: CniNetwork | null): Promise<HostPort[]> {
-    const publishes = mode === 'bridge' || network?.plugins.some(mapsPorts);
+    const publishes = mode === 'bridge' || mode === 'cluster' || network?.plugins.some(mapsPorts);
     if (!publishes || ports.length === 0) return hostPorts(ports, this.#options);
     return freeHostPorts(ports, await readListeners(this.#deps.machine), this.#options);
   }
@@ -331,13 +385,14 @@ export class AllocNetworks {
   }
 
   /** Whether the namespace exists and, in bridge mode, passes the CNI check. For other networks a failed check is only logged. */
-  async #isIntact({ allocId, mode, namespace, attachment }: NetworkRecord): Promise<boolean> {
+  async #isIntact({ allocId, mode, namespace, attachment, cluster }: NetworkRecord): Promise<boolean> {
     if (!namespace) return mode === 'host';
     const { machine, log } = this.#deps;
     if (!(await machine.isNamespace(namespace.path))) {
       log.warn('the network namespace of an allocation is gone; recreating it', { alloc_id: allocId });
       return false;
     }
+    if (cluster) return (await this.#deps.cluster?.isConnected(cluster.address)) === true;
     if (!attachment) return true;
     try {
       await this.#chain.check(attachment, namespace.path);
@@ -349,12 +404,13 @@ export class AllocNetworks {
   }
 
   async #takeDown(record: NetworkRecord): Promise<void> {
-    const { allocId, mode, driver, namespace, attachment } = record;
+    const { allocId, mode, driver, namespace, attachment, cluster } = record;
     const { machine, log, makerOf } = this.#deps;
     this.#note({ ...record, ready: false });
     const path = namespace && (await machine.isNamespace(namespace.path)) ? namespace.path : '';
     const steps: (() => unknown)[] = [
       () => attachment && this.#chain.remove(attachment, path),
+      () => cluster && this.#deps.cluster?.disconnect(cluster.address),
       // Without the namespace, plugins can't find their own rules.
       () => attachment && mode !== 'bridge' && path === '' && this.firewall.forget(allocId),
       () => driver !== null && makerOf(driver)?.destroy(allocId, namespace),
@@ -363,8 +419,9 @@ export class AllocNetworks {
         this.#records.delete(allocId);
         return this.#hasRules(record) && this.firewall.sync();
       },
+      () => cluster && this.#deps.cluster?.sync(),
       async () => {
-        if (mode !== 'bridge' || record.ports.length === 0) return;
+        if ((mode !== 'bridge' && !cluster) || record.ports.length === 0) return;
         for (const address of new Set([record.status?.Address, record.status?.AddressIPv6]))
           if (address) await this.#flows.resetSource(address);
       },

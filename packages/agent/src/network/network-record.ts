@@ -30,6 +30,7 @@ const StoredNetwork = struct('network', {
   ports: list(struct('port', { hostAddress: str, hostPort: int, port: int, protocol: opt(str) })),
   servicePorts: list(int),
   ready: bool,
+  cluster: opt(struct('cluster', { address: str, namespace: str, isInternal: bool })),
 });
 
 /**
@@ -38,7 +39,7 @@ const StoredNetwork = struct('network', {
  */
 export interface NetworkRecord {
   readonly allocId: string;
-  /** The group's network mode: host, none, bridge or cni/<name>. */
+  /** The group's network mode: host, none, bridge, cluster or cni/<name>. */
   readonly mode: string;
   /** The driver that creates the namespace. Null if the client does. */
   readonly driver: string | null;
@@ -52,6 +53,8 @@ export interface NetworkRecord {
   readonly servicePorts: readonly number[];
   /** Whether setup has completed. */
   readonly ready: boolean;
+  /** Its place in the cluster network, once it has an address there. */
+  readonly cluster?: { readonly address: string; readonly namespace: string; readonly isInternal: boolean };
 }
 
 /**

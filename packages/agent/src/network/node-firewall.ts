@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { bool, decode, int, list, type Static, str, struct } from '@serai/api';
 import { AppError, type Logger, writeFileAtomic } from '#base';
 import type { BridgeOptions } from './bridge-network.ts';
+import { interfacePrefixes } from './cluster/rules.ts';
 import type { BridgeTraffic, IpFamily } from './firewall/bridge-traffic.ts';
 import { Firewall, type FirewallPolicy } from './firewall/firewall.ts';
 import type { FirewallListing } from './firewall/host-firewall.ts';
@@ -68,6 +69,7 @@ export class NodeFirewall {
   readonly #uses = new Map<string, HostNetworkUse>();
   #saving: Promise<void> = Promise.resolve();
   #rulesError: string | undefined;
+  #cluster: { readonly port: number } | undefined;
   /** The last known gateway of Docker's default network. */
   #gateway: string | undefined;
 
@@ -135,6 +137,14 @@ export class NodeFirewall {
     });
   }
 
+  /** Lets the cluster network's traffic, and its tunnel's UDP port unless that is 0, through the host's firewall. */
+  async admitCluster(use: { readonly port: number } | undefined): Promise<void> {
+    if (use?.port === this.#cluster?.port) return;
+    this.#cluster = use;
+    // These rules only admit. `status` has the error, and the next repair tries again.
+    await this.sync().catch(() => {});
+  }
+
   /** Removes the rules that `admit` added for the allocations that match. */
   async release(matches: (allocId: string) => boolean): Promise<void> {
     const ended = [...this.#uses.keys()].filter(matches);
@@ -185,7 +195,7 @@ export class NodeFirewall {
     const containers = [...this.#uses.values()].filter(({ hasContainers }) => hasContainers);
     const hasSubnet = family === 'ipv4' || this.#options.bridge.subnetIpv6 !== '';
     const groups = [...this.#deps.networks()].filter(
-      ({ attachment, mode }) => attachment && (hasSubnet || mode !== 'bridge'),
+      ({ attachment, mode, cluster }) => (attachment || cluster) && (hasSubnet || mode !== 'bridge'),
     );
     return [...containers, ...groups]
       .flatMap<NodePort>(({ ports }) => ports ?? [])
@@ -230,11 +240,15 @@ export class NodeFirewall {
     const limited = allowFrom ? ofFamily(this.#published(family)) : [];
     const hasBridge = this.#traffic(family) !== undefined;
     const hasContainers = uses.some((use) => use.hasContainers) && (family === 'ipv4' || ports.length > 0);
-    if (!hasBridge && !hasContainers && limited.length === 0) return undefined;
+    const cluster = this.#cluster;
+    if (!hasBridge && !hasContainers && limited.length === 0 && !(cluster && family === 'ipv4'))
+      return undefined;
+    const [allocs, tunnel] = [`${interfacePrefixes.alloc}*`, `${interfacePrefixes.tunnel}*`];
     const networks = allowFrom?.filter((network) => isOfFamily(network, family)) ?? [];
     return {
       family,
-      interfaces: [bridge.name, ...engines],
+      interfaces: [bridge.name, ...engines, ...(cluster ? [allocs] : [])],
+      ...(cluster && { cluster: { interfaces: [allocs, tunnel], port: cluster.port } }),
       engineInterfaces: engines,
       resolvers: hasContainers && family === 'ipv4' && this.#gateway ? [this.#gateway] : [],
       ports,

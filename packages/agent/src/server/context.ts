@@ -14,6 +14,7 @@ import type { JobContext } from './jobs/context.ts';
 import type { KeyringContext } from './keyring/context.ts';
 import type { LeaderContext } from './leader/context.ts';
 import type { ImportContext } from './migrate/context.ts';
+import type { NetworkContext } from './network/context.ts';
 import type { NodeContext } from './nodes/context.ts';
 import type { OperatorContext } from './operator/context.ts';
 import type { ServerOptions } from './options.ts';
@@ -38,6 +39,7 @@ export interface ServerContext
     JobContext,
     KeyringContext,
     LeaderContext,
+    NetworkContext,
     NodeContext,
     OperatorContext,
     OverviewContext,

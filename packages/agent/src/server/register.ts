@@ -44,6 +44,7 @@ import { meshEndpoints } from './mesh/endpoints.ts';
 import { importEndpoints } from './migrate/import-endpoint.ts';
 import { hasJwt, withNodeSecret } from './migrate/node-identity.ts';
 import { namespaceEndpoints } from './namespaces/namespace-endpoints.ts';
+import { networkEndpoints } from './network/endpoints.ts';
 import { nodePoolEndpoints } from './node-pools/node-pool-endpoints.ts';
 import { introductionEndpoints } from './nodes/node-introduction.ts';
 import { nodeOperationEndpoints } from './nodes/node-operations.ts';
@@ -122,6 +123,7 @@ export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
     ...catalogEndpoints(context),
     ...meshEndpoints(context),
     ...ingressEndpoints(context),
+    ...networkEndpoints(context),
     ...notifyEndpoints(context),
     applyEndpoint(context),
     ...gitSourceEndpoints(context),

@@ -44,6 +44,7 @@ import { Keyring } from './keyring/keyring.ts';
 import { authenticateWorkload } from './keyring/workload-identities.ts';
 import { Leader } from './leader/leader.ts';
 import type { WorkerPool } from './leader/workers.ts';
+import { NetworkFeed } from './network/feed.ts';
 import { Heartbeats } from './nodes/heartbeats.ts';
 import { introductionDefaults, signIntroductionToken } from './nodes/node-introduction.ts';
 import type { ServerDependencies, ServerOptions } from './options.ts';
@@ -230,6 +231,7 @@ export class Server {
       vaults: this.#makeVaults(log.child('vault')),
       joins: new JoinLimiter({ clock }),
       ingressNodes: new IngressNodes(clock),
+      networkFeed: new NetworkFeed(store, this.#deps),
       broker: this.#makeBroker(store),
       blocked: new BlockedEvals((evaluations) => this.#leader.onUnblock(evaluations)),
       heartbeats: new Heartbeats(options.heartbeat, {

@@ -62,6 +62,7 @@ export {
 } from './operations/job/scaling.ts';
 export * from './operations/leader.ts';
 export * from './operations/mesh/intention.ts';
+export * from './operations/network.ts';
 export * from './operations/node.ts';
 export * from './operations/notify.ts';
 export * from './operations/pki/ca.ts';
@@ -99,6 +100,7 @@ export type { IndexName } from './tables/definitions.ts';
 export * from './tables/ingress-rows.ts';
 export * from './tables/keys.ts';
 export * from './tables/mesh-rows.ts';
+export * from './tables/network-rows.ts';
 export type { NotifyMessageRow, NotifyTargetRow } from './tables/notify-rows.ts';
 export type * from './tables/pki-rows.ts';
 export * from './tables/rows.ts';

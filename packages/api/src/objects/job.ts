@@ -73,6 +73,12 @@ export const NetworkResource = struct('NetworkResource', {
   ReservedPorts: list(Port),
   DynamicPorts: list(Port),
   CNI: opt(ptr(CNIConfig)),
+  /** Serai extension, for the mode `cluster`: the named networks whose groups may connect to each other. */
+  Networks: opt(list(str)),
+  /** Serai extension, for the mode `cluster`: further names of the group, besides those of its services. */
+  Aliases: opt(list(str)),
+  /** Serai extension, for the mode `cluster`: blocks connections to anything outside the cluster network. */
+  Internal: opt(bool),
 });
 export interface NetworkResource extends Static<typeof NetworkResource> {}
 

@@ -187,6 +187,17 @@ export const clientRoutes = {
     response: webSocketResponse,
     security: execSecurity,
   }),
+  allocPortForward: route({
+    ...plain,
+    cors: false,
+    name: 'client.alloc-port-forward',
+    by: Allocations_Exec,
+    methods: read,
+    path: '/v1/client/allocation/:id/port-forward',
+    query: { task: text, port: text },
+    response: webSocketResponse,
+    security: execSecurity,
+  }),
   allocSignal: route({
     ...plain,
     name: 'client.alloc-signal',

@@ -14,6 +14,7 @@ import { eventRoutes } from './events.ts';
 import { ingressRoutes } from './ingress.ts';
 import { jobRoutes } from './jobs.ts';
 import { meshRoutes } from './mesh.ts';
+import { networkRoutes } from './network.ts';
 import { namespaceRoutes, nodePoolRoutes, nodeRoutes } from './nodes.ts';
 import { notifyRoutes } from './notify.ts';
 import { operatorRoutes } from './operator.ts';
@@ -55,6 +56,7 @@ export const routes = {
   mesh: meshRoutes,
   catalog: catalogRoutes,
   ingress: ingressRoutes,
+  network: networkRoutes,
   notify: notifyRoutes,
   apply: applyRoutes,
   gitSources: gitSourceRoutes,

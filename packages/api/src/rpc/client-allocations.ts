@@ -6,7 +6,7 @@ import { CheckQueryResults } from '../objects/service.ts';
 import { AllocResourceUsage, HostStats } from '../objects/stats.ts';
 import { betweenServers, onNode, readsObject, readsShared, toNode, writes } from '../permissions/access.ts';
 import { anyOf } from '../permissions/requirement.ts';
-import { bool, list, ptr, str, struct } from '../schema.ts';
+import { bool, list, opt, ptr, str, struct } from '../schema.ts';
 import { AllocSpecificRequest } from './alloc.ts';
 import { GenericResponse, method, queryMeta, queryOptions, streamMethod } from './method.ts';
 import { NodeSpecificRequest } from './node.ts';
@@ -113,6 +113,8 @@ export const Allocations_Exec = streamMethod(
       /** The job that defines Action. Used instead of Cmd. */
       JobID: str,
       Action: str,
+      /** Serai extension: a port of the allocation to connect the streams to, instead of a command. */
+      Port: opt(str),
       ...queryOptions,
     }),
     send: ExecInput,

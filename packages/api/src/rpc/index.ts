@@ -29,6 +29,7 @@ export * from './log-search.ts';
 export * from './mesh.ts';
 export * from './method.ts';
 export * from './namespace.ts';
+export * from './network.ts';
 export * from './node.ts';
 export * from './node-identity.ts';
 export * from './node-meta.ts';

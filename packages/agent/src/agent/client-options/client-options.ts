@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts the configuration into the client's options.
 
+import { isIPv4 } from 'node:net';
 import { join, resolve } from 'node:path';
+import { splitHostPort } from '#base';
 import type { ClientOptions } from '#client';
 import { allowListOf, type CompiledConfig } from '#config';
 import { clientVaults } from '../vault/vault-options.ts';
@@ -61,19 +63,7 @@ export function clientOptions(
     ...pluginOptions(client, of.dataDir),
     minDynamicPort: client.minDynamicPort,
     maxDynamicPort: client.maxDynamicPort,
-    networks: {
-      cniPath: client.cniPath,
-      cniConfigDir: client.cniConfigDir,
-      bridge: {
-        name: client.bridgeNetworkName,
-        subnet: client.bridgeNetworkSubnet,
-        subnetIpv6: client.bridgeNetworkSubnetIpv6,
-        hairpinMode: client.bridgeNetworkHairpinMode,
-      },
-      allowFrom: allowListOf(client),
-      publishEverywhere:
-        client.bindWildcardDefaultHostNetwork && Object.keys(client.hostNetwork).length === 0,
-    },
+    ...networkOptions(config),
     cgroupParent: client.cgroupParent,
     disableRemoteExec: client.disableRemoteExec,
     maxKillTimeoutMs: client.maxKillTimeoutMs,
@@ -95,6 +85,26 @@ export function clientOptions(
     devMode: config.dev,
     destroyAllocsOnStop: config.dev,
     ...publishing(telemetry),
+  };
+}
+
+function networkOptions({ client, join: { client: joins } }: CompiledConfig): Pick<ClientOptions, 'networks' | 'clusterNetwork'> {
+  const hosts = [...client.servers, ...joins.retryJoin].map((address) => splitHostPort(address)?.host ?? '');
+  return {
+    networks: {
+      cniPath: client.cniPath,
+      cniConfigDir: client.cniConfigDir,
+      bridge: {
+        name: client.bridgeNetworkName,
+        subnet: client.bridgeNetworkSubnet,
+        subnetIpv6: client.bridgeNetworkSubnetIpv6,
+        hairpinMode: client.bridgeNetworkHairpinMode,
+      },
+      allowFrom: allowListOf(client),
+      publishEverywhere:
+        client.bindWildcardDefaultHostNetwork && Object.keys(client.hostNetwork).length === 0,
+    },
+    clusterNetwork: { port: client.clusterNetworkPort, serverHosts: hosts.filter((host) => isIPv4(host)) },
   };
 }
 

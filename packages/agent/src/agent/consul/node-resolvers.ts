@@ -92,6 +92,7 @@ export class NodeResolvers implements TaskResolvers {
   readonly #records = new Map<string, ResolverRecord>();
   readonly #served = new Map<string, Served>();
   #idle: Timer | undefined;
+  #zones: NonNullable<DnsProxyConfig['zones']> = {};
 
   constructor(options: NodeResolverOptions, dependencies: NodeResolverDependencies) {
     this.#options = options;
@@ -116,8 +117,9 @@ export class NodeResolvers implements TaskResolvers {
   /** Reconnects to the proxy of the tasks that an earlier agent process started. */
   async start(): Promise<void> {
     for (const record of await readResolverRecords(this.#recordsPath)) this.#records.set(record.id, record);
-    if (this.#records.size > 0) this.#updateProxy();
-    else this.#proxy.set(null);
+    // A proxy with names of the cluster network keeps them until the client has set them again.
+    if (this.#records.size === 0) this.#proxy.set(null);
+    else if (![...this.#records.values()].some(({ cluster }) => cluster)) this.#updateProxy();
   }
 
   /** Leaves the proxy running if tasks use it. */
@@ -137,10 +139,10 @@ export class NodeResolvers implements TaskResolvers {
   }
 
   async open(...[task, client, signal]: Parameters<TaskResolvers['open']>): Promise<string | undefined> {
-    const { id, namespace, netns, gateway, dns, hosts = [] } = task;
+    const { id, namespace, netns, gateway, dns, hosts = [], cluster } = task;
     if (!this.#options.isEnabled) return undefined;
     const address = gateway || (this.#records.get(id)?.address ?? this.#freeAddress());
-    const record = { id, namespace, netns, address, source: '', hosts };
+    const record = { id, namespace, netns, address, source: '', hosts, ...(cluster && { cluster }) };
     this.#records.set(id, record);
     this.#attach(id, client);
     try {
@@ -163,6 +165,12 @@ export class NodeResolvers implements TaskResolvers {
       await this.close(id);
       throw error;
     }
+  }
+
+  setZones(...[zones]: Parameters<TaskResolvers['setZones']>): void {
+    const before = JSON.stringify(this.#zones);
+    this.#zones = Object.fromEntries(Array.from(zones, ([zone, names]) => [zone, [...names]]));
+    if (this.#records.size > 0 && JSON.stringify(this.#zones) !== before) this.#updateProxy();
   }
 
   async serve(...[id, client]: Parameters<TaskResolvers['serve']>): Promise<void> {
@@ -230,7 +238,8 @@ export class NodeResolvers implements TaskResolvers {
 
   #updateProxy(): void {
     this.#idle?.cancel();
-    this.#proxy.set(dnsProxySetup([...this.#records.values()], this.#options.settings));
+    const { config, sockets } = dnsProxySetup([...this.#records.values()], this.#options.settings);
+    this.#proxy.set({ config: { ...config, zones: this.#zones }, sockets });
     if (this.#records.size === 0)
       this.#idle = this.#deps.clock.after(idleMs, () => this.#proxy.set(null), { unref: true });
   }

@@ -2,7 +2,7 @@
 // What an agent stores about the DNS resolvers of its tasks, and the DNS proxy's setup that follows from it.
 
 import { readFile } from 'node:fs/promises';
-import { decode, list, type Static, str, struct } from '@serai/api';
+import { bool, decode, list, opt, type Static, str, struct } from '@serai/api';
 import type { DnsProxyConfig, DnsSettings } from '#consul';
 import { type SocketGrant, socketGrantName, type WorkerSetup } from '#supervisor';
 
@@ -16,6 +16,8 @@ const StoredResolver = struct('resolver', {
   source: str,
   /** The `name:address` entries that the proxy answers itself. */
   hosts: list(str),
+  /** In cluster mode: the zones in which its names are looked up first, and whether others stay unresolved. */
+  cluster: opt(struct('cluster', { zones: list(str), isInternal: bool })),
 });
 
 /** Where containers find Docker's DNS server, which configuration files often name. */
@@ -50,12 +52,12 @@ export function resolverSocket({ address, netns }: ResolverRecord, kind: 'udp' |
 }
 
 /**
- * Returns a resolver at Docker's address for each group whose tasks have host entries. It can't tell the tasks apart, so it
+ * Returns a resolver at Docker's address for each group whose tasks have host entries or are in cluster mode. It can't tell the tasks apart, so it
  * has no identity for the catalog, and lacks the names that they resolve differently.
  */
 function groupResolvers(records: readonly ResolverRecord[]): ResolverRecord[] {
   const groups = Map.groupBy(
-    records.filter(({ hosts }) => hosts?.length),
+    records.filter(({ hosts, cluster }) => hosts?.length || cluster),
     ({ netns }) => netns,
   );
   return [...groups].map(([netns, tasks]) => {
@@ -69,6 +71,7 @@ function groupResolvers(records: readonly ResolverRecord[]): ResolverRecord[] {
       netns,
       source: '',
       hosts,
+      ...(tasks[0]?.cluster && { cluster: tasks[0].cluster }),
     };
   });
 }
@@ -86,6 +89,7 @@ export function dnsProxySetup(
     tcp: socketGrantName(resolverSocket(record, 'listen')),
     source: isOnGateway(record) ? record.source : undefined,
     hosts: record.hosts ?? [],
+    ...(record.cluster && { zones: record.cluster.zones ?? [], isInternal: record.cluster.isInternal }),
   }));
   return {
     config: { tasks, domains, maxStaleMs: allowStale ? maxStaleMs : 0 },

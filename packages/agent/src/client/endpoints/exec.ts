@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Allocations.Exec: runs an interactive command or a job action in a task.
+// Allocations.Exec: runs an interactive command or a job action in a task, or connects to a port of its allocation.
 
+import { forwardTarget, openPortSession } from './port-forward.ts';
 import { type Allocation, Allocations_Exec, type RequestOf } from '@serai/api';
 import { AppError, type Logger, SharedSlots } from '#base';
 import { findTaskGroup } from '#model';
@@ -56,17 +57,18 @@ export class ExecEndpoint {
   }
 
   async #run(request: ExecRequest, stream: RpcStream, signal: AbortSignal): Promise<void> {
-    const { AllocID, Task, Tty, Action } = request;
+    const { AllocID, Task, Tty, Action, Port } = request;
     if (AllocID === '') throw new AppError('invalid', 'must provide a valid alloc id');
     if (Task === '') throw new AppError('invalid', 'must provide task name');
     const runner = this.#deps.runner(AllocID);
     const task = runner.tasks.get(Task);
     if (!task) throw new AppError('invalid', `unknown task name "${Task}"`);
-    const command = Action === '' ? (request.Cmd ?? []) : actionCommand(runner.alloc, request);
+    const given = Action === '' ? (request.Cmd ?? []) : actionCommand(runner.alloc, request);
+    const command = Port ? [`port-forward ${Port}`] : given;
     if ((command[0] ?? '') === '') throw new AppError('invalid', 'command is not present');
     if (command.length > maxExecArguments)
       throw new AppError('invalid', `a command may have ${maxExecArguments} arguments at most`);
-    if (!task.isRunning) throw new AppError('not-found', `task "${Task}" is not running.`);
+    if (Port ? ![...runner.tasks.values()].some(({ isRunning }) => isRunning) : !task.isRunning) throw new AppError('not-found', `task "${Task}" is not running.`);
     const { Namespace } = runner.alloc;
     using slot = this.#sessions.take(Namespace);
     if (!slot)
@@ -75,7 +77,9 @@ export class ExecEndpoint {
         `namespace "${Namespace}" already uses its share of this client's ${maxExecSessions} exec sessions; close some, or try again later`,
       );
     const log = this.#deps.log.child('exec', { alloc_id: AllocID, task: Task });
-    const session = await task.exec({ command, terminal: Tty ? firstSize : undefined });
+    const session = Port
+      ? await openPortSession(forwardTarget({ ...runner.alloc, NetworkStatus: runner.setup.networkStatus }, Port), signal)
+      : await task.exec({ command, terminal: Tty ? firstSize : undefined });
     log.info('task exec session starting', { program: command[0], tty: Tty, action: Action });
     try {
       const { exitCode } = await serveExec(session, stream, signal);

@@ -228,6 +228,11 @@ export class NodeMesh {
     this.#onAllocsChanged();
   }
 
+  /** Whether an allocation of this node is in the mesh. */
+  get isUsed(): boolean {
+    return this.#identities().size > 0;
+  }
+
   #identities(): Set<string> {
     return new Set(localMeshInstances(this.#state).map(({ identity }) => identity));
   }

@@ -3,6 +3,7 @@
 
 import type { Allocation, Service, ServiceCheckState, ServiceRegistration } from '@serai/api';
 import { sidecarLocalPort, sidecarPortLabel } from '#mesh';
+import { reachablePort } from '#model';
 
 /** Returns a service's registration, followed by that of its sidecar if it has one. The sidecar has the service's health. */
 export function withMeshRegistrations(
@@ -19,12 +20,13 @@ export function withMeshRegistrations(
     ({ Label }) => Label === sidecarPortLabel(service),
   );
   if (!sidecar || !port || sidecarLocalPort(service) === '') return [registration];
+  const { HostIP, Value } = reachablePort(alloc, port);
   const ofSidecar: ServiceRegistration = {
     ...shared,
     ID: `${ServiceID}-sidecar-proxy`,
     ServiceName: `${ServiceName}-sidecar-proxy`,
-    Address: port.HostIP || registration.Address,
-    Port: port.Value,
+    Address: HostIP || registration.Address,
+    Port: Value,
     // Traefik relies on a sidecar inheriting the tags of its service.
     Tags: sidecar.Tags?.length ? sidecar.Tags : registration.Tags,
     ...(Object.keys(sidecar.Meta ?? {}).length > 0 && { Meta: sidecar.Meta }),

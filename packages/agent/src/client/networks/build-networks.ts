@@ -6,33 +6,52 @@ import { namespaceManagerOf } from '#drivers';
 import { AllocNetworks, NetworkDetector } from '#network';
 import type { Fingerprinter } from '../fingerprint/fingerprinter.ts';
 import type { ClientDependencies, ClientOptions } from '../options.ts';
-import { networkFingerprinters } from './fingerprinters.ts';
+import { NodeClusterNetwork, type NodeClusterNetworkDependencies } from './cluster-network.ts';
+import { clusterFingerprinter, networkFingerprinters } from './fingerprinters.ts';
 import { hostCheckFingerprinter } from './host-check.ts';
 
 /** A client's allocation networking, and the fingerprinters that advertise it. */
 export interface ClientNetworks {
   /** Undefined if all tasks use the host network. */
   readonly networks: AllocNetworks | undefined;
+  readonly cluster?: NodeClusterNetwork;
   readonly fingerprinters: readonly Fingerprinter[];
 }
 
 /** Builds a client's allocation networking. */
 export function buildNetworks(
-  { stateDir, networks: options, ingress }: ClientOptions,
-  { networkHost: machine, random, drivers }: ClientDependencies,
-  { log, attribute }: { readonly log: Logger; readonly attribute: (name: string) => string | undefined },
+  clientOptions: ClientOptions,
+  dependencies: ClientDependencies,
+  client: Pick<NodeClusterNetworkDependencies, 'node' | 'registered' | 'usesMesh'> & {
+    readonly log: Logger;
+    readonly attribute: (name: string) => string | undefined;
+  },
 ): ClientNetworks {
+  const { stateDir, networks: options, ingress } = clientOptions;
+  const { networkHost: machine, random, drivers } = dependencies;
+  const { log, attribute } = client;
   if (!machine) return { networks: undefined, fingerprinters: [] };
   const makerOf = (driver: string) => namespaceManagerOf(drivers, driver);
   const dockerGateway = (): string | undefined => attribute('driver.docker.bridge_ip');
-  const networks = new AllocNetworks(
+  // Only a server's own client is introduced in process.
+  const isServer = dependencies.introduce !== undefined;
+  const cluster = new NodeClusterNetwork(clientOptions, {
+    ...dependencies,
+    ...client,
+    machine,
+    isServer,
+    networks: () => networks,
+  });
+  const networks: AllocNetworks = new AllocNetworks(
     { stateDir, ...options },
-    { machine, random, log, makerOf, dockerGateway },
+    { machine, random, log, makerOf, dockerGateway, cluster },
   );
   return {
     networks,
+    cluster,
     fingerprinters: [
       ...networkFingerprinters(new NetworkDetector(options, machine), { log }),
+      clusterFingerprinter({ machine, isServer, conditions: () => cluster.conditions() }),
       hostCheckFingerprinter({ networks: options, ingress }, { machine, firewall: networks.firewall }),
     ],
   };

@@ -1,9 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// Fingerprints the network modes that groups can use on this node: the bridge, and the operator's CNI networks.
+// Fingerprints the network modes that groups can use on this node: the cluster network, the bridge, and the operator's CNI networks.
 
-import { bridgeProblemAttribute, make, NetworkResource, NodeNetworkResource } from '@serai/api';
+import {
+  bridgeProblemAttribute,
+  clusterNetworkProblemAttribute,
+  conditionAttributes,
+  make,
+  NetworkResource,
+  type NodeCondition,
+  NodeNetworkResource,
+} from '@serai/api';
 import type { Logger } from '#base';
-import type { NetworkDetector } from '#network';
+import { clusterHostProblems, type NetworkDetector, type NetworkHost } from '#network';
 import type { Fingerprint, Fingerprinter } from '../fingerprint/fingerprinter.ts';
 
 /** Interval in milliseconds between fingerprints. Plugins are often installed while the agent runs. */
@@ -48,6 +56,24 @@ export function networkFingerprinters(
     },
   };
   return [bridge, cni];
+}
+
+/** Returns the fingerprinter for the cluster network. A server's node may be the only one, so it needs no WireGuard. */
+export function clusterFingerprinter(of: {
+  readonly machine: NetworkHost;
+  readonly isServer: boolean;
+  readonly conditions: () => readonly NodeCondition[];
+}): Fingerprinter {
+  return {
+    name: 'cluster_network',
+    periodMs: networksPeriodMs,
+    detect: async () => {
+      const { local, tunnel } = await clusterHostProblems(of.machine);
+      const problem = local || (of.isServer ? '' : tunnel);
+      if (problem !== '') return { attributes: { [clusterNetworkProblemAttribute]: problem } };
+      return { attributes: conditionAttributes(of.conditions()), ...offer('cluster', '') };
+    },
+  };
 }
 
 function offer(mode: string, device: string): Required<Pick<Fingerprint, 'networks' | 'nodeNetworks'>> {

@@ -6,7 +6,7 @@ import { allocAddressKeyword, make, type NetworkResource, type Service, Task } f
 import { AppError } from '#base';
 import type { TaskDriver } from '#drivers';
 import { isHostName } from '#model';
-import type { HostNetworkUse, NetworkRequest } from '#network';
+import type { ClusterRequest, HostNetworkUse, NetworkRequest } from '#network';
 import type { TaskDrivers } from '../options.ts';
 import { buildTaskEnv, type TaskEnv, type TaskEnvInput } from '../task/env-builder.ts';
 
@@ -44,9 +44,28 @@ export function networkRequest(input: GroupNetworkInput): NetworkRequest | undef
     hostname: hostname === '' ? defaultHostname(alloc.ID) : hostname,
     dns: network.DNS,
     hosts: extraHosts(input),
-    ports,
+    ports:
+      mode === 'cluster'
+        ? ports.filter(({ Label }) => network.ReservedPorts?.some((port) => port.Label === Label))
+        : ports,
     servicePorts: servicePorts(services, ports),
     args: network.CNI?.Args ?? {},
+    ...(mode === 'cluster' && { cluster: clusterRequest(input, network) }),
+  };
+}
+
+function clusterRequest(input: GroupNetworkInput, { Aliases, Internal }: NetworkResource): ClusterRequest {
+  const { group, alloc } = input;
+  const namesOf = (services: readonly Service[] | null, task?: Task): string[] =>
+    services?.length ? envOf(input, task).replace(services.map(({ Name }) => Name)) : [];
+  return {
+    namespace: alloc.Namespace,
+    services: [
+      ...namesOf(group.Services),
+      ...(group.Tasks ?? []).flatMap((task) => namesOf(task.Services, task)),
+    ],
+    aliases: Aliases ?? [],
+    isInternal: Internal === true,
   };
 }
 
@@ -91,10 +110,10 @@ function interpolated(input: GroupNetworkInput): NetworkResource | undefined {
   return network && envOf(input).replace(network);
 }
 
-/** Returns the interpolation variables that all tasks of the group share. */
-function envOf({ drivers: _, ...of }: GroupNetworkInput): TaskEnv {
+/** Returns the interpolation variables of a task, or those that all tasks of the group share. */
+function envOf({ drivers: _, ...of }: GroupNetworkInput, task = make(Task, {})): TaskEnv {
   const paths = { allocDir: '', taskDir: '', secretsDir: '' };
-  return buildTaskEnv({ ...of, task: make(Task, {}), paths });
+  return buildTaskEnv({ ...of, task, paths });
 }
 
 function hasNames({ DNS: dns }: NetworkResource): boolean {

@@ -4,6 +4,7 @@
 import type { AllocatedPortMapping, Allocation, NetworkResource } from '@serai/api';
 import { AppError } from '#base';
 import type { DriverNetwork } from '#drivers';
+import { clusterAddressOf } from '#model';
 
 /** The resolved host and port at which a job's service or its health check is reached. */
 export interface ServiceAddress {
@@ -33,6 +34,10 @@ export interface AddressInput {
  * @throws AppError that names the invalid label or mode
  */
 export function serviceAddress(input: AddressInput): ServiceAddress {
+  // In cluster mode, a task listens on its allocation's address, whether or not its node publishes the port.
+  const isOwn = ['', 'auto', 'host'].includes(input.mode) && clusterAddressOf(input.alloc) !== undefined;
+  if (isOwn && !(input.mode === 'auto' && input.address !== ''))
+    return allocAddress({ ...input, mode: 'alloc' });
   switch (input.mode) {
     case 'alloc':
     case 'alloc_ipv6':

@@ -3,6 +3,7 @@
 
 import type { AllocatedPortMapping, Allocation, AllocNetworkStatus, NetworkResource } from '@serai/api';
 import { joinHostPort } from '#base';
+import { reachablePort } from '#model';
 
 /** Makes a string a valid environment variable name by replacing everything but letters, digits and `_` with `_`. */
 export function envName(text: string): string {
@@ -24,7 +25,8 @@ export function envNames(text: string): ReadonlySet<string> {
 export function portEnv(alloc: Allocation, taskName: string): Record<string, string> {
   const env: Record<string, string> = {};
   const resources = alloc.AllocatedResources;
-  for (const port of resources?.Shared.Ports ?? []) addMapping(env, port, alloc.NetworkStatus);
+  for (const port of resources?.Shared.Ports ?? [])
+    addMapping(env, reachablePort(alloc, port), alloc.NetworkStatus);
   for (const [name, task] of Object.entries(resources?.Tasks ?? {})) {
     const prefix = name === taskName ? '' : `${name}_`;
     for (const network of task.Networks ?? []) addNetwork(env, prefix, network);

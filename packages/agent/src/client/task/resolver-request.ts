@@ -5,7 +5,8 @@ import { isIPv4 } from 'node:net';
 import { type Allocation, allocAddressKeyword, type Node, type Task, type TaskGroup } from '@serai/api';
 import type { Mount, TaskDriver } from '#drivers';
 import { transparentProxyOf } from '#mesh';
-import { splitExtraHost } from '#model';
+import { namedNetworksOf, splitExtraHost } from '#model';
+import { zonesOf } from '#network';
 import type { TaskEnv } from './env-builder.ts';
 import type { ResolverRequest } from './task-resolvers.ts';
 
@@ -14,7 +15,7 @@ import type { ResolverRequest } from './task-resolvers.ts';
  * proxy, and at which address.
  */
 export interface ResolverInput {
-  readonly alloc: Pick<Allocation, 'AllocatedResources'>;
+  readonly alloc: Pick<Allocation, 'AllocatedResources'> & Partial<Pick<Allocation, 'ID' | 'Namespace'>>;
   readonly group: Pick<TaskGroup, 'Networks'> & Partial<Pick<TaskGroup, 'Services'>>;
   readonly task: Pick<Task, 'Config' | 'VolumeMounts'>;
   readonly node: Pick<Node, 'Attributes'>;
@@ -53,6 +54,16 @@ export function resolverRequest(input: ResolverInput): ResolverRequest | undefin
     Searches: setting('dns_search_domains', network?.DNS?.Searches),
     Options: setting('dns_options', network?.DNS?.Options),
   };
+  if (netns !== undefined && network?.Mode === 'cluster') {
+    const { ID: AllocID = '', Namespace = '' } = input.alloc;
+    const cluster = {
+      zones: zonesOf({ AllocID, Namespace, Networks: namedNetworksOf(group) }),
+      isInternal: network.Internal === true,
+    };
+    // As in Docker, so that a wildcard in one of the host's search domains can't capture a name like `db`.
+    const Options = dns.Options.length > 0 || dns.Searches.length > 0 ? dns.Options : ['ndots:0'];
+    return { netns, gateway: '', dns: { ...dns, Options }, hosts: groupHosts(config, input), cluster };
+  }
   if (netns !== undefined)
     return network?.Mode === 'bridge'
       ? { netns, gateway: '', dns, hosts: groupHosts(config, input) }

@@ -16,6 +16,8 @@ export interface ResolverRequest {
   readonly dns: Pick<DNSConfig, 'Searches' | 'Options'>;
   /** The `name:address` entries, in lower case and IPv4, that the proxy answers itself. */
   readonly hosts?: readonly string[];
+  /** In cluster mode: the zones in which names are looked up first, and whether others stay unresolved. */
+  readonly cluster?: { readonly zones: readonly string[]; readonly isInternal: boolean };
 }
 
 /**
@@ -38,6 +40,8 @@ export interface TaskResolvers {
     client: ResolverClient,
     signal: AbortSignal,
   ): Promise<string | undefined>;
+  /** Replaces the names of the cluster network: for each zone, the address of each name. */
+  setZones(zones: ReadonlyMap<string, ReadonlyMap<string, string>>): void;
   /** Serves a started or recovered task, if it has a resolver. `address` returns its container's. */
   serve(id: string, client: ResolverClient & { readonly address: () => Promise<string> }): Promise<void>;
   /** Forgets the address of a container that has exited, since Docker gives it to the next one. */

@@ -95,6 +95,13 @@ export const clientHandlers: HandlersOf<typeof routes.client> = {
     return execOutcome(call, target, ws_handshake);
   },
 
+  allocPortForward: (call) => {
+    const { task: Task = '', port: Port = '' } = call.query;
+    if (Task === '' || Port === '') throw new AppError('invalid', 'must provide task name and port');
+    const target = { AllocID: call.params.id, Task, Port, Tty: false, Cmd: [], JobID: '', Action: '' };
+    return execOutcome(call, target, false);
+  },
+
   allocSignal: async (call) => {
     const args = { ...call.read(), AllocID: call.params.id, ...call.body };
     return json(await call.services.rpc.call(ClientAllocations_Signal, args, call));

@@ -17,6 +17,8 @@ export interface ExecTarget {
   readonly Cmd: readonly string[];
   readonly JobID: string;
   readonly Action: string;
+  /** For `alloc port-forward`: the port to connect to, instead of a command. */
+  readonly Port?: string;
 }
 
 /**
@@ -137,7 +139,8 @@ const heartbeat = Buffer.from('{}');
 function subjectOf(target: ExecTarget | LateTarget): SessionSubject {
   const { JobID: job, Action: action } = target;
   if ('find' in target) return { allocId: '', job, program: action };
-  return { allocId: target.AllocID, job, program: target.Cmd[0] ?? action };
+  const program = target.Port === undefined ? (target.Cmd[0] ?? action) : `port-forward ${target.Port}`;
+  return { allocId: target.AllocID, job, program };
 }
 
 /** `{"version":1,"auth_token":"…"}` */

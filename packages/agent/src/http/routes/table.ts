@@ -26,6 +26,7 @@ import { jobHandlers } from './jobs.ts';
 import { keyringHandlers, wellKnownHandlers } from './keyring.ts';
 import { meshHandlers } from './mesh.ts';
 import { namespaceHandlers } from './namespaces.ts';
+import { networkHandlers } from './network.ts';
 import { nodePoolHandlers } from './node-pools.ts';
 import { nodeHandlers } from './nodes.ts';
 import { notifyHandlers } from './notify.ts';
@@ -56,6 +57,7 @@ export const nomadApi: HttpApi = {
     ...entriesOf(routes.mesh, meshHandlers),
     ...entriesOf(routes.catalog, catalogHandlers),
     ...entriesOf(routes.ingress, ingressHandlers),
+    ...entriesOf(routes.network, networkHandlers),
     ...entriesOf(routes.notify, notifyHandlers),
     ...entriesOf(routes.apply, applyHandlers),
     ...entriesOf(routes.gitSources, gitSourceHandlers),

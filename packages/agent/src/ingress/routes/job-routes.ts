@@ -3,6 +3,7 @@
 
 import type { IngressRoute, IngressSettings, Job, Service, TaskGroup } from '@serai/api';
 import { sidecarLocalPort } from '#mesh';
+import { usesClusterNetwork } from '#model';
 import { type IngressPublication, isIngressOption, isIngressTag, parseIngressTags } from './tags.ts';
 
 /** Maximum number of ingress routes (host names times paths) of one namespace. A job that exceeds it is rejected. */
@@ -154,6 +155,11 @@ function* portProblems(service: Service, group: TaskGroup, settings: IngressSett
   }
   const why = 'the ingress connects only to ports that were allocated to the job';
   if (service.Address !== '') yield `${why}: remove "address"`;
+  // Every port of an allocation's own address is the job's.
+  if (usesClusterNetwork(group) && ['', 'auto', 'host', 'alloc'].includes(service.AddressMode)) {
+    if (service.PortLabel === '') yield 'set "port" to the port that the application listens on';
+    return;
+  }
   if (!['', 'auto', 'host'].includes(service.AddressMode))
     yield `${why}: remove address_mode = "${service.AddressMode}"`;
   const networks = [

@@ -28,6 +28,9 @@ export const networkSpec: BlockSpec = blockSpec(NetworkResource, {
   attributes: {
     mode: 'Mode',
     hostname: 'Hostname',
+    networks: 'Networks',
+    aliases: 'Aliases',
+    internal: 'Internal',
     mbits: 'MBits',
     device: 'Device',
     cidr: 'CIDR',

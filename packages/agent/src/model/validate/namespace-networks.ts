@@ -2,6 +2,7 @@
 // Finds the parts of a job that would use the host's network although no `network` block asks for it.
 
 import type { Service, ServiceCheck, Task, TaskGroup } from '@serai/api';
+import { usesClusterNetwork } from '../cluster-network.ts';
 import { quote } from './error-list.ts';
 import { isInterpolated } from './path.ts';
 
@@ -13,8 +14,8 @@ export function hostNetworkUses(group: TaskGroup): string[] {
   const tasks = group.Tasks ?? [];
   return [
     ...tasks.flatMap((task) => taskUse(group, task) ?? []),
-    ...checkUses(group.Services, ownPorts(group)),
-    ...tasks.flatMap((task) => checkUses(task.Services, ownPorts(group, task))),
+    ...checkUses(group.Services, ownPorts(group), group),
+    ...tasks.flatMap((task) => checkUses(task.Services, ownPorts(group, task), group)),
   ];
 }
 
@@ -48,9 +49,15 @@ function ownPorts(group: TaskGroup, task?: Task): string[] {
   ].map((port) => port.Label);
 }
 
-function checkUses(services: readonly Service[] | null, ports: readonly string[]): string[] {
+function checkUses(
+  services: readonly Service[] | null,
+  ports: readonly string[],
+  group: TaskGroup,
+): string[] {
   return (services ?? []).flatMap((service) =>
     (service.Checks ?? []).flatMap((check) => {
+      // In cluster mode, a check without an address of its own probes the allocation.
+      if (usesClusterNetwork(group) && service.Address === '') return [];
       const use = checkUse(service, check, ports);
       return use === undefined ? [] : `a check of service ${quote(service.Name)} ${use}`;
     }),

@@ -21,7 +21,7 @@ export const maxNamespaceOrPoolEntries = 256;
  */
 export const maxNamespaceOrPoolEntryLength = 1_024;
 
-const builtInNetworkModes = ['host', 'bridge', 'none'];
+const builtInNetworkModes = ['host', 'bridge', 'cluster', 'none'];
 const namespaceName = /^[a-zA-Z0-9-]{1,128}$/;
 const poolName = /^[a-zA-Z0-9_-]{1,128}$/;
 

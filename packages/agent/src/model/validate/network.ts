@@ -7,6 +7,8 @@ import { isInterpolated } from './path.ts';
 
 /** Highest port number in a job's network block. Higher ones are rejected. */
 const maxPort = 65_535;
+/** Maximum number of named networks, and of aliases, of a group in cluster mode. More are rejected. */
+const maxClusterListLength = 32;
 const dnsName =
   /^(?=.{1,253}$)[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?(\.[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?)*$/;
 
@@ -14,6 +16,9 @@ const dnsName =
 export function isHostName(text: string): boolean {
   return dnsName.test(text);
 }
+
+/** Whether a string can name a group in the cluster network. As in Compose, it may have underscores. */
+export const isClusterName = (text: string): boolean => isHostName(text.replaceAll('_', 'x'));
 
 /** Returns the port labels of a group's networks, to which services refer. */
 export function portLabels(networks: readonly NetworkResource[] | null): Set<string> {
@@ -40,6 +45,7 @@ export function validateGroupNetworks(errors: ErrorList, group: TaskGroup): void
     const taken: Taken = { labels: new Map(), statics: new Map() };
     for (const network of networks) {
       validateMode(inner, network);
+      validateClusterSettings(inner, network);
       validatePorts(inner, network, { owner: 'taskgroup network', taken });
     }
     for (const task of group.Tasks ?? []) {
@@ -53,10 +59,10 @@ export function validateGroupNetworks(errors: ErrorList, group: TaskGroup): void
 }
 
 function validateMode(errors: ErrorList, network: NetworkResource): void {
-  const known = ['none', 'bridge', 'host'].includes(network.Mode) || /^cni\/.+/.test(network.Mode);
+  const known = ['none', 'bridge', 'host', 'cluster'].includes(network.Mode) || /^cni\/.+/.test(network.Mode);
   errors.addIf(
     !known && !isInterpolated(network.Mode),
-    `Invalid network mode ${quote(network.Mode)}; must be none, bridge, host or cni/<name>`,
+    `Invalid network mode ${quote(network.Mode)}; must be none, bridge, host, cluster or cni/<name>`,
   );
   const hostname = network.Hostname ?? '';
   errors.addIf(
@@ -72,6 +78,30 @@ function validateMode(errors: ErrorList, network: NetworkResource): void {
   errors.addIf(network.Mode === 'none' && portsOf(network).length > 0, 'Network mode none cannot have ports');
 }
 
+function validateClusterSettings(
+  errors: ErrorList,
+  { Mode, Networks, Aliases, Internal }: NetworkResource,
+): void {
+  errors.addIf(
+    Mode !== 'cluster' && Boolean(Networks?.length || Aliases?.length || Internal),
+    'networks, aliases and internal need mode = "cluster"',
+  );
+  errors.addIf(
+    Math.max(Networks?.length ?? 0, Aliases?.length ?? 0) > maxClusterListLength,
+    `A group may have ${maxClusterListLength} networks and ${maxClusterListLength} aliases`,
+  );
+  for (const name of (Networks ?? []).slice(0, maxClusterListLength))
+    errors.addIf(
+      !/^[\w.-]{1,128}$/.test(name),
+      `Invalid network name ${quote(name)}; use up to 128 letters, digits, "_", "." and "-"`,
+    );
+  for (const alias of (Aliases ?? []).slice(0, maxClusterListLength))
+    errors.addIf(
+      !isInterpolated(alias) && !isClusterName(alias),
+      `Alias ${quote(alias)} is not a valid DNS name`,
+    );
+}
+
 function validatePorts(
   errors: ErrorList,
   network: NetworkResource,
@@ -82,8 +112,8 @@ function validatePorts(
     if (port.Label === '') errors.add('Port label cannot be empty');
     if (port.Protocol && !['tcp', 'udp'].includes(port.Protocol))
       errors.add(`Port ${port.Label}: protocol must be tcp or udp; omit it for both`);
-    else if (port.Protocol && !/^(bridge$|cni\/)/.test(network.Mode))
-      errors.add(`Port ${port.Label}: protocol needs the network mode bridge or cni/<name>`);
+    else if (port.Protocol && !/^(bridge$|cluster$|cni\/)/.test(network.Mode))
+      errors.add(`Port ${port.Label}: protocol needs the network mode cluster, bridge or cni/<name>`);
     const usedBy = taken.labels.get(port.Label);
     if (usedBy === undefined) taken.labels.set(port.Label, owner);
     else errors.add(`Port label ${port.Label} already in use by ${usedBy}`);

@@ -65,7 +65,9 @@ function tablesOf(
   access: TaskAccess | undefined,
 ): Table[] {
   const parts = [
-    ...(access ? [admissionTable(owner, access), ...limitTable(owner, access)] : []),
+    ...(access
+      ? [admissionTable(owner, access), ...clusterTable(owner, access), ...limitTable(owner, access)]
+      : []),
     ...(traffic ? [filterTable(traffic), natTable(traffic)] : []),
   ];
   return tableNames.map((name) => {
@@ -105,6 +107,7 @@ function chainNames(owner: string) {
     input: `SERAI-INPUT-${owner}`,
     ports: `SERAI-PORTS-${owner}`,
     masquerade: `SERAI-MASQ-${owner}`,
+    cluster: `SERAI-CLUSTER-${owner}`,
     dns: `SERAI-DNS-${owner}`,
     tasks: `SERAI-TASKS-${owner}`,
     taskPorts: `SERAI-TASK-PORTS-${owner}`,
@@ -119,7 +122,7 @@ function portMatches({ hostAddress, hostPort }: NodePort): string[] {
   return protocolsOf().map((p) => `${at} -p ${p} --dport ${hostPort}`);
 }
 
-function admissionTable(owner: string, { interfaces, resolvers, ports }: TaskAccess): Table {
+function admissionTable(owner: string, { interfaces, resolvers, ports, cluster }: TaskAccess): Table {
   const { dns, tasks, taskPorts } = chainNames(owner);
   const accept = (port: NodePort): string[] => portMatches(port).map((match) => `${match} -j ACCEPT`);
   return {
@@ -127,7 +130,13 @@ function admissionTable(owner: string, { interfaces, resolvers, ports }: TaskAcc
     chains: new Map([
       // The DNS proxy itself responds only to the addresses of tasks.
       [dns, resolvers.flatMap((hostAddress) => accept({ hostAddress, hostPort: 53 }))],
-      [tasks, interfaces.map((name) => `-i ${name} -j ${taskPorts}`)],
+      [
+        tasks,
+        [
+          ...interfaces.map((name) => `-i ${iptablesName(name)} -j ${taskPorts}`),
+          ...(cluster?.port ? [`-p udp --dport ${cluster.port} -j ACCEPT`] : []),
+        ],
+      ],
       [taskPorts, ports.flatMap(accept)],
     ]),
     jumps: [
@@ -138,13 +147,31 @@ function admissionTable(owner: string, { interfaces, resolvers, ports }: TaskAcc
   };
 }
 
+const iptablesName = (name: string): string => name.replace('*', '+');
+
+/** The cluster network's own table has filtered these packets. This chain keeps a default denial from dropping them. */
+function clusterTable(owner: string, { cluster }: TaskAccess): Table[] {
+  if (!cluster) return [];
+  const chain = chainNames(owner).cluster;
+  const rules = cluster.interfaces.flatMap((name) =>
+    ['-i', '-o'].map((side) => `${side} ${iptablesName(name)} -j ACCEPT`),
+  );
+  return [
+    {
+      name: 'filter',
+      chains: new Map([[chain, rules]]),
+      jumps: [{ from: 'FORWARD', place: 'first', match: '', to: chain }],
+    },
+  ];
+}
+
 /** The allow list applies before any address translation, so it doesn't matter which program publishes a port. */
 function limitTable(owner: string, { interfaces, engineInterfaces, limit }: TaskAccess): Table[] {
   if (!limit) return [];
   const { published, routed, sources } = chainNames(owner);
   const allowed = [
     '-m conntrack --ctdir REPLY --ctstate RELATED,ESTABLISHED',
-    ...['lo', ...interfaces].map((name) => `-i ${name}`),
+    ...['lo', ...interfaces].map((name) => `-i ${iptablesName(name)}`),
     ...limit.allowFrom.map((network) => `-s ${network}`),
   ];
   // Before version 28, Docker lets a neighbor that routes to a container's own address reach its published ports.

@@ -10,7 +10,7 @@ import {
   type HostChain,
   isOperatorChain,
 } from './host-rules.ts';
-import { nftPortMatch, nftSet } from './nft-rules.ts';
+import { interfaceMatches, nftPortMatch } from './nft-rules.ts';
 import type { TaskAccess } from './task-access.ts';
 
 /**
@@ -45,14 +45,23 @@ export function nftAdmissionInput(
 function admissionRules({ table, hook }: HostChain, all: readonly TaskAccess[]): string[] {
   const rules = all
     .filter(({ family }) => !table.startsWith(family === 'ipv4' ? 'ip6 ' : 'ip '))
-    .flatMap(({ family, interfaces, resolvers, ports }) => {
-      const bridges = nftSet(interfaces.map((name) => `"${name}"`));
+    .flatMap(({ family, interfaces, resolvers, ports, cluster }) => {
+      const bridges = interfaceMatches(interfaces);
       // Connections from other machines to published ports stay the operator's decision.
       if (hook === 'forward')
-        return [`iifname ${bridges} accept`, `oifname ${bridges} ct state established,related accept`];
+        return [
+          ...bridges.flatMap((each) => [
+            `iifname ${each} accept`,
+            `oifname ${each} ct state established,related accept`,
+          ]),
+          ...(cluster?.interfaces ?? []).map((name) => `iifname "${name}" accept`),
+        ];
       return [
         ...resolvers.map((hostAddress) => `${nftPortMatch(family, { hostAddress, hostPort: 53 })} accept`),
-        ...ports.map((port) => `iifname ${bridges} ${nftPortMatch(family, port)} accept`),
+        ...ports.flatMap((port) =>
+          bridges.map((each) => `iifname ${each} ${nftPortMatch(family, port)} accept`),
+        ),
+        ...(cluster?.port ? [`udp dport ${cluster.port} accept`] : []),
       ];
     });
   return [...new Set(rules)];

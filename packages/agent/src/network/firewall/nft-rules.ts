@@ -33,6 +33,15 @@ export function hasNftTable(ruleset: string, family: IpFamily, owner: string): b
 /** Formats an anonymous nftables set. */
 export const nftSet = (elements: readonly string[]): string => `{ ${elements.join(', ')} }`;
 
+/** Returns the nftables values that match some interfaces. Older versions allow no wildcard in a set. */
+export function interfaceMatches(names: readonly string[]): string[] {
+  const { exact = [], wildcards = [] } = Object.groupBy(
+    names.map((name) => `"${name}"`),
+    (name) => (name.includes('*') ? 'wildcards' : 'exact'),
+  );
+  return [nftSet(exact), ...wildcards];
+}
+
 /** Returns the nftables match for TCP and UDP packets to a port of the node. */
 export function nftPortMatch(family: IpFamily, { hostAddress, hostPort }: NodePort): string {
   const at = hostAddress === '' ? 'fib daddr type local' : `${keywordOf(family)} daddr ${hostAddress}`;
@@ -46,7 +55,7 @@ function limitChains({ family, interfaces, engineInterfaces, limit }: TaskAccess
   return [
     ...chain('sources', '', [
       'ct direction reply return',
-      `iifname ${names(['lo', ...interfaces])} return`,
+      ...interfaceMatches(['lo', ...interfaces]).map((match) => `iifname ${match} return`),
       ...limit.allowFrom.map((network) => `${keywordOf(family)} saddr ${network} return`),
       'drop',
     ]),

@@ -18,7 +18,7 @@ export interface NodePort {
 /** Who may reach the ports of allocations on the node's addresses, for one address family. */
 export interface TaskAccess {
   readonly family: IpFamily;
-  /** The bridges through which tasks reach the node. */
+  /** The bridges through which tasks reach the node. A name may end in the wildcard `*`. */
   readonly interfaces: readonly string[];
   /** The bridges of Docker and Podman among them. */
   readonly engineInterfaces: readonly string[];
@@ -26,6 +26,8 @@ export interface TaskAccess {
   readonly resolvers: readonly string[];
   /** The ports that processes on the host network listen on. */
   readonly ports: readonly NodePort[];
+  /** The interfaces of the cluster network, whose own table filters their traffic, and its UDP port or 0. */
+  readonly cluster?: { readonly interfaces: readonly string[]; readonly port: number };
   /** The allow list, and the published ports that it protects. Absent if everybody may reach them. */
   readonly limit?: { readonly allowFrom: readonly string[]; readonly ports: readonly NodePort[] };
 }

@@ -31,6 +31,11 @@ export class UdpFlows {
     await this.#delete(isIP(address) === 4 ? 'ipv4' : 'ipv6', ['--orig-src', address]);
   }
 
+  /** Deletes the flows that a service address has balanced to an instance that is no longer ready. */
+  async resetBackend(address: string): Promise<void> {
+    await this.#delete('ipv4', ['--reply-src', address]);
+  }
+
   async #delete(family: IpFamily, filter: readonly string[]): Promise<void> {
     try {
       // The exit code is ignored: it is 1 when nothing matched.

@@ -77,13 +77,19 @@ function nodeView(
 ) {
   watch.row('nodes', NodeID).table('ingressCertificates');
   ingressNode(state, NodeID);
+  // A node outside the cluster network would send requests for its addresses to its default gateway, in plaintext.
+  watch.row('networkMembers', NodeID);
+  const isMember = state.get('networkMembers', NodeID) !== undefined;
   const Routes = ingressRoutes(state, watch)
     .filter(({ Problem }) => Problem === '')
     .map((route) => ({
       ...route,
       // Another node's loopback address would be a port of this host.
       Backends: (route.Backends ?? []).filter(
-        (each) => each.Problem === '' && (each.NodeID === NodeID || !isLoopbackBackend(each)),
+        (each) =>
+          each.Problem === '' &&
+          (each.NodeID === NodeID || !isLoopbackBackend(each)) &&
+          (isMember || !state.get('networkAddresses', each.Address)),
       ),
     }));
   const hosts = withStoppedHosts(state, secureHosts(state, Routes, clock.nowMs()), clock.nowMs());

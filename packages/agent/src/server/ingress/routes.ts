@@ -2,7 +2,14 @@
 // Derives the ingress's host owners and routes from the cluster state. Jobs declare the routes, so that one without
 // instances responds with 503 instead of falling through to a shorter path. Registrations supply the backends.
 
-import type { IngressBackend, IngressPolicy, IngressRoute, Job, ServiceRegistration } from '@serai/api';
+import type {
+  Allocation,
+  IngressBackend,
+  IngressPolicy,
+  IngressRoute,
+  Job,
+  ServiceRegistration,
+} from '@serai/api';
 import {
   type DeclaredIngressRoute,
   type IngressPublication,
@@ -324,11 +331,14 @@ function backendOf(
     .map((each) => withServiceHealth(state, each, watch))
     .find(({ Status }) => Status !== 'passing');
   const check = sick?.Checks.find(({ Status }) => Status !== 'passing');
-  const isHeld = Mesh !== undefined || state.get('ingressPorts', ingressPortKey(target)) !== undefined;
+  // An address of the cluster network goes to another namespace only after every node has seen it released.
+  const isLeased = state.get('networkAddresses', Address)?.AllocID === AllocID;
+  const addressProblem = (of: Allocation): string | undefined =>
+    isLeased ? undefined : ingressAddressProblem(target, of, ingressSettingsRow(state).Settings);
+  const isHeld =
+    isLeased || Mesh !== undefined || state.get('ingressPorts', ingressPortKey(target)) !== undefined;
   const Problem =
-    (alloc && (isHeld || !isTerminal(alloc))
-      ? ingressAddressProblem(target, alloc, ingressSettingsRow(state).Settings)
-      : 'its allocation has stopped') ??
+    (alloc && (isHeld || !isTerminal(alloc)) ? addressProblem(alloc) : 'its allocation has stopped') ??
     (service.Draining ? 'it is restarting' : undefined) ??
     (sick ? `check "${check?.Name.slice(0, 100)}" is ${check?.Pending ? 'pending' : sick.Status}` : '');
   return {

@@ -74,6 +74,13 @@ import {
   variableKey,
 } from './keys.ts';
 import { meshAuthorityKey } from './mesh-rows.ts';
+import {
+  type NetworkAddressRow,
+  type NetworkMemberRow,
+  type NetworkNameRow,
+  networkNameKey,
+  networkSettingsKey,
+} from './network-rows.ts';
 import { notifyMessageKey } from './notify-rows.ts';
 import type { CaRow, CertSubjectRow, JoinTokenRow, PkiCertificateRow } from './pki-rows.ts';
 import type { TableName, TableRows } from './rows.ts';
@@ -354,6 +361,27 @@ const tableDefinitions = {
     indexes: {
       name: (row: CatalogGrantRow) => (row.Name === '' ? undefined : catalogGrantKey(row.Kind, row.Name)),
     },
+  },
+  networkSettings: { key: () => networkSettingsKey, indexes: {} },
+  networkMembers: {
+    key: (row: NetworkMemberRow) => row.ID,
+    indexes: {
+      key: (row: NetworkMemberRow) => text(row.PublicKey),
+      /** value `yes` for relays */
+      relay: (row: NetworkMemberRow) => (row.Relay ? 'yes' : undefined),
+    },
+  },
+  networkAddresses: {
+    key: (row: NetworkAddressRow) => row.Address,
+    indexes: {
+      alloc: (row: NetworkAddressRow) => row.AllocID,
+      node: (row: NetworkAddressRow) => row.NodeID,
+      namespace: (row: NetworkAddressRow) => row.Namespace,
+    },
+  },
+  networkNames: {
+    key: networkNameKey,
+    indexes: { namespace: (row: NetworkNameRow) => row.Namespace, job: ofJob },
   },
   ingressSettings: { key: () => ingressSettingsKey, indexes: {} },
   ingressHosts: named,

@@ -52,6 +52,12 @@ import type {
   IngressSettingsRow,
 } from './ingress-rows.ts';
 import type { MeshAuthorityRow } from './mesh-rows.ts';
+import type {
+  NetworkAddressRow,
+  NetworkMemberRow,
+  NetworkNameRow,
+  NetworkSettingsRow,
+} from './network-rows.ts';
 import type { NotifyMessageRow, NotifyTargetRow } from './notify-rows.ts';
 import type { CaRow, CertSubjectRow, ClusterMetadata, JoinTokenRow, PkiCertificateRow } from './pki-rows.ts';
 import type { RootKeyRow, VariableRow, VaultAccessorRow } from './secret-rows.ts';
@@ -193,6 +199,10 @@ export interface TableRows {
   catalogGrants: CatalogGrantRow;
   meshAuthority: MeshAuthorityRow;
   meshIntentions: MeshIntention;
+  networkSettings: NetworkSettingsRow;
+  networkMembers: NetworkMemberRow;
+  networkAddresses: NetworkAddressRow;
+  networkNames: NetworkNameRow;
   ingressSettings: IngressSettingsRow;
   ingressHosts: IngressHostRow;
   ingressPorts: IngressPortRow;
@@ -277,6 +287,10 @@ export const tableNames = [
   'deletions',
   'appliedObjects',
   'gitSources',
+  'networkSettings',
+  'networkMembers',
+  'networkAddresses',
+  'networkNames',
 ] as const satisfies readonly TableName[];
 
 /** Whether a string names a state table. */

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import type { SocketTarget } from '../../exec/socket.ts';
 import { routes } from '@serai/api';
 import { UsageError } from '#base';
 import type { ApiFlag } from '../../api-flags.ts';
@@ -63,11 +64,10 @@ interface SessionRequest {
 export async function openExecSession(
   context: CommandContext,
   flags: Flags<'i' | 't' | 'it' | 'e' | ApiFlag>,
-  { path, query, namespace }: SessionRequest,
+  request: SessionRequest,
 ): Promise<number> {
   const { runExec } = await import('../../exec/exec-session.ts');
   const { processTerminal } = await import('../../exec/local-terminal.ts');
-  const settings = apiSettings(flags, context.env);
   const terminal = context.terminal ?? processTerminal();
   const interactive = flags.bool('i');
   const tty = flags.has('t') ? flags.bool('t') : flags.bool('it') || (interactive && terminal.isTty);
@@ -75,14 +75,23 @@ export async function openExecSession(
   const escapeKey = flags.text('e');
   if (escapeKey !== 'none' && Buffer.byteLength(escapeKey) !== 1)
     throw new UsageError('-e requires "none" or a single character');
+  const target = await sessionTarget(context, flags, { ...request, query: { ...request.query, tty: String(tty) } });
+  return await runExec({ ...context, terminal }, { target, tty, interactive, escapeKey });
+}
+
+/** Returns the address, credentials and path of a WebSocket session with an allocation. */
+export async function sessionTarget(
+  context: CommandContext,
+  flags: Flags<ApiFlag>,
+  { path, query, namespace }: SessionRequest,
+): Promise<SocketTarget> {
+  const settings = apiSettings(flags, context.env);
   const parameters = new URLSearchParams({
     ...query,
-    tty: String(tty),
     namespace,
     ...(settings.region === '' ? {} : { region: settings.region }),
   });
   const { transportTls } = await import('../../connection/tls-files.ts');
   const tls = settings.address.startsWith('https://') ? await transportTls(settings.tls) : undefined;
-  const target = { ...settings, tls, path: `${path}?${parameters}` };
-  return await runExec({ ...context, terminal }, { target, tty, interactive, escapeKey });
+  return { ...settings, tls, path: `${path}?${parameters}` };
 }

@@ -17,6 +17,10 @@ export interface DnsProxyTask {
   readonly source?: string | undefined;
   /** The `name:address` entries, in lower case and IPv4, that the proxy answers itself. */
   readonly hosts?: readonly string[];
+  /** The zones of the cluster network in which its names are looked up first. */
+  readonly zones?: readonly string[];
+  /** Whether its queries must not reach the host's resolvers. */
+  readonly isInternal?: boolean;
 }
 
 /** The configuration of the DNS proxy for tasks. */
@@ -26,6 +30,8 @@ export interface DnsProxyConfig {
   readonly domains: readonly [string, ...string[]];
   /** Maximum age in milliseconds of a response that is repeated while the agent or the servers are away; 0 for none. */
   readonly maxStaleMs: number;
+  /** The zones of the cluster network, each as `[name, address]` pairs. */
+  readonly zones?: Readonly<Record<string, readonly (readonly [string, string])[]>>;
 }
 
 /** A task's DNS query for a catalog name, which the proxy passes to the agent. */

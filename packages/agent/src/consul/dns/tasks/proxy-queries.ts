@@ -9,6 +9,7 @@ import { type RecursorOptions, Recursors } from '../recursors.ts';
 import { decodeMessage, headerBytes } from '../wire/decode.ts';
 import { encodeReply } from '../wire/encode.ts';
 import { type DnsMessage, type DnsReply, type Question, recordType, responseCode } from '../wire/message.ts';
+import { clusterNameKey } from './cluster-names.ts';
 import type { DnsProxyConfig, DnsProxyQuery, DnsProxyReply, DnsProxyTask } from './protocol.ts';
 
 /** Maximum number of DNS queries per second from the tasks of one namespace on a node. Further ones are dropped. */
@@ -26,6 +27,8 @@ const keptRefreshTimeoutMs = 500;
 /** Milliseconds after which the host's resolvers are read again. */
 const hostResolversMs = 5_000;
 const hostTtlSeconds = 600;
+/** An instance's name moves to its replacement. */
+const clusterTtlSeconds = 5;
 /** The bytes that a kept response takes beyond its packet and key, roughly. */
 const entryBytes = 200;
 
@@ -66,6 +69,7 @@ export class ProxyQueries {
   readonly #tenants = new Map<string, Tenant>();
   readonly #waiting = new Map<number, (packet: string) => void>();
   #config: DnsProxyConfig = { tasks: [], domains: ['consul'], maxStaleMs: 0 };
+  #zones = new Map<string, ReadonlyMap<string, string>>();
   #serial = 0;
 
   constructor(dependencies: ProxyQueryDependencies) {
@@ -76,6 +80,7 @@ export class ProxyQueries {
 
   configure(config: DnsProxyConfig): void {
     this.#config = config;
+    this.#zones = new Map(Object.entries(config.zones ?? {}).map(([zone, names]) => [zone, new Map(names)]));
     const used = new Set(config.tasks.map(({ namespace }) => namespace));
     for (const namespace of this.#tenants.keys()) if (!used.has(namespace)) this.#tenants.delete(namespace);
   }
@@ -91,18 +96,35 @@ export class ProxyQueries {
     const request = parseQuery(packet);
     const question = request?.questions[0];
     if (!request || !question) return undefined;
-    const own = hostReply(task, question);
+    const { kind } = lookupOf(question.name, question.type, this.#config.domains).lookup;
+    const isForeign = kind === 'foreign' || kind === 'reverse';
+    const own =
+      hostReply(task, question) ??
+      this.#clusterReply(task, question, isForeign) ??
+      (isForeign && task.isInternal
+        ? { ...addressReply(question, '', 0), code: responseCode.noSuchName }
+        : undefined);
     if (own) return encodeReply(request, own, { recursionAvailable: true, truncated: false, compress: true });
     const tenant = this.#tenant(task.namespace);
-    const { kind } = lookupOf(question.name, question.type, this.#config.domains).lookup;
-    if (kind === 'foreign' || kind === 'reverse')
-      return (await tenant.recursors.forward(packet, transport)) ?? serverFailure(packet);
+    if (isForeign) return (await tenant.recursors.forward(packet, transport)) ?? serverFailure(packet);
     const key = JSON.stringify([task.id, transport, question, request.extension?.udpSize]);
     const response = await this.#fromCatalog(tenant, key, { task: task.id, transport, packet });
     if (!response) return serverFailure(packet);
     const copy = Buffer.from(response);
     packet.copy(copy, 0, 0, 2);
     return copy;
+  }
+
+  /** Returns the reply for a name of the cluster network. The catalog still answers other types, such as SRV. */
+  #clusterReply({ zones = [] }: DnsProxyTask, question: Question, isForeign: boolean): DnsReply | undefined {
+    if (
+      zones.length === 0 ||
+      !(isForeign || question.type === recordType.a || question.type === recordType.aaaa)
+    )
+      return undefined;
+    const key = clusterNameKey(question.name.join('.').toLowerCase(), this.#config.domains);
+    const address = zones.flatMap((zone) => this.#zones.get(zone)?.get(key) ?? [])[0];
+    return address === undefined ? undefined : addressReply(question, address, clusterTtlSeconds);
   }
 
   #tenant(namespace: string): Tenant {
@@ -176,13 +198,17 @@ export class ProxyQueries {
 }
 
 /** Returns the reply for a name among the task's host entries, or undefined for any other name. */
-function hostReply({ hosts }: DnsProxyTask, { name, type }: Question): DnsReply | undefined {
-  const prefix = `${name.join('.').toLowerCase()}:`;
+function hostReply({ hosts }: DnsProxyTask, question: Question): DnsReply | undefined {
+  const prefix = `${question.name.join('.').toLowerCase()}:`;
   const entry = hosts?.find((each) => each.startsWith(prefix));
-  if (entry === undefined) return undefined;
-  const address = Uint8Array.from(entry.slice(prefix.length).split('.'), Number);
+  return entry === undefined ? undefined : addressReply(question, entry.slice(prefix.length), hostTtlSeconds);
+}
+
+/** Returns the reply for a name that has only one IPv4 address, or none for ''. */
+function addressReply({ name, type }: Question, text: string, ttl: number): DnsReply {
+  const address = Uint8Array.from(text.split('.'), Number);
   const answers =
-    type === recordType.a ? [{ kind: 'address', name, type, ttl: hostTtlSeconds, address } as const] : [];
+    type === recordType.a && text !== '' ? [{ kind: 'address', name, type, ttl, address } as const] : [];
   return { code: responseCode.noError, answers, authority: [], additional: [], authoritative: false };
 }
 

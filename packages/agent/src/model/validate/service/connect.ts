@@ -27,7 +27,7 @@ export function validateConnect(errors: ErrorList, service: Service, owner: Serv
   if (kind !== 'sidecar_service') return;
   const mode = owner.group.Networks?.[0]?.Mode ?? '';
   errors.addIf(
-    mode !== 'bridge' && !mode.startsWith('cni/'),
+    mode !== 'bridge' && mode !== 'cluster' && !mode.startsWith('cni/'),
     'Consul Connect sidecars require bridge or cni network',
   );
 }

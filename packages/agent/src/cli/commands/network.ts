@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import { type NetworkStatus, routes } from '@serai/api';
+import { defineCommand } from '../command.ts';
+import { exactArgs } from '../common-flags.ts';
+import { connect } from '../connection/api.ts';
+import { dataFlags, printData, schemaOf } from '../output/data.ts';
+import { formatList } from '../output/ui.ts';
+import { jobFlag, targetAlloc } from './alloc/target.ts';
+import { UsageError } from '#base';
+
+function formatStatus({ Range, Nodes, Links, Problems }: NetworkStatus): string {
+  const table = (title: string, head: string[], rows: string[][]): string[] =>
+    rows.length === 0 ? [] : [`${title}\n${formatList([head, ...rows])}`];
+  const problems = [...(Problems ?? []), ...(Links ?? []).flatMap(({ Detail }) => Detail || [])];
+  return [
+    Nodes?.length ? `Range: ${Range}` : 'No node has joined the cluster network. Run a job with network { mode = "cluster" }.',
+    ...table(
+      'Nodes',
+      ['ID', 'Name', 'Address', 'Relay', 'Allocations'],
+      (Nodes ?? []).map(({ ID, Name, Address, Relay, Allocations }) => [ID.slice(0, 8), Name, Address, String(Relay), String(Allocations)]),
+    ),
+    ...table('Links', ['From', 'To', 'State'], (Links ?? []).map(({ From, To, State }) => [From, To, State])),
+    ...(problems.length === 0 ? [] : [`Details\n${problems.join('\n')}`]),
+  ].join('\n\n');
+}
+
+/** The `serai network status` command. */
+export const status = defineCommand({
+  usage: 'network status [options]',
+  help: `
+Shows the nodes of the cluster network, and whether each pair that exchanges traffic is connected directly, through a
+relay, or not at all, with the reason and the fix. Needs node:read.`,
+  flags: dataFlags,
+  usesApi: true,
+  run: async (context, flags, args) => {
+    exactArgs(args, 0, '');
+    const value = await connect(context, flags).client.value(routes.network.status, {});
+    if (!(await printData(context, flags, { value, schema: schemaOf(routes.network.status) })))
+      context.ui.output(formatStatus(value));
+    return 0;
+  },
+});
+
+/** The `serai network explain` command. */
+export const explain = defineCommand({
+  usage: 'network explain [options] <allocation> <name or address>',
+  help: `
+Explains whether an allocation in cluster mode can connect to a service, an instance or an address: what the name
+resolves to, which instances are ready, whether they accept the caller, and how their nodes are linked. It does not check
+that a process listens on the port. Exits with 2 if something blocks the connection.`,
+  flags: { ...dataFlags, ...jobFlag },
+  usesApi: true,
+  flagsAnywhere: true,
+  run: async (context, flags, args) => {
+    const [input, target, ...rest] = args;
+    if (input === undefined || target === undefined || rest.length > 0)
+      throw new UsageError('this command takes two arguments: the allocation, and the name or address that it connects to');
+    const api = connect(context, flags);
+    const { ID: id } = await targetAlloc(api, flags, input);
+    const value = await api.client.value(routes.network.explain, { params: { id }, query: { target } });
+    if (!(await printData(context, flags, { value, schema: schemaOf(routes.network.explain) })))
+      context.ui.output((value.Steps ?? []).map(({ OK, Text }) => `${OK ? 'ok     ' : 'BLOCKED'}  ${Text}`).join('\n'));
+    return value.Reachable ? 0 : 2;
+  },
+});
+
+/** The `serai network configure` command. */
+export const configure = defineCommand({
+  usage: 'network configure [options]',
+  help: `
+Sets the cluster network's address range, or makes all its nodes replace their WireGuard keys. Needs operator:write.`,
+  flags: {
+    range: { kind: 'text', hint: 'network', help: 'A private IPv4 network, such as 10.208.0.0/13. No allocation may be running in cluster mode.' },
+    'rotate-keys': { kind: 'bool', help: 'Replace the keys now. Nodes also do so every 30 days.' },
+  },
+  usesApi: true,
+  run: async (context, flags, args) => {
+    exactArgs(args, 0, '');
+    const body = { Range: flags.text('range'), RotateKeys: flags.bool('rotate-keys') };
+    if (body.Range === '' && !body.RotateKeys) throw new UsageError('pass -range or -rotate-keys');
+    await connect(context, flags).client.value(routes.network.configure, { body });
+    if (body.Range !== '') context.ui.output(`The cluster network's range is ${body.Range}.`);
+    if (body.RotateKeys) context.ui.output('The nodes are replacing their keys.');
+    return 0;
+  },
+});

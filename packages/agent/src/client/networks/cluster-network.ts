@@ -1,0 +1,365 @@
+// SPDX-License-Identifier: MPL-2.0
+// Connects a client to the cluster network: joins it when needed, follows the servers' changes, and reports its paths.
+
+import { isIP } from 'node:net';
+import { join } from 'node:path';
+import {
+  make,
+  Network_Attach,
+  Network_GetChanges,
+  Network_Join,
+  Network_JoinAsRelay,
+  Network_Report,
+  NetworkCursor,
+  type Node,
+  type NodeCondition,
+} from '@serai/api';
+import {
+  AppError,
+  backoffMs,
+  type Clock,
+  joinHostPort,
+  type Logger,
+  Notifier,
+  type Random,
+  splitHostPort,
+  TaskSet,
+} from '#base';
+import { overlappingNetwork } from '#model';
+import {
+  type AllocNetworks,
+  type ClusterLink,
+  ClusterMember,
+  type ClusterRequest,
+  clusterHostProblems,
+  createTunnelKey,
+  loadTunnelKey,
+  type NetworkHost,
+  publicKeyOf,
+  type TunnelKey,
+} from '#network';
+import { hasReason, isOutage, type RpcCaller } from '#rpc';
+import type { ClientOptions } from '../options.ts';
+import type { TaskResolvers } from '../task/task-resolvers.ts';
+
+/** Maximum wait in milliseconds of a node's blocking query for changes of the cluster network. */
+const maxChangesWaitMs = 300_000;
+/** Timeout in milliseconds for an allocation to get its address in the cluster network. After it, the allocation fails. */
+const attachTimeoutMs = 300_000;
+/** Age in milliseconds (30 days) at which a node replaces its WireGuard key, once all its peers are up. */
+const maxTunnelKeyAgeMs = 30 * 86_400_000;
+/** Pause in milliseconds between two rounds of probes. */
+const roundMs = 1_000;
+/** Number of rounds between two checks of the host's rules, routes and programs. */
+const roundsPerCheck = 5;
+const retryBackoff = { minMs: 200, maxMs: 3_000 };
+/** Pause in milliseconds before servers of an older release are asked again. */
+const oldServersMs = 30_000;
+
+/** What a client's part of the cluster network needs from the rest of the agent. */
+export interface NodeClusterNetworkDependencies {
+  readonly machine: NetworkHost;
+  readonly rpc: RpcCaller;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+  readonly resolvers?: TaskResolvers | undefined;
+  readonly networks: () => AllocNetworks;
+  readonly node: () => Node;
+  readonly registered: (signal: AbortSignal) => Promise<void>;
+  /** Whether this agent runs a server. */
+  readonly isServer: boolean;
+  /** Whether the node's mesh proxy has callers, whose upstreams may be in the cluster network. */
+  readonly usesMesh: () => boolean;
+}
+
+/** A client's membership in the cluster network. */
+export class NodeClusterNetwork implements ClusterLink {
+  readonly #options: ClientOptions;
+  readonly #deps: NodeClusterNetworkDependencies;
+  readonly #work: TaskSet;
+  readonly #member: ClusterMember;
+  readonly #viewChanged = new Notifier();
+  readonly #roundWanted = new Notifier();
+  #key: TunnelKey | undefined;
+  /** What the servers were last told about this node, and about its paths. */
+  #told = { member: '', paths: '' };
+  #joining: Promise<void> | undefined;
+  #joinProblem = '';
+  #followProblem = '';
+  #isStarted = false;
+
+  constructor(options: ClientOptions, dependencies: NodeClusterNetworkDependencies) {
+    this.#options = options;
+    this.#deps = dependencies;
+    this.#work = new TaskSet(dependencies.log);
+    const { networks, minDynamicPort, maxDynamicPort } = options;
+    this.#member = new ClusterMember(
+      {
+        directory: this.#directory,
+        port: options.clusterNetwork.port,
+        bridge: networks.bridge.name,
+        dynamicPorts: [minDynamicPort, maxDynamicPort],
+      },
+      {
+        ...dependencies,
+        nodeId: () => dependencies.node().ID,
+        privateKey: () => this.#key?.privateKey ?? '',
+        networks: () => dependencies.networks().records(),
+        admit: (use) => dependencies.networks().firewall.admitCluster(use),
+        setZones: (zones) => dependencies.resolvers?.setZones(zones),
+      },
+    );
+  }
+
+  /** Call it after the networks' records are loaded, and before allocations are restored. */
+  async start(): Promise<void> {
+    if (!this.#deps.machine.isRoot) return;
+    await this.#member.load();
+    this.#key = await loadTunnelKey(this.#keyPath);
+    if (this.#member.isActive) await this.#member.sync().catch(() => {});
+    this.#work.run('cluster network', (signal) => this.#maintain(signal));
+  }
+
+  /** Leaves the rules and the tunnel in place while allocations may use them. */
+  async stop({ isLeaving = false } = {}): Promise<void> {
+    await this.#work.stop();
+    if (!this.#member.isActive) return;
+    this.#member.isNeeded &&= !isLeaving;
+    await (isLeaving ? this.#member.sync() : this.#member.save()).catch(() => {});
+  }
+
+  conditions(): NodeCondition[] {
+    if (this.#joinProblem === '') return this.#member.conditions();
+    return [
+      {
+        kind: 'operation',
+        id: 'cluster-network',
+        what: 'the node has a conflict with the cluster network',
+        fix: this.#joinProblem,
+      },
+    ];
+  }
+
+  async lease(allocId: string, { namespace, services, aliases }: ClusterRequest): Promise<string> {
+    const { rpc, clock, networks, registered } = this.#deps;
+    const expired = new AbortController();
+    const late = (): AppError =>
+      new AppError(
+        'unavailable',
+        `the servers gave no address in the cluster network: ${this.#followProblem || 'they do not respond'}`,
+      );
+    const timer = clock.after(attachTimeoutMs, () => expired.abort(late()));
+    const signal = AbortSignal.any([this.#work.signal, expired.signal]);
+    try {
+      for (let failures = 0; ; failures++) {
+        try {
+          await registered(signal);
+          this.#startFollowing();
+          if (!this.#member.self || this.#told.member === '') await this.#join(signal);
+          const Held = [...networks().records()].flatMap(({ cluster }) => cluster?.address ?? []);
+          const args = { ...this.#caller, AllocID: allocId, Services: services, Aliases: aliases, Held };
+          const { Address } = await rpc.call(Network_Attach, make(Network_Attach.request, args), { signal });
+          while (this.#member.view.endpoint(namespace, Address)?.AllocID !== allocId)
+            await this.#viewChanged.next(signal);
+          return Address;
+        } catch (error) {
+          if (hasReason(error, 'unknown-method'))
+            throw new AppError(
+              'unsupported',
+              'the network mode "cluster" needs servers of Serai 0.4.0 or later',
+            );
+          if (signal.aborted || !isOutage(error)) throw signal.aborted ? signal.reason : error;
+          await clock.sleep(backoffMs(retryBackoff, failures), signal);
+        }
+      }
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  async connect(namespace: string, address: string): Promise<void> {
+    await this.#member.sync();
+    const { self, host } = this.#member;
+    if (!self) throw new AppError('unavailable', 'the node was removed from the cluster network');
+    await host.connect(namespace, { address, self });
+  }
+
+  isConnected(address: string): Promise<boolean> {
+    return this.#member.host.isConnected(address);
+  }
+
+  disconnect(address: string): Promise<void> {
+    return this.#member.host.disconnect(address);
+  }
+
+  sync(): Promise<void> {
+    return this.#member.sync();
+  }
+
+  get #directory(): string {
+    return join(this.#options.stateDir, 'cluster-network');
+  }
+  get #keyPath(): string {
+    return join(this.#directory, 'key.json');
+  }
+  get #caller(): { readonly Region: string; readonly NodeID: string; readonly AuthToken: string } {
+    const { ID, SecretID } = this.#deps.node();
+    return { Region: this.#options.region, NodeID: ID, AuthToken: SecretID };
+  }
+  /** Whether the node connects to allocations of the cluster network, or relays for them, without running one. */
+  get #isHub(): boolean {
+    return this.#deps.isServer || this.#options.ingress !== undefined || this.#deps.usesMesh();
+  }
+
+  #startFollowing(): void {
+    if (this.#isStarted) return;
+    this.#isStarted = true;
+    this.#work.run('cluster network changes', (signal) => this.#follow(signal));
+  }
+
+  async #follow(signal: AbortSignal): Promise<void> {
+    const { rpc, clock, registered } = this.#deps;
+    const { view } = this.#member;
+    // The stored view may be older than its cursor says.
+    let Cursor = make(NetworkCursor, {});
+    for (let failures = 0; ; ) {
+      await registered(signal);
+      try {
+        const args = make(Network_GetChanges.request, {
+          ...this.#caller,
+          Cursor,
+          MinQueryIndex: 1,
+          MaxQueryTime: maxChangesWaitMs * 1e6,
+        });
+        const { Delta } = await rpc.call(Network_GetChanges, args, {
+          signal,
+          timeoutMs: maxChangesWaitMs + 15_000,
+        });
+        const hadSelf = this.#member.self !== undefined;
+        view.apply(Delta);
+        [Cursor, failures, this.#followProblem] = [Delta.Cursor, 0, ''];
+        if (hadSelf && !this.#member.self) this.#told = { member: '', paths: '' };
+        this.#member.isNeeded = this.#isHub;
+        this.#viewChanged.notify();
+        // Lets a waiting allocation record its address first, so that one run of nft covers both.
+        await clock.sleep(0, signal);
+        await this.#member.sync().catch(() => {});
+        this.#roundWanted.notify();
+      } catch (error) {
+        if (signal.aborted) throw error;
+        this.#followProblem = AppError.from(error).message;
+        await clock.sleep(
+          hasReason(error, 'unknown-method') ? oldServersMs : backoffMs(retryBackoff, failures++),
+          signal,
+        );
+      }
+    }
+  }
+
+  async #maintain(signal: AbortSignal): Promise<void> {
+    const { clock, log, machine } = this.#deps;
+    const member = this.#member;
+    for (let checkedMs = Number.NEGATIVE_INFINITY; ; ) {
+      const isDue = clock.monotonicMs() - checkedMs >= roundMs * roundsPerCheck;
+      if (isDue) checkedMs = clock.monotonicMs();
+      try {
+        const isUsed = this.#isHub || member.isActive;
+        if (isUsed && !this.#isStarted && (await clusterHostProblems(machine)).local === '')
+          this.#startFollowing();
+        if (isDue) await member.repair();
+        await member.probe(this.#options.clusterNetwork.serverHosts);
+        await member.save();
+      } catch (error) {
+        log.debug('failed to check the cluster network', { error });
+      }
+      // Not awaited: probes and repairs go on while no server responds.
+      this.#tell(isDue, signal);
+      const done = new AbortController();
+      const either = AbortSignal.any([signal, done.signal]);
+      const pauseMs = member.isActive ? roundMs : roundMs * roundsPerCheck;
+      await Promise.race([clock.sleep(pauseMs, either), this.#roundWanted.next(either)]).finally(() =>
+        done.abort(),
+      );
+    }
+  }
+
+  #telling = false;
+
+  /** Joins the network if the node is needed there, and reports changes of its key, endpoints and paths. */
+  #tell(isDue: boolean, signal: AbortSignal): void {
+    const member = this.#member;
+    const { InUse, KeyGeneration } = member.view.head;
+    if (this.#telling || !(member.hasAllocations || (this.#isHub && InUse))) return;
+    this.#telling = true;
+    this.#work.run('cluster network report', async () => {
+      try {
+        member.isNeeded = this.#isHub;
+        if (isDue || !member.isActive || this.#key?.generation !== KeyGeneration) await this.#join(signal);
+        if (!member.isActive) await member.sync();
+        const Paths = member.reports();
+        if (JSON.stringify(Paths) === this.#told.paths) return;
+        await this.#deps.rpc.call(Network_Report, make(Network_Report.request, { ...this.#caller, Paths }), {
+          signal,
+        });
+        this.#told.paths = JSON.stringify(Paths);
+      } catch (error) {
+        if (!signal.aborted)
+          this.#deps.log.debug('failed to report to the servers about the cluster network', { error });
+      } finally {
+        this.#telling = false;
+      }
+    });
+  }
+
+  #join(signal: AbortSignal): Promise<void> {
+    this.#joining ??= this.#publish(signal).finally(() => {
+      this.#joining = undefined;
+    });
+    return this.#joining;
+  }
+
+  async #publish(signal: AbortSignal): Promise<void> {
+    const { rpc, machine, node, isServer } = this.#deps;
+    const [{ tunnel }, Routes] = await Promise.all([
+      clusterHostProblems(machine),
+      this.#member.host.routes(),
+    ]);
+    const key = await this.#currentKey();
+    const hosts = [splitHostPort(node().HTTPAddr)?.host, node().Attributes?.['unique.network.ip-address']];
+    const Endpoints = [...new Set(hosts)]
+      .flatMap((host) => (host && isIP(host) !== 0 && !/^(127\.|::1$)|%/.test(host) ? [host] : []))
+      .map((host) => joinHostPort(host, this.#options.clusterNetwork.port));
+    const member = { PublicKey: tunnel === '' ? publicKeyOf(key) : '', Endpoints };
+    const { Range } = this.#member.view.head;
+    const overlap = this.#member.isActive && overlappingNetwork(Range, Routes);
+    this.#joinProblem = overlap
+      ? `the range ${Range} overlaps this node's network ${overlap}: remove that route, or choose another range with "serai network configure -range"`
+      : '';
+    if (JSON.stringify(member) === this.#told.member && this.#member.self?.PublicKey === member.PublicKey)
+      return;
+    try {
+      const args = make(Network_Join.request, { ...this.#caller, ...member, Routes });
+      await rpc.call(isServer ? Network_JoinAsRelay : Network_Join, args, { signal });
+      this.#told.member = JSON.stringify(member);
+    } catch (error) {
+      if (!isOutage(error) && !signal.aborted) this.#joinProblem = AppError.from(error).message;
+      throw error;
+    }
+  }
+
+  /** A key is replaced only while the servers respond, since the peers drop the node's packets until they have the new one. */
+  async #currentKey(): Promise<TunnelKey> {
+    const { clock, random, log } = this.#deps;
+    const { view } = this.#member;
+    const [nowMs, generation] = [clock.nowMs(), view.head.KeyGeneration];
+    const known = this.#key;
+    const isOld =
+      known && nowMs - known.createdMs > maxTunnelKeyAgeMs && view.all('Peer').every(({ Up }) => Up);
+    const isCurrent = this.#followProblem === '' && this.#told.member !== '';
+    if (known && !(isCurrent && (isOld || known.generation !== generation))) return known;
+    this.#key = await createTunnelKey(this.#keyPath, { generation, createdMs: Math.floor(nowMs) }, random);
+    if (known) log.info('replaced the WireGuard key of the cluster network');
+    return this.#key;
+  }
+}

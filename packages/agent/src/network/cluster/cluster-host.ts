@@ -1,0 +1,309 @@
+// SPDX-License-Identifier: MPL-2.0
+// Applies a node's plan for the cluster network with nft, ip and wg. Everything stays in place when the agent exits.
+
+import { statSync } from 'node:fs';
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { NetworkPeer } from '@serai/api';
+import { AppError } from '#base';
+import { nodeAddressesOf } from '#model';
+import { interfaceName } from '../cni/plugin-chain.ts';
+import { mustRun } from '../host-command.ts';
+import type { NetworkHost } from '../network-host.ts';
+import { type NftTable, nftChanges, nftRemoval } from './nft-table.ts';
+import { clusterMtu, type TunnelPlan } from './paths.ts';
+import { allocInterface, clusterTable, filteredMark, interfacePrefixes } from './rules.ts';
+
+/** Marks the cluster network's routes, so that they can be told from the host's. */
+const routeProtocol = '213';
+/** The priorities of the cluster network's routing rules, which come before those of VPN clients. */
+const rulePriorities = [96, 97, 98, 99] as const;
+/** Interval in seconds of the packets that keep a NAT's mapping for the tunnel. */
+const keepaliveSeconds = '25';
+/** Maximum number of peers that one run of `wg` changes, which keeps its command line short. */
+const maxPeersPerCommand = 200;
+
+/** Returns why a host can't run the cluster network, or can't connect it to other nodes. Each is '' if it can. */
+export async function clusterHostProblems(machine: NetworkHost): Promise<{ local: string; tunnel: string }> {
+  const lacks = async (command: string, name: string): Promise<string> =>
+    (await machine.hasCommand(command))
+      ? ''
+      : `the "${command}" command is missing: install the package ${name}`;
+  return {
+    local: machine.isRoot
+      ? (await lacks('ip', 'iproute2')) ||
+        (await lacks('nsenter', 'util-linux')) ||
+        (await lacks('nft', 'nftables'))
+      : 'the agent does not run as root',
+    tunnel: await lacks('wg', 'wireguard-tools'),
+  };
+}
+
+/** What a node's tunnel needs besides its peers. */
+export interface TunnelIdentity {
+  readonly privateKey: string;
+  readonly port: number;
+  /** A directory that only root can read. */
+  readonly directory: string;
+}
+
+/** The state of one host's cluster network in the kernel. It runs commands only for what has changed. */
+export class ClusterHost {
+  readonly #machine: NetworkHost;
+  /** wireguard-go keeps its socket under this name in a directory that network namespaces may share. */
+  readonly #tunnel: string;
+  #table: NftTable | undefined;
+  #routing = '';
+  #identity = '';
+  #plan: TunnelPlan | undefined;
+
+  constructor(machine: NetworkHost) {
+    this.#machine = machine;
+    const namespace = statSync('/proc/self/ns/net', { throwIfNoEntry: false })?.ino ?? 0;
+    this.#tunnel = interfacePrefixes.tunnel + namespace.toString(16).slice(-8);
+  }
+
+  /** Returns the networks that the host has routes to, other than the cluster network and a VPN's halves of the Internet. */
+  async routes(): Promise<string[]> {
+    const listed = await mustRun(this.#machine.run, {
+      file: 'ip',
+      args: ['-4', 'route', 'show', 'table', 'all'],
+    });
+    const lines = listed
+      .split('\n')
+      .filter((line) => !line.includes(` proto ${routeProtocol} `) && !/ dev sr[aw]-/.test(line));
+    const networks = lines.flatMap(
+      (line) => /^(?:local )?(\d[\d.]+(\/(?:[89]|\d\d))?) /.exec(line)?.[1] ?? [],
+    );
+    return [...new Set(networks)];
+  }
+
+  /** Forgets what another program has removed, so that it is applied again. Returns whether there was any. */
+  async check(): Promise<boolean> {
+    const { run } = this.#machine;
+    const [rules, policy] = await Promise.all([
+      run({ file: 'nft', args: [`list chain ${clusterTable} seen`] }),
+      run({ file: 'ip', args: ['-4', 'rule', 'show'] }),
+    ]);
+    const isFiltered = rules.stdout.includes('mark set');
+    const isRouted = rulePriorities.every((priority) => new RegExp(`^${priority}:`, 'm').test(policy.stdout));
+    if (!isFiltered) this.#table = undefined;
+    if (!isRouted) this.#routing = '';
+    return !isFiltered || !isRouted;
+  }
+
+  async applyRules(table: NftTable): Promise<void> {
+    const before = this.#table;
+    const input = nftChanges(clusterTable, before, table);
+    this.#table = undefined;
+    try {
+      if (input !== '') await mustRun(this.#machine.run, { file: 'nft', args: ['-f', '-'], input });
+      this.#table = table;
+    } catch (error) {
+      // Another program may have changed the table, so it is replaced whole.
+      if (!before) throw error;
+      await this.applyRules(table);
+    }
+  }
+
+  /**
+   * Makes the range unreachable except by more specific routes, so that its packets never leave in plaintext. Forwarded
+   * packets need the table's mark, so that a flushed firewall stops them.
+   */
+  async applyRouting(range: string, { Blocks }: NetworkPeer): Promise<void> {
+    const routing = JSON.stringify([range, Blocks]);
+    if (routing === this.#routing) return;
+    const unmarked = `fwmark 0/${filteredMark} prohibit`;
+    const rules = [
+      `to ${range} iif lo lookup main`,
+      `from ${range} iif lo lookup main`,
+      `to ${range} ${unmarked}`,
+      `from ${range} ${unmarked}`,
+    ];
+    const present = await mustRun(this.#machine.run, { file: 'ip', args: ['-4', 'rule', 'show'] });
+    // The reverse path filter must see the mark, too.
+    await this.#machine.set('/proc/sys/net/ipv4/conf/all/src_valid_mark', '1');
+    await this.#ip([
+      `route replace unreachable ${range} proto ${routeProtocol} metric 1000`,
+      ...(Blocks ?? []).map((block) => `route replace unreachable ${block} proto ${routeProtocol}`),
+      ...rulePriorities.flatMap((priority, i) =>
+        new RegExp(`^${priority}:.* ${range} `, 'm').test(present)
+          ? []
+          : `rule add priority ${priority} ${rules[i]}`,
+      ),
+    ]);
+    await this.#machine.set('/proc/sys/net/ipv4/ip_forward', '1');
+    this.#routing = routing;
+  }
+
+  /** Returns the endpoint of each peer by its public key, as WireGuard has last seen it. Undefined without a tunnel. */
+  async endpoints(): Promise<Map<string, string> | undefined> {
+    const { exitCode, stdout } = await this.#machine.run({
+      file: 'wg',
+      args: ['show', this.#tunnel, 'endpoints'],
+    });
+    if (exitCode !== 0) this.#identity = '';
+    if (exitCode !== 0) return undefined;
+    return new Map(
+      Array.from(stdout.matchAll(/^(\S+)\t(\S+)$/gm), ([, key = '', at = '']) => [
+        key,
+        at === '(none)' ? '' : at,
+      ]),
+    );
+  }
+
+  /** Creates the tunnel if it is needed, and updates its key, peers and routes. */
+  async applyTunnel(
+    range: string,
+    { self, identity, plan }: { self: NetworkPeer; identity: TunnelIdentity; plan: TunnelPlan },
+  ): Promise<void> {
+    if (plan.peers.size === 0 && this.#plan?.peers.size === 0) return;
+    const text = JSON.stringify([identity, range, self.Blocks?.[0]]);
+    const before = this.#identity === text ? this.#plan : undefined;
+    this.#plan = undefined;
+    if (plan.peers.size === 0) {
+      await this.#machine.run({ file: 'ip', args: ['link', 'delete', this.#tunnel] });
+      this.#plan = plan;
+      this.#identity = '';
+      return;
+    }
+    const { node, link } = nodeAddressesOf(self.Blocks);
+    const route = (to: string): string => `${to} dev ${this.#tunnel} proto ${routeProtocol} src ${node}`;
+    if (!before) {
+      await this.#open(identity);
+      await this.#ip([
+        ...[node, link].map((address) => `address replace ${address}/32 dev ${this.#tunnel}`),
+        `link set ${this.#tunnel} mtu ${clusterMtu} up`,
+        `route replace ${route(range)}`,
+      ]).catch((error: unknown) => {
+        const fix = `if another program uses UDP port ${identity.port}, set client.cluster_network_port`;
+        throw new AppError('unavailable', `${AppError.from(error).message}; ${fix}`);
+      });
+      await this.#machine.set(`/proc/sys/net/ipv4/conf/${this.#tunnel}/send_redirects`, '0');
+    }
+    await this.#applyPeers(before, plan);
+    const wider = [...(before?.narrow.keys() ?? [])].filter((block) => !plan.narrow.has(block));
+    const narrower = [...plan.narrow].filter(([block, mtu]) => before?.narrow.get(block) !== mtu);
+    await this.#ip([
+      ...wider.map((block) => `route delete ${route(block)}`),
+      ...narrower.map(([block, mtu]) => `route replace ${route(block)} mtu ${mtu}`),
+    ]);
+    this.#identity = text;
+    this.#plan = plan;
+  }
+
+  async #applyPeers(before: TunnelPlan | undefined, plan: TunnelPlan): Promise<void> {
+    const present = before ? undefined : await this.endpoints();
+    const gone = [...(before?.peers ?? present ?? []).keys()]
+      .map(String)
+      .filter((key) => !plan.peers.has(key));
+    const changes = gone.map((key) => ['peer', key, 'remove']);
+    for (const [key, { endpoint, allowed }] of plan.peers) {
+      const known = before?.peers.get(key);
+      // After a restart, WireGuard knows better where a peer behind NAT is.
+      const isMoved = endpoint !== '' && (known ? known.endpoint !== endpoint : !present?.get(key));
+      if (known?.allowed === allowed && !isMoved) continue;
+      changes.push([
+        'peer',
+        key,
+        ...(isMoved ? ['endpoint', endpoint] : []),
+        'persistent-keepalive',
+        keepaliveSeconds,
+        'allowed-ips',
+        allowed,
+      ]);
+    }
+    for (let at = 0; at < changes.length; at += maxPeersPerCommand)
+      await mustRun(this.#machine.run, {
+        file: 'wg',
+        args: ['set', this.#tunnel, ...changes.slice(at, at + maxPeersPerCommand).flat()],
+      });
+  }
+
+  async #open({ privateKey, port, directory }: TunnelIdentity): Promise<void> {
+    const { run, hasCommand } = this.#machine;
+    const exists = (await run({ file: 'ip', args: ['link', 'show', this.#tunnel] })).exitCode === 0;
+    if (
+      !exists &&
+      (await run({ file: 'ip', args: ['link', 'add', this.#tunnel, 'type', 'wireguard'] })).exitCode !== 0
+    ) {
+      if (!(await hasCommand('wireguard-go')))
+        throw new AppError('not-found', 'the kernel has no WireGuard: install the package wireguard-go');
+      // It detaches itself, and so outlives the agent.
+      await mustRun(run, { file: 'wireguard-go', args: [this.#tunnel] });
+    }
+    const file = join(directory, 'private-key');
+    await writeFile(file, privateKey, { mode: 0o600 });
+    try {
+      const listens =
+        (await run({ file: 'wg', args: ['show', this.#tunnel, 'listen-port'] })).stdout.trim() ===
+        String(port);
+      await mustRun(run, {
+        file: 'wg',
+        args: ['set', this.#tunnel, 'private-key', file, ...(listens ? [] : ['listen-port', String(port)])],
+      });
+    } finally {
+      await rm(file, { force: true });
+    }
+  }
+
+  /** Gives a network namespace its interface and routes. The rules for the address must be in place. */
+  async connect(
+    namespace: string,
+    { address, self }: { readonly address: string; readonly self: NetworkPeer },
+  ): Promise<void> {
+    const { run, set, exists } = this.#machine;
+    const [name, gateway] = [allocInterface(address), nodeAddressesOf(self.Blocks).node];
+    const inside = [
+      `address add ${address}/32 dev ${interfaceName}`,
+      `link set ${interfaceName} addrgenmode none up`,
+      `route add default via ${gateway} dev ${interfaceName} onlink`,
+    ];
+    await this.#ip([
+      `link add ${name} mtu ${clusterMtu} type veth peer name ${interfaceName} mtu ${clusterMtu} netns ${namespace}`,
+      `address add ${gateway}/32 dev ${name}`,
+    ]);
+    // The table filters IPv4 only.
+    const ipv6 = `/proc/sys/net/ipv6/conf/${name}/disable_ipv6`;
+    if (await exists(ipv6)) await set(ipv6, '1');
+    await set(`/proc/sys/net/ipv4/conf/${name}/route_localnet`, '1');
+    await Promise.all([
+      this.#ip([
+        `link set ${name} up`,
+        `route replace ${address} dev ${name} proto ${routeProtocol} src ${gateway}`,
+      ]),
+      mustRun(run, {
+        file: 'nsenter',
+        args: [`--net=${namespace}`, 'ip', '-batch', '-'],
+        input: `${inside.join('\n')}\n`,
+      }),
+    ]);
+  }
+
+  async isConnected(address: string): Promise<boolean> {
+    return await this.#machine.exists(`/proc/sys/net/ipv4/conf/${allocInterface(address)}`);
+  }
+
+  async disconnect(address: string): Promise<void> {
+    await this.#machine.run({ file: 'ip', args: ['link', 'delete', allocInterface(address)] });
+  }
+
+  /** Removes the tunnel, the routes and the table. */
+  async remove(range: string): Promise<void> {
+    const lines = [
+      `link delete ${this.#tunnel}`,
+      `route flush proto ${routeProtocol}`,
+      ...rulePriorities.map(
+        (priority, i) => `rule delete priority ${priority} ${i % 2 === 0 ? 'to' : 'from'} ${range}`,
+      ),
+    ];
+    await this.#machine.run({ file: 'ip', args: ['-force', '-batch', '-'], input: `${lines.join('\n')}\n` });
+    await mustRun(this.#machine.run, { file: 'nft', args: ['-f', '-'], input: nftRemoval(clusterTable) });
+    [this.#table, this.#plan, this.#routing, this.#identity] = [undefined, undefined, '', ''];
+  }
+
+  async #ip(lines: readonly string[]): Promise<void> {
+    if (lines.length > 0)
+      await mustRun(this.#machine.run, { file: 'ip', args: ['-batch', '-'], input: `${lines.join('\n')}\n` });
+  }
+}

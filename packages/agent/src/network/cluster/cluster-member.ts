@@ -1,0 +1,266 @@
+// SPDX-License-Identifier: MPL-2.0
+// Keeps a node's part of the cluster network in line with its view: rules first, then routes, the tunnel and names.
+
+import { readFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import {
+  bool,
+  decode,
+  int,
+  list,
+  NetworkDelta,
+  type NetworkPath,
+  type NetworkPeer,
+  type NodeCondition,
+  str,
+  struct,
+} from '@serai/api';
+import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';
+import { KeyedMutex } from '../concurrency.ts';
+import { UdpFlows } from '../firewall/udp-flows.ts';
+import type { NetworkHost } from '../network-host.ts';
+import type { NetworkRecord } from '../network-record.ts';
+import { ClusterHost } from './cluster-host.ts';
+import { PathMonitor } from './path-monitor.ts';
+import { describePath, neededPeers, planTunnel } from './paths.ts';
+import { type NamePlan, planNames } from './policy.ts';
+import { probePeer } from './probe.ts';
+import { type LocalEndpoint, planRules, type RuleSettings } from './rules.ts';
+import { NetworkView } from './view.ts';
+
+const StoredMember = struct('cluster network', {
+  view: NetworkDelta,
+  paths: list(
+    struct('path', { id: str, isDirect: bool, failures: int, isRelayed: bool, mtu: int, endpoint: str }),
+  ),
+});
+
+/** A node's settings for the cluster network. */
+export interface ClusterMemberOptions extends RuleSettings {
+  readonly directory: string;
+  /** The UDP port of the tunnel. */
+  readonly port: number;
+}
+
+/** What a node's part of the cluster network needs from the client. */
+export interface ClusterMemberDependencies {
+  readonly machine: NetworkHost;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly nodeId: () => string;
+  readonly privateKey: () => string;
+  readonly networks: () => Iterable<NetworkRecord>;
+  /** Lets the cluster network's traffic through the host's own firewall, or stops doing so. */
+  readonly admit: (use: { readonly port: number } | undefined) => Promise<void>;
+  readonly setZones: (zones: NamePlan['zones']) => void;
+}
+
+/** A node's part of the cluster network. */
+export class ClusterMember {
+  readonly view = new NetworkView();
+  readonly host: ClusterHost;
+  readonly #options: ClusterMemberOptions;
+  readonly #deps: ClusterMemberDependencies;
+  readonly #monitor: PathMonitor;
+  readonly #flows: UdpFlows;
+  readonly #mutex = new KeyedMutex();
+  #next: Promise<void> | undefined;
+  /** The range that the host is set up for, or ''. */
+  #range = '';
+  #peers: readonly NetworkPeer[] = [];
+  #backends = new Set<string>();
+  #saved = '';
+  #problems = { rules: '', tunnel: '' };
+  /** Whether the node takes part without allocations in the network, as a relay, an ingress or a mesh client. */
+  isNeeded = false;
+
+  constructor(options: ClusterMemberOptions, dependencies: ClusterMemberDependencies) {
+    this.#options = options;
+    this.#deps = dependencies;
+    this.host = new ClusterHost(dependencies.machine);
+    this.#flows = new UdpFlows({ run: dependencies.machine.run, log: dependencies.log });
+    this.#monitor = new PathMonitor((probe) => probePeer(probe, dependencies.clock));
+  }
+
+  /** Loads the view from before an agent restart, so that the rules can be repaired without the servers. */
+  async load(): Promise<void> {
+    const stored = await readFile(this.#path, 'utf8')
+      .then((text) => decode(StoredMember, JSON.parse(text)))
+      .catch(() => undefined);
+    if (!stored) return;
+    this.view.apply(stored.view);
+    this.#range = stored.view.Range;
+    this.isNeeded = true;
+    for (const { id, ...path } of stored.paths ?? []) this.#monitor.paths.set(id, path);
+  }
+
+  get self(): NetworkPeer | undefined {
+    return this.view.peer(this.#deps.nodeId());
+  }
+
+  /** Whether the host is set up for the cluster network. */
+  get isActive(): boolean {
+    return this.#range !== '';
+  }
+
+  get hasAllocations(): boolean {
+    return [...this.#deps.networks()].some(({ cluster }) => cluster);
+  }
+
+  reports(): NetworkPath[] {
+    return this.#monitor.reports();
+  }
+
+  /** What an operator has to fix. */
+  conditions(): NodeCondition[] {
+    const { self } = this;
+    if (!self || !this.isActive) return [];
+    const failure = this.#problems.rules || this.#problems.tunnel;
+    if (failure !== '')
+      return [
+        {
+          kind: 'operation',
+          id: 'cluster-network',
+          what: 'the cluster network could not be set up',
+          fix: failure,
+        },
+      ];
+    const faults = this.reports().flatMap((path) => {
+      const to = this.view.peer(path.NodeID);
+      const id = path.State === 'broken' ? 'cluster-link' : 'cluster-mtu';
+      return to?.Up && (path.State === 'broken' || path.MTU > 0)
+        ? [{ id, ...describePath(path, { from: self, to }) }]
+        : [];
+    });
+    return Array.from(Map.groupBy(faults, ({ id }) => id).values()).flatMap((same) =>
+      same.slice(0, 1).map(({ id, what, fix }) => ({
+        ...({ kind: 'operation', id, fix } as const),
+        what: `cluster network: ${what}${same.length > 1 ? ` (and ${same.length - 1} more; see "serai network status")` : ''}`,
+      })),
+    );
+  }
+
+  /** Applies the view. Concurrent calls are coalesced. @throws AppError if the rules or routes can't be applied */
+  sync(): Promise<void> {
+    this.#next ??= this.#mutex.take('', async () => {
+      this.#next = undefined;
+      await this.#note('rules', () => this.#apply());
+    });
+    return this.#next;
+  }
+
+  /** Restores what another program has removed. */
+  async repair(): Promise<void> {
+    if (!this.isActive) return;
+    const isDamaged = await this.#mutex.take('', () => this.host.check());
+    if (isDamaged) this.#deps.log.warn('restoring rules of the cluster network that another program removed');
+    if (isDamaged || this.#problems.rules !== '') await this.sync();
+  }
+
+  /** Probes the peers that are due, and changes their paths. `servers` are further addresses of relays. */
+  async probe(servers: readonly string[]): Promise<void> {
+    const { self } = this;
+    const peers = this.#peers;
+    if (!self || peers.length === 0) return;
+    const candidates = ({ Endpoints, Relay }: NetworkPeer): string[] => {
+      const port = /:\d+$/.exec(Endpoints?.[0] ?? '')?.[0] ?? '';
+      return [
+        ...new Set([...(Endpoints ?? []), ...(Relay && port ? servers.map((host) => host + port) : [])]),
+      ];
+    };
+    if (!(await this.#monitor.round(self, peers, { nowMs: this.#deps.clock.monotonicMs(), candidates })))
+      return;
+    await this.#mutex.take('', async () => {
+      this.#monitor.observe(peers, (await this.host.endpoints()) ?? new Map());
+      if (this.self && this.isActive) await this.#applyTunnel(this.self);
+    });
+  }
+
+  /** Stores the view and the paths, if they have changed. */
+  async save(): Promise<void> {
+    await this.#mutex.take('', async () => {
+      const paths = [...this.#monitor.paths].map(([id, path]) => ({
+        id,
+        ...path,
+        failures: Math.min(path.failures, 1),
+      }));
+      const stamp = JSON.stringify([this.view.head, paths]);
+      if (!this.isActive || stamp === this.#saved) return;
+      await writeFileAtomic(this.#path, JSON.stringify({ view: this.view.whole(), paths }), {
+        durable: false,
+        directoryMode: 0o700,
+      });
+      this.#saved = stamp;
+    });
+  }
+
+  get #path(): string {
+    return join(this.#options.directory, 'view.json');
+  }
+
+  async #apply(): Promise<void> {
+    const { view, self } = this;
+    const { Range, InUse } = view.head;
+    const isWanted = this.hasAllocations || (this.isNeeded && InUse);
+    // Without its own entry, the node can't plan anything. Its allocations keep their rules until it has one again.
+    if (this.isActive && (!isWanted || (self && Range !== this.#range))) await this.#leave();
+    if (!self || !isWanted) return;
+    const local = [...this.#deps.networks()].flatMap(({ allocId, cluster, ports }): LocalEndpoint[] => {
+      const endpoint = cluster && view.endpoint(cluster.namespace, cluster.address);
+      return cluster && endpoint?.AllocID === allocId
+        ? [{ endpoint, isInternal: cluster.isInternal, ports }]
+        : [];
+    });
+    const { zones, services } = planNames(
+      view,
+      local.map(({ endpoint }) => endpoint),
+    );
+    this.#range = Range;
+    await this.host.applyRules(planRules({ ...this.#options, view, self, local, services }));
+    await this.host.applyRouting(Range, self);
+    this.#peers = neededPeers(view, self);
+    this.#monitor.track(self, this.#peers);
+    this.#deps.setZones(zones);
+    await this.#deps.admit({ port: this.#peers.length > 0 ? this.#options.port : 0 });
+    await this.#applyTunnel(self);
+    const before = this.#backends;
+    this.#backends = new Set([...services.values()].flat());
+    for (const address of before.difference(this.#backends)) await this.#flows.resetBackend(address);
+  }
+
+  /** A failure is a condition of the node, since its own allocations still reach each other. */
+  async #applyTunnel(self: NetworkPeer): Promise<void> {
+    const { port, directory } = this.#options;
+    const plan = planTunnel({ range: this.#range, self, peers: this.#peers }, this.#monitor.paths);
+    await this.#note('tunnel', async () => {
+      if (self.PublicKey === '' && this.view.all('Peer').length > 1)
+        throw new AppError(
+          'not-found',
+          'other nodes are unreachable without WireGuard: install the package wireguard-tools',
+        );
+      const identity = { privateKey: this.#deps.privateKey(), port, directory };
+      await this.host.applyTunnel(this.#range, { self, identity, plan });
+    }).catch(() => {});
+  }
+
+  async #leave(): Promise<void> {
+    await this.host.remove(this.#range);
+    [this.#range, this.#peers, this.#saved] = ['', [], ''];
+    this.#monitor.paths.clear();
+    this.#deps.setZones(new Map());
+    await Promise.all([this.#deps.admit(undefined), rm(this.#path, { force: true })]);
+  }
+
+  async #note(part: 'rules' | 'tunnel', work: () => Promise<void>): Promise<void> {
+    try {
+      await work();
+      this.#problems[part] = '';
+    } catch (error) {
+      const { message } = AppError.from(error);
+      if (message !== this.#problems[part])
+        this.#deps.log.error('failed to set up the cluster network', { error });
+      this.#problems[part] = message;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: MPL-2.0
+// An nftables table as data, and the script that turns one version of it into another. Pure.
+
+/** The named sets and chains of an nftables table. */
+export interface NftTable {
+  /** A set whose type has a colon is a map, and its elements are `key : value`. */
+  readonly sets: ReadonlyMap<string, { readonly type: string; readonly elements: readonly string[] }>;
+  readonly chains: ReadonlyMap<string, { readonly hook?: string; readonly rules: readonly string[] }>;
+}
+
+const empty: NftTable = { sets: new Map(), chains: new Map() };
+
+/** Returns the script that removes a table if it exists. */
+export const nftRemoval = (table: string): string => `add table ${table}\ndelete table ${table}\n`;
+
+/**
+ * Returns the script that changes a table from `before` to `after` in one transaction, or '' if they are equal. Without
+ * `before`, it replaces whatever is there.
+ */
+export function nftChanges(table: string, before: NftTable | undefined, after: NftTable): string {
+  const old = before ?? empty;
+  const [declare, rules, elements, flush, remove]: [string[], string[], string[], string[], string[]] = [
+    [],
+    [],
+    [],
+    [],
+    [],
+  ];
+  for (const [name, { type, elements: wanted }] of after.sets) {
+    const known = old.sets.get(name);
+    if (!known) declare.push(`add ${type.includes(':') ? 'map' : 'set'} ${table} ${name} { type ${type}; }`);
+    const [has, needs] = [new Set(known?.elements), new Set(wanted)];
+    const gone = [...has.difference(needs)].map((element) => element.split(' : ')[0]);
+    const added = [...needs.difference(has)];
+    if (gone.length > 0) elements.push(`delete element ${table} ${name} { ${gone.join(', ')} }`);
+    if (added.length > 0) elements.push(`add element ${table} ${name} { ${added.join(', ')} }`);
+  }
+  for (const [name, { hook, rules: wanted }] of after.chains) {
+    const known = old.chains.get(name);
+    if (known?.rules.join('\n') === wanted.join('\n')) continue;
+    declare.push(
+      known
+        ? `flush chain ${table} ${name}`
+        : `add chain ${table} ${name}${hook ? ` { type ${hook}; }` : ''}`,
+    );
+    rules.push(...wanted.map((rule) => `add rule ${table} ${name} ${rule}`));
+  }
+  for (const name of old.chains.keys()) {
+    if (after.chains.has(name)) continue;
+    flush.push(`flush chain ${table} ${name}`);
+    remove.push(`delete chain ${table} ${name}`);
+  }
+  for (const name of old.sets.keys()) if (!after.sets.has(name)) remove.push(`delete set ${table} ${name}`);
+  const script = [declare, rules, elements, flush, remove]
+    .flat()
+    .map((line) => `${line}\n`)
+    .join('');
+  return before ? script : `${nftRemoval(table)}add table ${table}\n${script}`;
+}

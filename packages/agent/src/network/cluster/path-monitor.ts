@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: MPL-2.0
+// Probes a node's peers, and keeps what it finds about the path to each.
+
+import type { NetworkPath, NetworkPeer } from '@serai/api';
+import { nodeAddressesOf } from '#model';
+import {
+  clusterMtu,
+  failuresUntilDown,
+  initialPath,
+  nextEndpoint,
+  type PathState,
+  reportedPath,
+} from './paths.ts';
+import type { Probe } from './probe.ts';
+
+/** Interval in milliseconds between probes of a peer that responds directly. Others are probed in every round. */
+const probeIntervalMs = 5_000;
+/** Maximum number of peers that a node probes in one round. The others follow in the next. */
+const maxProbesPerRound = 256;
+/** The packet sizes that are tried on a path that drops full-size packets. */
+const fallbackSizes = [1_280, 1_200, 1_100, 900, 700, 552];
+const smallBytes = 64;
+
+/** Tracks the paths from one node to its peers. */
+export class PathMonitor {
+  readonly paths = new Map<string, PathState>();
+  readonly #probe: (probe: Probe) => Promise<boolean>;
+  /** When each peer was last probed, and last responded directly. */
+  readonly #times = new Map<string, { probedMs: number; isConfirmed: boolean }>();
+
+  constructor(probe: (probe: Probe) => Promise<boolean>) {
+    this.#probe = probe;
+  }
+
+  /** Starts to track new peers, and forgets those that are no longer needed. */
+  track(self: NetworkPeer, peers: readonly NetworkPeer[]): void {
+    const ids = new Set(peers.map(({ NodeID }) => NodeID));
+    for (const id of this.paths.keys()) if (!ids.has(id) && this.paths.delete(id)) this.#times.delete(id);
+    for (const peer of peers)
+      if (!this.paths.has(peer.NodeID)) this.paths.set(peer.NodeID, initialPath(self, peer));
+  }
+
+  /** Returns the paths to report. One that is only assumed to be direct is left out. */
+  reports(): NetworkPath[] {
+    return [...this.paths].flatMap(([id, path]) =>
+      path.isDirect && !this.#times.get(id)?.isConfirmed ? [] : (reportedPath(id, path) ?? []),
+    );
+  }
+
+  /** Probes the peers that are due. `candidates` returns a peer's endpoints. Returns whether it probed any. */
+  async round(
+    self: NetworkPeer,
+    peers: readonly NetworkPeer[],
+    {
+      nowMs,
+      candidates,
+    }: { readonly nowMs: number; readonly candidates: (peer: NetworkPeer) => readonly string[] },
+  ): Promise<boolean> {
+    const dueMs = ({ NodeID }: NetworkPeer): number => {
+      const { probedMs = Number.NEGATIVE_INFINITY } = this.#times.get(NodeID) ?? {};
+      return probedMs + (this.paths.get(NodeID)?.failures === 0 ? probeIntervalMs : 0);
+    };
+    const due = peers.filter((peer) => dueMs(peer) <= nowMs).sort((a, b) => dueMs(a) - dueMs(b) || 0);
+    await Promise.all(
+      due.slice(0, maxProbesPerRound).map(async (peer) => {
+        const before = this.paths.get(peer.NodeID);
+        const path = before && (await this.#examine(self, peer, before));
+        if (!path || !this.paths.has(peer.NodeID)) return;
+        const isConfirmed = path.failures === 0 || this.#times.get(peer.NodeID)?.isConfirmed === true;
+        this.#times.set(peer.NodeID, { probedMs: nowMs, isConfirmed });
+        this.paths.set(
+          peer.NodeID,
+          path.failures === 0 ? path : { ...path, endpoint: nextEndpoint(candidates(peer), path) },
+        );
+      }),
+    );
+    return due.length > 0;
+  }
+
+  /** Takes over the endpoints from which WireGuard has received the peers that respond. */
+  observe(peers: readonly NetworkPeer[], endpoints: ReadonlyMap<string, string>): void {
+    for (const { NodeID, PublicKey } of peers) {
+      const [path, endpoint] = [this.paths.get(NodeID), endpoints.get(PublicKey)];
+      if (path?.failures === 0 && endpoint) this.paths.set(NodeID, { ...path, endpoint });
+    }
+  }
+
+  async #examine(self: NetworkPeer, peer: NetworkPeer, path: PathState): Promise<PathState> {
+    const [own, other] = [nodeAddressesOf(self.Blocks), nodeAddressesOf(peer.Blocks)];
+    const over = (kind: 'link' | 'node') => (bytes: number) =>
+      this.#probe({ from: own[kind], to: other[kind], bytes });
+    const [direct, relayed] = await Promise.all([
+      over('link')(smallBytes),
+      !path.isDirect && over('node')(smallBytes),
+    ]);
+    if (direct)
+      return {
+        ...path,
+        isDirect: true,
+        failures: 0,
+        isRelayed: false,
+        mtu: await mtuOf(over('link'), path.mtu),
+      };
+    const failures = path.failures + 1;
+    // The relayed path gets its first probe in the next round.
+    if (path.isDirect)
+      return {
+        ...path,
+        failures: Math.min(failures, failuresUntilDown - 1),
+        isDirect: failures < failuresUntilDown,
+      };
+    return {
+      ...path,
+      failures,
+      isRelayed: relayed,
+      mtu: relayed ? await mtuOf(over('node'), path.mtu) : path.mtu,
+    };
+  }
+}
+
+/** Returns the largest packet size that passes, or 0 for the full size. A lowered size stays until the path changes. */
+async function mtuOf(passes: (bytes: number) => Promise<boolean>, known: number): Promise<number> {
+  if (await passes(known || clusterMtu)) return known;
+  const sizes = [known || clusterMtu, ...fallbackSizes.filter((size) => size < (known || clusterMtu))];
+  const results = await Promise.all(sizes.map(passes));
+  return results[0] ? known : (sizes[results.indexOf(true)] ?? known);
+}

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: MPL-2.0
+// Who may connect to whom in the cluster network, and which names an allocation resolves. Pure.
+
+import type { NetworkEndpoint } from '@serai/api';
+import { allowsSource } from '#mesh';
+import type { NetworkView } from './view.ts';
+
+/** Whether one allocation may connect to another: they share a named network, or an intention admits its namespace. */
+export function mayConnect(from: NetworkEndpoint, to: NetworkEndpoint): boolean {
+  if (from.Namespace === to.Namespace)
+    return (from.Networks ?? []).some((name) => to.Networks?.includes(name));
+  const names = from.Services?.length ? from.Services : ['*'];
+  return (to.Callers ?? []).some((callers) =>
+    names.some((name) => allowsSource(callers, { namespace: from.Namespace, name })),
+  );
+}
+
+/** Returns the name of the DNS zone of a named network. */
+export const networkZone = (namespace: string, network: string): string => `${namespace}/${network}`;
+
+/** Returns the zones in which an allocation's names are looked up: its networks', and its own with other namespaces' names. */
+export const zonesOf = ({
+  Namespace,
+  Networks,
+  AllocID,
+}: Pick<NetworkEndpoint, 'Namespace' | 'Networks' | 'AllocID'>): string[] => [
+  ...(Networks ?? []).map((network) => networkZone(Namespace, network)),
+  AllocID,
+];
+
+/** The names that a node's allocations resolve. */
+export interface NamePlan {
+  /** For each zone, the address of each name. */
+  readonly zones: ReadonlyMap<string, ReadonlyMap<string, string>>;
+  /** For each stable address in those zones, the addresses of its ready instances. */
+  readonly services: ReadonlyMap<string, readonly string[]>;
+}
+
+/** Plans the names of the allocations in `local`. */
+export function planNames(view: NetworkView, local: readonly NetworkEndpoint[]): NamePlan {
+  const zones = new Map(local.flatMap(zonesOf).map((zone) => [zone, new Map<string, string>()]));
+  const services = new Map<string, readonly string[]>();
+  const instances = new Map<string, NetworkEndpoint[]>();
+  for (const endpoint of view.all('Endpoint').sort((a, b) => a.Rank - b.Rank))
+    for (const network of endpoint.Networks ?? [])
+      for (const name of endpoint.Names ?? []) {
+        const key = `${networkZone(endpoint.Namespace, network)}/${name}`;
+        instances.get(key)?.push(endpoint) ?? instances.set(key, [endpoint]);
+      }
+  const stable: (readonly [Map<string, string>, string, string])[] = [];
+  for (const { Namespace, Network, Name, Address, Declared } of view.all('Name')) {
+    const zone = networkZone(Namespace, Network);
+    const all = instances.get(`${zone}/${Name}`) ?? [];
+    if (all.length === 0 && !Declared) continue;
+    const qualified = `.service.${Namespace.toLowerCase()}.ns`;
+    const callers = local.filter(
+      (each) => each.Namespace !== Namespace && all.some((to) => mayConnect(each, to)),
+    );
+    const uses = [[zone, ''], [zone, qualified], ...callers.map(({ AllocID }) => [AllocID, qualified])];
+    for (const [into = '', suffix] of uses) {
+      const names = zones.get(into);
+      if (!names) continue;
+      for (const { Index, Address: own } of all) names.set(`${Name}-${Index}${suffix}`, own);
+      stable.push([names, Name + suffix, Address]);
+      services.set(
+        Address,
+        all
+          .filter(({ Ready }) => Ready?.includes(Name))
+          .map((each) => each.Address)
+          .sort(),
+      );
+    }
+  }
+  // A service that is named like another one's instance wins.
+  for (const [names, name, address] of stable) names.set(name, address);
+  return { zones, services };
+}

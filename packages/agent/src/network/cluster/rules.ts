@@ -1,0 +1,265 @@
+// SPDX-License-Identifier: MPL-2.0
+// Plans a node's nftables table for the cluster network. Pure.
+//
+//   to an allocation       from its named networks, callers that intentions admit, nodes, and its static ports
+//   from an allocation     its own source address only; outside, not to link-local addresses, container bridges, or
+//                          the dynamic ports of other namespaces
+//   into the range         only through the tunnel or an allocation's interface
+//
+// The node of the destination decides, for every packet that is not a reply, so revoked access ends open connections.
+
+import { createHash } from 'node:crypto';
+import type { NetworkEndpoint, NetworkPeer } from '@serai/api';
+import { splitHostPort } from '#base';
+import { ipv4Number, nodeAddressesOf } from '#model';
+import { protocolsOf } from '../firewall/bridge-traffic.ts';
+import type { HostPort } from '../ports.ts';
+import type { NftTable } from './nft-table.ts';
+import { mayConnect, type NamePlan, networkZone } from './policy.ts';
+import type { NetworkView } from './view.ts';
+
+/** The nftables table of the cluster network. */
+export const clusterTable = 'ip serai_cluster';
+/** The packet mark that shows that the table has seen a packet. The routing policy rejects packets without it. */
+export const filteredMark = '0x1000';
+/** The UDP port of a node's link address, at which the kernel responds to probes even while the agent is down. */
+export const probePort = 9;
+/** The prefixes of the names of allocations' interfaces, and of the tunnel. */
+export const interfacePrefixes = { alloc: 'sra-', tunnel: 'srw-' } as const;
+
+const hex = (address: string): string => ipv4Number(address).toString(16).padStart(8, '0');
+const digest = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 16);
+const [allocs, tunnel] = [`"${interfacePrefixes.alloc}*"`, `"${interfacePrefixes.tunnel}*"`];
+
+/** Returns the name of the host's end of an allocation's interface. */
+export const allocInterface = (address: string): string => interfacePrefixes.alloc + hex(address);
+
+/** An allocation of this node in the cluster network. */
+export interface LocalEndpoint {
+  readonly endpoint: NetworkEndpoint;
+  readonly isInternal: boolean;
+  /** Its static ports. */
+  readonly ports: readonly HostPort[];
+}
+
+/** The settings of a node that its rules for the cluster network depend on. */
+export interface RuleSettings {
+  /** The bridge of the network mode `bridge`. */
+  readonly bridge: string;
+  readonly dynamicPorts: readonly [number, number];
+}
+
+interface RuleInput extends RuleSettings {
+  readonly view: NetworkView;
+  readonly self: NetworkPeer;
+  readonly local: readonly LocalEndpoint[];
+  readonly services: NamePlan['services'];
+}
+
+type Entries<Field extends keyof NftTable> =
+  NftTable[Field] extends ReadonlyMap<string, infer V> ? [string, V][] : never;
+
+const addresses = (elements: readonly string[]) => ({ type: 'ipv4_addr', elements });
+
+/** Returns a node's table for the cluster network. */
+export function planRules(input: RuleInput): NftTable {
+  const { view, local, services } = input;
+  const verdicts = (elements: readonly string[]) => ({ type: 'ipv4_addr : verdict', elements });
+  const own = local.map(({ endpoint }) => endpoint);
+  const peers = view.all('Peer');
+  const served = [...services].filter(([, ready]) => ready.length > 0);
+  const sets: Entries<'sets'> = [
+    [
+      'sources',
+      {
+        type: 'ifname . ipv4_addr',
+        elements: own.map(({ Address }) => `"${allocInterface(Address)}" . ${Address}`),
+      },
+    ],
+    [
+      'itself',
+      { type: 'ipv4_addr . ipv4_addr', elements: own.map(({ Address }) => `${Address} . ${Address}`) },
+    ],
+    ['nodes', addresses(peers.map(({ Blocks }) => nodeAddressesOf(Blocks).node))],
+    [
+      'hosts',
+      addresses(
+        peers
+          .flatMap(({ Endpoints }) => Endpoints ?? [])
+          .map((each) => splitHostPort(each)?.host ?? ':')
+          .filter((host) => !host.includes(':')),
+      ),
+    ],
+    ['services', verdicts(served.map(([address]) => `${address} : goto service_${hex(address)}`))],
+    ['inbound', verdicts(own.map(({ Address }) => `${Address} : jump to_${hex(Address)}`))],
+    [
+      'outbound',
+      verdicts(
+        local.flatMap(({ endpoint: { Address, Namespace }, isInternal }) =>
+          isInternal ? [] : `${Address} : goto from_${digest(Namespace)}`,
+        ),
+      ),
+    ],
+  ];
+  const chains: Entries<'chains'> = [...filterChains(input), ...natChains(input)];
+  for (const [address, ready] of served) {
+    const map = ready.map((each, i) => `${i} : ${each}`).join(', ');
+    chains.push([
+      `service_${hex(address)}`,
+      { rules: [`dnat to numgen inc mod ${ready.length} map { ${map} }`] },
+    ]);
+  }
+  const policy = namespaceRules(input);
+  return { sets: new Map([...sets, ...policy.sets]), chains: new Map([...chains, ...policy.chains]) };
+}
+
+/** Returns who may connect to each allocation of the node, and where the tasks of each namespace may connect. */
+function namespaceRules(input: RuleInput): { sets: Entries<'sets'>; chains: Entries<'chains'> } {
+  const { view, local } = input;
+  const own = local.map(({ endpoint }) => endpoint);
+  const endpoints = view.all('Endpoint');
+  const [sets, chains]: [Entries<'sets'>, Entries<'chains'>] = [[], []];
+  for (const [namespace, ofNamespace] of Map.groupBy(own, ({ Namespace }) => Namespace)) {
+    const members = endpoints.filter(({ Namespace }) => Namespace === namespace);
+    const foreign = endpoints.filter(({ Namespace }) => Namespace !== namespace);
+    const setOf = (network: string): string => `network_${digest(networkZone(namespace, network))}`;
+    for (const network of new Set(ofNamespace.flatMap(({ Networks }) => Networks ?? [])))
+      sets.push([
+        setOf(network),
+        addresses(
+          members.filter(({ Networks }) => Networks?.includes(network)).map(({ Address }) => Address),
+        ),
+      ]);
+    for (const to of ofNamespace) {
+      const callers = to.Callers?.length ? foreign.filter((from) => mayConnect(from, to)) : [];
+      const names = [
+        ...(to.Networks ?? []).map(setOf),
+        ...(callers.length > 0 ? [`callers_${hex(to.Address)}`] : []),
+      ];
+      if (callers.length > 0)
+        sets.push([`callers_${hex(to.Address)}`, addresses(callers.map(({ Address }) => Address))]);
+      chains.push([`to_${hex(to.Address)}`, { rules: names.map((name) => `ip saddr @${name} accept`) }]);
+    }
+    const ports = view
+      .all('HostPort')
+      .filter(({ Namespace, Address }) => Namespace === namespace && /^[\d.]+$/.test(Address));
+    const name = digest(namespace);
+    sets.push([
+      `ports_${name}`,
+      {
+        type: 'ipv4_addr . inet_service',
+        elements: ports.map(({ Address, Port }) => `${Address} . ${Port}`),
+      },
+    ]);
+    chains.push([`from_${name}`, { rules: outboundRules(`ports_${name}`, input) }]);
+  }
+  return { sets, chains };
+}
+
+function outboundRules(ownPorts: string, { dynamicPorts, local }: RuleInput): string[] {
+  const transport = 'meta l4proto { tcp, udp }';
+  const dynamic = `${transport} th dport ${dynamicPorts.join('-')}`;
+  const published = new Set(local.flatMap(({ ports }) => ports.map(({ hostPort }) => hostPort)));
+  return [
+    'ip daddr 169.254.0.0/16 drop',
+    `${transport} ip daddr . th dport @${ownPorts} accept`,
+    ...(published.size > 0
+      ? [`${transport} th dport { ${[...published].join(', ')} } fib daddr type local accept`]
+      : []),
+    `${dynamic} fib daddr type local drop`,
+    `${dynamic} ip daddr @hosts drop`,
+  ];
+}
+
+function filterChains({ view, self, bridge }: RuleInput): Entries<'chains'> {
+  const range = view.head.Range;
+  const replies = ['ct direction reply accept', 'ct state related accept'];
+  const mark = `meta mark set meta mark | ${filteredMark}`;
+  const guard = [
+    `iifname ${allocs} iifname . ip saddr != @sources drop`,
+    `iifname ${allocs} ip daddr 127.0.0.0/8 drop`,
+    `iifname ${tunnel} ip saddr != ${range} drop`,
+    `iifname ${tunnel} ip daddr != ${range} drop`,
+    ...[allocs, tunnel, '"lo"'].map((name) => `iifname ${name} accept`),
+    `ip saddr ${range} drop`,
+    `ip daddr ${range} drop`,
+  ];
+  const leaving = [
+    `iifname != ${allocs} accept`,
+    `ip daddr ${range} accept`,
+    ...replies,
+    'ip saddr vmap @outbound',
+    'drop',
+  ];
+  const forward = [
+    `ip saddr != ${range} ip daddr != ${range} accept`,
+    'tcp flags & (syn | rst) == syn tcp option maxseg size set rt mtu',
+    `iifname ${tunnel} oifname ${tunnel} ${self.Relay ? 'accept' : 'drop'}`,
+    ...replies,
+    `oifname ${allocs} goto arriving`,
+    `iifname != ${allocs} drop`,
+  ];
+  const input = [
+    `ip daddr != ${range} accept`,
+    'iifname "lo" accept',
+    ...replies,
+    `udp dport ${probePort} reject`,
+    'drop',
+  ];
+  const arriving = [
+    `ct status dnat ct original ip daddr != ${range} accept`,
+    'ip saddr @nodes accept',
+    'ip daddr vmap @inbound',
+    'meta l4proto tcp reject with tcp reset',
+    'reject',
+  ];
+  const containers = [bridge, 'docker0', 'br-*', 'podman*', 'cni-*'].map(
+    (name) => `oifname "${name}" ct status & dnat == 0 reject`,
+  );
+  return [
+    ['guard', { hook: 'filter hook prerouting priority -300', rules: guard }],
+    ['leaving', { hook: 'filter hook prerouting priority -140', rules: leaving }],
+    [
+      'seen',
+      {
+        hook: 'filter hook prerouting priority 10',
+        rules: [`ip saddr ${range} ${mark}`, `ip daddr ${range} ${mark}`],
+      },
+    ],
+    ['forward', { hook: 'filter hook forward priority -10', rules: [...forward, ...containers] }],
+    ['input', { hook: 'filter hook input priority -10', rules: input }],
+    ['arriving', { rules: arriving }],
+  ];
+}
+
+function natChains({ view, local }: RuleInput): Entries<'chains'> {
+  const range = view.head.Range;
+  const ports = local.flatMap(({ endpoint: { Address }, ports: own }) =>
+    own
+      .filter(({ hostAddress }) => !hostAddress.includes(':'))
+      .flatMap(({ hostAddress, hostPort, port, protocol }) =>
+        protocolsOf(protocol).map(
+          (p) =>
+            `${hostAddress && `ip daddr ${hostAddress} `}${p} dport ${hostPort} dnat to ${Address}:${port}`,
+        ),
+      ),
+  );
+  const toPorts = `ip daddr != ${range} fib daddr type local jump ports`;
+  const masquerade = [
+    `ip saddr ${range} ip daddr != ${range} masquerade`,
+    `oifname ${allocs} ip saddr 127.0.0.0/8 masquerade`,
+    'ip saddr . ip daddr @itself masquerade',
+  ];
+  return [
+    ['ports', { rules: ports }],
+    [
+      'translate',
+      {
+        hook: 'nat hook prerouting priority -101',
+        rules: [`iifname ${allocs} ip daddr vmap @services`, `ip daddr != 127.0.0.0/8 ${toPorts}`],
+      },
+    ],
+    ['translate_local', { hook: 'nat hook output priority -101', rules: [toPorts] }],
+    ['translate_source', { hook: 'nat hook postrouting priority 99', rules: masquerade }],
+  ];
+}

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: MPL-2.0
+// Derives the items of a node's view of the cluster network from the cluster state. Pure.
+
+import type { NetworkEndpoint, NetworkEntry, NetworkPeer, ServiceRegistration } from '@serai/api';
+import { compileSources } from '#mesh';
+import { allocIndex } from '#model';
+import {
+  ingressNodeAttribute,
+  isAddressInUse,
+  isNameDeclared,
+  isNetworkMember,
+  type NetworkAddressRow,
+  networkNameKey,
+  type StateReader,
+} from '#state';
+import { intentionsFor } from '../mesh/lookups.ts';
+import { withServiceHealth } from '../services/service-instances.ts';
+
+/** The topic of the peers. The others are namespaces. */
+export const peersTopic = '';
+
+/** Returns a node as its peers know it, or undefined if it is not in the cluster network. */
+export function peerOf(state: StateReader, nodeId: string): NetworkPeer | undefined {
+  const [row, node] = [state.get('networkMembers', nodeId), state.node(nodeId)];
+  if (!row || !node || !isNetworkMember(state, row)) return undefined;
+  const { PublicKey, Blocks, Relay, Endpoints, Observed } = row;
+  return {
+    ...{ NodeID: nodeId, Name: node.Name, PublicKey, Blocks, Relay, Up: node.Status === 'ready' },
+    Endpoints: [...new Set([...Endpoints, Observed])].filter((each) => each !== ''),
+    Ingress: node.Attributes?.[ingressNodeAttribute] === 'true',
+  };
+}
+
+/** Returns an allocation's address with its readiness, or undefined if the allocation has ended. */
+export function endpointOf(
+  state: StateReader,
+  row: NetworkAddressRow | undefined,
+): NetworkEndpoint | undefined {
+  const alloc = row && state.alloc(row.AllocID);
+  if (!row || !alloc || !isAddressInUse(state, row)) return undefined;
+  const { Address, AllocID, Namespace: namespace, NodeID, Networks, Services, Aliases } = row;
+  const isWanted = alloc.DesiredStatus === 'run' && alloc.ClientStatus !== 'lost';
+  // An unpromoted canary gets no traffic, and no instance name that an older allocation has.
+  const isCanary = alloc.DeploymentStatus?.Canary === true;
+  const registered = state.servicesByAlloc(AllocID);
+  const isHealthy = (each: ServiceRegistration): boolean =>
+    !each.Draining && ['passing', 'warning'].includes(withServiceHealth(state, each).Status ?? '');
+  const healthy = Services.filter((name) =>
+    registered.some((each) => each.ServiceName.toLowerCase() === name && isHealthy(each)),
+  );
+  const isReady = alloc.ClientStatus === 'running' && healthy.length === Services.length;
+  const hasIntentions = state.count('meshIntentions') > 0;
+  return {
+    ...{ Address, AllocID, Namespace: namespace, NodeID, Networks, Services },
+    Names: [...new Set([...Services, ...Aliases])],
+    Ready: isWanted && !isCanary ? [...new Set([...healthy, ...(isReady ? Aliases : [])])] : [],
+    Index: allocIndex(alloc.Name),
+    Rank: isWanted ? (isCanary ? 1 : 1 + row.CreateIndex) : 0,
+    Callers: (hasIntentions ? (Services.length > 0 ? Services : ['*']) : []).map((name) =>
+      compileSources(intentionsFor(state, { namespace, name }, { version: undefined }), false),
+    ),
+  };
+}
+
+/** Returns the current value of an item. A key is a node's ID, or the first letter of a table and a row's key. */
+export function entryOf(state: StateReader, Topic: string, Key: string): NetworkEntry {
+  const [entry, id] = [{ Topic, Key }, Key.slice(1)];
+  if (Topic === peersTopic) {
+    const Peer = peerOf(state, Key);
+    return Peer ? { ...entry, Peer } : entry;
+  }
+  if (Key.startsWith('a')) {
+    const Endpoint = endpointOf(state, state.get('networkAddresses', id));
+    return Endpoint?.Namespace === Topic ? { ...entry, Endpoint } : entry;
+  }
+  if (Key.startsWith('n')) {
+    const row = state.get('networkNames', id);
+    if (!row) return entry;
+    const { Address, Namespace, Network, Name } = row;
+    return { ...entry, Name: { Address, Namespace, Network, Name, Declared: isNameDeclared(state, row) } };
+  }
+  const service = state.serviceRegistration(id);
+  // A job can register any address, so only a port that the scheduler gave it counts.
+  const isOwn = state
+    .alloc(service?.AllocID ?? '')
+    ?.AllocatedResources?.Shared.Ports?.some(
+      ({ HostIP, Value }) => HostIP === service?.Address && Value === service.Port,
+    );
+  return service && isOwn
+    ? { ...entry, HostPort: { Namespace: Topic, Address: service.Address, Port: service.Port } }
+    : entry;
+}
+
+/** Returns all items of a topic. */
+export function entriesOf(state: StateReader, topic: string): NetworkEntry[] {
+  const keys =
+    topic === peersTopic
+      ? Array.from(state.list('networkMembers'), ({ ID }) => ID)
+      : [
+          ...state.byIndex('networkAddresses', 'namespace', topic).map(({ Address }) => `a${Address}`),
+          ...state.byIndex('networkNames', 'namespace', topic).map((row) => `n${networkNameKey(row)}`),
+          ...state.byIndex('services', 'namespace', topic).map(({ ID }) => `s${ID}`),
+        ];
+  return keys
+    .map((key) => entryOf(state, topic, key))
+    .filter(({ Peer, Endpoint, Name, HostPort }) => Peer ?? Endpoint ?? Name ?? HostPort);
+}
+
+/** Returns some namespaces, and those that an intention allows to call them or to be called by them. */
+export function withLinkedNamespaces(state: StateReader, own: ReadonlySet<string>): string[] {
+  const found = new Set(own);
+  for (const { Action, SourceNS, DestinationNS } of own.size > 0 ? state.list('meshIntentions') : []) {
+    const pair = [SourceNS, DestinationNS];
+    if (Action !== 'allow' || !pair.some((each) => each === '*' || own.has(each))) continue;
+    for (const [near = '', far = ''] of [pair, pair.toReversed()]) {
+      if (near !== '*' && !own.has(near)) continue;
+      for (const name of far === '*' ? state.list('namespaces').map(({ Name }) => Name) : [far])
+        found.add(name);
+    }
+  }
+  return [...found].sort();
+}
+
+/** Returns the topics that a node needs: none unless it has joined, and else the peers and its allocations' namespaces. */
+export function topicsOf(state: StateReader, nodeId: string): string[] {
+  if (!peerOf(state, nodeId)) return [];
+  const own = state.byIndex('networkAddresses', 'node', nodeId).filter((row) => isAddressInUse(state, row));
+  return [peersTopic, ...withLinkedNamespaces(state, new Set(own.map(({ Namespace }) => Namespace)))];
+}

@@ -1,0 +1,289 @@
+// SPDX-License-Identifier: MPL-2.0
+// State operations of the cluster network: leases of address blocks to nodes, and of addresses to allocations and names.
+
+import type { Allocation, Job, NetworkPath, TaskGroup } from '@serai/api';
+import { zeroTime } from '@serai/api';
+import { AppError } from '#base';
+import {
+  addressBlockSize,
+  addressSpan,
+  allocAddressesOf,
+  clusterNamesOf,
+  findTaskGroup,
+  ipv4Text,
+  isClientTerminal,
+  isClusterName,
+  namedNetworksOf,
+  overlappingNetwork,
+  rangeLayout,
+  usesClusterNetwork,
+} from '#model';
+import type { StateReader } from '../reader.ts';
+import {
+  type NetworkAddressRow,
+  type NetworkMemberRow,
+  type NetworkNameRow,
+  type NetworkSettingsRow,
+  networkNameKey,
+  networkSettingsKey,
+} from '../tables/network-rows.ts';
+import type { Tx } from '../tx.ts';
+
+/** The first that the first node has no route into is used. They avoid the defaults of Docker, Kubernetes and Tailscale. */
+const defaultRanges = ['10.56.0.0/13', '10.208.0.0/13', '198.18.0.0/15'];
+const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '198.18.0.0/15'];
+/** Maximum number of service names and aliases of one namespace in the cluster network, counted per named network. */
+const maxNamesPerNamespace = 4_096;
+/** Maximum number of paths to peers that are stored for a node of the cluster network. Faulty ones come first. */
+const maxStoredPaths = 64;
+/** Milliseconds after an allocation's end during which no other namespace gets its address. */
+const addressQuarantineMs = 600_000;
+
+const unused: NetworkSettingsRow = {
+  Range: '',
+  KeyGeneration: 0,
+  LeasedBlocks: 0,
+  LeasedServiceAddresses: 0,
+};
+const setRange = 'stop the jobs in cluster mode, and run "serai network configure -range=<network>"';
+
+/** Returns the cluster network's settings. The range is '' until it is set or first used. */
+export const networkSettings = (state: StateReader): NetworkSettingsRow =>
+  state.get('networkSettings', networkSettingsKey) ?? unused;
+
+/** Whether a node that has joined the cluster network still belongs to it: it is neither removed nor revoked. */
+export function isNetworkMember(state: StateReader, { ID, Relay }: NetworkMemberRow): boolean {
+  const node = state.node(ID);
+  if (!node || (state.get('pkiHolders', `client/${ID}`)?.Revoked ?? zeroTime) !== zeroTime) return false;
+  if (!Relay) return true;
+  const own = [...state.list('pkiHolders', { prefix: 'server/' })].filter(
+    ({ NodeName }) => NodeName === node.Name,
+  );
+  return own.length === 0 || own.some(({ Revoked }) => Revoked === zeroTime);
+}
+
+/** Whether an allocation may still use its address. One on a node without heartbeats is lost, but may be running. */
+export function isAddressInUse(state: StateReader, { AllocID, NodeID }: NetworkAddressRow): boolean {
+  const alloc = state.alloc(AllocID);
+  if (!alloc) return false;
+  return !isClientTerminal(alloc) || (alloc.ClientStatus === 'lost' && state.node(NodeID)?.Status === 'down');
+}
+
+/** Whether any allocation has an address in the cluster network. */
+export const isNetworkInUse = (state: StateReader): boolean =>
+  state.list('networkAddresses').some((row) => isAddressInUse(state, row));
+
+const literalNames = (group: TaskGroup): string[] => {
+  const { services, aliases } = clusterNamesOf(group);
+  return [...services, ...aliases].filter(isClusterName).map((name) => name.toLowerCase());
+};
+
+const declaringGroups = (job: Job | null | undefined): TaskGroup[] =>
+  job && !job.Stop ? (job.TaskGroups ?? []).filter(usesClusterNetwork) : [];
+
+/** Whether a job that is not stopped declares a name of the cluster network. */
+export const isNameDeclared = (state: StateReader, row: NetworkNameRow): boolean =>
+  declaringGroups(state.job(row.Namespace, row.JobID)).some(
+    (group) => namedNetworksOf(group).includes(row.Network) && literalNames(group).includes(row.Name),
+  );
+
+/** Replaces the cluster network's range and drops all leases. @throws AppError if it is invalid or in use */
+export function setNetworkRange(tx: Tx, Range: string): void {
+  const { first, end } = addressSpan(Range);
+  const isPrivate = privateRanges.map(addressSpan).some((each) => each.first <= first && end <= each.end);
+  if (!isPrivate || end - first < 256 || !Range.startsWith(`${ipv4Text(first)}/`))
+    throw new AppError(
+      'invalid',
+      `invalid range ${JSON.stringify(Range)}: use a private IPv4 network of at least 256 addresses, such as ${defaultRanges[1]}`,
+    );
+  if (Range === networkSettings(tx).Range) return;
+  if (isNetworkInUse(tx))
+    throw new AppError('conflict', `allocations have addresses in the current range: ${setRange}`);
+  for (const { ID } of [...tx.list('networkMembers')]) tx.delete('networkMembers', ID);
+  for (const { Address } of [...tx.list('networkAddresses')]) tx.delete('networkAddresses', Address);
+  for (const row of [...tx.list('networkNames')]) tx.delete('networkNames', networkNameKey(row));
+  tx.put('networkSettings', { ...unused, KeyGeneration: networkSettings(tx).KeyGeneration, Range });
+}
+
+/** Makes all nodes of the cluster network replace their keys. */
+export function requestKeyRotation(tx: Tx): void {
+  const settings = networkSettings(tx);
+  tx.put('networkSettings', { ...settings, KeyGeneration: settings.KeyGeneration + 1 });
+}
+
+/** Adds a node to the cluster network, or updates its key and endpoints. `routes` are the node's other networks. */
+export function joinNetwork(
+  tx: Tx,
+  member: Pick<NetworkMemberRow, 'ID' | 'PublicKey' | 'Endpoints' | 'Relay'>,
+  routes: readonly string[],
+): void {
+  const before = tx.get('networkMembers', member.ID);
+  if (networkSettings(tx).Range === '')
+    setNetworkRange(
+      tx,
+      defaultRanges.find((each) => !overlappingNetwork(each, routes)) ?? defaultRanges[0] ?? '',
+    );
+  const { Range } = networkSettings(tx);
+  const overlap = overlappingNetwork(Range, routes);
+  if (overlap !== undefined && !before)
+    throw new AppError(
+      'conflict',
+      `the cluster network's range ${Range} overlaps this node's network ${overlap}: remove that route, or ${setRange}`,
+    );
+  const holder =
+    member.PublicKey === '' ? undefined : tx.byIndex('networkMembers', 'key', member.PublicKey)[0];
+  if (holder && holder.ID !== member.ID)
+    throw new AppError('conflict', `node ${holder.ID} already has this WireGuard key`);
+  tx.put('networkMembers', {
+    Observed: '',
+    Paths: [],
+    Blocks: before?.Blocks ?? [leaseBlock(tx)],
+    ...before,
+    ...member,
+  });
+}
+
+/** Stores how a node reaches its peers. A relay also reports where their packets come from. */
+export function reportNetworkPaths(tx: Tx, nodeId: string, paths: readonly NetworkPath[]): void {
+  const member = tx.get('networkMembers', nodeId);
+  if (!member) return;
+  const isFine = ({ State, MTU }: NetworkPath): number => Number(State === 'direct' && MTU === 0);
+  const Paths = paths.toSorted((a, b) => isFine(a) - isFine(b)).slice(0, maxStoredPaths);
+  tx.put('networkMembers', { ...member, Paths });
+  for (const { NodeID, Endpoint: Observed } of member.Relay ? paths : []) {
+    const peer = tx.get('networkMembers', NodeID);
+    // With several relays, a NAT may show each another port, so the first one that reports decides until it changes.
+    const known = member.Paths.find((path) => path.NodeID === NodeID)?.Endpoint;
+    if (peer && Observed !== '' && Observed !== peer.Observed && (Observed !== known || peer.Observed === ''))
+      tx.put('networkMembers', { ...peer, Observed });
+  }
+}
+
+/** Whether no node is cut off. Such a node may still trust an address that its owner has given up. */
+const areMembersCurrent = (state: StateReader): boolean =>
+  state
+    .list('networkMembers')
+    .every((row) => !isNetworkMember(state, row) || state.node(row.ID)?.Status === 'ready');
+
+function exhausted(state: StateReader, what: string): AppError {
+  const { Range } = networkSettings(state);
+  return new AppError(
+    'limit',
+    `the cluster network's range ${Range} has no free ${what}: purge nodes that are gone, or ${setRange} with a larger one`,
+  );
+}
+
+function leaseBlock(tx: Tx): string {
+  const settings = networkSettings(tx);
+  const { blocks } = rangeLayout(settings.Range);
+  const first = blocks.first + settings.LeasedBlocks * addressBlockSize;
+  if (first + addressBlockSize <= blocks.end) {
+    tx.put('networkSettings', { ...settings, LeasedBlocks: settings.LeasedBlocks + 1 });
+    return `${ipv4Text(first)}/26`;
+  }
+  const gone = tx.list('networkMembers').find(({ ID }) => !tx.node(ID));
+  const block = gone?.Blocks.at(-1);
+  if (!gone || !block || !areMembersCurrent(tx)) throw exhausted(tx, 'address block');
+  for (const address of allocAddressesOf(block)) tx.delete('networkAddresses', address);
+  if (gone.Blocks.length > 1) tx.put('networkMembers', { ...gone, Blocks: gone.Blocks.slice(0, -1) });
+  else tx.delete('networkMembers', gone.ID);
+  return block;
+}
+
+/** What a node says about an allocation that needs an address in the cluster network. */
+export interface NetworkAttachment {
+  readonly services: readonly string[];
+  readonly aliases: readonly string[];
+  /** The addresses that still have an interface on the node. */
+  readonly held: readonly string[];
+  readonly nowMs: number;
+}
+
+/** Returns an allocation's address, which it leases if needed, and gives its job's names their addresses. */
+export function attachToNetwork(tx: Tx, alloc: Allocation, attachment: NetworkAttachment): string {
+  const { ID: AllocID, Namespace, NodeID, JobID } = alloc;
+  const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
+  const member = tx.get('networkMembers', NodeID);
+  if (!group || !usesClusterNetwork(group) || isClientTerminal(alloc))
+    throw new AppError('invalid', `allocation ${AllocID} does not run in cluster mode`);
+  if (!member) throw new AppError('conflict', 'the node has not joined the cluster network');
+  const known = tx.byIndex('networkAddresses', 'alloc', AllocID)[0];
+  const clean = (names: readonly string[]): string[] => [
+    ...new Set(names.filter(isClusterName).map((name) => name.toLowerCase())),
+  ];
+  const row: NetworkAddressRow = {
+    ...{ AllocID, Namespace, NodeID, Networks: namedNetworksOf(group) },
+    ...{ Services: clean(attachment.services), Aliases: clean(attachment.aliases) },
+    Address: known?.Address ?? freeAddress(tx, member, { ...attachment, Namespace }),
+    CreateIndex: known?.CreateIndex ?? tx.index,
+  };
+  tx.put('networkAddresses', row);
+  const lease = (networks: readonly string[], names: readonly string[]): void => {
+    for (const Network of networks)
+      for (const Name of names) leaseName(tx, { Namespace, Network, Name, JobID });
+  };
+  lease(row.Networks, [...row.Services, ...row.Aliases]);
+  // The job's groups start in any order, and some programs exit if a name does not resolve.
+  for (const each of declaringGroups(tx.job(Namespace, JobID)))
+    lease(namedNetworksOf(each), literalNames(each));
+  return row.Address;
+}
+
+/** Prefers an address that was never used, then the namespace's own oldest, then another namespace's, then a new block. */
+function freeAddress(
+  tx: Tx,
+  member: NetworkMemberRow,
+  { held, nowMs, Namespace }: NetworkAttachment & { readonly Namespace: string },
+): string {
+  const all = member.Blocks.flatMap(allocAddressesOf).filter((address) => !held.includes(address));
+  const fresh = all.find((address) => !tx.get('networkAddresses', address));
+  if (fresh) return fresh;
+  const released = all
+    .flatMap((address) => tx.get('networkAddresses', address) ?? [])
+    .filter((row) => !isAddressInUse(tx, row))
+    .sort((a, b) => a.CreateIndex - b.CreateIndex);
+  const own = released.find((row) => row.Namespace === Namespace);
+  if (own) return own.Address;
+  const old = released.find(
+    ({ AllocID }) => (tx.alloc(AllocID)?.ModifyTime ?? 0) / 1e6 + addressQuarantineMs < nowMs,
+  );
+  if (old && areMembersCurrent(tx)) return old.Address;
+  const block = leaseBlock(tx);
+  tx.put('networkMembers', { ...member, Blocks: [...member.Blocks, block] });
+  return allocAddressesOf(block)[0] ?? '';
+}
+
+function leaseName(tx: Tx, name: Omit<NetworkNameRow, 'Address' | 'ModifyIndex'>): void {
+  const before = tx.get('networkNames', networkNameKey(name));
+  if (before && (before.JobID === name.JobID || isNameDeclared(tx, before))) return;
+  const Address = before?.Address ?? freeServiceAddress(tx, name.Namespace);
+  tx.put('networkNames', { ...name, Address, ModifyIndex: tx.index });
+}
+
+function freeServiceAddress(tx: Tx, namespace: string): string {
+  const settings = networkSettings(tx);
+  const { services } = rangeLayout(settings.Range);
+  const isFull = tx.countByIndex('networkNames', 'namespace', namespace) >= maxNamesPerNamespace;
+  let next = services.first + settings.LeasedServiceAddresses;
+  // Some programs reject addresses that end in 0 or 255.
+  while (next % 256 === 0 || next % 256 === 255) next += 1;
+  if (!isFull && next < services.end) {
+    tx.put('networkSettings', { ...settings, LeasedServiceAddresses: next + 1 - services.first });
+    return ipv4Text(next);
+  }
+  const hasInstance = ({ Namespace, Name }: NetworkNameRow): boolean =>
+    tx
+      .byIndex('networkAddresses', 'namespace', Namespace)
+      .some((row) => [...row.Services, ...row.Aliases].includes(Name) && isAddressInUse(tx, row));
+  const oldest = [...(isFull ? tx.byIndex('networkNames', 'namespace', namespace) : tx.list('networkNames'))]
+    .sort((a, b) => a.ModifyIndex - b.ModifyIndex)
+    .find((row) => !isNameDeclared(tx, row) && !hasInstance(row));
+  if (!oldest && !isFull) throw exhausted(tx, 'service address');
+  if (!oldest)
+    throw new AppError(
+      'limit',
+      `namespace "${namespace}" already has ${maxNamesPerNamespace} names in the cluster network: remove services, aliases or networks`,
+    );
+  tx.delete('networkNames', networkNameKey(oldest));
+  return oldest.Address;
+}

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: MPL-2.0
+// Network.*: how nodes join and follow the cluster network, and what operators read and set.
+
+import {
+  NetworkCursor,
+  NetworkDelta,
+  NetworkExplanation,
+  NetworkPath,
+  NetworkSettingsChange,
+  NetworkStatus,
+} from '../objects/network.ts';
+import { clientOnly, readsObject, readsShared, repeatable, writes } from '../permissions/access.ts';
+import { list, str, struct } from '../schema.ts';
+import {
+  GenericRequest,
+  GenericResponse,
+  method,
+  queryMeta,
+  queryOptions,
+  writeMeta,
+  writeRequest,
+} from './method.ts';
+
+const ownNode = ({ NodeID }: { readonly NodeID: string }): readonly string[] => [NodeID];
+const nodeWrite = repeatable(clientOnly('write'));
+
+/** RPC that returns the nodes of the cluster network and the links between them. */
+export const Network_Status = method('Network.Status', readsShared('node:read', 'list'), {
+  request: GenericRequest,
+  reply: struct('NetworkStatusResponse', { Status: NetworkStatus, ...queryMeta }),
+});
+/** RPC that explains whether an allocation can connect to a name or address in the cluster network. */
+export const Network_Explain = method('Network.Explain', readsObject('read-job'), {
+  request: struct('NetworkExplainRequest', { AllocID: str, Target: str, ...queryOptions }),
+  reply: struct('NetworkExplainResponse', { Explanation: NetworkExplanation, ...queryMeta }),
+});
+/** RPC that sets the cluster network's address range, or makes its nodes replace their keys. */
+export const Network_Configure = method('Network.Configure', writes('operator:write', 'none'), {
+  request: struct('NetworkConfigureRequest', { Change: NetworkSettingsChange, ...writeRequest }),
+  reply: GenericResponse,
+});
+
+const join = {
+  request: struct('NetworkJoinRequest', {
+    NodeID: str,
+    PublicKey: str,
+    Endpoints: list(str),
+    /** The networks that the node has routes to, which the range must avoid. */
+    Routes: list(str),
+    ...writeRequest,
+  }),
+  reply: GenericResponse,
+  actsFor: ownNode,
+};
+/** RPC with which a node gets an address block in the cluster network, and publishes its key and endpoints. */
+export const Network_Join = method('Network.Join', nodeWrite, join);
+/** Like `Network.Join`, for the node of a server's agent. A relay sees plaintext, so a client can't become one. */
+export const Network_JoinAsRelay = method('Network.JoinAsRelay', { ...nodeWrite, callers: ['server'] }, join);
+/** RPC with which a node gets the cluster network address of one of its allocations. */
+export const Network_Attach = method('Network.Attach', nodeWrite, {
+  request: struct('NetworkAttachRequest', {
+    NodeID: str,
+    AllocID: str,
+    /** The allocation's service names and aliases, interpolated. */
+    Services: list(str),
+    Aliases: list(str),
+    /** The addresses that still have an interface on the node. */
+    Held: list(str),
+    ...writeRequest,
+  }),
+  reply: struct('NetworkAttachResponse', { Address: str, ...writeMeta }),
+  actsFor: ownNode,
+});
+/** Blocking query RPC with which a node follows the peers and addresses that it needs. */
+export const Network_GetChanges = method('Network.GetChanges', clientOnly('read'), {
+  request: struct('NetworkChangesRequest', { NodeID: str, Cursor: NetworkCursor, ...queryOptions }),
+  reply: struct('NetworkChangesResponse', { Delta: NetworkDelta, ...queryMeta }),
+  actsFor: ownNode,
+});
+/** RPC with which a node reports how it reaches its peers. */
+export const Network_Report = method('Network.Report', nodeWrite, {
+  request: struct('NetworkReportRequest', { NodeID: str, Paths: list(NetworkPath), ...writeRequest }),
+  reply: GenericResponse,
+  actsFor: ownNode,
+});

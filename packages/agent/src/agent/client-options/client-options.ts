@@ -88,7 +88,10 @@ export function clientOptions(
   };
 }
 
-function networkOptions({ client, join: { client: joins } }: CompiledConfig): Pick<ClientOptions, 'networks' | 'clusterNetwork'> {
+function networkOptions({
+  client,
+  join: { client: joins },
+}: CompiledConfig): Pick<ClientOptions, 'networks' | 'clusterNetwork'> {
   const hosts = [...client.servers, ...joins.retryJoin].map((address) => splitHostPort(address)?.host ?? '');
   return {
     networks: {

@@ -1,26 +1,38 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { type NetworkStatus, routes } from '@serai/api';
+import { UsageError } from '#base';
 import { defineCommand } from '../command.ts';
 import { exactArgs } from '../common-flags.ts';
 import { connect } from '../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../output/data.ts';
 import { formatList } from '../output/ui.ts';
 import { jobFlag, targetAlloc } from './alloc/target.ts';
-import { UsageError } from '#base';
 
 function formatStatus({ Range, Nodes, Links, Problems }: NetworkStatus): string {
   const table = (title: string, head: string[], rows: string[][]): string[] =>
     rows.length === 0 ? [] : [`${title}\n${formatList([head, ...rows])}`];
   const problems = [...(Problems ?? []), ...(Links ?? []).flatMap(({ Detail }) => Detail || [])];
   return [
-    Nodes?.length ? `Range: ${Range}` : 'No node has joined the cluster network. Run a job with network { mode = "cluster" }.',
+    Nodes?.length
+      ? `Range: ${Range}`
+      : 'No node has joined the cluster network. Run a job with network { mode = "cluster" }.',
     ...table(
       'Nodes',
       ['ID', 'Name', 'Address', 'Relay', 'Allocations'],
-      (Nodes ?? []).map(({ ID, Name, Address, Relay, Allocations }) => [ID.slice(0, 8), Name, Address, String(Relay), String(Allocations)]),
+      (Nodes ?? []).map(({ ID, Name, Address, Relay, Allocations }) => [
+        ID.slice(0, 8),
+        Name,
+        Address,
+        String(Relay),
+        String(Allocations),
+      ]),
     ),
-    ...table('Links', ['From', 'To', 'State'], (Links ?? []).map(({ From, To, State }) => [From, To, State])),
+    ...table(
+      'Links',
+      ['From', 'To', 'State'],
+      (Links ?? []).map(({ From, To, State }) => [From, To, State]),
+    ),
     ...(problems.length === 0 ? [] : [`Details\n${problems.join('\n')}`]),
   ].join('\n\n');
 }
@@ -55,12 +67,16 @@ that a process listens on the port. Exits with 2 if something blocks the connect
   run: async (context, flags, args) => {
     const [input, target, ...rest] = args;
     if (input === undefined || target === undefined || rest.length > 0)
-      throw new UsageError('this command takes two arguments: the allocation, and the name or address that it connects to');
+      throw new UsageError(
+        'this command takes two arguments: the allocation, and the name or address that it connects to',
+      );
     const api = connect(context, flags);
     const { ID: id } = await targetAlloc(api, flags, input);
     const value = await api.client.value(routes.network.explain, { params: { id }, query: { target } });
     if (!(await printData(context, flags, { value, schema: schemaOf(routes.network.explain) })))
-      context.ui.output((value.Steps ?? []).map(({ OK, Text }) => `${OK ? 'ok     ' : 'BLOCKED'}  ${Text}`).join('\n'));
+      context.ui.output(
+        (value.Steps ?? []).map(({ OK, Text }) => `${OK ? 'ok     ' : 'BLOCKED'}  ${Text}`).join('\n'),
+      );
     return value.Reachable ? 0 : 2;
   },
 });
@@ -71,7 +87,11 @@ export const configure = defineCommand({
   help: `
 Sets the cluster network's address range, or makes all its nodes replace their WireGuard keys. Needs operator:write.`,
   flags: {
-    range: { kind: 'text', hint: 'network', help: 'A private IPv4 network, such as 10.208.0.0/13. No allocation may be running in cluster mode.' },
+    range: {
+      kind: 'text',
+      hint: 'network',
+      help: 'A private IPv4 network, such as 10.208.0.0/13. No allocation may be running in cluster mode.',
+    },
     'rotate-keys': { kind: 'bool', help: 'Replace the keys now. Nodes also do so every 30 days.' },
   },
   usesApi: true,

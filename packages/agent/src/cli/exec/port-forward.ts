@@ -19,7 +19,10 @@ export interface PortForward {
 }
 
 /** Forwards connections until the command is interrupted, and returns its exit code. */
-export async function forwardPort(context: CommandContext, { target, local, what }: PortForward): Promise<number> {
+export async function forwardPort(
+  context: CommandContext,
+  { target, local, what }: PortForward,
+): Promise<number> {
   const open = new Set<Socket>();
   const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
     open.add(socket);
@@ -31,7 +34,10 @@ export async function forwardPort(context: CommandContext, { target, local, what
     });
   });
   await once(server.listen(local, '127.0.0.1'), 'listening').catch((error: unknown) => {
-    throw new AppError('unavailable', `${AppError.from(error).message}: choose another local port, as in 15432:5432`);
+    throw new AppError(
+      'unavailable',
+      `${AppError.from(error).message}: choose another local port, as in 15432:5432`,
+    );
   });
   context.ui.output(`Forwarding 127.0.0.1:${(server.address() as AddressInfo).port} to ${what}`);
   if (!context.signal.aborted) await once(context.signal, 'abort');
@@ -44,9 +50,14 @@ async function relay({ clock }: CommandContext, socket: Socket, target: SocketTa
   const session = dialWebSocket(target);
   const closed = Promise.withResolvers<string>();
   socket.on('close', () => session.terminate()).on('drain', () => session.resume());
-  session.on('close', (status, reason) => closed.resolve(status === 1000 ? '' : String(reason) || 'the connection to the agent was lost'));
+  session.on('close', (status, reason) =>
+    closed.resolve(status === 1000 ? '' : String(reason) || 'the connection to the agent was lost'),
+  );
   session.on('message', (data) => {
-    const { stdout, result } = JSON.parse(String(data)) as { stdout?: { data?: string; close?: boolean }; result?: { exit_code?: number } };
+    const { stdout, result } = JSON.parse(String(data)) as {
+      stdout?: { data?: string; close?: boolean };
+      result?: { exit_code?: number };
+    };
     if (stdout?.data && !socket.write(Buffer.from(stdout.data, 'base64'))) session.pause();
     if (stdout?.close) socket.end();
     if (result?.exit_code) closed.resolve('the allocation reset the connection');

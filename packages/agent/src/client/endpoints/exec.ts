@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // Allocations.Exec: runs an interactive command or a job action in a task, or connects to a port of its allocation.
 
-import { forwardTarget, openPortSession } from './port-forward.ts';
 import { type Allocation, Allocations_Exec, type RequestOf } from '@serai/api';
 import { AppError, type Logger, SharedSlots } from '#base';
 import { findTaskGroup } from '#model';
 import type { Router, RpcContext, RpcStream } from '#rpc';
 import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 import { serveExec } from './exec-session.ts';
+import { forwardTarget, openPortSession } from './port-forward.ts';
 import type { Timed } from './timed.ts';
 
 /**
@@ -68,7 +68,8 @@ export class ExecEndpoint {
     if ((command[0] ?? '') === '') throw new AppError('invalid', 'command is not present');
     if (command.length > maxExecArguments)
       throw new AppError('invalid', `a command may have ${maxExecArguments} arguments at most`);
-    if (Port ? ![...runner.tasks.values()].some(({ isRunning }) => isRunning) : !task.isRunning) throw new AppError('not-found', `task "${Task}" is not running.`);
+    if (Port ? ![...runner.tasks.values()].some(({ isRunning }) => isRunning) : !task.isRunning)
+      throw new AppError('not-found', `task "${Task}" is not running.`);
     const { Namespace } = runner.alloc;
     using slot = this.#sessions.take(Namespace);
     if (!slot)
@@ -78,7 +79,10 @@ export class ExecEndpoint {
       );
     const log = this.#deps.log.child('exec', { alloc_id: AllocID, task: Task });
     const session = Port
-      ? await openPortSession(forwardTarget({ ...runner.alloc, NetworkStatus: runner.setup.networkStatus }, Port), signal)
+      ? await openPortSession(
+          forwardTarget({ ...runner.alloc, NetworkStatus: runner.setup.networkStatus }, Port),
+          signal,
+        )
       : await task.exec({ command, terminal: Tty ? firstSize : undefined });
     log.info('task exec session starting', { program: command[0], tty: Tty, action: Action });
     try {

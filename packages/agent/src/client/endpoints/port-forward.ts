@@ -16,20 +16,34 @@ export function forwardTarget(
   { AllocatedResources, NetworkStatus }: Pick<Allocation, 'AllocatedResources' | 'NetworkStatus'>,
   port: string,
 ): { readonly host: string; readonly port: number } {
-  const ports = (AllocatedResources?.Shared.Ports ?? []).map((each) => ({ ...each, inside: each.To > 0 ? each.To : each.Value }));
-  const known = ports.find(({ Label }) => Label === port) ?? ports.find(({ inside }) => String(inside) === port);
+  const ports = (AllocatedResources?.Shared.Ports ?? []).map((each) => ({
+    ...each,
+    inside: each.To > 0 ? each.To : each.Value,
+  }));
+  const known =
+    ports.find(({ Label }) => Label === port) ?? ports.find(({ inside }) => String(inside) === port);
   const number = known?.inside ?? (/^\d{1,5}$/.test(port) ? Number(port) : 0);
-  if (NetworkStatus?.Address && number > 0 && number <= 65_535) return { host: NetworkStatus.Address, port: number };
+  if (NetworkStatus?.Address && number > 0 && number <= 65_535)
+    return { host: NetworkStatus.Address, port: number };
   if (known) return { host: known.HostIP, port: known.Value };
-  throw new AppError('invalid', `the allocation has no port ${JSON.stringify(port.slice(0, 32))}; use a port of its network block`);
+  throw new AppError(
+    'invalid',
+    `the allocation has no port ${JSON.stringify(port.slice(0, 32))}; use a port of its network block`,
+  );
 }
 
 /** Connects to a port. The session's exit code is 1 if the connection was reset. @throws AppError */
-export async function openPortSession(target: { readonly host: string; readonly port: number }, signal: AbortSignal): Promise<ExecSession> {
+export async function openPortSession(
+  target: { readonly host: string; readonly port: number },
+  signal: AbortSignal,
+): Promise<ExecSession> {
   const socket = connect({ ...target, allowHalfOpen: true, noDelay: true });
   await once(socket, 'connect', { signal }).catch((error: unknown) => {
     socket.destroy();
-    throw new AppError('unavailable', `the allocation accepts no connection on port ${target.port}: ${AppError.from(error).message}`);
+    throw new AppError(
+      'unavailable',
+      `the allocation accepts no connection on port ${target.port}: ${AppError.from(error).message}`,
+    );
   });
   // Reading the socket itself to its end would destroy it, while the caller may still be sending.
   const stdout = socket.pipe(new PassThrough());

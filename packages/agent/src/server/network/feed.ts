@@ -53,7 +53,8 @@ function affectedItems(state: StateReader, change: RowChange): Item[] {
     return [[peersTopic, key], ...addressItems(state.byIndex('networkAddresses', 'node', key))];
   if (table === 'jobs')
     return state.byIndex('networkNames', 'job', key).map((row) => [row.Namespace, `n${networkNameKey(row)}`]);
-  if (isOf(change, 'networkAddresses')) return addressItems([change.before, change.after].flatMap((row) => row ?? []));
+  if (isOf(change, 'networkAddresses'))
+    return addressItems([change.before, change.after].flatMap((row) => row ?? []));
   if (isOf(change, 'networkNames')) return [[key.slice(0, key.indexOf('/')), `n${key}`]];
   if (isOf(change, 'services')) {
     const { Namespace = '', AllocID } = change.after ?? change.before ?? {};

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import type { SocketTarget } from '../../exec/socket.ts';
 import { routes } from '@serai/api';
 import { UsageError } from '#base';
 import type { ApiFlag } from '../../api-flags.ts';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { apiSettings } from '../../connection/settings.ts';
+import type { SocketTarget } from '../../exec/socket.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 import { jobFlag, targetAlloc, targetTask, taskFlag } from './target.ts';
 
@@ -75,7 +75,10 @@ export async function openExecSession(
   const escapeKey = flags.text('e');
   if (escapeKey !== 'none' && Buffer.byteLength(escapeKey) !== 1)
     throw new UsageError('-e requires "none" or a single character');
-  const target = await sessionTarget(context, flags, { ...request, query: { ...request.query, tty: String(tty) } });
+  const target = await sessionTarget(context, flags, {
+    ...request,
+    query: { ...request.query, tty: String(tty) },
+  });
   return await runExec({ ...context, terminal }, { target, tty, interactive, escapeKey });
 }
 

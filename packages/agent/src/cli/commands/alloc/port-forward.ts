@@ -23,14 +23,24 @@ Each connection needs the permissions of "alloc exec", and is audited like it.`,
     const [input, ports = '', ...rest] = args;
     const [, given, port] = /^(?:(\d{1,5}):)?([^:]+)$/.exec(ports) ?? [];
     if (input === undefined || port === undefined || rest.length > 0)
-      throw new UsageError('this command takes two arguments: the allocation and a port, such as 5432 or 15432:5432');
+      throw new UsageError(
+        'this command takes two arguments: the allocation and a port, such as 5432 or 15432:5432',
+      );
     const local = Number(given ?? (/^\d+$/.test(port) ? port : 0));
     if (local > 65_535) throw new UsageError('a port is at most 65535');
     const alloc = await targetAlloc(connect(context, flags), flags, input);
     const task = alloc.Job?.TaskGroups?.find(({ Name }) => Name === alloc.TaskGroup)?.Tasks?.[0]?.Name ?? '';
     const path = routes.client.allocPortForward.path.replace(':id', alloc.ID);
-    const target = await sessionTarget(context, flags, { path, query: { task, port }, namespace: alloc.Namespace });
+    const target = await sessionTarget(context, flags, {
+      path,
+      query: { task, port },
+      namespace: alloc.Namespace,
+    });
     const { forwardPort } = await import('../../exec/port-forward.ts');
-    return await forwardPort(context, { target, local, what: `port ${port} of allocation ${alloc.ID.slice(0, 8)}` });
+    return await forwardPort(context, {
+      target,
+      local,
+      what: `port ${port} of allocation ${alloc.ID.slice(0, 8)}`,
+    });
   },
 });

@@ -1,0 +1,214 @@
+// SPDX-License-Identifier: MPL-2.0
+// The cluster network after `serai up` and `serai join` on three machines, two of them behind separate NATs. Two tenants
+// run jobs with equal names.
+
+import assert from 'node:assert/strict';
+import { existsSync, globSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import type { NetworkStatus, ServiceRegistration } from '@serai/api';
+import { Running } from '../stage/program.ts';
+import { Capture, whyNoCapture } from './stage/capture.ts';
+import { bootBehindNat, clusterGroup, fetchScript, pageScript, shellOn } from './stage/cluster-network.ts';
+import { curlOn } from './stage/ingress.ts';
+import { skipWithoutMachines } from './stage/machine.ts';
+import { apiGroup, callerService, holds, meshNetwork, meshTenant, onNode, taskLines } from './stage/mesh.ts';
+
+const programs = ['/usr/bin/wg', '/usr/bin/wireguard-go', '/usr/sbin/nft', '/usr/sbin/nginx', '/usr/bin/etcd'];
+const missing = programs.find((path) => !existsSync(path));
+const skip = skipWithoutMachines() || (missing && `needs ${missing}`) || whyNoCapture();
+
+const service = (name: string, port: number, more = ''): string =>
+  `service {\n name = "${name}"\n port = "${port}"\n ${more}\n check {\n type = "tcp"\n interval = "1s"\n timeout = "5s"\n}\n}`;
+const db = (page: string): string =>
+  clusterGroup('db', { node: 'a', script: pageScript(page, 5432), inGroup: service('db', 5432) });
+const web = (page: string, host: string): string =>
+  clusterGroup('web', {
+    node: 'a',
+    script: pageScript(page, 8080),
+    inNetwork: 'port "hidden" { to = 8080 }',
+    inGroup: service('web', 8080, `tags = ["ingress.host=${host}"]`),
+  });
+const etcdPeers = [0, 1, 2].map((i) => `m${i}=http://etcd-${i}:2380`).join(',');
+const etcd = clusterGroup('etcd', {
+  inGroup: `count = 3\n constraint { distinct_hosts = true }\n ${service('etcd', 2379)}`,
+  script: `i=$NOMAD_ALLOC_INDEX; exec etcd --name m$i --data-dir /local/etcd --initial-cluster ${etcdPeers} \
+    --listen-peer-urls http://0.0.0.0:2380 --initial-advertise-peer-urls http://etcd-$i:2380 \
+    --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://etcd-$i:2379`,
+}).replace('memory = 32', 'memory = 200');
+const nginx = clusterGroup('nginx', {
+  node: 'server',
+  inNetwork: 'aliases = ["front_end"]\n port "http" {\n static = 8088\n to = 8000\n}',
+  script: `cd /local; echo 'daemon off; pid /local/pid; events {} http { access_log off; ${['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((each) => `${each}_temp_path /local/t;`).join(' ')}
+    server { listen 8000; location / { proxy_pass http://web:8080; } } }' >conf; exec /usr/sbin/nginx -e stderr -c /local/conf`,
+});
+const redJob = (version: string): string[] => [
+  ...[db('red-rows'), web(`red-page-${version}`, 'red.internal'), etcd, nginx],
+  apiGroup({ reply: 'over-mtls', inGroup: onNode('a'), inService: 'meta { mesh_allow = "app" }' }).replace('"bridge"', '"cluster"'),
+  clusterGroup('app', {
+    node: 'b',
+    inGroup: callerService('app', { 9001: 'api' }),
+    script: fetchScript('red', ['db:5432', 'db.service.consul:5432', 'front_end:8000', 'etcd:2379/health?', 'vault:8200', '127.0.0.1:9001', '10.77.0.1:8088']),
+  }),
+  clusterGroup('vault', { node: 'b', inNetwork: 'networks = ["back"]\n aliases = ["vault"]', script: pageScript('red-secret', 8200) }),
+  clusterGroup('worker', {
+    node: 'b',
+    inNetwork: 'networks = ["default", "back"]\n internal = true',
+    script: `(i=0; while sleep 0.2; do echo echo-$((i+=1)); done | busybox nc db 7007; echo ended) &
+      ${fetchScript('internal', ['vault:8200', '10.77.0.1:8088'])}`.replace('(i=0;', '(until busybox wget -qO- http://db:5432; do sleep 0.5; done; i=0;'),
+  }),
+];
+const blueJob = [db('blue-rows'), clusterGroup('app', { node: 'a', script: fetchScript('blue', ['db:5432', 'web:8080']) })];
+
+async function startCluster(t: TestContext) {
+  const boot = await meshNetwork(t);
+  const [server, visitor] = [await boot('server', '10.77.0.1'), await boot('visitor', '10.77.0.50')];
+  const routers = [await boot('router-a', '10.77.0.12'), await boot('router-b', '10.77.0.13')] as const;
+  const [a, b] = [await bootBehindNat(t, 'a', routers[0]), await bootBehindNat(t, 'b', routers[1])];
+  // A firewall that drops forwarded packets, as Docker's does, and strict reverse path filtering.
+  await shellOn(a.machine, 'iptables -P FORWARD DROP; echo 1 >/proc/sys/net/ipv4/conf/all/rp_filter');
+  await server.ok(['up', '-ingress', ...server.place()]);
+  const joinAs = async (node: typeof a): Promise<void> => {
+    const token = /serai-1-client-\S+/.exec(await server.ok(['join-token', 'create', '-role=client']))?.[0];
+    await node.ok(['join', ...node.place(), `${token}@${server.address}`]);
+  };
+  const [red, blue] = await Promise.all([meshTenant(server, 'red'), meshTenant(server, 'blue'), joinAs(a), joinAs(b)]);
+  const capture = await Capture.start(routers[0].machine, join(server.home, 'capture'));
+  t.after(() => capture.stop());
+  await Promise.all([red.run(redJob('v1')), blue.run(blueJob)]);
+  const lines = (): string[] => [a, b].flatMap((node) => ['app', 'worker'].flatMap((task) => taskLines(node, task)));
+  /** Waits until a task fetches a page anew. '' stands for a failure. */
+  const gets = (who: string, target: string, page: string | RegExp): Promise<true> => {
+    const own = (): string[] => lines().flatMap((line) => line.split(`${who} ${target}=`).slice(1));
+    const before = own().length;
+    return holds(`${who} gets "${page}" from ${target}`, () => {
+      assert.ok(own().length > before + 1, `no new attempt; ${lines().slice(-5)}`);
+      assert.match(own().at(-1) ?? '', typeof page === 'string' ? new RegExp(`^${page}$`) : page);
+    });
+  };
+  const status = async (): Promise<NetworkStatus> => JSON.parse(await server.ok(['network', 'status', '-json']));
+  const addressOf = async (tenant: typeof red, name: string): Promise<string> =>
+    (JSON.parse(await tenant.ok('service', 'info', '-json', name)) as ServiceRegistration[])[0]?.Address ?? '';
+  /** Waits until the worker's one connection to the database has carried more data. */
+  const echoes = (): Promise<true> => {
+    const count = (): number => taskLines(b, 'worker').filter((line) => line.startsWith('echo-')).length;
+    const before = count();
+    return holds('the connection carries data', () => count() > before + 3);
+  };
+  return { server, visitor, routers, a, b, red, blue, capture, gets, status, addressOf, echoes };
+}
+
+type Cluster = Awaited<ReturnType<typeof startCluster>>;
+
+async function testReach(t: TestContext, { server, visitor, red, gets, status }: Cluster): Promise<void> {
+  await t.test('names lead to services across two NATs, and etcd forms', async () => {
+    await Promise.all([
+      gets('red', 'db:5432', 'red-rows'),
+      gets('red', 'db.service.consul:5432', 'red-rows'),
+      gets('red', 'etcd:2379/health?', /"health":"true"/),
+      gets('red', '127.0.0.1:9001', 'over-mtls'),
+      gets('blue', 'db:5432', 'blue-rows'),
+    ]);
+    await holds('the links are reported', async () =>
+      assert.deepEqual(
+        (await status()).Links?.map(({ From, To, State }) => `${From} ${To} ${State}`),
+        ['a b relayed', 'a server direct', 'b server direct'],
+      ),
+    );
+  });
+  await t.test('the ingress and a static port serve, and nginx survives the update of its upstream', async () => {
+    await holds('the ingress serves', async () =>
+      assert.match(await curlOn(visitor, ['-k', '--connect-to', `::${server.address}:`, 'https://red.internal']), /^red-page-v1/),
+    );
+    await gets('red', 'front_end:8000', 'red-page-v1');
+    assert.equal(await curlOn(server, ['http://127.0.0.1:8088']), 'red-page-v1\n');
+    await red.run(redJob('v2'));
+    await gets('red', '10.77.0.1:8088', 'red-page-v2');
+    assert.equal(globSync(join(server.data, 'alloc/*/nginx')).length, 1, 'nginx was not replaced');
+  });
+}
+
+async function testIsolation(t: TestContext, cluster: Cluster): Promise<void> {
+  const { server, visitor, routers, a, red, blue, capture, gets, addressOf } = cluster;
+  const redDb = `${await addressOf(red, 'db')}:5432`;
+  await t.test('namespaces, named networks and internal groups are isolated', async () => {
+    for (const local of globSync(join(a.data, 'alloc/*/app/local')))
+      writeFileSync(join(local, 'targets'), `${redDb} db.service.red.ns.consul:5432`);
+    await Promise.all([
+      gets('internal', 'vault:8200', 'red-secret'),
+      gets('red', 'vault:8200', ''),
+      gets('internal', '10.77.0.1:8088', ''),
+      gets('blue', 'web:8080', ''),
+      gets('blue', redDb, ''),
+    ]);
+    const why = await red.serai('network', 'explain', '-job', '-group=app', 'app', 'vault:8200');
+    assert.match(why.stdout, /BLOCKED +vault does not resolve: it is in network "back"/);
+    assert.equal(why.code, 2);
+    assert.match(await red.ok('network', 'explain', '-job', '-group=app', 'app', 'db'), /from node b to a is relayed/);
+    assert.doesNotMatch((await blue.serai('network', 'explain', '-job', '-group=app', 'app', 'web')).stdout, /red/);
+  });
+  await t.test('the wire has no plaintext, and no port of a task is open', async () => {
+    assert.doesNotMatch((await capture.bytes()).toString('latin1'), /red-rows|red-page|echo-\d/);
+    const neighbor = `ip route add ${redDb.split(':')[0]} via ${a.address}; curl -sm 1 ${redDb} || echo closed`;
+    assert.equal(await shellOn(routers[0].machine, neighbor), 'closed\n');
+    assert.doesNotMatch(await shellOn(a.machine, 'nft list ruleset'), /dport \d+ dnat/);
+    assert.equal(await curlOn(visitor, ['http://10.77.0.1:8088']), 'red-page-v2\n');
+  });
+  await t.test('an intention admits another namespace', async () => {
+    await server.ok(['consul', 'intention', 'create', 'blue/*', 'red/db']);
+    await gets('blue', 'db.service.red.ns.consul:5432', 'red-rows');
+    await server.ok(['consul', 'intention', 'delete', 'blue/*', 'red/db']);
+    await gets('blue', redDb, '');
+  });
+  await t.test('port-forward needs the permission of alloc exec', async () => {
+    const args = ['alloc', 'port-forward', '-namespace=red', '-job', '-group=db', 'app'];
+    const forward = async (port: number, env: object): Promise<string> => {
+      const running = new Running([...args, `${port}:5432`], { env: { HOME: server.home, ...env }, enter: server.machine.enter() });
+      await holds('it listens', () => running.stdout.includes('Forwarding'));
+      return await curlOn(server, [`http://127.0.0.1:${port}`]);
+    };
+    const [allowed, denied] = await Promise.all([forward(15_432, {}), forward(15_433, { NOMAD_TOKEN: red.token })]);
+    assert.equal(allowed, 'red-rows\n');
+    assert.match(denied, /reset by peer/);
+  });
+}
+
+async function testFaults(t: TestContext, cluster: Cluster): Promise<void> {
+  const { server, routers, a, b, red, gets, status, addressOf, echoes } = cluster;
+  await t.test('a connection survives a key rotation', async () => {
+    const keys = async (): Promise<Set<string>> => new Set((await status()).Nodes?.map(({ PublicKey }) => PublicKey));
+    const before = await keys();
+    await server.ok(['network', 'configure', '-rotate-keys']);
+    await holds('all keys are new', async () => (await keys()).isDisjointFrom(before));
+    await echoes();
+  });
+  await t.test('a path that drops large packets is reported, and its MTU is lowered', async () => {
+    const rule = 'add table ip small; add chain ip small f { type filter hook forward priority 0; }; add rule ip small f udp length > 1320 drop';
+    await shellOn(routers[0].machine, `nft '${rule}'`);
+    await holds('the MTU is lowered', async () => assert.match(await shellOn(server.machine, 'ip route'), /mtu 1280/));
+    await holds('it is reported', async () => assert.match(JSON.stringify((await status()).Links), /MTU was lowered to 1280/));
+  });
+  await t.test('a revoked node is removed from its peers', async () => {
+    const peers = async (): Promise<string[]> => (await shellOn(server.machine, `wg show $(ip -o link | grep -o 'srw-[0-9a-f]*') peers`)).trim().split('\n');
+    const { ID = '' } = (await status()).Nodes?.find(({ Name }) => Name === 'b') ?? {};
+    const redDb = `${await addressOf(red, 'db')}:5432`;
+    await t.test('before that, connections and names survive the loss of agents', async () => {
+      for (const node of [a, b]) node.killAgent();
+      await Promise.all([echoes(), gets('red', 'db:5432', 'red-rows')]);
+      assert.ok(!taskLines(b, 'worker').includes('ended'));
+    });
+    await server.ok(['node', 'revoke', ID]);
+    await holds('one peer is left', async () => (await peers()).length === 1);
+    await gets('red', 'db:5432', '');
+    await shellOn(a.machine, 'nft flush ruleset; iptables -P FORWARD ACCEPT');
+    await gets('blue', redDb, '');
+    assert.equal(await shellOn(routers[0].machine, `curl -sm 1 ${redDb} || echo closed`), 'closed\n', 'a flushed firewall fails closed');
+  });
+}
+
+test('the cluster network connects three machines, and isolates tenants', { skip, timeout: 900_000 }, async (t) => {
+  const cluster = await startCluster(t);
+  await testReach(t, cluster);
+  await testIsolation(t, cluster);
+  await testFaults(t, cluster);
+});

@@ -225,7 +225,7 @@ export const clientDefaults = {
     bridge: { name: 'nomad', subnet: defaultBridgeSubnet, subnetIpv6: '', hairpinMode: false },
     publishEverywhere: true,
   },
-  clusterNetwork: { port: 4649, serverHosts: [] },
+  clusterNetwork: { port: 4651, serverHosts: [] },
   cgroupParent: '',
   disableRemoteExec: false,
   maxKillTimeoutMs: 30_000,

@@ -59,6 +59,8 @@ function missingPackages(host: HostFacts): [HostPackage, string][] {
     [lacks('conntrack'), 'conntrack', bridge],
     [!host.hasCniPlugins, 'containernetworking-plugins', bridge],
     [firewalld(host).length > 0, 'nftables', 'firewalld'],
+    [lacks('nft'), 'nftables', 'the cluster network'],
+    [lacks('wg'), 'wireguard-tools', 'the cluster network'],
     [lacks('unshare') || lacks('setpriv'), 'util-linux', 'artifacts'],
   ];
   return rows.filter(([isMissing]) => isMissing).map(([, name, purpose]) => [name, purpose]);

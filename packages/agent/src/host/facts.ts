@@ -15,6 +15,7 @@ const programs = [
   'iptables',
   'nft',
   'conntrack',
+  'wg',
 ] as const;
 
 /** A program that the host check looks for. */

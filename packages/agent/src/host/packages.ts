@@ -20,6 +20,7 @@ const otherNames = {
   nftables: {},
   conntrack: { dnf: 'conntrack-tools', zypper: 'conntrack-tools', pacman: 'conntrack-tools' },
   'containernetworking-plugins': { zypper: 'cni-plugins', pacman: 'cni-plugins' },
+  'wireguard-tools': {},
   chrony: {},
 } as const satisfies Record<string, Partial<Record<Manager, string>>>;
 

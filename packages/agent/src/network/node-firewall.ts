@@ -12,7 +12,7 @@ import { interfacePrefixes } from './cluster/rules.ts';
 import type { BridgeTraffic, IpFamily } from './firewall/bridge-traffic.ts';
 import { Firewall, type FirewallPolicy } from './firewall/firewall.ts';
 import type { FirewallListing } from './firewall/host-firewall.ts';
-import { engineInterfaces, type NodePort, type TaskAccess } from './firewall/task-access.ts';
+import { type ClusterUse, engineInterfaces, type NodePort, type TaskAccess } from './firewall/task-access.ts';
 import type { NetworkHost } from './network-host.ts';
 import type { NetworkRecord } from './network-record.ts';
 import { portTakenError, readListeners } from './node-listeners.ts';
@@ -69,7 +69,7 @@ export class NodeFirewall {
   readonly #uses = new Map<string, HostNetworkUse>();
   #saving: Promise<void> = Promise.resolve();
   #rulesError: string | undefined;
-  #cluster: { readonly port: number } | undefined;
+  #cluster: ClusterUse | undefined;
   /** The last known gateway of Docker's default network. */
   #gateway: string | undefined;
 
@@ -138,8 +138,8 @@ export class NodeFirewall {
   }
 
   /** Lets the cluster network's traffic, and its tunnel's UDP port unless that is 0, through the host's firewall. */
-  async admitCluster(use: { readonly port: number } | undefined): Promise<void> {
-    if (use?.port === this.#cluster?.port) return;
+  async admitCluster(use: ClusterUse | undefined): Promise<void> {
+    if (JSON.stringify(use) === JSON.stringify(this.#cluster)) return;
     this.#cluster = use;
     // These rules only admit. `status` has the error, and the next repair tries again.
     await this.sync().catch(() => {});
@@ -248,7 +248,7 @@ export class NodeFirewall {
     return {
       family,
       interfaces: [bridge.name, ...engines, ...(cluster ? [allocs] : [])],
-      ...(cluster && { cluster: { interfaces: [allocs, tunnel], port: cluster.port } }),
+      ...(cluster && { cluster: { ...cluster, interfaces: [allocs, tunnel] } }),
       engineInterfaces: engines,
       resolvers: hasContainers && family === 'ipv4' && this.#gateway ? [this.#gateway] : [],
       ports,

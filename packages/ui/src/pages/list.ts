@@ -67,6 +67,12 @@ export const pages: readonly PageEntry[] = [
     menu: { group: 'search', icon: 'services' },
   },
   {
+    path: 'services/network',
+    title: pageTitles.network,
+    load: () => import('./services/network.tsx'),
+    menu: { group: 'search', icon: 'services' },
+  },
+  {
     path: 'services/mesh',
     title: pageTitles.mesh,
     load: () => import('./services/mesh.tsx'),

@@ -37,6 +37,7 @@ export const pageTitles = {
   sentinel: 'Sentinel',
   mesh: 'Service mesh',
   ingress: 'Ingress',
+  network: 'Cluster network',
   logSearch: 'Log search',
   agentLogs: 'Agent logs',
   design: 'Design',

@@ -176,7 +176,7 @@ export const client = {
       each === '' || isNetwork(each, 'ipv6') ? undefined : 'must be a network like fd00:172:26::/64',
   }),
   /** Not in Nomad: the UDP port of the cluster network's WireGuard tunnel. */
-  cluster_network_port: integer(4649, { check: between(1, 65_535) }),
+  cluster_network_port: integer(4651, { check: between(1, 65_535) }),
   bridge_network_hairpin_mode: flag(false),
   published_ports_allow_from: stringList(everybody, 'replace', {
     explicit: true,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Keeps a node's part of the cluster network in line with its view: rules first, then routes, the tunnel and names.
 
+import type { ClusterUse } from '../firewall/task-access.ts';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
@@ -51,7 +52,7 @@ export interface ClusterMemberDependencies {
   readonly privateKey: () => string;
   readonly networks: () => Iterable<NetworkRecord>;
   /** Lets the cluster network's traffic through the host's own firewall, or stops doing so. */
-  readonly admit: (use: { readonly port: number } | undefined) => Promise<void>;
+  readonly admit: (use: ClusterUse | undefined) => Promise<void>;
   readonly setZones: (zones: NamePlan['zones']) => void;
 }
 
@@ -113,8 +114,8 @@ export class ClusterMember {
 
   /** What an operator has to fix. */
   conditions(): NodeCondition[] {
-    const { self } = this;
-    if (!self || !this.isActive) return [];
+    const self = this.isActive && this.self;
+    if (!self) return [];
     const failure = this.#problems.rules || this.#problems.tunnel;
     if (failure !== '')
       return [
@@ -221,7 +222,7 @@ export class ClusterMember {
     this.#peers = neededPeers(view, self);
     this.#monitor.track(self, this.#peers);
     this.#deps.setZones(zones);
-    await this.#deps.admit({ port: this.#peers.length > 0 ? this.#options.port : 0 });
+    await this.#deps.admit({ range: Range, port: this.#peers.length > 0 ? this.#options.port : 0 });
     await this.#applyTunnel(self);
     const before = this.#backends;
     this.#backends = new Set([...services.values()].flat());

@@ -154,10 +154,15 @@ export class Firewall {
     // firewalld's table may be locked against other programs. Docker and Podman give their bridges a zone themselves.
     const bridge = policies.find(({ traffic }) => traffic)?.traffic?.bridge;
     const zones = chains.filter(({ table }) => table === 'inet firewalld').flatMap(({ rules }) => rules);
-    if (!bridge || zones.length === 0 || zones.some(({ text }) => text.includes(`iifname "${bridge}"`)))
-      return input !== '';
-    await mustRun(run, { file: 'firewall-cmd', args: ['--zone=trusted', `--add-interface=${bridge}`] });
-    return true;
+    const { range, port } = access.find(({ cluster }) => cluster)?.cluster ?? {};
+    const lacks = (part: string): boolean => zones.length > 0 && !zones.some(({ text }) => text.includes(part));
+    const changes = [
+      ...(bridge && lacks(`iifname "${bridge}"`) ? [['--zone=trusted', `--add-interface=${bridge}`]] : []),
+      ...(range && lacks(`saddr ${range}`) ? [['--zone=trusted', `--add-source=${range}`]] : []),
+      ...(port && lacks(`udp dport ${port} `) ? [[`--add-port=${port}/udp`]] : []),
+    ];
+    for (const args of changes) await mustRun(run, { file: 'firewall-cmd', args });
+    return input !== '' || changes.length > 0;
   }
 }
 

@@ -15,6 +15,12 @@ export interface NodePort {
   readonly hostPort: number;
 }
 
+/** The cluster network's range, and the UDP port of its tunnel, or 0 on a node without peers. */
+export interface ClusterUse {
+  readonly range: string;
+  readonly port: number;
+}
+
 /** Who may reach the ports of allocations on the node's addresses, for one address family. */
 export interface TaskAccess {
   readonly family: IpFamily;
@@ -26,8 +32,8 @@ export interface TaskAccess {
   readonly resolvers: readonly string[];
   /** The ports that processes on the host network listen on. */
   readonly ports: readonly NodePort[];
-  /** The interfaces of the cluster network, whose own table filters their traffic, and its UDP port or 0. */
-  readonly cluster?: { readonly interfaces: readonly string[]; readonly port: number };
+  /** The interfaces of the cluster network, whose own table filters their traffic, its range, and its UDP port or 0. */
+  readonly cluster?: ClusterUse & { readonly interfaces: readonly string[] };
   /** The allow list, and the published ports that it protects. Absent if everybody may reach them. */
   readonly limit?: { readonly allowFrom: readonly string[]; readonly ports: readonly NodePort[] };
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The header that the service, ingress and mesh pages share.
+// The header that the service, ingress, mesh and network pages share.
 
 import type { JSX } from 'preact';
 import { to } from '../../app/index.ts';
@@ -7,7 +7,7 @@ import { PageHeader, Tabs } from '../../design/index.ts';
 import { serviceStrings as strings } from '../../strings/lists.ts';
 import { pageTitles } from '../../strings/pages.ts';
 
-const paths = { services: 'services', ingress: 'services/ingress', mesh: 'services/mesh' } as const;
+const paths = { services: 'services', ingress: 'services/ingress', mesh: 'services/mesh', network: 'services/network' } as const;
 type View = keyof typeof paths;
 
 /** The title and tabs of the pages about services and their traffic. */

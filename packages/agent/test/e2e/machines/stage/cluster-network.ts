@@ -46,12 +46,12 @@ export const clusterGroup = (
     ${shellTask(name, of.script)}
   }`;
 
-/** Returns a script that serves a page on a port, and echoes on port 7. */
+/** Returns a script that serves a page on a port, and echoes on port 7007. */
 export const pageScript = (page: string, port: number): string =>
   `cd /local; echo ${page} >index.html; busybox nc -ll -p 7007 -e /bin/busybox cat & exec busybox httpd -f -p ${port}`;
 
 /** Returns a script that keeps fetching from `targets`, and those in /local/targets, and prints `<label> <target>=<page>`. */
 export const fetchScript = (label: string, targets: readonly string[]): string =>
-  `while :; do for to in ${targets.join(' ')} $(cat /local/targets 2>/dev/null); do
+  `(while :; do for to in ${targets.join(' ')} $(cat /local/targets 2>/dev/null); do
      echo "${label} $to=$(busybox timeout 2 busybox wget -qO- http://$to/ 2>/dev/null)" &
-   done; wait; sleep 0.5; done`;
+   done; wait; sleep 0.5; done)`;

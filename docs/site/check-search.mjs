@@ -103,7 +103,7 @@ const expectedPages = {
   'job specification': 'reference/job-specification',
   'certificate expired': ['guides/troubleshooting', 'guides/trust'],
   'copy files': 'guides/jobs',
-  'static IP': 'guides/networks',
+  'static IP': 'guides/bridge-networks',
   healthcheck: 'guides/services',
   loadbalancer: 'guides/ingress',
   NOMAD_ALLOC_DIR: 'guides/jobs',

@@ -333,7 +333,7 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'client.bridge_network_subnet': 'IPv4 subnet of the bridge. All nodes may use the same subnet.',
   'client.bridge_network_subnet_ipv6': 'IPv6 subnet of the bridge. Empty: no IPv6.',
   'client.published_ports_allow_from':
-    'The networks that may reach the [published ports](../guides/networks.md#limit-who-reaches-published-ports) of bridge groups and containers. The node and its tasks always may.',
+    'The networks that may reach the [published ports](../guides/bridge-networks.md#limit-who-reaches-published-ports) of bridge groups and containers. The node and its tasks always may.',
   'client.bridge_network_hairpin_mode': 'Let tasks reach their own group through its mapped host ports.',
   'client.bind_wildcard_default_host_network':
     'Map the ports of groups with their own network on all host addresses, unless there are `host_network` blocks.',

@@ -332,6 +332,8 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'client.bridge_network_name': 'Bridge for groups with mode `bridge`. Created if it does not exist.',
   'client.bridge_network_subnet': 'IPv4 subnet of the bridge. All nodes may use the same subnet.',
   'client.bridge_network_subnet_ipv6': 'IPv6 subnet of the bridge. Empty: no IPv6.',
+  'client.cluster_network_port':
+    'The UDP port of the WireGuard tunnel of the [cluster network](../guides/networks.md).',
   'client.published_ports_allow_from':
     'The networks that may reach the [published ports](../guides/bridge-networks.md#limit-who-reaches-published-ports) of bridge groups and containers. The node and its tasks always may.',
   'client.bridge_network_hairpin_mode': 'Let tasks reach their own group through its mapped host ports.',

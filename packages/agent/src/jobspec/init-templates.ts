@@ -137,6 +137,54 @@ job "web" {
 }
 `;
 
+const cluster = `# Two groups in the cluster network. The client reaches the server by name, on any
+# node. Nothing is published. Needs an agent that runs as root.
+job "shop" {
+  group "web" {
+    count = 2
+
+    network {
+      mode = "cluster"
+    }
+
+    service {
+      name = "web"
+      port = "8080"
+
+      check {
+        type     = "tcp"
+        interval = "5s"
+        timeout  = "2s"
+      }
+    }
+
+    task "server" {
+      driver = "exec"
+
+      config {
+        command = "python3"
+        args    = ["-m", "http.server", "8080"]
+      }
+    }
+  }
+
+  group "client" {
+    network {
+      mode = "cluster"
+    }
+
+    task "client" {
+      driver = "exec"
+
+      config {
+        command = "/bin/sh"
+        args    = ["-c", "while sleep 5; do wget -qO- http://web:8080 || curl -s http://web:8080; done"]
+      }
+    }
+  }
+}
+`;
+
 const connect = `# Two groups that reach each other through a service mesh.
 job "countdash" {
   group "api" {
@@ -207,6 +255,7 @@ job "countdash" {
 export const exampleTemplates: readonly ExampleTemplate[] = [
   { name: 'batch', description: 'Runs once, to the end', text: batch },
   { name: 'canary', description: 'A service whose new versions are tried out first', text: canary },
+  { name: 'cluster', description: 'Two groups in the private, encrypted cluster network', text: cluster },
   { name: 'connect', description: 'Two services in a mesh', text: connect },
   { name: 'full', description: 'Every block explained', text: fullExample },
   { name: 'parameterized', description: 'Runs when it is dispatched', text: parameterized },

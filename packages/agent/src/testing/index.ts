@@ -26,6 +26,7 @@ export * from './mock-eval.ts';
 export * from './mock-job.ts';
 export * from './mock-node.ts';
 export * from './mock-service.ts';
+export * from './network-state.ts';
 export * from './pki-server.ts';
 export * from './register-history.ts';
 export * from './repetitions.ts';

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Keeps a node's part of the cluster network in line with its view: rules first, then routes, the tunnel and names.
 
-import type { ClusterUse } from '../firewall/task-access.ts';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
@@ -18,6 +17,7 @@ import {
 } from '@serai/api';
 import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';
 import { KeyedMutex } from '../concurrency.ts';
+import type { ClusterUse } from '../firewall/task-access.ts';
 import { UdpFlows } from '../firewall/udp-flows.ts';
 import type { NetworkHost } from '../network-host.ts';
 import type { NetworkRecord } from '../network-record.ts';

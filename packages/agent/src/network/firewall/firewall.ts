@@ -155,7 +155,8 @@ export class Firewall {
     const bridge = policies.find(({ traffic }) => traffic)?.traffic?.bridge;
     const zones = chains.filter(({ table }) => table === 'inet firewalld').flatMap(({ rules }) => rules);
     const { range, port } = access.find(({ cluster }) => cluster)?.cluster ?? {};
-    const lacks = (part: string): boolean => zones.length > 0 && !zones.some(({ text }) => text.includes(part));
+    const lacks = (part: string): boolean =>
+      zones.length > 0 && !zones.some(({ text }) => text.includes(part));
     const changes = [
       ...(bridge && lacks(`iifname "${bridge}"`) ? [['--zone=trusted', `--add-interface=${bridge}`]] : []),
       ...(range && lacks(`saddr ${range}`) ? [['--zone=trusted', `--add-source=${range}`]] : []),

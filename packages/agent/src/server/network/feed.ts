@@ -109,6 +109,7 @@ export class NetworkFeed {
     const { Epoch, Topics } = delta.Cursor;
     const hasSameTopics = !delta.Reset?.length && (Topics?.length ?? 0) === (cursor.Topics?.length ?? 0);
     if (Epoch !== cursor.Epoch || !hasSameTopics || delta.Entries?.length) return delta;
+    if (maxWaitMs <= 0) return delta;
     const own = this.#nodes.get(nodeId) ?? new Notifier();
     this.#nodes.set(nodeId, own);
     const done = new AbortController();

@@ -14,7 +14,13 @@ import { curlOn } from './stage/ingress.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
 import { apiGroup, callerService, holds, meshNetwork, meshTenant, onNode, taskLines } from './stage/mesh.ts';
 
-const programs = ['/usr/bin/wg', '/usr/bin/wireguard-go', '/usr/sbin/nft', '/usr/sbin/nginx', '/usr/bin/etcd'];
+const programs = [
+  '/usr/bin/wg',
+  '/usr/bin/wireguard-go',
+  '/usr/sbin/nft',
+  '/usr/sbin/nginx',
+  '/usr/bin/etcd',
+];
 const missing = programs.find((path) => !existsSync(path));
 const skip = skipWithoutMachines() || (missing && `needs ${missing}`) || whyNoCapture();
 
@@ -44,21 +50,40 @@ const nginx = clusterGroup('nginx', {
 });
 const redJob = (version: string): string[] => [
   ...[db('red-rows'), web(`red-page-${version}`, 'red.internal'), etcd, nginx],
-  apiGroup({ reply: 'over-mtls', inGroup: onNode('a'), inService: 'meta { mesh_allow = "app" }' }).replace('"bridge"', '"cluster"'),
+  apiGroup({ reply: 'over-mtls', inGroup: onNode('a'), inService: 'meta { mesh_allow = "app" }' }).replace(
+    '"bridge"',
+    '"cluster"',
+  ),
   clusterGroup('app', {
     node: 'b',
     inGroup: callerService('app', { 9001: 'api' }),
-    script: fetchScript('red', ['db:5432', 'db.service.consul:5432', 'front_end:8000', 'etcd:2379/health?', 'vault:8200', '127.0.0.1:9001', '10.77.0.1:8088']),
+    script: fetchScript('red', [
+      'db:5432',
+      'db.service.consul:5432',
+      'front_end:8000',
+      'etcd:2379/health?',
+      'vault:8200',
+      '127.0.0.1:9001',
+      '10.77.0.1:8088',
+    ]),
   }),
-  clusterGroup('vault', { node: 'b', inNetwork: 'networks = ["back"]\n aliases = ["vault"]', script: pageScript('red-secret', 8200) }),
+  clusterGroup('vault', {
+    node: 'b',
+    inNetwork: 'networks = ["back"]\n aliases = ["vault"]',
+    script: pageScript('red-secret', 8200),
+  }),
   clusterGroup('worker', {
     node: 'b',
     inNetwork: 'networks = ["default", "back"]\n internal = true',
-    script: `(i=0; while sleep 0.2; do echo echo-$((i+=1)); done | busybox nc db 7007; echo ended) &
-      ${fetchScript('internal', ['vault:8200', '10.77.0.1:8088'])}`.replace('(i=0;', '(until busybox wget -qO- http://db:5432; do sleep 0.5; done; i=0;'),
+    script: `${fetchScript('internal', ['vault:8200', '10.77.0.1:8088'])} &
+      until busybox wget -qO- http://db:5432; do sleep 0.5; done
+      i=0; while sleep 0.2; do echo echo-$((i+=1)); done | busybox nc db 7007; echo ended; wait`,
   }),
 ];
-const blueJob = [db('blue-rows'), clusterGroup('app', { node: 'a', script: fetchScript('blue', ['db:5432', 'web:8080']) })];
+const blueJob = [
+  db('blue-rows'),
+  clusterGroup('app', { node: 'a', script: fetchScript('blue', ['db:5432', 'web:8080']) }),
+];
 
 async function startCluster(t: TestContext) {
   const boot = await meshNetwork(t);
@@ -72,11 +97,17 @@ async function startCluster(t: TestContext) {
     const token = /serai-1-client-\S+/.exec(await server.ok(['join-token', 'create', '-role=client']))?.[0];
     await node.ok(['join', ...node.place(), `${token}@${server.address}`]);
   };
-  const [red, blue] = await Promise.all([meshTenant(server, 'red'), meshTenant(server, 'blue'), joinAs(a), joinAs(b)]);
+  const [red, blue] = await Promise.all([
+    meshTenant(server, 'red'),
+    meshTenant(server, 'blue'),
+    joinAs(a),
+    joinAs(b),
+  ]);
   const capture = await Capture.start(routers[0].machine, join(server.home, 'capture'));
   t.after(() => capture.stop());
   await Promise.all([red.run(redJob('v1')), blue.run(blueJob)]);
-  const lines = (): string[] => [a, b].flatMap((node) => ['app', 'worker'].flatMap((task) => taskLines(node, task)));
+  const lines = (): string[] =>
+    [a, b].flatMap((node) => ['app', 'worker'].flatMap((task) => taskLines(node, task)));
   /** Waits until a task fetches a page anew. '' stands for a failure. */
   const gets = (who: string, target: string, page: string | RegExp): Promise<true> => {
     const own = (): string[] => lines().flatMap((line) => line.split(`${who} ${target}=`).slice(1));
@@ -86,9 +117,11 @@ async function startCluster(t: TestContext) {
       assert.match(own().at(-1) ?? '', typeof page === 'string' ? new RegExp(`^${page}$`) : page);
     });
   };
-  const status = async (): Promise<NetworkStatus> => JSON.parse(await server.ok(['network', 'status', '-json']));
+  const status = async (): Promise<NetworkStatus> =>
+    JSON.parse(await server.ok(['network', 'status', '-json']));
   const addressOf = async (tenant: typeof red, name: string): Promise<string> =>
-    (JSON.parse(await tenant.ok('service', 'info', '-json', name)) as ServiceRegistration[])[0]?.Address ?? '';
+    (JSON.parse(await tenant.ok('service', 'info', '-json', name)) as ServiceRegistration[])[0]?.Address ??
+    '';
   /** Waits until the worker's one connection to the database has carried more data. */
   const echoes = (): Promise<true> => {
     const count = (): number => taskLines(b, 'worker').filter((line) => line.startsWith('echo-')).length;
@@ -116,16 +149,22 @@ async function testReach(t: TestContext, { server, visitor, red, gets, status }:
       ),
     );
   });
-  await t.test('the ingress and a static port serve, and nginx survives the update of its upstream', async () => {
-    await holds('the ingress serves', async () =>
-      assert.match(await curlOn(visitor, ['-k', '--connect-to', `::${server.address}:`, 'https://red.internal']), /^red-page-v1/),
-    );
-    await gets('red', 'front_end:8000', 'red-page-v1');
-    assert.equal(await curlOn(server, ['http://127.0.0.1:8088']), 'red-page-v1\n');
-    await red.run(redJob('v2'));
-    await gets('red', '10.77.0.1:8088', 'red-page-v2');
-    assert.equal(globSync(join(server.data, 'alloc/*/nginx')).length, 1, 'nginx was not replaced');
-  });
+  await t.test(
+    'the ingress and a static port serve, and nginx survives the update of its upstream',
+    async () => {
+      await holds('the ingress serves', async () =>
+        assert.match(
+          await curlOn(visitor, ['-k', '--connect-to', `::${server.address}:`, 'https://red.internal']),
+          /^red-page-v1/,
+        ),
+      );
+      await gets('red', 'front_end:8000', 'red-page-v1');
+      assert.equal(await curlOn(server, ['http://127.0.0.1:8088']), 'red-page-v1\n');
+      await red.run(redJob('v2'));
+      await gets('red', '10.77.0.1:8088', 'red-page-v2');
+      assert.equal(globSync(join(server.data, 'alloc/*/nginx')).length, 1, 'nginx was not replaced');
+    },
+  );
 }
 
 async function testIsolation(t: TestContext, cluster: Cluster): Promise<void> {
@@ -144,8 +183,14 @@ async function testIsolation(t: TestContext, cluster: Cluster): Promise<void> {
     const why = await red.serai('network', 'explain', '-job', '-group=app', 'app', 'vault:8200');
     assert.match(why.stdout, /BLOCKED +vault does not resolve: it is in network "back"/);
     assert.equal(why.code, 2);
-    assert.match(await red.ok('network', 'explain', '-job', '-group=app', 'app', 'db'), /from node b to a is relayed/);
-    assert.doesNotMatch((await blue.serai('network', 'explain', '-job', '-group=app', 'app', 'web')).stdout, /red/);
+    assert.match(
+      await red.ok('network', 'explain', '-job', '-group=app', 'app', 'db'),
+      /from node b to a is relayed/,
+    );
+    assert.doesNotMatch(
+      (await blue.serai('network', 'explain', '-job', '-group=app', 'app', 'web')).stdout,
+      /red/,
+    );
   });
   await t.test('the wire has no plaintext, and no port of a task is open', async () => {
     assert.doesNotMatch((await capture.bytes()).toString('latin1'), /red-rows|red-page|echo-\d/);
@@ -163,11 +208,17 @@ async function testIsolation(t: TestContext, cluster: Cluster): Promise<void> {
   await t.test('port-forward needs the permission of alloc exec', async () => {
     const args = ['alloc', 'port-forward', '-namespace=red', '-job', '-group=db', 'app'];
     const forward = async (port: number, env: object): Promise<string> => {
-      const running = new Running([...args, `${port}:5432`], { env: { HOME: server.home, ...env }, enter: server.machine.enter() });
+      const running = new Running([...args, `${port}:5432`], {
+        env: { HOME: server.home, ...env },
+        enter: server.machine.enter(),
+      });
       await holds('it listens', () => running.stdout.includes('Forwarding'));
       return await curlOn(server, [`http://127.0.0.1:${port}`]);
     };
-    const [allowed, denied] = await Promise.all([forward(15_432, {}), forward(15_433, { NOMAD_TOKEN: red.token })]);
+    const [allowed, denied] = await Promise.all([
+      forward(15_432, {}),
+      forward(15_433, { NOMAD_TOKEN: red.token }),
+    ]);
     assert.equal(allowed, 'red-rows\n');
     assert.match(denied, /reset by peer/);
   });
@@ -176,20 +227,29 @@ async function testIsolation(t: TestContext, cluster: Cluster): Promise<void> {
 async function testFaults(t: TestContext, cluster: Cluster): Promise<void> {
   const { server, routers, a, b, red, gets, status, addressOf, echoes } = cluster;
   await t.test('a connection survives a key rotation', async () => {
-    const keys = async (): Promise<Set<string>> => new Set((await status()).Nodes?.map(({ PublicKey }) => PublicKey));
+    const keys = async (): Promise<Set<string>> =>
+      new Set((await status()).Nodes?.map(({ PublicKey }) => PublicKey));
     const before = await keys();
     await server.ok(['network', 'configure', '-rotate-keys']);
     await holds('all keys are new', async () => (await keys()).isDisjointFrom(before));
     await echoes();
   });
   await t.test('a path that drops large packets is reported, and its MTU is lowered', async () => {
-    const rule = 'add table ip small; add chain ip small f { type filter hook forward priority 0; }; add rule ip small f udp length > 1320 drop';
+    const rule =
+      'add table ip small; add chain ip small f { type filter hook forward priority 0; }; add rule ip small f udp length > 1320 drop';
     await shellOn(routers[0].machine, `nft '${rule}'`);
-    await holds('the MTU is lowered', async () => assert.match(await shellOn(server.machine, 'ip route'), /mtu 1280/));
-    await holds('it is reported', async () => assert.match(JSON.stringify((await status()).Links), /MTU was lowered to 1280/));
+    await holds('the MTU is lowered', async () =>
+      assert.match(await shellOn(server.machine, 'ip route'), /mtu 1280/),
+    );
+    await holds('it is reported', async () =>
+      assert.match(JSON.stringify((await status()).Links), /MTU was lowered to 1280/),
+    );
   });
   await t.test('a revoked node is removed from its peers', async () => {
-    const peers = async (): Promise<string[]> => (await shellOn(server.machine, `wg show $(ip -o link | grep -o 'srw-[0-9a-f]*') peers`)).trim().split('\n');
+    const peers = async (): Promise<string[]> =>
+      (await shellOn(server.machine, `wg show $(ip -o link | grep -o 'srw-[0-9a-f]*') peers`))
+        .trim()
+        .split('\n');
     const { ID = '' } = (await status()).Nodes?.find(({ Name }) => Name === 'b') ?? {};
     const redDb = `${await addressOf(red, 'db')}:5432`;
     await t.test('before that, connections and names survive the loss of agents', async () => {
@@ -202,11 +262,18 @@ async function testFaults(t: TestContext, cluster: Cluster): Promise<void> {
     await gets('red', 'db:5432', '');
     await shellOn(a.machine, 'nft flush ruleset; iptables -P FORWARD ACCEPT');
     await gets('blue', redDb, '');
-    assert.equal(await shellOn(routers[0].machine, `curl -sm 1 ${redDb} || echo closed`), 'closed\n', 'a flushed firewall fails closed');
+    assert.equal(
+      await shellOn(routers[0].machine, `curl -sm 1 ${redDb} || echo closed`),
+      'closed\n',
+      'a flushed firewall fails closed',
+    );
   });
 }
 
-test('the cluster network connects three machines, and isolates tenants', { skip, timeout: 900_000 }, async (t) => {
+test('the cluster network connects three machines, and isolates tenants', {
+  skip,
+  timeout: 900_000,
+}, async (t) => {
   const cluster = await startCluster(t);
   await testReach(t, cluster);
   await testIsolation(t, cluster);

@@ -21,7 +21,9 @@ export function Page(): JSX.Element {
       <Loaded result={result}>
         {({ Nodes, Links, Problems }) => (
           <>
-            {Problems?.map((problem) => <Notice key={problem} tone="warn" title={problem} />)}
+            {Problems?.map((problem) => (
+              <Notice key={problem} tone="warn" title={problem} />
+            ))}
             <Table
               label={strings.nodes}
               rows={Nodes ?? []}
@@ -42,9 +44,21 @@ export function Page(): JSX.Element {
                   rows={Links}
                   keyOf={({ From, To }) => `${From} ${To}`}
                   columns={[
-                    { key: 'between', title: strings.between, cell: ({ From, To }) => strings.pair(From, To) },
-                    { key: 'state', title: strings.state, cell: ({ State }) => <Badge plain tone={tones[State] ?? 'bad'} label={State} /> },
-                    { key: 'detail', title: strings.detail, cell: ({ Detail }) => <span class="long">{Detail}</span> },
+                    {
+                      key: 'between',
+                      title: strings.between,
+                      cell: ({ From, To }) => strings.pair(From, To),
+                    },
+                    {
+                      key: 'state',
+                      title: strings.state,
+                      cell: ({ State }) => <Badge plain tone={tones[State] ?? 'bad'} label={State} />,
+                    },
+                    {
+                      key: 'detail',
+                      title: strings.detail,
+                      cell: ({ Detail }) => <span class="long">{Detail}</span>,
+                    },
                   ]}
                 />
               </Section>

@@ -7,7 +7,12 @@ import { PageHeader, Tabs } from '../../design/index.ts';
 import { serviceStrings as strings } from '../../strings/lists.ts';
 import { pageTitles } from '../../strings/pages.ts';
 
-const paths = { services: 'services', ingress: 'services/ingress', mesh: 'services/mesh', network: 'services/network' } as const;
+const paths = {
+  services: 'services',
+  ingress: 'services/ingress',
+  mesh: 'services/mesh',
+  network: 'services/network',
+} as const;
 type View = keyof typeof paths;
 
 /** The title and tabs of the pages about services and their traffic. */

@@ -69,7 +69,9 @@ export const command = defineCommand({
   usage: 'job init [options] [filename]',
   help: `
 Writes an example job file to example.nomad.hcl or the given file. It never overwrites a file. The example uses a
-driver that the cluster's clients have, or exec if no cluster is reachable.`,
+driver that the cluster's clients have, or exec if no cluster is reachable.
+
+For services that call each other, start with -template=cluster.`,
   flags: {
     short: { kind: 'bool', help: 'Omit comments and optional blocks.' },
     connect: { kind: 'bool', help: 'Write a service mesh example.' },

@@ -26,14 +26,22 @@ export async function bootBehindNat(t: TestContext, name: string, router: Newcom
     `ip address add 192.168.1.1/24 dev lan; ip link set lan up; echo 1 >/proc/sys/net/ipv4/ip_forward
      nft 'add table ip nat; add chain ip nat out { type nat hook postrouting priority 100; }; add rule ip nat out oifname eth0 masquerade fully-random'`,
   );
-  await shellOn(machine, 'ip address add 192.168.1.2/24 dev eth0; ip link set eth0 up; ip route add default via 192.168.1.1');
+  await shellOn(
+    machine,
+    'ip address add 192.168.1.2/24 dev eth0; ip link set eth0 up; ip route add default via 192.168.1.1',
+  );
   return new Newcomer({ name, address: '192.168.1.2', machine, directory: dirname(router.home) });
 }
 
 /** Returns a group in cluster mode with one task of the same name. */
 export const clusterGroup = (
   name: string,
-  of: { readonly node?: string; readonly script: string; readonly inNetwork?: string; readonly inGroup?: string },
+  of: {
+    readonly node?: string;
+    readonly script: string;
+    readonly inNetwork?: string;
+    readonly inGroup?: string;
+  },
 ): string => `
   group "${name}" {
     ${of.node ? onNode(of.node) : ''}

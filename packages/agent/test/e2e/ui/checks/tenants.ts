@@ -303,6 +303,7 @@ export const tenantChecks: readonly UiCheck[] = [
       await visitPages(page, [
         ['storage', 'No CSI volumes', 'storage'],
         ['services/mesh', 'No services in the mesh'],
+        ['services/network', 'No node has joined the cluster network'],
         ['services/ingress', 'No ingress routes'],
         ['servers/logs?level=debug', 'Find in logs'],
       ]);

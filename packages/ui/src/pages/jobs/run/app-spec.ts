@@ -64,6 +64,10 @@ export function appJobFile(form: NamespacedApp): string {
   const { name, image, port, checkPath, host, memory, secretName, volumePath } = form;
   const tags = `
       tags     = ["ingress.host=${host.toLowerCase()}"]`;
+  // Without a host name, a published port is the only way to the app.
+  const mode = `
+      mode = "cluster"
+`;
   const check = checkPath === '' ? '"tcp"' : `"http"\n        path     = "${checkPath}"`;
   const volume = `
 
@@ -91,7 +95,7 @@ export function appJobFile(form: NamespacedApp): string {
       }`;
   return `job "${name}" {
   group "app" {
-    network {
+    network {${host === '' ? '' : mode}
       port "http" { to = ${port} }
     }
 

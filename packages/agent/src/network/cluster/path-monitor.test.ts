@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { make, NetworkPeer } from '@serai/api';
+import { PathMonitor } from './path-monitor.ts';
+import { describePath, planTunnel } from './paths.ts';
+
+const peer = (Name: string, block: number, Relay = false): NetworkPeer =>
+  make(NetworkPeer, {
+    ...{ NodeID: Name, Name, PublicKey: Name, Relay, Up: true, Blocks: [`10.56.${block}.0/26`] },
+    Endpoints: [`192.168.1.${block}:4651`, `192.0.2.${block}:4651`],
+  });
+const [self, relay, other] = [peer('a', 1), peer('server', 2, true), peer('b', 3)];
+
+test('a path moves between direct, relayed and broken as its probes say, and tries each endpoint', async () => {
+  const responding = new Set(['10.56.2.2', '10.56.3.2']);
+  const monitor = new PathMonitor(({ to }) => Promise.resolve(responding.has(to)));
+  const peers = [relay, other];
+  const tried = new Set<string>();
+  let nowMs = 0;
+  const settle = async (): Promise<(string | undefined)[]> => {
+    for (let round = 0; round < 12; round++) {
+      nowMs += 5_000;
+      await monitor.round(self, peers, { nowMs, candidates: ({ Endpoints }) => Endpoints ?? [] });
+      tried.add(monitor.paths.get('b')?.endpoint ?? '');
+    }
+    const plan = planTunnel({ range: '10.56.0.0/13', self, peers }, monitor.paths);
+    return [monitor.reports().find(({ NodeID }) => NodeID === 'b')?.State, plan.peers.get('b')?.allowed];
+  };
+  monitor.track(self, peers);
+  assert.deepEqual(monitor.reports(), []);
+  assert.deepEqual(await settle(), ['direct', '10.56.3.0/26']);
+  responding.delete('10.56.3.2');
+  responding.add('10.56.3.1');
+  assert.deepEqual(await settle(), ['relayed', '10.56.3.2/32']);
+  assert.deepEqual([...tried], other.Endpoints);
+  responding.clear();
+  assert.deepEqual(await settle(), ['broken', '10.56.3.0/26']);
+  assert.match(
+    describePath({ State: 'broken', MTU: 0 }, { from: self, to: other }).fix,
+    /allow UDP port 4651 on b/,
+  );
+});

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { make, NetworkCursor, type NetworkDelta } from '@serai/api';
+import { seededRandom } from '#base';
+import { mayConnect, NetworkView, planNames } from '#network';
+import {
+  deleteAllocs,
+  deleteNodes,
+  joinNetwork,
+  networkSettings,
+  revokeUnknownHolder,
+  setNetworkRange,
+  updateNodeStatus,
+} from '#state';
+import { mockNode, NetworkState, VirtualClock } from '#testing';
+import { NetworkFeed } from './feed.ts';
+import { networkStatus } from './status.ts';
+
+const nowIso = '2026-01-01T00:00:00Z';
+
+/** Returns a function that gives a node its next delta, without waiting for one. */
+function follower(
+  state: NetworkState,
+  nodeId: string,
+): { view: NetworkView; next: () => Promise<NetworkDelta> } {
+  const clock = new VirtualClock();
+  const feed = new NetworkFeed(state.store, { clock, random: seededRandom(1) });
+  const view = new NetworkView();
+  let cursor = make(NetworkCursor, {});
+  const next = async (): Promise<NetworkDelta> => {
+    const delta = await feed.changes({ nodeId, cursor, maxWaitMs: 0, signal: new AbortController().signal });
+    view.apply(delta);
+    cursor = delta.Cursor;
+    return delta;
+  };
+  return { view, next };
+}
+
+test("the range avoids the first node's networks, and a later node that overlaps it is told the fix", () => {
+  const state = new NetworkState();
+  state.join('n1', { routes: ['10.57.3.0/24'] });
+  assert.equal(networkSettings(state.snapshot).Range, '10.208.0.0/13');
+  assert.throws(
+    () => state.join('n2', { routes: ['10.0.0.0/8'] }),
+    /overlaps this node's network 10.0.0.0\/8.*network configure -range/,
+  );
+  for (const range of ['100.64.0.0/16', '10.1.2.3/16', '10.1.2.0/25', 'fd00::/64'])
+    assert.throws(() => state.write((tx) => setNetworkRange(tx, range)), /invalid range/);
+  state.run('n1', 'red', 'db');
+  assert.throws(() => state.write((tx) => setNetworkRange(tx, '10.9.0.0/16')), /stop the jobs/);
+});
+
+test("a node can't take another's key", () => {
+  const state = new NetworkState();
+  state.join('n1');
+  const { PublicKey = '' } = state.snapshot.get('networkMembers', 'n1') ?? {};
+  assert.throws(
+    () => state.write((tx) => joinNetwork(tx, { ID: 'n2', PublicKey, Endpoints: [], Relay: false }, [])),
+    /already has/,
+  );
+});
+
+test('an address goes to another namespace only while no node is cut off, and an exhausted range says so', () => {
+  const state = new NetworkState();
+  state.write((tx) => setNetworkRange(tx, '10.9.0.0/24'));
+  for (const id of ['n1', 'n2', 'n3']) state.join(id);
+  assert.throws(() => state.join('n4'), /10.9.0.0\/24 has no free address block.*larger one/);
+  const [first, second] = Array.from({ length: 60 }, () => state.run('n1', 'red', 'db'));
+  state.write((tx) => deleteAllocs(tx, [first?.ID ?? '', second?.ID ?? '']));
+  const setStatus = (status: 'down' | 'ready') =>
+    state.write((tx) => updateNodeStatus(tx, { nodeId: 'n2', status, nowIso }));
+  setStatus('down');
+  assert.throws(() => state.run('n1', 'blue', 'db', { nowMs: 1e9 }), /no free address block/);
+  assert.equal(state.run('n1', 'red', 'db').address, first?.address);
+  setStatus('ready');
+  assert.equal(state.run('n1', 'blue', 'db', { nowMs: 1e9 }).address, second?.address);
+});
+
+test('a node gets only the namespaces that it runs, and then only what has changed', async () => {
+  const state = new NetworkState();
+  for (const id of ['n1', 'n2', 'n3']) state.join(id);
+  state.run('n1', 'red', 'app');
+  state.run('n2', 'blue', 'db');
+  const { view, next } = follower(state, 'n1');
+  assert.deepEqual((await next()).Reset, ['', 'red']);
+  state.run('n2', 'blue', 'db');
+  assert.deepEqual((await next()).Entries, []);
+  const db = state.run('n2', 'red', 'db');
+  assert.deepEqual(
+    (await next()).Entries?.map(({ Key }) => Key),
+    [`a${db.address}`, 'nred/default/db'],
+  );
+  state.write((tx) =>
+    revokeUnknownHolder(tx, { Role: 'client', Holder: 'n2', Region: 'global' }, { at: nowIso, reason: '' }),
+  );
+  state.write((tx) => deleteNodes(tx, ['n3']));
+  await next();
+  assert.deepEqual(
+    view.all('Peer').map(({ NodeID }) => NodeID),
+    ['n1'],
+  );
+});
+
+test('equal names in two networks stay apart, and keep their address without an instance', async () => {
+  const state = new NetworkState();
+  state.join('n1');
+  const app = state.run('n1', 'red', 'app', { Networks: ['shop'] });
+  const db = state.run('n1', 'red', 'db', { Networks: ['shop'] });
+  const other = state.run('n1', 'red', 'cache', { Networks: ['blog'] });
+  const { view, next } = follower(state, 'n1');
+  await next();
+  const [from, to, stranger] = [app, db, other].map(({ address }) => view.endpoint('red', address));
+  assert.ok(from && to && stranger);
+  assert.deepEqual(
+    [mayConnect(from, to), mayConnect(from, stranger), mayConnect({ ...from, Namespace: 'blue' }, to)],
+    [true, false, false],
+  );
+  const { zones, services } = planNames(view, [from]);
+  const names = zones.get('red/shop');
+  const stable = names?.get('db') ?? '';
+  assert.deepEqual(
+    [services.get(stable), names?.get('db-0'), names?.get('cache')],
+    [[db.address], db.address, undefined],
+  );
+  state.write((tx) => deleteAllocs(tx, [db.ID]));
+  await next();
+  const later = planNames(view, [from]);
+  assert.deepEqual([later.zones.get('red/shop')?.get('db'), later.services.get(stable)], [stable, []]);
+});
+
+test('the status names a node of an older release', () => {
+  const state = new NetworkState();
+  state.join('n1');
+  state.run('n1', 'red', 'db');
+  state.write((tx) =>
+    tx.put('nodes', mockNode({ ID: 'old', Name: 'old', SecretID: 'old', Status: 'ready' })),
+  );
+  assert.match(
+    networkStatus(state.snapshot).Problems?.join() ?? '',
+    /Node old can't join.*upgrade it to Serai 0.4.0/,
+  );
+});

@@ -13,7 +13,7 @@ const healthy: HostFacts = {
   controllers: ['cpu', 'memory', 'pids'],
   isSelinuxEnforcing: false,
   deniesUserNamespaces: false,
-  programs: { runc: '', ip: '', nsenter: '', unshare: '', setpriv: '', iptables: '1.8.11', conntrack: '' },
+  programs: { runc: '', ip: '', nsenter: '', unshare: '', setpriv: '', iptables: '1.8.11', conntrack: '', nft: '1.1.3', wg: '' },
   hasCniPlugins: true,
   services: ['systemd-timesyncd'],
 };
@@ -31,12 +31,13 @@ test('a healthy host has nothing to report', () => {
 });
 
 test('each problem becomes a condition that names its fix', () => {
+  const { nft: _, ...withoutNft } = healthy.programs;
   const rows: [Partial<HostFacts>, RegExp][] = [
     [{ controllers: ['cpu', 'pids'] }, /^protection memory limits are not enforced.* cgroup_enable=memory /],
     [{ deniesUserNamespaces: true }, /^operation .*AppArmor.*serai\.apparmor/],
     [{ programs: { ...healthy.programs, nft: '0.9.0' } }, /^operation nft 0\.9\.0 is too old/],
     [{ services: ['ssh'] }, /^operation no service synchronizes the clock.*apt install chrony/],
-    [{ services: ['chronyd', 'firewalld'] }, /^operation firewalld .*apt install nftables/],
+    [{ services: ['chronyd', 'firewalld'], programs: withoutNft }, /^operation firewalld .*apt install nftables/],
   ];
   for (const [host, expected] of rows) {
     const found = check(host).conditions.map(({ kind, what, fix }) => `${kind} ${what} ${fix}`);
@@ -51,7 +52,7 @@ test('each problem becomes a condition that names its fix', () => {
 });
 
 test("all missing packages are in one command, by the distribution's names", () => {
-  const programs = { nsenter: '', unshare: '', setpriv: '', nft: '1.0.9' };
+  const programs = { nsenter: '', unshare: '', setpriv: '', nft: '1.0.9', wg: '' };
   const commands = ['ID=ubuntu\nID_LIKE=debian', 'ID="rocky"\nID_LIKE="rhel centos fedora"', 'ID=other'].map(
     (osRelease) => check({ osRelease, programs }).notes.map(([, text]) => text.split(': ')[1]),
   );

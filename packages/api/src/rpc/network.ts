@@ -62,7 +62,7 @@ export const Network_Attach = method('Network.Attach', nodeWrite, {
     NodeID: str,
     AllocID: str,
     /** The allocation's service names and aliases, interpolated. */
-    Services: list(str),
+    ServiceNames: list(str),
     Aliases: list(str),
     /** The addresses that still have an interface on the node. */
     Held: list(str),

@@ -158,7 +158,7 @@ export class NodeClusterNetwork implements ClusterLink {
           this.#startFollowing();
           if (!this.#member.self || this.#told.member === '') await this.#join(signal);
           const Held = [...networks().records()].flatMap(({ cluster }) => cluster?.address ?? []);
-          const args = { ...this.#caller, AllocID: allocId, Services: services, Aliases: aliases, Held };
+          const args = { ...this.#caller, AllocID: allocId, ServiceNames: services, Aliases: aliases, Held };
           const { Address } = await rpc.call(Network_Attach, make(Network_Attach.request, args), { signal });
           while (this.#member.view.endpoint(namespace, Address)?.AllocID !== allocId)
             await this.#viewChanged.next(signal);

@@ -113,7 +113,7 @@ function validatePorts(
     if (port.Protocol && !['tcp', 'udp'].includes(port.Protocol))
       errors.add(`Port ${port.Label}: protocol must be tcp or udp; omit it for both`);
     else if (port.Protocol && !/^(bridge$|cluster$|cni\/)/.test(network.Mode))
-      errors.add(`Port ${port.Label}: protocol needs the network mode cluster, bridge or cni/<name>`);
+      errors.add(`Port ${port.Label}: protocol needs the network mode bridge, cluster or cni/<name>`);
     const usedBy = taken.labels.get(port.Label);
     if (usedBy === undefined) taken.labels.set(port.Label, owner);
     else errors.add(`Port label ${port.Label} already in use by ${usedBy}`);

@@ -87,8 +87,8 @@ function nodeEndpoints({ store, writes, clock, networkFeed, stopping }: NetworkC
   return [
     endpoint(Network_Join, (args) => join(args, false)),
     endpoint(Network_JoinAsRelay, (args) => join(args, true)),
-    endpoint(Network_Attach, async ({ NodeID, AllocID, Services, Aliases, Held }) => {
-      const names = { services: Services ?? [], aliases: Aliases ?? [] };
+    endpoint(Network_Attach, async ({ NodeID, AllocID, ServiceNames, Aliases, Held }) => {
+      const names = { services: ServiceNames ?? [], aliases: Aliases ?? [] };
       if (names.services.length + names.aliases.length > maxNamesPerAlloc)
         throw new AppError(
           'limit',

@@ -69,7 +69,7 @@ test('an address goes to another namespace only while no node is cut off, and an
   const [first, second] = Array.from({ length: 60 }, () => state.run('n1', 'red', 'db'));
   state.write((tx) => deleteAllocs(tx, [first?.ID ?? '', second?.ID ?? '']));
   const setStatus = (status: 'down' | 'ready') =>
-    state.write((tx) => updateNodeStatus(tx, { nodeId: 'n2', status, nowIso }));
+    state.write((tx) => updateNodeStatus(tx, { nodeId: 'n2', status, updatedAt: 1 }));
   setStatus('down');
   assert.throws(() => state.run('n1', 'blue', 'db', { nowMs: 1e9 }), /no free address block/);
   assert.equal(state.run('n1', 'red', 'db').address, first?.address);

@@ -170,9 +170,9 @@ async function testReach(t: TestContext, { server, visitor, red, gets, status }:
 async function testIsolation(t: TestContext, cluster: Cluster): Promise<void> {
   const { server, visitor, routers, a, red, blue, capture, gets, addressOf } = cluster;
   const redDb = `${await addressOf(red, 'db')}:5432`;
+  for (const local of globSync(join(a.data, 'alloc/*/app/local')))
+    writeFileSync(join(local, 'targets'), `${redDb} db.service.red.ns.consul:5432`);
   await t.test('namespaces, named networks and internal groups are isolated', async () => {
-    for (const local of globSync(join(a.data, 'alloc/*/app/local')))
-      writeFileSync(join(local, 'targets'), `${redDb} db.service.red.ns.consul:5432`);
     await Promise.all([
       gets('internal', 'vault:8200', 'red-secret'),
       gets('red', 'vault:8200', ''),
@@ -245,18 +245,18 @@ async function testFaults(t: TestContext, cluster: Cluster): Promise<void> {
       assert.match(JSON.stringify((await status()).Links), /MTU was lowered to 1280/),
     );
   });
-  await t.test('a revoked node is removed from its peers', async () => {
+  const { ID = '' } = (await status()).Nodes?.find(({ Name }) => Name === 'b') ?? {};
+  const redDb = `${await addressOf(red, 'db')}:5432`;
+  await t.test('connections and names survive kill -9 of the agents', async () => {
+    for (const node of [a, b]) node.killAgent();
+    await Promise.all([echoes(), gets('red', 'db:5432', 'red-rows')]);
+    assert.ok(!taskLines(b, 'worker').includes('ended'));
+  });
+  await t.test('a revoked node is removed from its peers, and a flushed firewall fails closed', async () => {
     const peers = async (): Promise<string[]> =>
       (await shellOn(server.machine, `wg show $(ip -o link | grep -o 'srw-[0-9a-f]*') peers`))
         .trim()
         .split('\n');
-    const { ID = '' } = (await status()).Nodes?.find(({ Name }) => Name === 'b') ?? {};
-    const redDb = `${await addressOf(red, 'db')}:5432`;
-    await t.test('before that, connections and names survive the loss of agents', async () => {
-      for (const node of [a, b]) node.killAgent();
-      await Promise.all([echoes(), gets('red', 'db:5432', 'red-rows')]);
-      assert.ok(!taskLines(b, 'worker').includes('ended'));
-    });
     await server.ok(['node', 'revoke', ID]);
     await holds('one peer is left', async () => (await peers()).length === 1);
     await gets('red', 'db:5432', '');

@@ -254,11 +254,11 @@ async function testFaults(t: TestContext, cluster: Cluster): Promise<void> {
   });
   await t.test('a revoked node is removed from its peers, and a flushed firewall fails closed', async () => {
     const peers = async (): Promise<string[]> =>
-      (await shellOn(server.machine, `wg show $(ip -o link | grep -o 'srw-[0-9a-f]*') peers`))
+      (await shellOn(server.machine, `wg show $(grep -o 'srw-[0-9a-f]*' /proc/net/dev) peers`))
         .trim()
         .split('\n');
     await server.ok(['node', 'revoke', ID]);
-    await holds('one peer is left', async () => (await peers()).length === 1);
+    await holds('one peer is left', async () => assert.match((await peers()).join(), /^[\w+/]{43}=$/));
     await gets('red', 'db:5432', '');
     await shellOn(a.machine, 'nft flush ruleset; iptables -P FORWARD ACCEPT');
     await gets('blue', redDb, '');

@@ -105,6 +105,20 @@ export function setNetworkRange(tx: Tx, Range: string): void {
   tx.put('networkSettings', { ...unused, KeyGeneration: networkSettings(tx).KeyGeneration, Range });
 }
 
+/** Owns the leases of deleted namespaces. It is no valid name, so no later namespace inherits them. */
+const nobody = '(deleted)';
+
+/** Takes an address from its namespace. Its row stays, so that it is not reused while a cut-off node may trust it. */
+export function disownAddress(tx: Tx, row: NetworkAddressRow): void {
+  tx.put('networkAddresses', { ...row, Namespace: nobody, Networks: [], Services: [], Aliases: [] });
+}
+
+/** Removes a name. Its address is reused once the range has no other. */
+export function disownName(tx: Tx, row: NetworkNameRow): void {
+  tx.delete('networkNames', networkNameKey(row));
+  tx.put('networkNames', { ...row, Namespace: nobody, Network: '', Name: row.Address, JobID: '' });
+}
+
 /** Makes all nodes of the cluster network replace their keys. */
 export function requestKeyRotation(tx: Tx): void {
   const settings = networkSettings(tx);

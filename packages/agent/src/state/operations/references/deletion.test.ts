@@ -78,6 +78,8 @@ function populated(): Tx {
       put(table, { ID: n, Namespace: n, JobID: 'dead', NodeID: '', Status: 'complete' });
     put('variables', { Namespace: n, Path: 'p' });
     put('meshIntentions', { ID: n, SourceNS: n, DestinationNS: n });
+    put('networkAddresses', { Address: n, Namespace: n, AllocID: `${n}-dead`, NodeID: n });
+    put('networkNames', { Address: n, Namespace: n, Network: 'default', Name: 'db', JobID: 'dead' });
     put('kvPairs', { Key: `serai/jobs/${n}/web/k` });
     put('notifyTargets', { Name: n, Namespaces: [n] });
     put('gitSources', { Name: n, Namespace: n, AccessorID: `git-${n}` });

@@ -15,6 +15,7 @@ import { deleteEvals } from '../evaluation.ts';
 import { ingressSettingsRow, updateIngressSettings } from '../ingress.ts';
 import { deleteJob } from '../job/job.ts';
 import { deleteIntention } from '../mesh/intention.ts';
+import { disownAddress, disownName } from '../network.ts';
 import { deleteNotifyTarget, limitQueuedNotifications } from '../notify.ts';
 import { catalogPolicyNamed, tokensWhere } from './access-references.ts';
 import type { Dependent, Reference } from './reference.ts';
@@ -138,6 +139,22 @@ const contents: readonly Reference[] = [
         label: ID.slice(0, 8),
         remove: (tx) => deleteEvals(tx, [ID]),
       })),
+  },
+  {
+    what: 'address in the cluster network',
+    fate: 'removed',
+    find: (state, name) =>
+      state
+        .byIndex('networkAddresses', 'namespace', name)
+        .map((row) => ({ label: row.Address, remove: (tx) => disownAddress(tx, row) })),
+  },
+  {
+    what: 'name in the cluster network',
+    fate: 'removed',
+    find: (state, name) =>
+      state
+        .byIndex('networkNames', 'namespace', name)
+        .map((row) => ({ label: `${row.Name} (${row.Network})`, remove: (tx) => disownName(tx, row) })),
   },
   {
     what: 'intention',

@@ -13,7 +13,17 @@ const healthy: HostFacts = {
   controllers: ['cpu', 'memory', 'pids'],
   isSelinuxEnforcing: false,
   deniesUserNamespaces: false,
-  programs: { runc: '', ip: '', nsenter: '', unshare: '', setpriv: '', iptables: '1.8.11', conntrack: '', nft: '1.1.3', wg: '' },
+  programs: {
+    runc: '',
+    ip: '',
+    nsenter: '',
+    unshare: '',
+    setpriv: '',
+    iptables: '1.8.11',
+    conntrack: '',
+    nft: '1.1.3',
+    wg: '',
+  },
   hasCniPlugins: true,
   services: ['systemd-timesyncd'],
 };
@@ -37,7 +47,10 @@ test('each problem becomes a condition that names its fix', () => {
     [{ deniesUserNamespaces: true }, /^operation .*AppArmor.*serai\.apparmor/],
     [{ programs: { ...healthy.programs, nft: '0.9.0' } }, /^operation nft 0\.9\.0 is too old/],
     [{ services: ['ssh'] }, /^operation no service synchronizes the clock.*apt install chrony/],
-    [{ services: ['chronyd', 'firewalld'], programs: withoutNft }, /^operation firewalld .*apt install nftables/],
+    [
+      { services: ['chronyd', 'firewalld'], programs: withoutNft },
+      /^operation firewalld .*apt install nftables/,
+    ],
   ];
   for (const [host, expected] of rows) {
     const found = check(host).conditions.map(({ kind, what, fix }) => `${kind} ${what} ${fix}`);

@@ -17,6 +17,7 @@ import { type FetchRequest, fetchCommitName } from '../../../src/artifact/protoc
 
 const source = {
   ...{ url: 'https://git.test/jobs.git', path: '', branch: 'main', seed: '', knownCommit: 'abc' },
+  appliedCommit: '',
   ...{ username: '', password: '', sshKey: '', knownHosts: '', caCertPem: '', signers: '' },
 };
 

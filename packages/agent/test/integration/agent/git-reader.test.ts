@@ -19,6 +19,7 @@ const source = {
   ...{ url: 'https://git.test/jobs.git', path: '', branch: 'main', seed: '', knownCommit: 'abc' },
   appliedCommit: '',
   ...{ username: '', password: '', sshKey: '', knownHosts: '', caCertPem: '', signers: '' },
+  appliedCommit: '',
 };
 
 /** The client's own artifact settings are more generous than the limits of a Git source. */

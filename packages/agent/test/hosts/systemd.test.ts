@@ -100,6 +100,9 @@ describe('Debian 13 with systemd', { skip: skipWithoutMachines() }, () => {
     assert.equal((await host.shell('grep -rl hush /etc/serai /etc/systemd /var/lib/serai')).stdout, '');
     assert.match(await host.ok('serai node meta read'), /rack += r7/);
     assert.match(await host.ok('serai up'), /already running/);
+    const withoutSudo = await host.shell('cd /; HOME=/tmp setpriv --reuid=nobody serai down');
+    assert.equal(withoutSudo.code, 1);
+    assert.match(withoutSudo.stderr, /run this command with sudo/);
   });
 
   test("a deployer's secrets are in memory, and its tasks outside the agent's unit", async () => {

@@ -49,7 +49,10 @@ disables its start at boot. "serai up" rejoins the cluster. If the server did no
     const saved = readContext(context.env)?.dataDir;
     const layout = dataDirLayout(currentDataDirectory(flags.text('data-dir'), { ...context, isRoot }, saved));
     const advice = flags.has('data-dir') ? undefined : rootAgentAdvice(layout);
-    if (advice) context.ui.warn(`==> ${advice}`);
+    if (advice) {
+      context.ui.error(`==> ${advice}`);
+      return 1;
+    }
     const running = await agentProcess(layout);
     const leaves = flags.bool('leave');
     // The remaining servers reschedule the tasks of a node that leaves.

@@ -96,6 +96,45 @@ async function callsThroughMesh(stage: Stage, agent: TestAgent): Promise<void> {
   await agent.ok('job stop -detach mesh');
 }
 
+/** A group in the cluster network, with one container of the same name. */
+const clusterGroup = (name: string, script: string, more = ''): string => `group "${name}" {
+  network { mode = "cluster" }
+  ${more}
+  task "${name}" {
+    driver       = "docker"
+    kill_timeout = "100ms"
+    config {
+      image = "serai/test:1"
+      args  = ["sh", "-c", ${JSON.stringify(script)}]
+    }
+    resources {
+      cpu    = 20
+      memory = 32
+    }
+  }
+}`;
+
+/** As in the guide, one container reaches another by its service's name and by its instance's. */
+async function callsInClusterNetwork(stage: Stage, agent: TestAgent): Promise<void> {
+  const check = 'check {\n type = "tcp"\n interval = "1s"\n timeout = "2s"\n}';
+  const groups = [
+    clusterGroup(
+      'db',
+      'exec busybox nc -ll -p 80 -e echo rows',
+      `service {\n name = "db"\n port = "80"\n ${check}\n}`,
+    ),
+    clusterGroup('app', 'while :; do echo $(for to in db db-0; do sleep 0.3 | nc $to 80; done); done'),
+  ];
+  await agent.ok(`job run -detach ${stage.file('shop.nomad.hcl', `job "shop" {\n${groups.join('\n')}\n}`)}`);
+  await eventually('both names lead to the database', waitTimeoutMs, async () =>
+    (await agent.serai('alloc logs -job -group=app shop')).stdout.includes('rows rows\n') ? true : undefined,
+  );
+  await agent.ok('job stop -detach shop');
+  await eventually('the rules of the cluster network are gone', waitTimeoutMs, async () =>
+    /sr[a-z]-/.test(execFileSync('iptables-save', { encoding: 'utf8' })) ? undefined : true,
+  );
+}
+
 /** Returns the addresses that are leased to allocations on the bridge. */
 const leases = (): string[] =>
   readdirSync('/var/lib/cni/networks/nomad').filter((name) => /^[\d.]+$/.test(name));
@@ -184,6 +223,7 @@ test('a container is placed and reachable, supports logs and exec, survives an a
   assert.equal(leases().length, 1);
 
   await callsThroughMesh(stage, agent);
+  await callsInClusterNetwork(stage, agent);
   await agent.ok('job stop apart');
   await agent.ok('job stop web');
   await agent.alloc('web', 'complete');

@@ -17,7 +17,6 @@ import { type FetchRequest, fetchCommitName } from '../../../src/artifact/protoc
 
 const source = {
   ...{ url: 'https://git.test/jobs.git', path: '', branch: 'main', seed: '', knownCommit: 'abc' },
-  appliedCommit: '',
   ...{ username: '', password: '', sshKey: '', knownHosts: '', caCertPem: '', signers: '' },
   appliedCommit: '',
 };

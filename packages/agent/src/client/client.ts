@@ -117,6 +117,7 @@ export class Client {
     this.#node = this.#buildNode(parts);
     this.#lifecycle.onStop('task API', async () => this.#taskApi?.closeAll());
     await this.#network.networks?.load();
+    this.#lifecycle.onStop('node addresses', async () => this.#network.nodeAddresses?.stop());
     await this.#network.cluster?.start();
     this.#lifecycle.onStop('cluster network', async () =>
       this.#network.cluster?.stop({ isLeaving: this.#endsTasks }),

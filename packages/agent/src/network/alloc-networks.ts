@@ -33,7 +33,7 @@ import {
 } from './namespaces.ts';
 import type { NetworkHost } from './network-host.ts';
 import { type NetworkRecord, NetworkRecordStore, placeholderRecord } from './network-record.ts';
-import { NodeFirewall } from './node-firewall.ts';
+import { type NodeAddressFeed, NodeFirewall } from './node-firewall.ts';
 import { freeHostPorts, readListeners } from './node-listeners.ts';
 import { type HostPort, hostPorts, portMappings, publishedPorts } from './ports.ts';
 import { noNetworkFiles, type TaskNetworkFiles, writeTaskFiles } from './task-files.ts';
@@ -98,6 +98,7 @@ export interface NetworkDependencies {
   readonly dockerGateway?: () => string | undefined;
   /** Undefined if the client has no cluster network. */
   readonly cluster?: ClusterLink;
+  readonly nodeAddresses?: NodeAddressFeed;
 }
 
 /** The network that an allocation needs: its mode, host name, DNS settings and ports. */

@@ -16,7 +16,7 @@ export { runHostCommand } from './host-command.ts';
 export { resolvConf } from './names/resolv-conf.ts';
 export * from './network-detector.ts';
 export { type NetworkHost, networkHost } from './network-host.ts';
-export type { FirewallStatus, HostNetworkUse } from './node-firewall.ts';
+export type { FirewallStatus, HostNetworkUse, NodeAddressFeed } from './node-firewall.ts';
 export { type HostListener, readTcpListeners } from './node-listeners.ts';
 export * from './nomad-networks.ts';
 export type { TaskNetworkFiles } from './task-files.ts';

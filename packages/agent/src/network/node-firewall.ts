@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import { bool, decode, int, list, type Static, str, struct } from '@serai/api';
+import { bool, decode, int, list, map, type Static, str, struct } from '@serai/api';
 import { AppError, type Logger, writeFileAtomic } from '#base';
 import type { BridgeOptions } from './bridge-network.ts';
 import { interfacePrefixes } from './cluster/rules.ts';
@@ -28,6 +28,18 @@ const StoredUse = struct('host network use', {
 /** What an allocation without a group network uses of the node's addresses. */
 export interface HostNetworkUse extends Static<typeof StoredUse> {}
 
+/** The guarded ports by allocation, and the nodes' addresses, which are empty until the servers have sent them. */
+const StoredGuards = struct('guarded ports', { ports: map(list(int)), nodes: list(str) });
+
+/** Supplies the addresses of the cluster's nodes. */
+export interface NodeAddressFeed {
+  /** Applies each new list for as long as it is needed. Resolves after the first attempt to get one. */
+  follow(reader: {
+    readonly isNeeded: () => boolean;
+    readonly apply: (addresses: readonly string[]) => Promise<void>;
+  }): Promise<void>;
+}
+
 /** The settings of a node's firewall rules. */
 export interface NodeFirewallOptions {
   readonly stateDir: string;
@@ -43,6 +55,7 @@ export interface NodeFirewallDependencies {
   readonly networks: () => Iterable<NetworkRecord>;
   /** Returns the gateway of Docker's default network, on which the DNS proxy listens, if it is known. */
   readonly dockerGateway?: (() => string | undefined) | undefined;
+  readonly nodeAddresses?: NodeAddressFeed | undefined;
 }
 
 /** The state of a node's firewall rules, for the host check. */
@@ -67,6 +80,9 @@ export class NodeFirewall {
   readonly #owner: string;
   readonly #firewall: Firewall;
   readonly #uses = new Map<string, HostNetworkUse>();
+  readonly #guarded = new Map<string, readonly number[]>();
+  #nodes: readonly string[] = [];
+  #hasIpv6 = false;
   #saving: Promise<void> = Promise.resolve();
   #rulesError: string | undefined;
   #cluster: ClusterUse | undefined;
@@ -88,6 +104,12 @@ export class NodeFirewall {
       .then((text) => decode(list(StoredUse), JSON.parse(text)))
       .catch(() => null);
     for (const use of stored ?? []) this.#uses.set(use.allocId, use);
+    const guards = await readFile(this.#guardsPath, 'utf8')
+      .then((text) => decode(StoredGuards, JSON.parse(text)))
+      .catch(() => null);
+    for (const [allocId, ports] of Object.entries(guards?.ports ?? {}))
+      this.#guarded.set(allocId, ports ?? []);
+    this.#nodes = guards?.nodes ?? [];
     await this.#firewall.adopt();
   }
 
@@ -137,6 +159,36 @@ export class NodeFirewall {
     });
   }
 
+  /**
+   * Limits an allocation's ports to the cluster's nodes and the allow list. Call it before its tasks start. `isRestored`
+   * says that they may be running already, so it does not wait for the servers. A failure shows in `status`.
+   */
+  async guard(
+    allocId: string,
+    ports: readonly number[],
+    { isRestored }: { readonly isRestored: boolean },
+  ): Promise<void> {
+    if (!this.#deps.machine.isRoot) return;
+    const isChanged = ports.join() !== (this.#guarded.get(allocId) ?? []).join();
+    if (ports.length > 0) this.#guarded.set(allocId, ports);
+    else this.#guarded.delete(allocId);
+    if (isChanged) await this.#applyGuards();
+    if (ports.length === 0) return;
+    const first = this.#deps.nodeAddresses?.follow({
+      isNeeded: () => this.#guarded.size > 0,
+      apply: (addresses) => {
+        this.#nodes = addresses;
+        return this.#applyGuards();
+      },
+    });
+    if (!isRestored) await first;
+  }
+
+  async #applyGuards(): Promise<void> {
+    const stored = () => ({ ports: Object.fromEntries(this.#guarded), nodes: this.#nodes });
+    await Promise.all([this.#save(this.#guardsPath, stored), this.sync().catch(() => {})]);
+  }
+
   /** Lets the cluster network's traffic, and its tunnel's UDP port unless that is 0, through the host's firewall. */
   async admitCluster(use: ClusterUse | undefined): Promise<void> {
     if (JSON.stringify(use) === JSON.stringify(this.#cluster)) return;
@@ -145,8 +197,11 @@ export class NodeFirewall {
     await this.sync().catch(() => {});
   }
 
-  /** Removes the rules that `admit` added for the allocations that match. */
+  /** Removes the rules that `admit` and `guard` added for the allocations that match. */
   async release(matches: (allocId: string) => boolean): Promise<void> {
+    const unguarded = [...this.#guarded.keys()].filter(matches);
+    for (const allocId of unguarded) this.#guarded.delete(allocId);
+    if (unguarded.length > 0) await this.#applyGuards();
     const ended = [...this.#uses.keys()].filter(matches);
     if (ended.length === 0) return;
     for (const allocId of ended) this.#uses.delete(allocId);
@@ -183,10 +238,14 @@ export class NodeFirewall {
     return join(this.#options.stateDir, 'host-ports.json');
   }
 
+  get #guardsPath(): string {
+    return join(this.#options.stateDir, 'guarded-ports.json');
+  }
+
   /** A failure is harmless unless the agent restarts, and then restored allocations report their ports again. */
-  #save(): Promise<void> {
+  #save(path = this.#path, value = (): object => [...this.#uses.values()]): Promise<void> {
     this.#saving = this.#saving
-      .then(() => writeFileAtomic(this.#path, JSON.stringify([...this.#uses.values()]), { durable: false }))
+      .then(() => writeFileAtomic(path, JSON.stringify(value()), { durable: false }))
       .catch((error: unknown) => this.#deps.log.warn('failed to save the ports of allocations', { error }));
     return this.#saving;
   }
@@ -205,6 +264,7 @@ export class NodeFirewall {
   async #policies(): Promise<FirewallPolicy[]> {
     const families: readonly IpFamily[] = ['ipv4', 'ipv6'];
     this.#gateway = this.#deps.dockerGateway?.() ?? this.#gateway;
+    if (this.#guarded.size > 0) this.#hasIpv6 = await this.#deps.machine.exists('/proc/net/if_inet6');
     const isNeeded = families.some((family) => this.#access(family, []));
     const engines = engineInterfaces((isNeeded && (await this.#deps.machine.read('/proc/net/dev'))) || '');
     return families.map((family) => ({
@@ -241,7 +301,8 @@ export class NodeFirewall {
     const hasBridge = this.#traffic(family) !== undefined;
     const hasContainers = uses.some((use) => use.hasContainers) && (family === 'ipv4' || ports.length > 0);
     const cluster = this.#cluster;
-    if (!hasBridge && !hasContainers && limited.length === 0 && !(cluster && family === 'ipv4'))
+    const guard = this.#guardOf(family);
+    if (!hasBridge && !hasContainers && limited.length === 0 && !guard && !(cluster && family === 'ipv4'))
       return undefined;
     const [allocs, tunnel] = [`${interfacePrefixes.alloc}*`, `${interfacePrefixes.tunnel}*`];
     const networks = allowFrom?.filter((network) => isOfFamily(network, family)) ?? [];
@@ -253,6 +314,20 @@ export class NodeFirewall {
       resolvers: hasContainers && family === 'ipv4' && this.#gateway ? [this.#gateway] : [],
       ports,
       ...(limited.length > 0 && { limit: { allowFrom: networks, ports: limited } }),
+      ...(guard && { guard }),
+    };
+  }
+
+  /** Without the nodes' addresses, as with servers of an older release, a guard would lock the ingress out. */
+  #guardOf(family: IpFamily): TaskAccess['guard'] {
+    if (this.#guarded.size === 0 || this.#nodes.length === 0 || (family === 'ipv6' && !this.#hasIpv6))
+      return undefined;
+    return {
+      allowFrom: [...this.#nodes, ...(this.#options.allowFrom ?? [])].filter((each) =>
+        isOfFamily(each, family),
+      ),
+      // A task may listen on all of the node's addresses.
+      ports: [...this.#guarded.values()].flat().map((hostPort) => ({ hostAddress: '', hostPort })),
     };
   }
 }

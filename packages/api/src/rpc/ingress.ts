@@ -122,6 +122,12 @@ export const Ingress_AwaitDrained = method('Ingress.AwaitDrained', atLeader(clie
   reply: struct('IngressDrainResponse', { Drained: bool, ...queryMeta }),
   actsFor: ownNode,
 });
+/** Blocking query RPC with which a client learns the nodes' addresses, which may reach the backends of guarded routes. */
+export const Ingress_GetNodeAddresses = method('Ingress.GetNodeAddresses', clientOnly('read'), {
+  request: struct('IngressNodeAddressesRequest', { NodeID: str, Digest: str, ...queryOptions }),
+  reply: struct('IngressNodeAddressesResponse', { Addresses: list(str), Digest: str, ...queryMeta }),
+  actsFor: ownNode,
+});
 /** RPC with which an ingress node gets its certificate for calling mesh services. */
 export const Ingress_SignMesh = method('Ingress.SignMesh', repeatable(clientOnly('write')), {
   request: struct('IngressSignMeshRequest', { NodeID: str, RequestPEM: str, ...writeRequest }),

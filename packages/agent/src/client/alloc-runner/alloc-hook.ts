@@ -72,6 +72,8 @@ export interface AllocHook {
   /** Returns additions to the allocation's setup. It runs again after an agent restart, and omitted fields keep their values. */
   prerun?(context: AllocHookContext): Promise<Partial<AllocSetup>>;
   watch?(context: AllocHookContext): Promise<void>;
+  /** Runs when the tasks start, and after each later update of the allocation in place. */
+  update?(context: AllocHookContext): Promise<void>;
   postrun?(context: AllocHookContext): Promise<void>;
 }
 

@@ -185,6 +185,7 @@ export class AllocRunner {
     this.#services.update();
     if (!isServerTerminal(alloc)) {
       if (alloc.DeploymentID !== before.DeploymentID) this.#startWatch();
+      if (alloc.Job?.Version !== before.Job?.Version) this.#updateHooks();
       this.#rolling.update();
     }
     this.#advance();
@@ -325,6 +326,7 @@ export class AllocRunner {
     for (const task of this.#tasks.all) this.#runTask(task);
     this.#tasks.reportHealthWaits();
     this.#startWatch();
+    this.#updateHooks();
     this.#rolling.update();
     this.#advance();
     await this.#finish(signal);
@@ -376,6 +378,11 @@ export class AllocRunner {
         this.#advance();
       });
     }
+  }
+
+  #updateHooks(): void {
+    for (const { name, update } of this.isOver ? [] : this.#deps.allocHooks)
+      if (update) this.#work.run(`update ${name}`, (signal) => update(this.#context(signal)));
   }
 
   #startWatch(): void {

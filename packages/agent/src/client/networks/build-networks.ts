@@ -6,6 +6,7 @@ import { namespaceManagerOf } from '#drivers';
 import { AllocNetworks, NetworkDetector } from '#network';
 import type { Fingerprinter } from '../fingerprint/fingerprinter.ts';
 import type { ClientDependencies, ClientOptions } from '../options.ts';
+import { NodeAddresses } from './backend-guard.ts';
 import { NodeClusterNetwork, type NodeClusterNetworkDependencies } from './cluster-network.ts';
 import { clusterFingerprinter, networkFingerprinters } from './fingerprinters.ts';
 import { hostCheckFingerprinter } from './host-check.ts';
@@ -15,6 +16,7 @@ export interface ClientNetworks {
   /** Undefined if all tasks use the host network. */
   readonly networks: AllocNetworks | undefined;
   readonly cluster?: NodeClusterNetwork;
+  readonly nodeAddresses?: NodeAddresses;
   readonly fingerprinters: readonly Fingerprinter[];
 }
 
@@ -42,13 +44,15 @@ export function buildNetworks(
     isServer,
     networks: () => networks,
   });
+  const nodeAddresses = new NodeAddresses(clientOptions.region, { ...dependencies, ...client });
   const networks: AllocNetworks = new AllocNetworks(
     { stateDir, ...options },
-    { machine, random, log, makerOf, dockerGateway, cluster },
+    { machine, random, log, makerOf, dockerGateway, cluster, nodeAddresses },
   );
   return {
     networks,
     cluster,
+    nodeAddresses,
     fingerprinters: [
       ...networkFingerprinters(new NetworkDetector(options, machine), { log }),
       clusterFingerprinter({ machine, isServer, conditions: () => cluster.conditions() }),

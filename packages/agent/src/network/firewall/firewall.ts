@@ -119,7 +119,7 @@ export class Firewall {
     const name = family === 'ipv4' ? 'iptables' : 'ip6tables';
     const current =
       family === 'ipv4' ? listing.iptables : await ifThere(mustRun(run, { file: `${name}-save` }));
-    const needsTable = Boolean(traffic ?? access?.limit);
+    const needsTable = Boolean(traffic ?? access?.limit ?? access?.guard);
     const isIntact =
       current === undefined
         ? needsTable === hasNftTable(listing.nft ?? '', family, owner)

@@ -66,7 +66,12 @@ function tablesOf(
 ): Table[] {
   const parts = [
     ...(access
-      ? [admissionTable(owner, access), ...clusterTable(owner, access), ...limitTable(owner, access)]
+      ? [
+          admissionTable(owner, access),
+          ...clusterTable(owner, access),
+          ...limitTable(owner, access),
+          ...guardTable(owner, access),
+        ]
       : []),
     ...(traffic ? [filterTable(traffic), natTable(traffic)] : []),
   ];
@@ -112,6 +117,8 @@ function chainNames(owner: string) {
     tasks: `SERAI-TASKS-${owner}`,
     taskPorts: `SERAI-TASK-PORTS-${owner}`,
     published: `SERAI-PUBLISHED-${owner}`,
+    guarded: `SERAI-GUARDED-${owner}`,
+    nodes: `SERAI-NODES-${owner}`,
     routed: `SERAI-ROUTED-${owner}`,
     sources: `SERAI-SOURCES-${owner}`,
   };
@@ -186,6 +193,23 @@ function limitTable(owner: string, { interfaces, engineInterfaces, limit }: Task
     { from: 'FORWARD', place: 'first', match: '', to: routed },
   ];
   return [{ name: 'mangle', chains, jumps }];
+}
+
+function guardTable(owner: string, { interfaces, guard }: TaskAccess): Table[] {
+  if (!guard) return [];
+  const { guarded, nodes } = chainNames(owner);
+  const allowed = [
+    '-m conntrack --ctstate RELATED,ESTABLISHED',
+    ...['lo', ...interfaces].map((name) => `-i ${iptablesName(name)}`),
+    ...guard.allowFrom.map((network) => `-s ${network}`),
+  ];
+  const chains = new Map([
+    [nodes, [...allowed.map((match) => `${match} -j RETURN`), '-j DROP']],
+    [guarded, guard.ports.flatMap(portMatches).map((match) => `${match} -j ${nodes}`)],
+  ]);
+  return [
+    { name: 'mangle', chains, jumps: [{ from: 'PREROUTING', place: 'first', match: '', to: guarded }] },
+  ];
 }
 
 function filterTable({ family, owner, bridge, subnet, open }: BridgeTraffic): Table {

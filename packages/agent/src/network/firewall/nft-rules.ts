@@ -21,7 +21,10 @@ export function nftInput(
   const table = tableName(family, owner);
   // Deleting a missing table would fail.
   const removal = [`add table ${table}`, `delete table ${table}`];
-  const chains = [...(traffic ? bridgeChains(traffic) : []), ...(access ? limitChains(access) : [])];
+  const chains = [
+    ...(traffic ? bridgeChains(traffic) : []),
+    ...(access ? [...limitChains(access), ...guardChains(access)] : []),
+  ];
   return `${[...removal, ...(chains.length > 0 ? [`table ${table} {`, ...chains, '}'] : [])].join('\n')}\n`;
 }
 
@@ -67,6 +70,23 @@ function limitChains({ family, interfaces, engineInterfaces, limit }: TaskAccess
     ...chain('routed', 'type filter hook forward priority -150', [
       `oifname ${names(engineInterfaces)} ct state new ct status & dnat == 0 jump sources`,
     ]),
+  ];
+}
+
+function guardChains({ family, interfaces, guard }: TaskAccess): string[] {
+  if (!guard) return [];
+  return [
+    ...chain('nodes', '', [
+      'ct state established,related return',
+      ...interfaceMatches(['lo', ...interfaces]).map((match) => `iifname ${match} return`),
+      ...guard.allowFrom.map((network) => `${keywordOf(family)} saddr ${network} return`),
+      'drop',
+    ]),
+    ...chain(
+      'guarded',
+      'type filter hook prerouting priority -150',
+      guard.ports.map((port) => `${nftPortMatch(family, port)} jump nodes`),
+    ),
   ];
 }
 

@@ -2,7 +2,8 @@
 // The firewall policy for the node's own addresses, for one address family:
 //
 //   from tasks            the DNS proxy and the ports of allocations, in spite of a host firewall that denies by default
-//   from other machines   published ports, from the networks of the allow list only
+//   from other machines   published ports, from the networks of the allow list only;
+//                         the backends of guarded ingress routes, from those and from the cluster's nodes only
 //
 // The operator's explicit rules come before the admission of tasks, so they can still deny a port.
 
@@ -36,6 +37,8 @@ export interface TaskAccess {
   readonly cluster?: ClusterUse & { readonly interfaces: readonly string[] };
   /** The allow list, and the published ports that it protects. Absent if everybody may reach them. */
   readonly limit?: { readonly allowFrom: readonly string[]; readonly ports: readonly NodePort[] };
+  /** The backend ports of ingress routes with a password or an allow list, and who may reach them. */
+  readonly guard?: { readonly allowFrom: readonly string[]; readonly ports: readonly NodePort[] };
 }
 
 /** The default bridges of Docker and Podman, which may not exist yet. */

@@ -3,6 +3,7 @@
 
 import {
   Ingress_AwaitDrained,
+  Ingress_GetNodeAddresses,
   Ingress_GetView,
   Ingress_Report,
   Ingress_SignMesh,
@@ -21,6 +22,7 @@ import { ingressPurpose } from '../keyring/sealed-fields.ts';
 import { issueMeshLeaf, meshTrust } from '../mesh/authority.ts';
 import { secureHosts, servedCertificate, withStoppedHosts } from './certificates.ts';
 import type { IngressContext } from './context.ts';
+import { nodeAddresses } from './node-addresses.ts';
 import { ingressNodeDenial } from './nodes.ts';
 import { ingressRoutes } from './routes.ts';
 
@@ -46,6 +48,13 @@ export function ingressNodeEndpoints(context: IngressContext): readonly Endpoint
         KeyPairs: reply.KeysDigest === args.KeysDigest ? null : { Items: keyPairsOf(context, certificates) },
       };
     }),
+    endpoint(Ingress_GetNodeAddresses, (args, rpc) =>
+      digestQuery(context, { args, rpc }, (state, watch) => {
+        watch.table('nodes');
+        const value = nodeAddresses(state);
+        return { value, isKnown: value.Digest === args.Digest };
+      }),
+    ),
     endpoint(Ingress_Report, (args) => {
       ingressNode(store.snapshot(), args.NodeID);
       ingressNodes.record(args);

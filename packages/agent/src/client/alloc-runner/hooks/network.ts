@@ -4,6 +4,7 @@
 import type { Node } from '@serai/api';
 import { AppError } from '#base';
 import type { AllocNetworks, GroupNetwork } from '#network';
+import { guardedPorts } from '../../networks/backend-guard.ts';
 import { hostNetworkUse, networkRequest } from '../../networks/group-network.ts';
 import type { TaskDrivers } from '../../options.ts';
 import { retryWhileDaemonIsDown } from '../../task/daemon-wait.ts';
@@ -26,6 +27,7 @@ export const networkHook = ({ region, node, drivers, networks }: NetworkHookDepe
     const { alloc, job, group } = context;
     const input = { alloc, job, group, region, node: node(), drivers };
     const request = networkRequest(input);
+    await networks?.firewall.guard(alloc.ID, guardedPorts(alloc, group), { isRestored: context.restored });
     if (!request || request.mode === 'host')
       await networks?.firewall.admit(hostNetworkUse(input), { isRestored: context.restored });
     if (!request) return { networkStatus: null };
@@ -37,6 +39,9 @@ export const networkHook = ({ region, node, drivers, networks }: NetworkHookDepe
     const { clock, signal, restored } = context;
     const { status } = await (restored ? retryWhileDaemonIsDown(setUp, { clock, signal, onWait }) : setUp());
     return { networkStatus: status };
+  },
+  async update({ alloc, group }) {
+    await networks?.firewall.guard(alloc.ID, guardedPorts(alloc, group), { isRestored: true });
   },
   async postrun({ alloc }) {
     await networks?.takeDown(alloc.ID);

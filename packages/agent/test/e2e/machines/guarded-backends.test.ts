@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: MPL-2.0
+// The backend port of a route with a password or an allow list is no way around the ingress.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ServiceRegistration } from '@serai/api';
+import { curlOn } from './stage/ingress.ts';
+import { skipWithoutMachines } from './stage/machine.ts';
+import { holds, meshNetwork, meshTenant, onNode, shellTask } from './stage/mesh.ts';
+
+const site = (mode: string, guard: readonly string[]): string => `
+  group "${mode}" {
+    ${onNode('server')}
+    update { min_healthy_time = "0s" }
+    network {
+      mode = "${mode}"
+      port "http" {}
+    }
+    service {
+      name = "${mode}"
+      port = "http"
+      tags = ${JSON.stringify([`ingress.host=${mode}.internal`, ...guard])}
+    }
+    ${shellTask(mode, 'cd /local; echo private >index.html; exec busybox httpd -f -p $NOMAD_PORT_http')}
+  }`;
+
+test("a guarded route's backend accepts only the cluster's nodes", {
+  skip: skipWithoutMachines(),
+}, async (t) => {
+  const boot = await meshNetwork(t);
+  const [server, visitor] = [await boot('server', '10.77.0.1'), await boot('visitor', '10.77.0.50')];
+  await server.ok(['up', '-ingress', ...server.place()]);
+  const tenant = await meshTenant(server, 'default');
+  const gets = (from: typeof server, name: string, page: RegExp): Promise<true> =>
+    holds(`${name} responds with ${page}`, async () => {
+      const [instance]: ServiceRegistration[] = JSON.parse(await tenant.ok('service', 'info', '-json', name));
+      assert.match(
+        await curlOn(from, ['--connect-timeout', '1', `http://${server.address}:${instance?.Port}`]),
+        page,
+      );
+    });
+  const [open, closed] = [/^private/, /^curl: \(28\)/];
+  const guard = ['ingress.allow=192.0.2.0/24'];
+
+  await tenant.run([site('bridge', guard), site('host', [])]);
+  await Promise.all([gets(server, 'bridge', open), gets(visitor, 'host', open)]);
+  await gets(visitor, 'bridge', closed);
+
+  await tenant.run([site('bridge', []), site('host', guard)]);
+  await Promise.all([gets(visitor, 'bridge', open), gets(visitor, 'host', closed)]);
+
+  const token = /serai-1-client-\S+/.exec(await server.ok(['join-token', 'create', '-role=client']))?.[0];
+  await visitor.ok(['join', ...visitor.place(), `${token}@${server.address}`]);
+  await gets(visitor, 'host', open);
+});

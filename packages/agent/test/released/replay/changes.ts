@@ -35,4 +35,8 @@ export const changes: readonly { readonly pattern: RegExp; readonly reason: stri
     pattern: /^0\.2\.0: consul members -segment=a: exits with 1/,
     reason: 'Network segments are not supported, and 0.2.0 ignored the flag.',
   },
+  {
+    pattern: /^0\.[123]\.0: operator gossip keyring rotate: no longer writes to \/v1\/agent\/keyring\//,
+    reason: 'Security: the servers rotate the key themselves, and send it over mTLS.',
+  },
 ];

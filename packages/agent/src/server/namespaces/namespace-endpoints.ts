@@ -139,12 +139,12 @@ async function stopJobs(
   namespace: string,
   check: (state: StateReader) => void,
 ): Promise<void> {
-  const stamp = stampFor(context);
   const { jobTrackedVersions: trackedVersions } = context.options;
   const running = [...context.store.snapshot().jobs({ namespace })].filter(
     ({ Stop, Status }) => !Stop && Status !== 'dead',
   );
-  for (const { ID: jobId } of running)
+  for (const { ID: jobId } of running) {
+    const stamp = stampFor(context);
     await context.writes.write('deregister job', (tx) => {
       check(tx);
       const [job, at] = [tx.job(namespace, jobId), stamp()];
@@ -155,6 +155,7 @@ async function stopJobs(
           : [jobEvaluation(job, { triggeredBy: 'job-deregister' }, at)];
       stopJob(tx, { namespace, jobId, evals, nowNs: at.nowNs, trackedVersions });
     });
+  }
 }
 
 /** Returns the namespaces, node pools or quotas of a request. Throws if there are none or too many. */

@@ -89,8 +89,13 @@ async function finishCaRotation(context: StolenContext): Promise<Outcome> {
 /** The steps, by the names that a `Theft` stores. */
 export const steps: Readonly<Record<string, Step>> = {
   revoke: {
-    description: 'Revoke its certificates, remove it from the cluster and reschedule its allocations',
-    run: async ({ self, options }, { holder, theft, reason, token, signal }) => {
+    description:
+      'Revoke its certificates and the join tokens that it may have used, and reschedule its allocations',
+    run: async ({ self, options, writes }, { holder, theft, reason, token, signal }) => {
+      await writes.write('delete join tokens', (tx) => {
+        for (const { ID, Role, CreateIndex } of [...tx.list('joinTokens')])
+          if (Role === holder.Role && CreateIndex < holder.CreateIndex) tx.delete('joinTokens', ID);
+      });
       for (const Holder of new Set([holder.ID, ...(theft.NodeID === '' ? [] : [`client/${theft.NodeID}`])]))
         await self().call(
           Pki_Revoke,

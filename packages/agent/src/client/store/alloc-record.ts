@@ -18,6 +18,7 @@ import {
   list,
   map,
   ptr,
+  type Static,
   str,
   struct,
   TaskState,
@@ -86,7 +87,9 @@ const StoredTaskSetup = struct('setup', {
   env: map(str),
   envBeforeTemplates: map(str),
   secretNames: list(str),
-  user: ptr(struct('user', { name: str, uid: int, gid: int, groups: list(int), home: str })),
+  user: ptr(
+    struct('user', { name: str, uid: int, gid: int, groups: list(int), home: str, isConfined: bool }),
+  ),
   mounts: list(struct('mount', { source: str, target: str, readOnly: bool, propagation: str })),
   devices: list(str),
   network: ptr(struct('network', { path: str, holder: ptr(str), hostname: str })),
@@ -161,7 +164,7 @@ export function decodeTaskSetup(raw: unknown): TaskSetup {
     env: env ?? {},
     ...(envBeforeTemplates ? { envBeforeTemplates } : {}),
     ...(secretNames ? { secretNames } : {}),
-    user: user && { ...user, groups: user.groups ?? [] },
+    user: user && identityOf(user),
     mounts: (mounts ?? []).map(({ propagation, ...mount }) => ({
       ...mount,
       propagation:
@@ -170,6 +173,14 @@ export function decodeTaskSetup(raw: unknown): TaskSetup {
     devices: devices ?? [],
     network,
   };
+}
+
+function identityOf({
+  isConfined,
+  groups,
+  ...user
+}: NonNullable<Static<typeof StoredTaskSetup>['user']>): NonNullable<TaskSetup['user']> {
+  return { ...user, groups: groups ?? [], ...(isConfined && { isConfined }) };
 }
 
 function asObject(value: unknown, what: string): Record<string, unknown> {

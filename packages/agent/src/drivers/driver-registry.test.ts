@@ -49,7 +49,9 @@ test('drivers without isolation are registered but disabled until a plugin block
   const on = await ask(registry({ plugins }), names);
   for (const [name, { health, attributes }] of on) {
     assert.equal(health, 'healthy');
-    assert.deepEqual(attributes, { [`driver.${name}`]: '1' });
+    const confines = name === 'raw_exec' &&
+      process.getuid?.() === 0 && { 'driver.raw_exec.confines': 'true' };
+    assert.deepEqual(attributes, { [`driver.${name}`]: '1', ...confines });
   }
 });
 

@@ -234,6 +234,8 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'tenant-raw-exec': {
     rawExecExposures: [{ namespace: 'dev', submitters: ['token c3a1b2d4'], nodes: ['a'] }],
   },
+  'deleted-references': { leftovers: [{ object: 'policy old', references: ['token c3a1b2d4'] }] },
+  'ingress-reservation': { unreservedHosts: [{ Name: 'shop.example.com', Namespace: 'dev' }] },
   'quota-region': {
     namespaces: [make(Namespace, { Name: 'dev', Quota: 'q' })],
     quotas: [make(QuotaSpec, { Name: 'q' })],

@@ -13,7 +13,7 @@ const skip = process.getuid?.() !== 0 && 'needs root';
 test("a deploy token's raw_exec tasks are confined", { skip }, async (t) => {
   const user = new Newcomer(t);
   chmodSync(user.directory, 0o755);
-  await user.ok(['up', ...user.place]);
+  await user.ok(['up', ...user.placeWithoutCatalog]);
   const file = (name: string, text: string): string => {
     writeFileSync(join(user.directory, name), text);
     return name;

@@ -34,7 +34,7 @@ test("a deployer runs a service with its namespace's secret, which outlives the 
     join(user.directory, 'policy.hcl'),
     'namespace "shop" {\n policy = "write"\n capabilities = ["alloc-node-exec"]\n}',
   );
-  await user.ok(['up', ...user.place, '-http-port=14646']);
+  await user.ok(['up', ...user.placeWithoutCatalog]);
   for (const namespace of ['shop', 'blog']) {
     await user.ok(`namespace apply ${namespace}`);
     await user.ok(`var put -namespace=${namespace} nomad/jobs/web greeting=hello-${namespace}`);

@@ -2,7 +2,7 @@
 // A person, a team and a machine are each off-boarded by one command, after which none of their credentials works.
 
 import assert from 'node:assert/strict';
-import { appendFileSync, chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Secret } from '#base';
@@ -33,7 +33,11 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
     JSON.parse((await admin.ok(`acl token create -json ${flags}`)).stdout).SecretID;
   const works = async (token: string): Promise<boolean> =>
     (await admin.serai(['acl', 'token', 'self', `-token=${token}`])).code === 0;
-  await admin.ok(['up', '-no-client', ...admin.place]);
+  mkdirSync(join(admin.data, 'serai.hcl.d'), { recursive: true });
+  const addresses = ['http', 'https', 'dns'].map((name) => `${name} = "${admin.address}"\n`).join('');
+  file('data/serai.hcl.d/catalog.hcl', `catalog {\nenabled = true\naddresses {\n${addresses}}\n}\n`);
+  const catalog = `-http-addr=${admin.address}:8500`;
+  await admin.ok(['up', '-no-client', ...admin.placeWithoutCatalog]);
   await withVault('vault setup');
   appendFileSync(
     join(admin.data, 'serai.hcl'),
@@ -53,10 +57,10 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
     assert.doesNotMatch((await admin.ok('join-token list')).stdout, /laptop/);
   });
 
-  const joinToken = /serai-1-client-\S+/.exec((await admin.ok('join-token create')).stdout)?.[0];
+  const joinToken = /serai-1-client-\S+/.exec((await admin.ok('join-token create -uses=2')).stdout)?.[0];
   chmodSync(worker.directory, 0o755);
   // It has no vault block of its own.
-  await worker.ok(['join', ...worker.place, '-name=worker', `${joinToken}@${admin.address}`]);
+  await worker.ok(['join', ...worker.placeWithoutCatalog, '-name=worker', `${joinToken}@${admin.address}`]);
   /** Runs a job that uses Vault, and returns its identity and a token that only a thief of that identity knows. */
   const run = async (namespace: string, flags = ''): Promise<{ jwt: string; token: Secret }> => {
     const job =
@@ -79,6 +83,8 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
     const token = await create('-policy=acme -name=team');
     await admin.ok('var put -namespace=acme secret a=b');
     const stolen = await run('acme', `-token=${token} `);
+    const second = readFileSync(join(admin.directory, 'web.hcl'), 'utf8').replace('"web"', '"worker"');
+    await admin.ok(`job run -detach -namespace=acme -token=${token} ${file('worker.hcl', second)}`);
     assert.match(
       await withVault('namespace delete -cascade acme'),
       /variable: secret[\s\S]*token: \w+ "team"[\s\S]*Successfully deleted/,
@@ -100,11 +106,13 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
       'acl',
       'policy',
       'create',
+      catalog,
+      `-token=${await create('-type=management')}`,
       '-name=serai-policy-old',
       '-rules=key_prefix "" { policy = "write" }',
     ]);
     const writes = async (): Promise<boolean> =>
-      (await admin.serai(['consul', 'kv', 'put', `-token=${holder}`, 'k', 'v'])).code === 0;
+      (await admin.serai(['consul', 'kv', 'put', catalog, `-token=${holder}`, 'k', 'v'])).code === 0;
     assert.equal(await writes(), true);
     assert.match((await admin.ok('acl policy delete old')).stderr, /These remain[\s\S]*"holder"/);
     assert.equal(await writes(), false);
@@ -121,6 +129,7 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
     const nodeSecret = readFileSync(join(worker.data, 'client/secret-id'), 'utf8').trim();
     const first = await admin.serai(['node', 'revoke', '-stolen', 'worker']);
     assert.equal(first.code, 1);
+    assert.doesNotMatch((await admin.ok('join-token list')).stdout, /client/);
     assert.match(first.stdout, /variable nomad\/jobs\/web in namespace default/);
     assert.match(first.stderr, /Vault tokens may still work/);
     assert.doesNotMatch(await withVault('node revoke -stolen worker'), /==>/);

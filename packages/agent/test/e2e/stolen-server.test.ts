@@ -13,7 +13,7 @@ test('a stolen first server is locked out, and its keys and token are replaced',
   skip: withoutEtcd,
 }, async (t) => {
   const [first, second, third] = [new Newcomer(t), new Newcomer(t), new Newcomer(t)];
-  await first.ok(['up', '-no-client', ...first.place, '-name=one']);
+  await first.ok(['up', '-no-client', ...first.placeWithoutCatalog, '-name=one']);
   const token = /serai-1-server-\S+/.exec(
     (await first.ok('join-token create -role server -uses 2')).stdout,
   )?.[0];
@@ -22,7 +22,7 @@ test('a stolen first server is locked out, and its keys and token are replaced',
       'join',
       '-server',
       '-no-client',
-      ...joiner.place,
+      ...joiner.placeWithoutCatalog,
       `-name=${name}`,
       `${token}@${first.address}`,
     ]);

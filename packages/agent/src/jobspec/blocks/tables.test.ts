@@ -60,6 +60,7 @@ const notWritten: Readonly<Record<string, readonly string[]>> = {
     'Stable',
     'Version',
     'SubmitTime',
+    'ConfinedAs',
     'CreateIndex',
     'ModifyIndex',
     'JobModifyIndex',

@@ -17,6 +17,8 @@ export class Newcomer {
   readonly data = join(this.directory, 'data');
   readonly address = `127.${randomInt(1, 255)}.${randomInt(0, 255)}.${randomInt(1, 255)}`;
   readonly place = [`-data-dir=${this.data}`, `-bind=${this.address}`];
+  /** Also leaves the catalog off, whose ports on 127.0.0.1 only one test file at a time can have. */
+  readonly placeWithoutCatalog = [...this.place, '-http-port=14646'];
 
   constructor(t: TestContext) {
     mkdirSync(join(this.directory, 'home'));

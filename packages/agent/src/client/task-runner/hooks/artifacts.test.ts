@@ -68,6 +68,7 @@ async function scene(t: TestContext, get: Get = pretend, inspect = true, contain
       node: make(Node, { Meta: { up: '../../../..' } }),
       region: 'global',
       alloc: { Namespace },
+      job: {},
       signal: new AbortController().signal,
       emit: (event: TaskEventDraft) => events.push(event),
       task: mockTask({

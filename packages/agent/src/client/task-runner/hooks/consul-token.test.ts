@@ -30,6 +30,7 @@ const Consul = { Namespace: '' };
 test("a task's consul block provides its identity as a token, without replacing the job's own", async () => {
   assert.deepEqual(await start({ Consul }), {
     env: { CONSUL_TOKEN: 'jwt', CONSUL_HTTP_TOKEN: 'jwt' },
+    secretNames: ['CONSUL_TOKEN', 'CONSUL_HTTP_TOKEN'],
     effects: ['secrets/consul_token'],
   });
   assert.deepEqual((await start({ Consul, Env: { CONSUL_HTTP_TOKEN: 'own' } })).env, { CONSUL_TOKEN: 'jwt' });

@@ -16,6 +16,7 @@ test("the job's env block can refer to tokens, but dispatch metadata cannot", as
   const env = { ...Env, NOMAD_META_x: '${VAULT_TOKEN}', VAULT_TOKEN: 's3cret', NOMAD_UNIX_ADDR: 'unix:///a' };
   assert.deepEqual(await envReferencesHook.prestart?.(context, { ...emptyTaskSetup, env }), {
     env: { AUTH: 'Bearer s3cret ${VAULT_TOKEN}', ADDR: 'unix:///a' },
+    secretNames: ['AUTH', 'ADDR'],
   });
 });
 
@@ -23,5 +24,5 @@ test("the job's env block takes precedence over tokens and the API address, as i
   const Env = { VAULT_TOKEN: 'own', NOMAD_TOKEN: 'own', NOMAD_TOKEN_aws: '', NOMAD_UNIX_ADDR: 'own' };
   const context = { task: mockTask({ Env }), node: mockNode(), region: 'global' } as TaskContext;
   const env = Object.fromEntries(Object.keys(Env).map((name) => [name, 'from a hook']));
-  assert.deepEqual(await envReferencesHook.prestart?.(context, { ...emptyTaskSetup, env }), { env: Env });
+  assert.deepEqual((await envReferencesHook.prestart?.(context, { ...emptyTaskSetup, env }))?.env, Env);
 });

@@ -221,6 +221,9 @@ job "everything" {
       device   = "eth0"
       cidr     = "10.0.0.0/8"
       ip       = "10.0.0.1"
+      networks = ["backend"]
+      aliases  = ["cache"]
+      internal = true
       dns {
         servers  = ["1.1.1.1"]
         searches = ["local"]

@@ -22,6 +22,8 @@ test('a request that fails quickly is retried twice, and one that times out is n
     const failed = assert.rejects(client.call({ path: 'secret/a' }), /unreachable/);
     await clock.advance(4 * vaultResponseTimeoutMs);
     await failed;
+    // Otherwise the next mock would take this one for the original.
+    mock.restore();
     return mock.callCount();
   };
   assert.equal(await attemptsIfFailingAfter(10), 3);

@@ -13,7 +13,7 @@ const textWidth = 78;
 const sections: Readonly<Record<string, string>> = {
   'Get started': 'up join job compose ui',
   'Run workloads': 'alloc apply deployment eval fmt git scaling var volume',
-  'Connect services': 'consul ingress mesh service',
+  'Connect services': 'consul ingress mesh network service',
   'Inspect and monitor': 'status attention top monitor notify agent-info',
   'Manage access and security': 'login context acl audit ca cert tls join-token sentinel vault',
   'Operate the cluster': 'agent down config node server namespace quota operator plugin system import setup',

@@ -122,13 +122,19 @@ test("a shared certificate requires the node's secret, or a connection that has 
 
 /** A node can unpublish its own volumes. Users can detach those of any node, subject to their permissions. */
 const byNodesAndUsers = ['CSIVolume.Unpublish'];
+/** The node in a server's agent calls these with the server's certificate. */
+const byServersNodes = ['Network.JoinAsRelay'];
 
 test('every client-only method declares its node, and no internal method is open to other peers', () => {
   const { context } = memoryServer();
   for (const { method } of [...serverEndpoints(context), ...serverStreams(context)]) {
     const { access } = method;
     const clientsOwn = access.callers.includes('client') && !access.callers.includes('user');
-    assert.equal('actsFor' in method, clientsOwn || byNodesAndUsers.includes(method.name), method.name);
+    assert.equal(
+      'actsFor' in method,
+      clientsOwn || [...byNodesAndUsers, ...byServersNodes].includes(method.name),
+      method.name,
+    );
     const anonymous = access.callers.includes('anyone');
     const stranger = { method, peer: peer('cli'), args: make(method.request, {}) };
     if (!anonymous && !access.callers.includes('user')) assert.ok(refusal(stranger), method.name);

@@ -25,8 +25,8 @@ function check(filename: string, source: string, varFiles: readonly string[] = [
   const stored = canonicalizeJob(job);
   const said = validateJob(stored);
   assert.deepEqual(said.errors, []);
-  // Connect is a Consul feature, so its example can't use another provider.
-  const expected = /connect \{/.test(source) ? /its provider is Consul/ : /^$/;
+  // Connect and the names of the cluster network need the catalog.
+  const expected = /connect \{|mode += "cluster"/.test(source) ? /its provider is Consul/ : /^$/;
   for (const warning of said.warnings) assert.match(warning, expected);
   assert.deepEqual(warnings, []);
   assert.equal(formatHcl(source, filename), source, `${filename} is not formatted`);

@@ -51,7 +51,7 @@ const leftOut: readonly (readonly [pattern: RegExp, because: string])[] = [
     /serai (acl explain [0-9a-f]{16}|acl policy (generate|test policies))/,
     'the id on the page is an example',
   ],
-  [/serai (ca rotate|node revoke|cert revoke|ui)\b/, 'a test of its own'],
+  [/serai (ca rotate|node revoke|cert revoke|acl token delete|ui)\b/, 'a test of its own'],
   [/-login-token|\/etc\/nomad\.d|-namespace prod -job|\/var\/(log|lib)/, 'files and tokens of the reader'],
   [/serai acl (auth-method|binding-rule) create.*(oidc|github|company)/, 'asks the provider for its keys'],
   [

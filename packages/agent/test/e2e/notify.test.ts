@@ -40,8 +40,9 @@ const job = (command: string): string => `job "web" {
   }
 }`;
 
+// `alloc-node-exec` causes a security finding.
 const policy = `operator { policy = "write" }
-namespace "shop" { capabilities = ["submit-job", "read-job"] }`;
+namespace "shop" { capabilities = ["submit-job", "read-job", "alloc-node-exec"] }`;
 
 const skip = globSync('/usr/bin/aiosmtpd').length === 0 && 'aiosmtpd is not installed';
 

@@ -41,9 +41,6 @@ test('a stolen first server is locked out, and its keys and token are replaced',
   assert.match(stdout, /variable app\/db[\s\S]*one is locked out/);
   assert.deepEqual(held(second), held(third));
   for (const [at, key] of held(first).entries()) assert.notEqual(held(second)[at], key);
-  assert.equal((await second.ok('var get -item=password app/db')).stdout.trim(), 'x');
-  const stolen = readFileSync(join(first.data, 'operator-token'), 'utf8').trim();
-  assert.match((await second.serai(['var', 'list', `-token=${stolen}`])).stderr, /403/);
   const roots = ({ data }: Newcomer): string => readFileSync(join(data, 'server/pki/ca.pem'), 'utf8');
   await eventually(
     'the old root is dropped',
@@ -54,5 +51,12 @@ test('a stolen first server is locked out, and its keys and token are replaced',
   await eventually('the other two have a leader', waitTimeoutMs, async () => {
     const { code, stdout } = await second.serai(['server', 'members']);
     return (code === 0 && !/^one\./m.test(stdout)) || undefined;
+  });
+  const stolen = readFileSync(join(first.data, 'operator-token'), 'utf8').trim();
+  // A server closes its connections when it loads the new roots.
+  await eventually('the secret opens, but not for the stolen token', waitTimeoutMs, async () => {
+    assert.equal((await second.ok('var get -item=password app/db')).stdout.trim(), 'x');
+    assert.match((await second.serai(['var', 'list', `-token=${stolen}`])).stderr, /403/);
+    return true;
   });
 });

@@ -105,6 +105,7 @@ async function download(artifact: object, root: string): Promise<Facts> {
   const paths = allocDir.taskPaths('t');
   const context = {
     ...{ allocDir, paths, driver: new FakeDriver(), node: make(Node, {}), region: 'global' },
+    job: {},
     ...{ alloc: { Namespace: 'default' }, signal: new AbortController().signal, emit: () => {} },
     task: mockTask({ Name: 't', Artifacts: [decode(TaskArtifact, artifact)] }),
   } as unknown as TaskContext;

@@ -424,3 +424,34 @@ test('a response or a frame is withheld if its handler checked no permission', a
   await assert.rejects(cluster.call(api.Eval_Count, args), /did not check the permissions/);
   await assert.rejects(openStream(), /did not check the permissions/);
 });
+
+test("the cluster network explains another namespace's names only to its readers", async (t) => {
+  const all = await region(t);
+  await write(all, (tx) => {
+    const Blocks = ['10.56.0.0/26'];
+    tx.put('networkMembers', {
+      ID: nodeId,
+      PublicKey: '',
+      Endpoints: [],
+      Relay: false,
+      Observed: '',
+      Paths: [],
+      Blocks,
+    });
+    for (const [at, Namespace] of ['own', 'other'].entries())
+      tx.put('networkAddresses', {
+        ...{ Namespace, AllocID: ids(Namespace).AllocID, NodeID: nodeId, Address: `10.56.0.${at + 5}` },
+        ...{ Networks: ['default'], Services: [], Aliases: [`db-of-${Namespace}`], CreateIndex: 1 },
+      });
+  });
+  const question = { AllocID: ids('own').AllocID, Target: 'db-of-other' };
+  await check(all, [shows(api.Network_Explain, question, ['it is in namespace', readers])]);
+});
+
+test('only a management token turns the confinement of tenants off', async (t) => {
+  const Config = api.make(api.SchedulerConfiguration, { ConfineTenants: false });
+  const rules: Rules = ['operator { policy = "write" }'];
+  await check(await region(t), [
+    shows(api.Operator_SchedulerSetConfiguration, { Config }, ['"Index"', rules]),
+  ]);
+});

@@ -87,7 +87,7 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
     await admin.ok(`job run -detach -namespace=acme -token=${token} ${file('worker.hcl', second)}`);
     assert.match(
       await withVault('namespace delete -cascade acme'),
-      /variable: secret[\s\S]*token: \w+ "team"[\s\S]*Successfully deleted/,
+      /variable: secret[\s\S]*token: \w+ "team"[\s\S]*until its ttl ends[\s\S]*Successfully deleted/,
     );
     assert.equal(await works(token), false);
     await assert.rejects(lookUpSelf(vault.client(), stolen.token), { code: 'denied' });

@@ -143,6 +143,10 @@ this namespace alone, and revokes its Vault tokens with your VAULT_ADDR and VAUL
         failure ??= error;
       },
     );
+    if (mounts.length > 0)
+      ui.warn(
+        'A copied workload identity can log in to Vault until its ttl ends. Delete the secrets of the namespace there, or run this command again after that time.',
+      );
     if (failure) throw failure;
     return `Successfully deleted namespace ${JSON.stringify(name)}!`;
   },

@@ -108,7 +108,7 @@ async function startCluster(t: TestContext) {
   await Promise.all([red.run(redJob('v1')), blue.run(blueJob)]);
   const lines = (): string[] =>
     [a, b].flatMap((node) => ['app', 'worker'].flatMap((task) => taskLines(node, task)));
-  /** Waits until a task fetches a page anew. '' stands for a failure. */
+  /** Waits until a task fetches a page again. '' means a failure. */
   const gets = (who: string, target: string, page: string | RegExp): Promise<true> => {
     const own = (): string[] => lines().flatMap((line) => line.split(`${who} ${target}=`).slice(1));
     const before = own().length;

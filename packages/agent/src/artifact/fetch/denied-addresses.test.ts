@@ -27,4 +27,9 @@ test('the networks that are routed through task interfaces are task networks', (
   const table =
     'Iface\tDestination\neth0\t0000000A\t0\t1\t0\t0\t0\t000000FF\nnomad\t00401AAC\t0\t1\t0\t0\t0\t00F0FFFF\n';
   assert.deepEqual(routedTaskNetworks(table), ['172.26.64.0/20']);
+  const cluster = [
+    'srw-f0000219\t0000380A\t0\t1\t0\t0\t0\t0000F8FF',
+    'sra-0a380005\t0500380A\t0\t5\t0\t0\t0\tFFFFFFFF',
+  ];
+  assert.deepEqual(routedTaskNetworks(cluster.join('\n')), ['10.56.0.0/13', '10.56.0.5/32']);
 });

@@ -15,7 +15,7 @@ const metadataServices = [
 /** Loopback, unspecified and link-local addresses. */
 const nodeNetworks = ['127.0.0.0/8', '0.0.0.0/8', '169.254.0.0/16', '::/127', 'fe80::/10'];
 /** The interfaces behind which groups and containers are: those of Serai, Docker and Podman. */
-const taskInterface = /^(nomad|serai.*|docker\d+|br-[0-9a-f]{12}|(cni-)?podman\d+)$/;
+const taskInterface = /^(nomad|serai.*|sr[aw]-[0-9a-f]+|docker\d+|br-[0-9a-f]{12}|(cni-)?podman\d+)$/;
 
 /** Returns the error for an IP address that a download may not contact, or undefined. `what` names the source. */
 export type AddressCheck = (address: string, what: string) => AppError | undefined;

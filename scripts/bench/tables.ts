@@ -62,12 +62,13 @@ function formatValue(value: number | undefined, unit: string): string {
   return formatNumber(value) + (/^([/%]|$)/.test(unit) ? unit : ` ${unit}`);
 }
 
-function formatTarget({ value, unit, peer, atMost, atLeast, ratioAtLeast }: Figure): string {
+function formatTarget({ value, unit, peer, atMost, atLeast, ratioAtLeast, ratioAtMost }: Figure): string {
   const verdict = (target: string, isMet: boolean): string => (isMet ? target : `${target}, **missed**`);
   if (atMost !== undefined) return verdict(`≤ ${formatValue(atMost, unit)}`, value <= atMost);
   if (atLeast !== undefined) return verdict(`≥ ${formatValue(atLeast, unit)}`, value >= atLeast);
   if (ratioAtLeast !== undefined && peer)
     return verdict(`ratio ≥ ${ratioAtLeast}`, value / peer >= ratioAtLeast);
+  if (ratioAtMost !== undefined && peer) return verdict(`ratio ≤ ${ratioAtMost}`, value / peer <= ratioAtMost);
   return '';
 }
 

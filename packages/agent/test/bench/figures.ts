@@ -17,8 +17,9 @@ export interface Figure {
   readonly peerName?: string | undefined;
   readonly atMost?: number | undefined;
   readonly atLeast?: number | undefined;
-  /** A target for `value` divided by `peer`. */
+  /** Targets for `value` divided by `peer`. */
   readonly ratioAtLeast?: number | undefined;
+  readonly ratioAtMost?: number | undefined;
 }
 
 /** Passes a result to `npm run bench -- report`. Does nothing when a benchmark runs by itself. */

@@ -80,6 +80,9 @@ function table(figures: readonly Figure[]): string {
       figures.find(({ peerName }) => peerName)?.peerName ?? 'Peer',
       ({ peer, unit }) => formatValue(peer, unit),
     ],
+    ...Object.keys(figures[0]?.peers ?? {}).map(
+      (name) => [name, ({ peers, unit }: Figure) => formatValue(peers?.[name], unit)] as const,
+    ),
     ['Ratio', ({ value, peer }) => (peer ? formatNumber(value / peer) : '')],
     ['Target', formatTarget],
   ];

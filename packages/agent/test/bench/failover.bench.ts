@@ -12,6 +12,7 @@ import { whyNoMachines } from '../e2e/machines/stage/machine.ts';
 import { mark } from '../e2e/machines/stage/truth.ts';
 import { removeCgroups } from '../integration/docker/docker-box.ts';
 import { programVersion, recordFigure } from './figures.ts';
+import { formSwarm } from './rest/swarm.ts';
 
 const rounds = 5;
 const giveUpMs = 600_000;
@@ -28,17 +29,8 @@ const startSerai: Start = async (machines) => {
 };
 
 const startSwarm: Start = async ({ all, directory }) => {
-  const flags = `--bridge=none --iptables=false --ip6tables=false --cgroup-parent=/${basename(directory)}`;
-  for (const place of all) {
-    await ok(place, `mount -t tmpfs tmpfs /run && (setsid dockerd ${flags} >dockerd.log 2>&1 </dev/null &)`);
-    await untilSays(place, 'docker info >/dev/null && echo up', /^up$/m);
-    await ok(place, 'cp "$(command -v busybox)" . && tar -c busybox | docker import - sleeper');
-  }
-  const [first, ...others] = all;
-  await ok(first, `docker swarm init --advertise-addr=${first.address}`);
-  const token = (await ok(first, 'docker swarm join-token -q manager')).trim();
-  for (const place of others) await ok(place, `docker swarm join --token=${token} ${first.address}:2377`);
-  await untilSays(first, 'docker node ls', /(Ready +Active +(Leader|Reachable).*){3}/s);
+  await formSwarm(all, directory);
+  const [first] = all;
   const service = `--replicas=3 --network=host --no-resolve-image --quiet sleeper /busybox sleep ${swarmMark}`;
   await ok(first, `docker service create ${service}`);
   for (const place of all) await untilSays(place, 'docker ps -q | wc -l', /^1$/m);
@@ -99,6 +91,6 @@ else {
     }
     const what = `Power-off of ${victim === 0 ? 'the leader' : 'a follower'} to the full count`;
     console.log(`${what}: ${listed(ours)}; ${peerName}: ${listed(theirs)}`);
-    recordFigure({ what, value: median(ours), unit: 's', peer: median(theirs), peerName, atMost: 30 });
+    recordFigure({ what, value: median(ours), unit: 's', peer: median(theirs), peerName, ratioAtMost: 1 });
   }
 }

@@ -15,6 +15,9 @@ export interface Figure {
   readonly peer?: number | undefined;
   /** That program's name and version. */
   readonly peerName?: string | undefined;
+  /** Instead of `peer`: the measurements of several programs by name, which get a column each and no ratio. */
+  readonly peers?: Readonly<Record<string, number>> | undefined;
+  /** Targets for `value`. Times and rates depend on the machine, so they get only targets for a ratio. */
   readonly atMost?: number | undefined;
   readonly atLeast?: number | undefined;
   /** Targets for `value` divided by `peer`. */

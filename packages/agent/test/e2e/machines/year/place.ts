@@ -46,6 +46,10 @@ export class Place {
   get #own(): string {
     return join(this.#room.directory, this.name);
   }
+  /** The ID of the first process of the machine, as the host sees it. */
+  get pid(): number {
+    return this.#machine?.pid ?? 0;
+  }
   get isOn(): boolean {
     return this.#machine?.alive ?? false;
   }

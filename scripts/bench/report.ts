@@ -12,8 +12,10 @@ import { type BenchmarkResult, benchmarksOfPage, fillBenchmarkTables, withShared
 
 const pages = ['docs/performance.md', 'README.md'] as const;
 /** Time limits in seconds, so that a benchmark that hangs doesn't stop the report. */
-const maxSeconds: Readonly<Record<string, number>> = { peer: 480, c2m: 600 };
+const maxSeconds: Readonly<Record<string, number>> = { rest: 900, peer: 480, c2m: 600 };
 const defaultMaxSeconds = 180;
+/** Benchmarks that boot machines of their own, which have no route out and can't be nested in `runIsolated`. */
+const selfIsolated = ['rest'];
 /** Skips the web UI's pages of simulated nodes, which take minutes and have no table. */
 const sizes = { SERAI_BENCH_NODES: '0' };
 /** A result counts as measured under load if other processes used more than this many cores on average. */
@@ -26,6 +28,7 @@ const kernelThreadParent = '2';
 /** The programs that each benchmark needs. */
 const programs: Readonly<Record<string, readonly string[]>> = {
   peer: [process.env['PEER_NOMAD'] || '$PEER_NOMAD'],
+  rest: ['etcd', 'dockerd', 'busybox', 'wg', 'curl'],
   'etcd-rate': ['etcd'],
   mesh: ['haproxy'],
   ingress: ['caddy', 'h2load'],
@@ -54,13 +57,22 @@ function foreignCpuMs(): number {
   return ticks * tickMs;
 }
 
+const runDirectly: typeof runIsolated = (file, { timeoutSeconds, env }) =>
+  spawnSync(process.execPath, [file], {
+    stdio: 'inherit',
+    env: { ...process.env, ...env },
+    timeout: timeoutSeconds * 1_000,
+    killSignal: 'SIGKILL',
+  }).status === 0;
+
 /** Returns undefined if the benchmark fails or reports nothing. */
 function measure(name: string, timeoutSeconds: number): BenchmarkResult | undefined {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'serai-report-'));
   const file = join(directory.path, 'figures.jsonl');
   const [startMs, foreignMs] = [performance.now(), foreignCpuMs()];
   console.log(`\n## ${name}`);
-  const succeeded = runIsolated(`packages/agent/test/bench/${name}.bench.ts`, {
+  const run = selfIsolated.includes(name) ? runDirectly : runIsolated;
+  const succeeded = run(`packages/agent/test/bench/${name}.bench.ts`, {
     timeoutSeconds,
     env: { ...sizes, SERAI_BENCH_FIGURES: file },
   });
@@ -73,8 +85,8 @@ function measure(name: string, timeoutSeconds: number): BenchmarkResult | undefi
   const lines = readFileSync(file, 'utf8').trim().split('\n');
   const figures: Figure[] = lines.map((line) => JSON.parse(line));
   // JSON turns NaN and Infinity into null.
-  if (figures.some(({ value, peer = 0 }) => !Number.isFinite(value) || !Number.isFinite(peer)))
-    return undefined;
+  const numbers = figures.flatMap(({ value, peer = 0, peers = {} }) => [value, peer, ...Object.values(peers)]);
+  if (!numbers.every(Number.isFinite)) return undefined;
   return { figures, isUnderLoad: foreignCores > maxForeignCores };
 }
 

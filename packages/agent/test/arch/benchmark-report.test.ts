@@ -26,6 +26,17 @@ test('a table shows the figures of its topic, with ratios, missed targets and a 
   assert.equal(fillBenchmarkTables(block('a:t', 'old'), results, 'Today.'), block('a:t', expected));
 });
 
+test('several peers get a column each, and no ratio', () => {
+  const figures = [{ what: 'Memory', value: 1, unit: 'MB', peers: { One: 2, Two: 3 }, atMost: 1 }];
+  const expected = `| Measurement | Serai | One | Two | Target |
+|---|--:|--:|--:|--:|
+| Memory | 1 MB | 2 MB | 3 MB | ≤ 1 MB |
+
+<sub>Today.</sub>`;
+  const results = new Map([['a', { figures, isUnderLoad: false }]]);
+  assert.equal(fillBenchmarkTables(block('a', 'old'), results, 'Today.'), block('a', expected));
+});
+
 test('a table stays as it is until all of its benchmarks have a result', () => {
   const results = new Map([['a', { figures: [{ what: 'Time', value: 1, unit: 's' }], isUnderLoad: false }]]);
   const filled = '| Measurement | Serai |\n|---|--:|\n| Time | 1 s |\n\n<sub>Today.</sub>';

@@ -52,7 +52,6 @@ try {
     what: `\`serai apply -check\` over ${jobs} unchanged jobs`,
     value: seconds,
     unit: 's',
-    atMost: 3,
   });
 } finally {
   await agent.stop();

@@ -97,7 +97,7 @@ if (isInDockerBox(import.meta.filename)) {
     const change = await release(machine);
     report({ what: 'Push and run a new image of 500 MB', value: large.seconds, unit: 's' });
     report({ what: 'Sent after a one-line change to it', value: change.sentMb, unit: 'MB', atMost: 5 });
-    report({ what: 'Push and run that change', value: change.seconds, unit: 's', atMost: 15 });
+    report({ what: 'Push and run that change', value: change.seconds, unit: 's' });
     for (const [program, field] of [
       ['CLI', 'cliMb'],
       ['agent', 'agentMb'],

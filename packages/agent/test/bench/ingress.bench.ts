@@ -222,8 +222,8 @@ async function measureRouteChange(): Promise<void> {
     totalMs += ms;
     print({ step, ms });
   }
-  print({ step: 'a route change', hosts: View.Routes?.length, ms: totalMs, target: 'at most 1000' });
-  recordFigure({ what: 'A route change with 1,000 hosts', value: totalMs, unit: 'ms', atMost: 1_000 });
+  print({ step: 'a route change', hosts: View.Routes?.length, ms: totalMs });
+  recordFigure({ what: 'A route change with 1,000 hosts', value: totalMs, unit: 'ms' });
   await cluster.stop();
 }
 

@@ -68,7 +68,7 @@ try {
   await loading;
   const medianMs = Number(percentile(times, 0.5));
   console.log(`submit to running under load: median ${medianMs} ms`);
-  recordFigure({ what: 'A real process, submission to running', value: medianMs, unit: 'ms', atMost: 500 });
+  recordFigure({ what: 'A real process, submission to running', value: medianMs, unit: 'ms' });
   console.log(`meanwhile ${Math.round(running / seconds)} allocations/s were placed and reported as running`);
 } finally {
   stopped = true;

@@ -16,7 +16,7 @@ import { programVersion, recordFigure } from './figures.ts';
 /** Each phase ends after its count or after this many milliseconds, so that a busy machine can't prolong the run. */
 const phaseMs = 5_000;
 const [requests, connections, bulkChunks] = [10_000, 200, 2_048];
-const targets = { addedMs: 0.2, gbitPerCore: 3, idleMb: 70, perServiceMb: 0.2 };
+const targets = { idleMb: 70, perServiceMb: 0.2 };
 /** Use the built worker. Run from source, the proxy would also load Node's type stripper. */
 const worker = new URL('../../../../dist/mesh-worker.mjs', import.meta.url);
 
@@ -172,14 +172,14 @@ const figures = [
     unit: 'ms',
     peer: haproxy && haproxy.medianMs - direct.medianMs,
     peerName: haproxy && `HAProxy ${programVersion('haproxy', '-v')}`,
-    atMost: targets.addedMs,
+    ratioAtMost: 1,
   },
   {
     what: 'Throughput per core',
     value: serai.gbitPerCore,
     unit: 'Gbit/s',
     peer: haproxy?.gbitPerCore,
-    atLeast: targets.gbitPerCore,
+    ratioAtLeast: 1,
   },
   { what: 'Idle memory per node', value: memory.idleMb, unit: 'MB', atMost: targets.idleMb },
   { what: 'Memory per service', value: memory.perServiceMb, unit: 'MB', atMost: targets.perServiceMb },

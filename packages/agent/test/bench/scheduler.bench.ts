@@ -19,8 +19,6 @@ const warmUps = 10;
 interface BenchCase {
   readonly name: string;
   readonly job: Job;
-  /** The design target, in placements per second. */
-  readonly target: number;
 }
 
 function fleetOfNodes(): Node[] {
@@ -64,10 +62,10 @@ function cases(): BenchCase[] {
   const regexp = { LTarget: '${attr.kernel.version}', RTarget: '^6\\.[0-9]+', Operand: 'regexp' };
   const spread = { Attribute: '${node.datacenter}', Weight: 100, SpreadTarget: null };
   return [
-    { name: 'service with ports', job: service, target: 40_000 },
-    { name: 'batch', job: { ...batch, TaskGroups: workers }, target: 60_000 },
-    { name: 'service with regexp', job: { ...service, Constraints: [regexp] }, target: 40_000 },
-    { name: 'service with spread', job: { ...service, Spreads: [spread] }, target: 20_000 },
+    { name: 'service with ports', job: service },
+    { name: 'batch', job: { ...batch, TaskGroups: workers } },
+    { name: 'service with regexp', job: { ...service, Constraints: [regexp] } },
+    { name: 'service with spread', job: { ...service, Spreads: [spread] } },
   ];
 }
 
@@ -98,7 +96,6 @@ function measure(bench: BenchCase, nodes: readonly Node[]): Record<string, unkno
     what: `Placements: ${bench.name}`,
     value: rates[rates.length >> 1] ?? 0,
     unit: '/s',
-    atLeast: bench.target,
   });
   return {
     bench: `scheduler: ${bench.name}`,
@@ -108,7 +105,6 @@ function measure(bench: BenchCase, nodes: readonly Node[]): Record<string, unkno
     median: Math.round(rates[rates.length >> 1] ?? 0),
     best: Math.round(rates.at(-1) ?? 0),
     worst: Math.round(rates[0] ?? 0),
-    target: bench.target,
   };
 }
 

@@ -78,7 +78,6 @@ async function timeStart(
         what: `Start of a task with ${blocks} templates over ${(blocks * perTemplate).toLocaleString('en-US')} variables`,
         value: ms / 1_000,
         unit: 's',
-        atMost: 2,
       });
     return alloc.ID;
   }

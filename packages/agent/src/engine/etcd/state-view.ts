@@ -4,7 +4,7 @@
 import { AppError, type Clock } from '#base';
 import { GrpcError, grpcStatus } from '#grpc';
 import type { Row } from '../contract.ts';
-import type { CallOptions, EtcdClient } from './client/etcd-client.ts';
+import { bulkStep, type CallOptions, type EtcdClient } from './client/etcd-client.ts';
 import { isCompacted, isTooLong } from './client/etcd-errors.ts';
 import { type PageRange, pagesBelow } from './pages.ts';
 import { emptyHead, parseHead, type StateHead, type StateKeys } from './state-keys.ts';
@@ -34,7 +34,7 @@ export interface HeadAt extends StateHead {
  * every acknowledged commit.
  */
 export async function readHead(
-  client: EtcdClient,
+  client: Pick<EtcdClient, 'call'>,
   keys: StateKeys,
   options: CallOptions = {},
 ): Promise<HeadAt> {
@@ -89,7 +89,7 @@ async function readPage(
   range: PageRange & { readonly revision: number },
 ): Promise<RangeResult | undefined> {
   try {
-    return decodeRange(await client.call(rangeMethod, encodeRange(range)));
+    return decodeRange(await client.call(rangeMethod, encodeRange(range), bulkStep));
   } catch (error) {
     if (isTooLong(error) && range.limit > 1) return undefined;
     if (!isCompacted(error)) throw error;

@@ -44,6 +44,13 @@ const memberTimeoutMs = 3_000;
  * fails.
  */
 const callTimeoutMs = 10_000;
+/**
+ * Timeout in milliseconds for one step of reading or restoring the whole state. It is longer than that of other calls,
+ * because one failed step wastes all the others.
+ */
+const bulkStepTimeoutMs = 30_000;
+/** The options of an etcd call that is one step of reading or restoring the whole state. */
+export const bulkStep: CallOptions = { timeoutMs: bulkStepTimeoutMs };
 /** How long a failed member is tried last, in milliseconds. */
 const avoidMs = 5_000;
 const retryBackoff: Backoff = { minMs: 25, maxMs: 400 };

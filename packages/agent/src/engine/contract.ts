@@ -93,8 +93,8 @@ export interface Engine {
   snapshot(): Readable;
   /** Checks a snapshot stream without changing anything. The rows throw `invalid` where the stream is damaged. */
   readSnapshot(from: Readable): Promise<RowsAt>;
-  /** Replaces everything by a snapshot. A damaged stream throws `invalid` and leaves everything as it was. */
-  restore(from: Readable): Promise<void>;
+  /** Replaces everything by a snapshot and returns the new index. A damaged stream throws `invalid` and changes nothing. */
+  restore(from: Readable): Promise<number>;
   close(): Promise<void>;
 }
 

@@ -32,7 +32,7 @@ export interface TableOptions {
 }
 
 /** The tables loaded from an engine, with the index of each table's last change. */
-interface LoadedTables {
+export interface LoadedTables {
   readonly tables: TableSet;
   readonly tableIndexes: TableIndexes;
 }

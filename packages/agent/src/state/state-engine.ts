@@ -44,5 +44,5 @@ export interface StateEngine {
   follow(from: number, signal?: AbortSignal): AsyncIterable<StoredBatch>;
   snapshot(): Readable;
   readSnapshot(from: Readable): Promise<StoredRows>;
-  restore(from: Readable): Promise<void>;
+  restore(from: Readable): Promise<number>;
 }

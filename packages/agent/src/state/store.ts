@@ -5,7 +5,7 @@
 import { AppError, type Clock } from '#base';
 import type { CommittedOperation } from './batch.ts';
 import { deepFreeze } from './freeze.ts';
-import { loadTables, type TableOptions } from './load.ts';
+import { type LoadedTables, loadTables, type TableOptions } from './load.ts';
 import { NodeChanges } from './node-changes.ts';
 import { StateReader, type TableIndexes } from './reader.ts';
 import type { StoredBatch, StoredRows } from './state-engine.ts';
@@ -128,14 +128,23 @@ export class StateStore {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Replaces all tables and wakes every blocking query. */
+  /** Replaces all tables by an engine's rows. */
   async load(rows: StoredRows): Promise<void> {
-    const content = await loadTables(rows.rows, this.#options);
+    this.replace(rows.index, await this.prepare(rows));
+  }
+
+  /** Builds tables for `replace`, without changing the current ones. */
+  prepare({ rows }: StoredRows): Promise<LoadedTables> {
+    return loadTables(rows, this.#options);
+  }
+
+  /** Replaces all tables by those that the engine holds at this index, and wakes every blocking query. */
+  replace(index: number, content: LoadedTables): void {
     const first = this.#current.index === 0 && this.#generation === 0;
-    this.#nodeChanges.reset(rows.index);
-    this.#current = new StateSnapshot(rows.index, content, this.#nodeChanges);
+    this.#nodeChanges.reset(index);
+    this.#current = new StateSnapshot(index, content, this.#nodeChanges);
     this.#generation += 1;
-    if (!first) this.#restoredIndex = rows.index;
+    if (!first) this.#restoredIndex = index;
     this.#wakeIndexWaiters();
     this.#watches.notifyAll();
     if (!first) this.#notifyListeners([], [], true);

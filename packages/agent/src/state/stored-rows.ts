@@ -26,11 +26,16 @@ export async function* storedRows(tables: TableSet, indexes: TableIndexes): Asyn
   }
 }
 
-/** Applies a transaction's changes to the stored rows that its tables were loaded from. Other rows pass unchanged. */
-export async function* storedRowsAfter(tx: Tx, rows: AsyncIterable<StoredRow>): AsyncGenerator<StoredRow> {
+/** Returns the index of each table's last change, once the transaction is committed. */
+export function tableIndexesAfter(tx: Tx): TableIndexes {
   const indexes = { ...tx.tableIndexes };
   for (const { table } of tx.changes.values()) indexes[table] = tx.index;
-  yield { key: tableIndexesKey, value: encodeJson(indexes) };
+  return indexes;
+}
+
+/** Applies a transaction's changes to the stored rows that its tables were loaded from. Other rows pass unchanged. */
+export async function* storedRowsAfter(tx: Tx, rows: AsyncIterable<StoredRow>): AsyncGenerator<StoredRow> {
+  yield { key: tableIndexesKey, value: encodeJson(tableIndexesAfter(tx)) };
   for await (const row of rows) if (row.key !== tableIndexesKey && !tx.changes.has(row.key)) yield row;
   const jobText = cachingJobSerializer();
   for (const { table, after } of tx.changes.values()) if (after) yield storedRow(table, after, jobText);

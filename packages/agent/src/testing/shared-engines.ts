@@ -177,7 +177,7 @@ export class SharedEngineConnection implements SharedEngine {
   readSnapshot(from: Readable): Promise<RowsAt> {
     return this.#hub.store.readSnapshot(from);
   }
-  restore(from: Readable): Promise<void> {
+  restore(from: Readable): Promise<number> {
     return this.#hub.store.restore(from);
   }
 

@@ -90,7 +90,7 @@ export class WitnessEngine implements Engine {
   readSnapshot(from: Readable): Promise<RowsAt> {
     return this.#engine.readSnapshot(from);
   }
-  restore(from: Readable): Promise<void> {
+  restore(from: Readable): Promise<number> {
     return this.#engine.restore(from);
   }
   close(): Promise<void> {

@@ -158,7 +158,7 @@ export class EmbeddedEngine implements Engine {
     return decodeRowStream(from, damagedSnapshot);
   }
 
-  restore(from: Readable): Promise<void> {
+  restore(from: Readable): Promise<number> {
     return this.#serialized(async () => {
       const opened = this.#mustBeOpen();
       const source = await this.readSnapshot(from);
@@ -177,6 +177,7 @@ export class EmbeddedEngine implements Engine {
       await this.#disk.syncDirectory(this.#directory);
       await this.#replaceBy(opened, { index, log });
       opened.feed.push({ index, changes: [], reset: true });
+      return index;
     });
   }
 

@@ -192,7 +192,7 @@ export class EtcdEngine implements SharedEngine {
     return decodeRowStream(from, damagedSnapshot);
   }
 
-  restore(from: Readable): Promise<void> {
+  restore(from: Readable): Promise<number> {
     return this.#serialized(async () => {
       const { feed } = this.#mustBeOpen();
       const source = await this.readSnapshot(from);
@@ -205,6 +205,7 @@ export class EtcdEngine implements SharedEngine {
       });
       this.#learn(head);
       if (feed.index < head.index) feed.push({ index: head.index, changes: [], reset: true });
+      return head.index;
     });
   }
 

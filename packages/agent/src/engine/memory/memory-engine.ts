@@ -61,7 +61,7 @@ export class MemoryEngine implements Engine {
     return decodeRowStream(from, damagedSnapshot);
   }
 
-  async restore(from: Readable): Promise<void> {
+  async restore(from: Readable): Promise<number> {
     this.#checkOpen();
     const { index, rows } = await this.readSnapshot(from);
     const restored = new Map<string, Uint8Array>();
@@ -69,6 +69,7 @@ export class MemoryEngine implements Engine {
     this.#rows = restored;
     this.#index = Math.max(this.#index, index) + 1;
     this.#feed.push({ index: this.#index, changes: [], reset: true });
+    return this.#index;
   }
 
   close(): Promise<void> {

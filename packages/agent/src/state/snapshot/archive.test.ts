@@ -9,9 +9,11 @@ import { describe, type TestContext, test } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { nullLogger, nullMetrics, readTar, tarEnd, tarFileHeader, tarPadding } from '#base';
+import { encodeRowStream } from '#engine';
 import { GatedEngine, mockAlloc, mockJob, mockNode, snapshotRows, VirtualClock } from '#testing';
 import { upsertJob } from '../operations/job/job.ts';
 import { upsertPlanResults } from '../operations/plan.ts';
+import type { StoredRows } from '../state-engine.ts';
 import { StateStore } from '../store.ts';
 import type { Tx } from '../tx.ts';
 import { WriteLoop } from '../write-loop.ts';
@@ -167,6 +169,25 @@ describe('snapshot files', () => {
     const again = new StateStore({}, { clock: new VirtualClock() });
     await again.load(await from.engine.open());
     assert.deepEqual(snapshotRows(again.snapshot()), snapshotRows(from.store.snapshot()));
+  });
+
+  test('take effect without being read back from the engine, exactly as it stores them', async (t) => {
+    const from = await harness(t);
+    await from.writes.write('job', someJob('web'));
+    const { bytes } = await packed(from);
+    const amend = {
+      apply: (tx: Tx) => tx.put('nodes', mockNode({ ID: 'kept' })),
+      encode: (rows: StoredRows) => Readable.from(encodeRowStream(rows)),
+    };
+    const open = t.mock.method(from.engine, 'open');
+    await readArchive({ ...from, amend }, Readable.from([bytes]), from);
+    assert.equal(open.mock.callCount(), 0);
+    const again = new StateStore({}, { clock: new VirtualClock() });
+    await again.load(await from.engine.open());
+    const [stored, live] = [again.snapshot(), from.store.snapshot()];
+    assert.ok(live.node('kept'));
+    assert.deepEqual(snapshotRows(live), snapshotRows(stored));
+    assert.deepEqual([live.index, live.tableIndexes], [stored.index, stored.tableIndexes]);
   });
 
   test('can be inspected for the rows and bytes of each table', async (t) => {

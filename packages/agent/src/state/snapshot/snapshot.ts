@@ -4,11 +4,10 @@
 import { tmpdir } from 'node:os';
 import type { Readable } from 'node:stream';
 import { AppError } from '#base';
-import { loadTables } from '../load.ts';
 import type { StateReader } from '../reader.ts';
 import type { StateEngine, StoredRows } from '../state-engine.ts';
 import type { StateStore } from '../store.ts';
-import { storedRowsAfter } from '../stored-rows.ts';
+import { storedRowsAfter, tableIndexesAfter } from '../stored-rows.ts';
 import type { TableSet } from '../table-set.ts';
 import { isTableName } from '../tables/rows.ts';
 import { Tx } from '../tx.ts';
@@ -99,7 +98,7 @@ export async function inspectArchive(
 
 /** The server components needed to replace the cluster state with the contents of a snapshot archive. */
 export interface RestoreDependencies {
-  readonly engine: Pick<StateEngine, 'open' | 'readSnapshot' | 'restore'>;
+  readonly engine: Pick<StateEngine, 'readSnapshot' | 'restore'>;
   readonly store: StateStore;
   readonly writes: Pick<WriteLoop, 'pauseWhile'>;
   /** Checks the snapshot's tables first. If it rejects, nothing changes. */
@@ -125,16 +124,21 @@ export async function readArchive(
   return withArchive(source, options, async ({ meta, state }) => {
     const { index, rows } = await engine.readSnapshot(state.read());
     checkIndex(meta, index);
-    const { tables, tableIndexes } = await loadTables(rows, { freezeRows: false });
+    const { tables, tableIndexes } = await store.prepare({ index, rows });
     await accept?.(tables);
     return writes.pauseWhile(async () => {
-      const tx = new Tx({ index: Math.max(index, store.index) + 1, tables, tableIndexes, freezeRows: false });
+      const { freezeRows } = store;
+      const tx = new Tx({ index: Math.max(index, store.index) + 1, tables, tableIndexes, freezeRows });
       amend?.apply(tx, store.snapshot());
+      let stream = state.read();
       if (amend && tx.changes.size > 0) {
-        const stored = await engine.readSnapshot(state.read());
-        await engine.restore(amend.encode({ index, rows: storedRowsAfter(tx, stored.rows) }));
-      } else await engine.restore(state.read());
-      await store.load(await engine.open());
+        const stored = await engine.readSnapshot(stream);
+        stream = amend.encode({ index, rows: storedRowsAfter(tx, stored.rows) });
+      }
+      const restored = await engine.restore(stream);
+      // Nothing may fail from here on. A server that has become a follower meanwhile may have reloaded the state already.
+      if (store.index < restored)
+        store.replace(restored, { tables: tx.tables, tableIndexes: tableIndexesAfter(tx) });
       return store.index;
     });
   });

@@ -40,6 +40,16 @@ test('allocations are loaded in full, whether their job version is read before o
   assert.equal(tables.allocs.rows.get('a')?.Job, tables.jobVersions.rows.get(jobVersionKey(job))?.Job);
 });
 
+test('loading lets the event loop run, even if all rows are at hand', async () => {
+  let read = 0;
+  const rows = (async function* () {
+    for (; read < 600; read++) yield { key: `unknown/${read}`, value: encodeJson({}) };
+  })();
+  const readAtTurn = new Promise<number>((resolve) => setImmediate(() => resolve(read)));
+  await loadTables(rows, {});
+  assert.ok((await readAtTurn) < 600);
+});
+
 test('a stored allocation does not embed its job', () => {
   const { value } = alloc('a');
   assert.ok(value.length < 2_500);

@@ -21,8 +21,12 @@ import { ObjectMemo } from './tables/object-memo.ts';
 import { type JobVersion, type TableName, type TableRows, tableNames } from './tables/rows.ts';
 import { type Edit, newEdit } from './tree/tree.ts';
 
-/** Blocks of allocations that are indexed in one turn of the event loop, which takes 20 to 50 ms. */
-const blocksPerTurn = 128;
+/**
+ * Rows that are decoded or indexed in one turn of the event loop. A leader's answer to a probe takes several turns, and
+ * it is replaced after a second of silence.
+ */
+const rowsPerTurn = 512;
+const blocksPerTurn = rowsPerTurn / allocsPerBlock;
 
 /** Settings of the in-memory tables of the cluster state, for tests. */
 export interface TableOptions {
@@ -46,7 +50,12 @@ export async function loadTables(
   options: TableOptions,
 ): Promise<LoadedTables> {
   const loader = new Loader(options);
-  for await (const row of rows) loader.add(row);
+  let count = 0;
+  for await (const row of rows) {
+    loader.add(row);
+    count += 1;
+    if (count % rowsPerTurn === 0) await new Promise<void>((resolve) => setImmediate(resolve));
+  }
   return runCooperatively(loader.finish());
 }
 

@@ -101,12 +101,12 @@ export function* protoFields(message: Buffer): Generator<ProtoField> {
   while (at < message.length) {
     const tag = readVarint(message, at);
     at = tag.next;
-    const number = Number(tag.value >> 3n);
-    const kind = Number(tag.value & 7n);
+    const number = Math.floor(Number(tag.value) / 8);
+    const kind = Number(tag.value) % 8;
     if (kind === varint) {
       const { value, next } = readVarint(message, at);
       at = next;
-      yield { number, value, bytes: none };
+      yield { number, value: BigInt(value), bytes: none };
     } else if (kind === lengthDelimited) {
       const { value, next } = readVarint(message, at);
       const end = next + Number(value);
@@ -122,14 +122,14 @@ export function* protoFields(message: Buffer): Generator<ProtoField> {
   }
 }
 
-function readVarint(bytes: Buffer, start: number): { value: bigint; next: number } {
+function readVarint(bytes: Buffer, start: number): { value: number | bigint; next: number } {
   let low = 0;
   // Up to 28 bits without a BigInt: nearly all there are.
   for (let i = 0; i < 4; i++) {
     const byte = bytes[start + i];
     if (byte === undefined) throw malformed();
     low |= (byte & 127) << (7 * i);
-    if (byte < 128) return { value: BigInt(low), next: start + i + 1 };
+    if (byte < 128) return { value: low, next: start + i + 1 };
   }
   let value = BigInt(low);
   for (let i = 4; i < 10; i++) {

@@ -4,6 +4,7 @@
 import { runCooperatively, type SlicedWork } from '#base';
 import { AllocBlock, allocsPerBlock, type EncodedAlloc } from './allocs/alloc-block.ts';
 import type { AllocLimits } from './allocs/alloc-slots.ts';
+import type { KnownBuckets } from './allocs/alloc-table.ts';
 import { deepFreeze } from './freeze.ts';
 import type { TableIndexes } from './reader.ts';
 import type { StoredRow } from './state-engine.ts';
@@ -87,9 +88,10 @@ class Loader {
     if (this.#allocs.length > 0) this.#blocks.push(new AllocBlock(this.#allocs));
     const versions = new ObjectMemo(this.#version);
     const find: FindJobVersion = (key) => versions.of(key);
+    const buckets: KnownBuckets = [];
     for (const [at, block] of this.#blocks.entries()) {
       if (count > tables.allocs.limits.written)
-        tables.allocs = tables.allocs.withBlock(block, find, this.#edit);
+        tables.allocs = tables.allocs.withBlock(block, { find, buckets }, this.#edit);
       else for (const row of block.link(find)) this.#put('allocs', row.ID, row.decode());
       if ((at + 1) % blocksPerTurn === 0) yield;
     }

@@ -4,6 +4,7 @@
 import { constants } from 'node:fs';
 import { chmod, type FileHandle, open, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { type AtomicFileSystem, makeDurableDirectory, syncDirectory, writeFileAtomicOn } from '#base';
+import { readAhead } from '../read-ahead.ts';
 
 /** An open file of the embedded storage engine, which keeps a single server's state on local disk. */
 export interface DiskFile {
@@ -111,8 +112,15 @@ export const nodeDisk: Disk = {
   },
 };
 
-/** Reads a byte range of an open file of the embedded storage engine in chunks. */
-export async function* chunksOf(
+/** Reads a byte range of an open file of the embedded storage engine in chunks, one chunk ahead of the consumer. */
+export function chunksOf(
+  file: DiskFile,
+  range: { readonly from: number; readonly to: number },
+): AsyncGenerator<Buffer> {
+  return readAhead(readChunks(file, range));
+}
+
+async function* readChunks(
   file: DiskFile,
   range: { readonly from: number; readonly to: number },
 ): AsyncGenerator<Buffer> {

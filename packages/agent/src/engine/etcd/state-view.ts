@@ -4,6 +4,7 @@
 import { AppError, type Clock } from '#base';
 import { GrpcError, grpcStatus } from '#grpc';
 import type { Row } from '../contract.ts';
+import { readAhead } from '../read-ahead.ts';
 import { bulkStep, type CallOptions, type EtcdClient } from './client/etcd-client.ts';
 import { isCompacted, isTooLong } from './client/etcd-errors.ts';
 import { type PageRange, pagesBelow } from './pages.ts';
@@ -77,9 +78,8 @@ export async function headAtIndex(
 /** Yields all key-value rows of the server state in etcd, as of the revision at which its `state/head` key was read. */
 export async function* rowsAt(client: EtcdClient, keys: StateKeys, head: HeadAt): AsyncGenerator<Row> {
   const prefix = keys.row(head.generation, '');
-  for await (const page of pagesBelow(prefix, (range) =>
-    readPage(client, { ...range, revision: head.revision }),
-  ))
+  const pages = pagesBelow(prefix, (range) => readPage(client, { ...range, revision: head.revision }));
+  for await (const page of readAhead(pages))
     for (const { key, value } of page) yield { key: key.slice(prefix.length), value };
 }
 

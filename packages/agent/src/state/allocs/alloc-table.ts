@@ -35,6 +35,12 @@ export interface NodeAllocSummary {
   readonly each: () => readonly AllocOutline[];
 }
 
+/**
+ * The index buckets that one load of the allocations table has created so far, by index and value. Finding one here is
+ * cheaper than in the index's tree.
+ */
+export type KnownBuckets = Map<string, IndexBucket>[];
+
 const emptyNode: NodeAllocSummary = { use: noNodeUsage, version: {}, each: () => noRows };
 
 /**
@@ -92,14 +98,21 @@ export class AllocTable extends AllocView<Allocation> implements Table<Allocatio
     return next;
   }
 
-  /** Adds a block of rows from storage without decoding them. None of their IDs may be in the table. */
-  withBlock(block: AllocBlock, find: FindJobVersion, edit: Edit): AllocTable {
+  /**
+   * Adds a block of rows from storage without decoding them. None of their IDs may be in the table. `buckets` starts
+   * empty, and is valid while the edit only adds blocks.
+   */
+  withBlock(
+    block: AllocBlock,
+    { find, buckets }: { readonly find: FindJobVersion; readonly buckets: KnownBuckets },
+    edit: Edit,
+  ): AllocTable {
     const next = this.#owned(edit);
     const firstSlot = (Math.floor(this.#family.lastSlot / allocsPerBlock) + 1) * allocsPerBlock;
     this.#family.lastSlot = firstSlot + allocsPerBlock - 1;
     next.contents.slots.setBlock(firstSlot, block, edit);
     block.link(find).forEach((row, position) => {
-      next.#index(firstSlot + position, { key: row.ID, before: undefined, row, edit });
+      next.#indexLoaded(firstSlot + position, row, buckets, edit);
     });
     return next;
   }
@@ -121,6 +134,28 @@ export class AllocTable extends AllocView<Allocation> implements Table<Allocatio
       size,
     };
     return new AllocTable(copy, this.#family, edit);
+  }
+
+  /** Adds a row from storage to the indexes. */
+  #indexLoaded(slot: number, row: AllocOutline, buckets: KnownBuckets, edit: Edit): void {
+    const { contents } = this;
+    contents.ids = withId(contents.ids, contents.slots, row.ID, slot);
+    contents.size += 1;
+    this.#lastId = undefined;
+    for (let place = 0; place < contents.definitions.length; place++) {
+      const { name, valueIn } = contents.definitions[place] as Definition;
+      const value = valueIn(row);
+      if (value === undefined) continue;
+      const known = buckets[place] ?? new Map<string, IndexBucket>();
+      buckets[place] = known;
+      let bucket = known.get(value);
+      if (!bucket) {
+        bucket = this.#own(place, value, edit);
+        known.set(value, bucket);
+      }
+      bucket.join(slot);
+      if (name === 'node') bucket.use = addNodeUsage(bucket.use, row, 1);
+    }
   }
 
   /** Updates the indexes after a slot was written. */

@@ -8,9 +8,10 @@ import {
   SnapshotRestoreResponse,
   SnapshotSaveResponse,
 } from '@serai/api';
+import { AppError } from '#base';
 import { encodeRowStream } from '#engine';
 import type { RpcStream } from '#rpc';
-import { type RootKeyRow, readArchive, type TableSet, writeArchive } from '#state';
+import { type RootKeyRow, readArchive, type TableSet, wasNotWritten, writeArchive } from '#state';
 import { receiveUpload } from '../core/upload.ts';
 import type { OperatorContext } from './context.ts';
 import { preserveTrust } from './preserve-trust.ts';
@@ -47,7 +48,15 @@ export async function restoreSnapshot(
       amend: { apply: preserveTrust, encode: (rows) => Readable.from(encodeRowStream(rows)) },
     },
     Readable.from(receiveUpload(stream, { name: 'archive', maxBytes: maxArchiveBytes }, signal)),
-  );
+  ).catch((error: unknown) => {
+    if (!wasNotWritten(error)) throw error;
+    // Status 409 tells the caller that it can send the snapshot again.
+    throw new AppError(
+      'conflict',
+      'the leader changed during the restore, or another restore is running: nothing was changed, try again',
+      { cause: error },
+    );
+  });
   await context.keyring.settled();
   const reply: Restored = make(SnapshotRestoreResponse, { Index: context.store.index, KnownLeader: true });
   await stream.send(reply);

@@ -10,6 +10,7 @@ import { connect } from '../../../connection/api.ts';
 import { formatBytes, formatJson, formatTime } from '../../../output/format.ts';
 import { formatKeyValue, formatList } from '../../../output/ui.ts';
 import { keyFileFlag, snapshotKeyOf } from '../../../snapshot-key.ts';
+import { retryAfterLeaderChange } from './restore-retry.ts';
 
 /** The `serai operator snapshot save` command. */
 export const save = defineCommand({
@@ -97,7 +98,9 @@ export const restore = defineCommand({
     const { client } = connect(context, flags);
     // Ask first, because the restore can invalidate this caller's credentials. A failed query must not block a recovery.
     const caStatus = await client.value(routes.pki.status, {}).catch(() => undefined);
-    await client.value(routes.operator.snapshotRestore, { body: await openSnapshotFile(path, key) });
+    await retryAfterLeaderChange(context, async () =>
+      client.value(routes.operator.snapshotRestore, { body: await openSnapshotFile(path, key) }),
+    );
     context.ui.output('Snapshot Restored');
     if (caStatus?.Enabled) context.ui.warn(trustReminder);
     return 0;

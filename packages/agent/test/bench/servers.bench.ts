@@ -8,9 +8,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
-import { eventually, runProgram, waitTimeoutMs } from '../e2e/stage/program.ts';
+import { eventually, waitTimeoutMs } from '../e2e/stage/program.ts';
 import { Stage, type TestAgent } from '../e2e/stage/stage.ts';
-import { gossipKey } from '../e2e/stage/two-servers.ts';
+import { threeServers } from '../e2e/stage/three-servers.ts';
 
 const port = 4646;
 const jobs = 100;
@@ -18,36 +18,6 @@ const jobs = 100;
 const idleMs = 10_000;
 /** Linux counts CPU time in hundredths of a second. */
 const tickMs = 10;
-
-async function three(stage: Stage): Promise<TestAgent[]> {
-  const addresses = [stage.address(), stage.address(), stage.address()];
-  const named = addresses.map((address) => ` -additional-ipaddress=${address}`).join('');
-  for (const line of ['tls ca create', `tls cert create -server${named}`]) {
-    const { code, stderr } = await runProgram(line.split(' '), { env: {}, cwd: stage.directory });
-    if (code !== 0) throw new Error(stderr);
-  }
-  const file = (name: string): string => join(stage.directory, name);
-  // Use plain HTTP. The cost of TLS has its own benchmark.
-  const hcl = `server {
-  enabled          = true
-  bootstrap_expect = ${addresses.length}
-  encrypt          = "${gossipKey}"
-  server_join {
-    retry_join     = ${JSON.stringify(addresses)}
-    retry_interval = "1s"
-  }
-}
-tls {
-  rpc                    = true
-  verify_server_hostname = true
-  ca_file                = "${file('nomad-agent-ca.pem')}"
-  cert_file              = "${file('global-server-nomad.pem')}"
-  key_file               = "${file('global-server-nomad-key.pem')}"
-}`;
-  return Promise.all(
-    addresses.map((address, at) => stage.agent({ name: `s${at + 1}`, address, flags: [], hcl })),
-  );
-}
 
 interface Pair {
   readonly address: string;
@@ -143,7 +113,7 @@ async function leaderOf(server: TestAgent): Promise<string> {
 const closing: (() => unknown)[] = [];
 const stage = new Stage({ after: (close) => void closing.push(close as () => unknown) });
 try {
-  const servers = await three(stage);
+  const servers = await threeServers(stage);
   const [first] = servers;
   if (!first) throw new Error('no server');
   await eventually('one may fail', waitTimeoutMs, async () => {

@@ -85,7 +85,7 @@ test('a restore uses small transactions, each with a long timeout of its own', a
   const etcd = new FakeEtcd();
   const { index } = await restore(etcd, 600, 4096);
   assert.deepEqual([index, etcd.rows.size, etcd.rows.has(oldRow)], [8, 601, false]);
-  assert.ok(etcd.calls.every(({ bytes, timeoutMs }) => bytes < 600 * 1024 && timeoutMs >= 30_000));
+  assert.ok(etcd.calls.every(({ bytes, timeoutMs }) => bytes < 600 * 1024 && timeoutMs === 30_000));
 });
 
 for (const [when, isDue] of [

@@ -233,6 +233,16 @@ describe('snapshots', () => {
     assert.equal(cluster.job('web').Version, 0);
   });
 
+  test('a restore that this server may not write is a conflict, and leaves the state unchanged', async (t) => {
+    const cluster = await TestCluster.start(t);
+    const { archive } = await save(cluster);
+    await cluster.run(web(1));
+    await cluster.server.context.writes.pauseWhile(() =>
+      assert.rejects(restore(cluster, archive), { code: 'conflict', message: /nothing was changed/ }),
+    );
+    assert.equal(cluster.job('web').Version, 0);
+  });
+
   test('a caller that disconnects midway leaves the state unchanged', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.run(web(1));

@@ -2,7 +2,7 @@
 // What the HTTP API reports about the agent itself: configuration, health, statistics and metrics.
 
 import { type AgentMember, formatDuration, millisecond } from '@serai/api';
-import type { Clock, MetricsRegistry, MetricsSnapshot } from '#base';
+import type { Clock, Logger, MetricsRegistry, MetricsSnapshot } from '#base';
 import type { Client } from '#client';
 import type { AgentInfo, AgentPool } from '#http';
 import type { AgentDiagnostics, ServersCaller } from '#rpc';
@@ -22,6 +22,7 @@ interface AgentInfoSources {
   readonly pool: AgentPool | undefined;
   readonly remoteServers: ServersCaller | undefined;
   readonly clock: Clock;
+  readonly log: Logger;
   readonly diagnostics: AgentDiagnostics;
   readonly reload: AgentInfo['reload'];
   readonly leave: AgentInfo['leave'];
@@ -52,7 +53,8 @@ export function agentInfo(parts: AgentInfoSources): AgentInfo {
     setServers: async (addresses) => {
       parts.remoteServers?.servers.replace(addresses);
     },
-    metrics: () => {
+    metrics: async () => {
+      await metrics.collect(parts);
       runtime.publishTo(metrics);
       const read = parts.server?.gauges({ children: options.telemetry.childJobs });
       const withRead = (known: MetricsSnapshot): MetricsSnapshot => ({

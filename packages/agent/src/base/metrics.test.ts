@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MetricsRegistry, maxSeries, reservedAgentSeries } from './metrics.ts';
+import { VirtualClock } from '#testing';
+import { nullLogger } from './log.ts';
+import { collectTimeoutMs, MetricsRegistry, maxSeries, reservedAgentSeries } from './metrics.ts';
 
 test('the agent can add its own metrics however many allocation series exist', () => {
   const metrics = new MetricsRegistry({ nowMs: () => 0 });
@@ -27,4 +29,20 @@ test('removing series frees capacity for new ones', () => {
     metrics.totals().counters.map(({ labels }) => labels['alloc_id']),
     ['a7', 'new'],
   );
+});
+
+test('gauges are collected on demand, even if another collector fails or hangs', async () => {
+  const clock = new VirtualClock();
+  const metrics = new MetricsRegistry({ nowMs: () => 0 });
+  let calls = 0;
+  metrics.onRead(() => assert.fail('broken'));
+  const unregisterHung = metrics.onRead(() => new Promise<void>(() => {}));
+  metrics.onRead(() => metrics.gauge('calls', ++calls));
+  assert.equal(calls, 0);
+  const collected = metrics.collect({ clock, log: nullLogger });
+  await clock.advance(collectTimeoutMs);
+  await collected;
+  unregisterHung();
+  await metrics.collect({ clock, log: nullLogger });
+  assert.equal(metrics.totals().gauges[0]?.value, 2);
 });

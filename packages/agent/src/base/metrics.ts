@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Counters, gauges and samples with labels. Names as in Nomad's telemetry ("nomad.client.allocs.running").
 
+import type { Logger } from './log.ts';
+import type { Clock } from './time/clock.ts';
+
 /** The labels of a metric series, by name. */
 export type Labels = Readonly<Record<string, string>>;
 
@@ -12,6 +15,11 @@ export interface Metrics {
   sample(name: string, value: number, labels?: Labels): void;
   /** Removes the matching series, such as those of a deleted object. A counter that returns restarts at 0. */
   remove(matches: (series: Series, kind: 'gauge' | 'total') => boolean): void;
+  /**
+   * Registers a function that sets gauges just before the metrics are read, so that they need no timer. Reads can
+   * overlap, and wait only briefly for a promise. Returns a function that unregisters it.
+   */
+  onRead(collect: () => void | Promise<void>): () => void;
 }
 
 /** Identifies a metric time series by name and labels. */
@@ -79,6 +87,9 @@ export const reservedAgentSeries = 4_000;
 /** Labels that mark a series as belonging to a workload. */
 const workLabels = ['alloc_id', 'job', 'service'] as const;
 
+/** Time in milliseconds that a read of the metrics waits for gauges. Late ones keep their previous values. */
+export const collectTimeoutMs = 2_000;
+
 const noLabels: Labels = {};
 
 function hasRoom(size: number, labels: Labels): boolean {
@@ -105,6 +116,7 @@ export class MetricsRegistry implements Metrics {
   #current: Interval;
   #last: Interval | undefined;
   readonly #totals = new Interval(0);
+  readonly #collectors = new Set<() => void | Promise<void>>();
 
   constructor(options: { nowMs: () => number; intervalMs?: number }) {
     this.#nowMs = options.nowMs;
@@ -137,6 +149,29 @@ export class MetricsRegistry implements Metrics {
     const { counters, samples } = this.#totals;
     for (const table of [counters, samples])
       for (const [key, series] of table) if (matches(series, 'total')) table.delete(key);
+  }
+
+  onRead(collect: () => void | Promise<void>): () => void {
+    this.#collectors.add(collect);
+    return () => void this.#collectors.delete(collect);
+  }
+
+  /** Updates the gauges that are computed on demand. Call it before `interval` or `totals`. It never rejects. */
+  collect({ clock, log }: { readonly clock: Clock; readonly log: Logger }): Promise<void> {
+    const running = [...this.#collectors].map(async (collect) => {
+      try {
+        await collect();
+      } catch (error) {
+        log.warn('collecting metrics failed', { error });
+      }
+    });
+    return new Promise((resolve) => {
+      const timer = clock.after(collectTimeoutMs, resolve);
+      void Promise.all(running).then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
   }
 
   /** The last full interval, or the current one while there is none. */
@@ -276,4 +311,5 @@ export const nullMetrics: Metrics = {
   gauge: () => {},
   sample: () => {},
   remove: () => {},
+  onRead: () => () => {},
 };

@@ -118,11 +118,11 @@ export interface AgentInfo extends AgentDiagnostics {
   servers(): readonly string[] | undefined;
   setServers(addresses: readonly string[]): Promise<void>;
   /** `interval`: the last full one; `totals`: since the start; `labels` are added to each series. */
-  metrics(): {
+  metrics(): Promise<{
     readonly interval: MetricsSnapshot;
     readonly totals: MetricsSnapshot;
     readonly labels: Labels;
-  };
+  }>;
   /** Inspects the certificates that the agent currently serves and has on disk. */
   tlsStatus(signal: AbortSignal): Promise<AgentTlsStatus>;
   /** Reloads the configuration. If it is invalid, this rejects and the old one stays in effect. */

@@ -63,7 +63,7 @@ export class FakeAgentInfo implements AgentInfo {
   async tls() {
     return make(AgentTls, { RPC: 'off' });
   }
-  metrics() {
+  async metrics() {
     return { interval: this.interval, totals: this.totals, labels: this.labels };
   }
   async profile(kind: string, seconds: number) {

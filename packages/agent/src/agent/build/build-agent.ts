@@ -132,6 +132,7 @@ export async function buildAgent(
     rpc,
     agent: agentInfo({
       ...base,
+      log: base.hub.logger('metrics'),
       server: side?.server,
       client,
       pool: side?.gossip && gossipApi(side.gossip.gossip),

@@ -236,9 +236,9 @@ export const agentHandlers: HandlersOf<typeof routes.agent> = {
 
   setSchedulersConfig: (call) => json(workersOf(call.services.agent).configure(call.body)),
 
-  metrics: (call) => {
+  metrics: async (call) => {
     const { agent } = call.services;
-    const now = agent.metrics();
+    const now = await agent.metrics();
     if (call.query.format !== 'prometheus') {
       if (call.search.has('pretty')) return json(metricsSummary(now.interval, now.labels));
       return {

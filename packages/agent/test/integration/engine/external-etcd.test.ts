@@ -6,7 +6,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, type TestContext, test } from 'node:test';
-import { nullLogger, systemClock, systemRandom } from '#base';
+import { nullLogger, nullMetrics, systemClock, systemRandom } from '#base';
 import { type Engine, openEngine } from '#engine';
 import { TestCa } from '#testing';
 import { freePorts, TestEtcd, withoutEtcd } from '../../fixtures/engine/test-etcd.ts';
@@ -68,7 +68,7 @@ describe('external etcd', { skip: withoutEtcd }, () => {
         clock: systemClock,
         random: systemRandom,
         log: nullLogger,
-        metrics: { incr: () => {}, gauge: () => {}, sample: () => {}, remove: () => {} },
+        metrics: nullMetrics,
         certificate: () => undefined,
       },
     );

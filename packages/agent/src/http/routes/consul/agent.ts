@@ -226,7 +226,7 @@ function withConsulMetricNames(summary: ReturnType<typeof metricsSummary>): obje
 async function metrics(call: Call): Promise<Outcome> {
   await mayRead(call);
   const { agent } = call.services;
-  const { interval, totals, labels } = agent.metrics();
+  const { interval, totals, labels } = await agent.metrics();
   if (call.search.get('format') !== 'prometheus')
     return json(withConsulMetricNames(metricsSummary(interval, labels)));
   if (!agent.prometheus)

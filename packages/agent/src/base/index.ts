@@ -50,4 +50,5 @@ export * from './text/text-file.ts';
 export * from './time/clock.ts';
 export * from './time/clock-jump-detector.ts';
 export * from './time/jump-tolerant-clock.ts';
+export * from './time/ticker.ts';
 export * from './unpooled-buffer.ts';

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: MPL-2.0
+// Periodic work that costs nothing while there is none.
+
+import type { Clock, Timer } from './clock.ts';
+
+/** Calls a function at an interval, from when it is woken until the function finds nothing left to do. */
+export class Ticker implements Timer {
+  readonly #start: () => Timer;
+  #timer: Timer | undefined;
+  #isCanceled = false;
+
+  /** @param tick returns whether it needs another call */
+  constructor(clock: Clock, intervalMs: number, tick: () => boolean, { unref = true } = {}) {
+    const run = (): void => {
+      if (!tick()) this.#pause();
+    };
+    this.#start = () => clock.every(intervalMs, run, { unref });
+  }
+
+  /** Starts the calls, the first after one interval. Does nothing while they go on, or after `cancel`. */
+  wake(): void {
+    if (!this.#isCanceled) this.#timer ??= this.#start();
+  }
+
+  cancel(): void {
+    this.#isCanceled = true;
+    this.#pause();
+  }
+
+  #pause(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+}

@@ -7,18 +7,21 @@ import type { Clock, Timer } from './clock.ts';
 export class Ticker implements Timer {
   readonly #start: () => Timer;
   #timer: Timer | undefined;
+  #isWoken = false;
   #isCanceled = false;
 
   /** @param tick returns whether it needs another call */
   constructor(clock: Clock, intervalMs: number, tick: () => boolean, { unref = true } = {}) {
     const run = (): void => {
-      if (!tick()) this.#pause();
+      this.#isWoken = false;
+      if (!tick() && !this.#isWoken) this.#pause();
     };
     this.#start = () => clock.every(intervalMs, run, { unref });
   }
 
-  /** Starts the calls, the first after one interval. Does nothing while they go on, or after `cancel`. */
+  /** Makes sure that a call follows within one interval, unless the ticker is canceled. */
   wake(): void {
+    this.#isWoken = true;
     if (!this.#isCanceled) this.#timer ??= this.#start();
   }
 

@@ -315,6 +315,8 @@ export class NodeIngress {
     for (const [each, worker] of this.#workers)
       if (atMs - worker.atMs > reportIntervalMs) isChanged = this.#workers.delete(each);
     if (isChanged) this.#noteChange();
+    // An idle process stops reporting until it gets an order. Among several, its silence would mean that it has exited.
+    if (this.#workers.size > 1) this.#process.send(pid, {});
     metrics.gauge(
       'nomad.client.ingress.connections',
       [...this.#workers.values()].reduce((sum, each) => sum + each.connections, 0),

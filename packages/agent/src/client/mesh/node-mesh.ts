@@ -89,8 +89,12 @@ const proxyUid = 65_530;
 const viewWaitMs = 30_000;
 /** Timeout in milliseconds for a client's mesh RPCs, beyond the wait of a blocking query. Then the call is retried. */
 const meshCallTimeoutMs = 10_000;
-/** Interval in milliseconds at which certificates are checked and changed traffic counts are reported. */
+/** Interval in milliseconds at which changed traffic counts are reported. */
 const tickMs = 1_000;
+/** Time in milliseconds without traffic or changes after which reports pause. By then, all denials are audited. */
+const quietMs = 15_000;
+/** Maximum time in milliseconds between two checks of the mesh certificates, in case the wall clock jumps. */
+const maxCertificateWaitMs = 60_000;
 /** Minimum time in milliseconds between two mesh reports without new denials. */
 const reportMs = 5_000;
 /** Minimum time in milliseconds between two views, and between two writes of the mesh state. */
@@ -121,6 +125,9 @@ export class NodeMesh {
   readonly #traffic: NodeMeshTraffic;
   readonly #flush: ProxyFlush;
   readonly #changed = new Notifier();
+  readonly #activity = new Notifier();
+  /** When there last was something to report. */
+  #activeMs = 0;
   #state: MeshNodeState = emptyMeshState();
   /** Aborted when the set of allocations changes. */
   #allocsChanged = new AbortController();
@@ -144,7 +151,10 @@ export class NodeMesh {
       ...{ rpc: dependencies.rpc, clock, region, changed: this.#changed },
       state: () => this.#state,
       onTasksChanged: () => this.#onAllocsChanged(),
-      count: (traffic) => this.#traffic.count(traffic),
+      count: (traffic) => {
+        this.#traffic.count(traffic);
+        this.#noteActivity();
+      },
     });
     const entry = fileURLToPath(installPaths.worker('mesh/proxy/mesh-worker'));
     this.#proxy = new KeptProcess(
@@ -155,7 +165,9 @@ export class NodeMesh {
         onReport: (report, pid) => {
           this.#traffic.add(report, { pid, nowMs: clock.monotonicMs(), local: this.#identities() });
           if (report.some(({ Open }) => Open > 0)) this.#flush.extend();
+          this.#noteActivity();
         },
+        onChange: () => this.#noteActivity(),
       },
     );
   }
@@ -253,12 +265,18 @@ export class NodeMesh {
     else if (view) this.#proxy.set(meshProxySetup(allocs, view, credentials));
     this.#revision += 1;
     this.#changed.notify();
+    this.#noteActivity();
     if (this.#isStarted) return;
     this.#isStarted = true;
     this.#work.run('mesh view', (signal) => this.#followView(signal));
     this.#work.run('mesh certificates', (signal) => this.#renewCertificates(signal));
     this.#work.run('mesh reports', (signal) => this.#report(signal));
     this.#work.run('mesh state', (signal) => this.#save(signal));
+  }
+
+  #noteActivity(): void {
+    this.#activeMs = this.#deps.clock.monotonicMs();
+    this.#activity.notify();
   }
 
   /** Returns whether it succeeded. A failure is logged once. */
@@ -273,6 +291,7 @@ export class NodeMesh {
       if (!this.#failures.has(what)) this.#deps.log.warn(`failed to ${what}`, { error: message });
       this.#failures.set(what, `failed to ${what}: ${message}`);
       this.#changed.notify();
+      this.#noteActivity();
       return false;
     }
   }
@@ -317,13 +336,17 @@ export class NodeMesh {
     const { clock } = this.#deps;
     /** When each identity may be signed again. A new certificate can precede the view that has its root. */
     const pausedUntilMs = new Map<string, number>();
+    const dueInMs = (identity: string): number => {
+      const [known, trust] = [this.#state.credentials.get(identity), this.#state.view?.Trust];
+      if (known && !trust) return Number.POSITIVE_INFINITY;
+      const renewalMs = known && trust ? meshRenewalMs(known.leaf, trust) - clock.nowMs() : 0;
+      return Math.max(renewalMs, (pausedUntilMs.get(identity) ?? 0) - clock.monotonicMs());
+    };
     for (;;) {
       const revision = this.#revision;
       const local = this.#identities();
       for (const identity of local) {
-        const [known, trust] = [this.#state.credentials.get(identity), this.#state.view?.Trust];
-        if (known && (!trust || meshRenewalMs(known.leaf, trust) > clock.nowMs())) continue;
-        if ((pausedUntilMs.get(identity) ?? 0) > clock.monotonicMs()) continue;
+        if (dueInMs(identity) > 0) continue;
         await this.#attempt(
           `get a mesh certificate for ${identity}`,
           () => this.#sign(identity, signal),
@@ -337,7 +360,8 @@ export class NodeMesh {
         this.#failures.delete(`get a mesh certificate for ${identity}`);
       }
       signal.throwIfAborted();
-      if (revision === this.#revision) await this.#untilChanged(local.size > 0 ? tickMs : undefined, signal);
+      const waitMs = Math.min(maxCertificateWaitMs, ...local.values().map(dueInMs));
+      if (revision === this.#revision) await this.#waitFor(this.#changed, waitMs, signal);
     }
   }
 
@@ -362,16 +386,17 @@ export class NodeMesh {
     this.#update();
   }
 
-  async #untilChanged(timeoutMs: number | undefined, signal: AbortSignal): Promise<void> {
-    const timer =
-      timeoutMs === undefined ? undefined : this.#deps.clock.after(timeoutMs, () => this.#changed.notify());
-    await this.#changed.next(signal).finally(() => timer?.cancel());
+  async #waitFor(event: Notifier, timeoutMs: number, signal: AbortSignal): Promise<void> {
+    const timer = this.#deps.clock.after(timeoutMs, () => event.notify());
+    await event.next(signal).finally(() => timer.cancel());
   }
 
   async #report(signal: AbortSignal): Promise<void> {
     const { rpc, clock } = this.#deps;
     for (let sent = { text: '', atMs: -viewWaitMs, allocs: 0 }; ; await clock.sleep(tickMs, signal)) {
       while (isMeshUnused(this.#state) && sent.allocs === 0) await this.#changed.next(signal);
+      if (clock.monotonicMs() - this.#activeMs > quietMs)
+        await this.#waitFor(this.#activity, sent.atMs + viewWaitMs - clock.monotonicMs(), signal);
       const { credentials, viewMs } = this.#state;
       const nowMs = clock.monotonicMs();
       const stateAgeMs = viewMs === 0 ? 0 : Math.max(0, clock.nowMs() - viewMs);

@@ -151,6 +151,11 @@ export class Backend implements ConnectionPool {
       });
   }
 
+  /** Whether `recheck` and `closeIdle` have nothing to do. */
+  get isAtRest(): boolean {
+    return this.failure === '' && this.#idle.length === 0;
+  }
+
   /** Takes an idle HTTP/1.1 connection from the pool, if there is one. */
   idleConnection(): Http1Connection | undefined {
     this.closeIdle();

@@ -4,7 +4,7 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import type { IngressBackend, IngressKeyPair } from '@serai/api';
-import { AppError, type Cidr, type Clock, type Timer, unmapIpText } from '#base';
+import { AppError, type Cidr, type Clock, Ticker, unmapIpText } from '#base';
 import { meshSecureContext } from '#mesh';
 import type { KeptService, KeptWorkerHost } from '#supervisor';
 import { ingressBackendKey, ingressConnectionKey, maxUnreachableBackends } from '../routes/backends.ts';
@@ -30,7 +30,7 @@ const maxRequestsPerNamespace = 4_096;
 const maxRequestsPerAddress = 1_024;
 /** Maximum number of ingress access log entries per second and namespace. Further ones are only counted. */
 const maxAccessLogRate = 500;
-/** Interval in milliseconds at which the ingress process checks its timeouts and reports to the agent. */
+/** Interval in milliseconds at which the ingress process checks its timeouts and reports to the agent, unless it is idle. */
 const tickMs = 1_000;
 
 interface Usage {
@@ -71,7 +71,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
   readonly #clock: Clock;
   readonly #front: Front;
   readonly #acmeTls: AcmeTlsResponder;
-  readonly #timer: Timer;
+  readonly #ticker: Ticker;
   readonly #chains: Chains;
   readonly #failing: FailingRoutes;
   readonly #startedMs: number;
@@ -117,7 +117,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
       onRequest: (exchange, peer) => this.#onRequest(exchange, peer),
     });
     this.#acmeTls = new AcmeTlsResponder(clock);
-    this.#timer = clock.every(tickMs, () => this.#tick(), { unref: true });
+    this.#ticker = new Ticker(clock, tickMs, () => this.#tick());
   }
 
   apply(config: IngressProxyConfig): Readonly<Record<string, string>> {
@@ -131,11 +131,13 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     this.#unexpired = config;
     this.#expireBackends();
     this.#report();
+    this.#ticker.wake();
     return this.#onDrained || this.#isStandby ? {} : this.#listen(config.listeners);
   }
 
   receive(order: unknown): void {
     const { standby, shed } = order as IngressProxyOrder;
+    this.#ticker.wake();
     if (shed) this.#front.shed();
     if (standby === undefined || this.#onDrained) return;
     this.#isStandby = standby;
@@ -148,6 +150,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
   drain(): Promise<void> {
     this.#listen([]);
     this.#front.drain();
+    this.#ticker.wake();
     return new Promise((resolve) => {
       this.#onDrained = resolve;
     });
@@ -276,6 +279,8 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
 
   /** @param named the client, if a load balancer has named one */
   #serve(socket: Socket, { kind, port }: IngressListener, named: TcpEndpoint | undefined): void {
+    this.#expireBackends();
+    this.#ticker.wake();
     if (!this.#front.admit(socket, named?.address)) return;
     if (kind === 'https')
       return void this.#acmeTls.accept(socket, () => this.#front.accept(socket, true, named));
@@ -388,7 +393,8 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     else this.#perAddress.delete(client);
   }
 
-  #tick(): void {
+  /** Returns whether anything is left that changes with time. */
+  #tick(): boolean {
     this.#expireBackends();
     this.#front.tick(tickMs);
     this.#busy = this.#measureLoad();
@@ -399,9 +405,12 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     for (const forwarding of this.#inFlight) forwarding.tick(tickMs);
     this.#report();
     for (const usage of this.#usage.values()) usage.logged = 0;
-    if (!this.#onDrained || this.#front.size > 0) return;
-    this.#timer.cancel();
+    if (this.#front.size > 0) return true;
+    if (!this.#onDrained)
+      return this.#failing.list().length > 0 || this.#backends.values().some(({ isAtRest }) => !isAtRest);
+    this.#ticker.cancel();
     this.#onDrained();
+    return false;
   }
 
   #report(): void {

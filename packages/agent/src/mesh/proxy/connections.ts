@@ -63,9 +63,12 @@ export class ConnectionTable {
   readonly #open = new Map<MeshConnection, { read: number; written: number }>();
   #traffic = new MeshTrafficTable();
   #hadOpen = false;
+  readonly #onCount: () => void;
 
-  constructor(clock: Clock) {
+  /** @param onCount called whenever there is something new to report */
+  constructor(clock: Clock, onCount = (): void => {}) {
     this.#clock = clock;
+    this.#onCount = onCount;
   }
 
   /** The number of accepted sockets, including those that are not connected through yet. */
@@ -169,21 +172,27 @@ export class ConnectionTable {
     counters.LastAddress = why.address ?? '';
   }
 
-  /** Passes the counts since the last accepted report to `send`. If it returns false, they are kept for the next one. */
-  report(send: (traffic: readonly MeshTraffic[]) => boolean): void {
+  /**
+   * Passes the counts since the last accepted report to `send`. If it returns false, they are kept for the next one.
+   * Returns whether another report is needed, even without new connections.
+   */
+  report(send: (traffic: readonly MeshTraffic[]) => boolean): boolean {
     for (const counters of this.#traffic.list()) counters.Open = 0;
     for (const connection of this.#open.keys()) {
       this.#countBytes(connection);
       this.#countersOf(connection).Open += 1;
     }
     const traffic = this.#traffic.list();
-    if ((traffic.length === 0 && !this.#hadOpen) || !send(traffic)) return;
+    if (traffic.length === 0 && !this.#hadOpen) return false;
+    if (!send(traffic)) return true;
     this.#traffic = new MeshTrafficTable();
     this.#hadOpen = this.#open.size > 0;
+    return this.#hadOpen;
   }
 
   #countersOf({ listener, peer }: Pick<MeshConnection, 'listener' | 'peer'>) {
     const { identity } = listener;
+    this.#onCount();
     return isOutbound(listener)
       ? this.#traffic.of('outbound', identity, peer)
       : this.#traffic.of('inbound', peer, identity);

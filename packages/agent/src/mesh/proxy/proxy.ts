@@ -4,7 +4,7 @@
 import type { Socket } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import type { MeshTraffic } from '@serai/api';
-import { AppError, type Clock, type Timer } from '#base';
+import { AppError, type Clock, Ticker } from '#base';
 import type { KeptService, KeptWorkerHost } from '#supervisor';
 import { meshInstanceKey, splitMeshKey } from '../identity.ts';
 import { allowsSource } from '../intentions.ts';
@@ -36,7 +36,7 @@ interface Listening extends ListenerServer {
 export class MeshProxy implements KeptService<MeshProxyConfig> {
   readonly #host: KeptWorkerHost<MeshProxyReport>;
   readonly #context: ListenerContext;
-  readonly #timer: Timer;
+  readonly #reports: Ticker;
   /** By the listener's configuration as JSON. */
   readonly #listening = new Map<string, Listening>();
   readonly #tlsContexts = new Map<string, SecureContext>();
@@ -48,9 +48,9 @@ export class MeshProxy implements KeptService<MeshProxyConfig> {
 
   constructor(host: KeptWorkerHost<MeshProxyReport>, clock: Clock) {
     this.#host = host;
-    const connections = new ConnectionTable(clock);
+    const connections = new ConnectionTable(clock, () => this.#reports.wake());
     this.#context = { clock, connections, config: () => this.#config, openSocket: host.openSocket };
-    this.#timer = clock.every(reportMs, () => connections.report(host.report), { unref: true });
+    this.#reports = new Ticker(clock, reportMs, () => connections.report(host.report));
   }
 
   /** Returns what failed, by allocation ID. */
@@ -89,7 +89,7 @@ export class MeshProxy implements KeptService<MeshProxyConfig> {
     while (connections.size > 0) await clock.sleep(reportMs / 10);
     // The other half of a connection may still be delivering.
     for (let i = 0; i < 50 && [...connections.open].length > 0; i++) await clock.sleep(meshFlushMs / 50);
-    this.#timer.cancel();
+    this.#reports.cancel();
     connections.report(this.#host.report);
   }
 

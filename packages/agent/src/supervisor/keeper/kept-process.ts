@@ -7,13 +7,13 @@ import { once } from 'node:events';
 import { closeSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { AppError, type Clock, type Logger, makeDirectory, Notifier, TaskSet, type Timer } from '#base';
+import { AppError, type Clock, type Logger, makeDirectory, Notifier, TaskSet, Ticker } from '#base';
 import { KeeperDirectory } from './keeper-directory.ts';
 import { keeperFiles, onKeeperMessages, type SocketGrant, type WorkerMessage } from './protocol.ts';
 
 /** Timeout in milliseconds for a proxy process to start and confirm a configuration. */
 const applyTimeoutMs = 60_000;
-/** Interval in milliseconds at which the agent checks that the socket keeper runs, and retries failed listeners. */
+/** Interval in milliseconds at which the agent checks on a socket keeper without a worker, and retries failed listeners. */
 const checkMs = 1_000;
 /** Maximum number of connected workers up to which another is added. With more than 8, the keeper kills the oldest. */
 const maxWorkersBeforeAdding = 5;
@@ -43,6 +43,8 @@ export interface KeptProcessDependencies<Report> {
   readonly log: Logger;
   /** Receives the reports of all workers, including draining ones. Their content is untrusted. */
   readonly onReport: (report: Report, pid: number) => void;
+  /** Called when `problem` may have changed. */
+  readonly onChange?: () => void;
 }
 
 /**
@@ -79,7 +81,7 @@ export class KeptProcess<Config, Report> {
   #isSyncing = false;
   #failure = '';
   #build = '';
-  #listener: { readonly server: Server; readonly directoryFd: number; readonly timer: Timer } | undefined;
+  #listener: { readonly server: Server; readonly directoryFd: number; readonly checks: Ticker } | undefined;
 
   constructor(options: KeptProcessOptions, dependencies: KeptProcessDependencies<Report>) {
     this.#options = options;
@@ -178,6 +180,7 @@ export class KeptProcess<Config, Report> {
           if (message !== this.#failure)
             this.#deps.log.error('failed to update the process', { error: message });
           this.#failure = message;
+          this.#noteChange();
           if (signal.aborted) break;
           done = -1;
           await this.#deps.clock.sleep(checkMs, signal);
@@ -226,7 +229,7 @@ export class KeptProcess<Config, Report> {
   #publish(sent: { readonly revision: number; readonly line: string }): void {
     this.#sent = sent;
     for (const worker of this.#workers) this.#sendConfig(worker);
-    this.#progress.notify();
+    this.#noteChange();
   }
 
   /** A worker that is behind gets the latest configuration when it has read the earlier one. */
@@ -246,8 +249,9 @@ export class KeptProcess<Config, Report> {
     // Through a descriptor, because the path of a Unix socket is limited to 107 bytes.
     const directoryFd = openSync(directory, 'r');
     const server = createServer((socket) => this.#accept(socket));
-    const timer = this.#deps.clock.every(checkMs, () => this.#check(), { unref: true });
-    this.#listener = { server, directoryFd, timer };
+    const checks = new Ticker(this.#deps.clock, checkMs, () => this.#check());
+    checks.wake();
+    this.#listener = { server, directoryFd, checks };
     try {
       await once(server.listen(`/proc/self/fd/${directoryFd}/${keeperFiles.agentSocket}`), 'listening');
     } catch (error) {
@@ -258,7 +262,7 @@ export class KeptProcess<Config, Report> {
 
   #closeListener(): void {
     if (!this.#listener) return;
-    this.#listener.timer.cancel();
+    this.#listener.checks.cancel();
     this.#listener.server.close();
     closeSync(this.#listener.directoryFd);
     this.#listener = undefined;
@@ -266,13 +270,21 @@ export class KeptProcess<Config, Report> {
     this.#workers.clear();
   }
 
-  #check(): void {
-    if (this.#isSyncing) return;
+  #noteChange(): void {
+    this.#listener?.checks.wake();
+    this.#progress.notify();
+    this.#deps.onChange?.();
+  }
+
+  /** Returns whether to check again. A worker exits with its keeper, so one that serves needs no checks. */
+  #check(): boolean {
+    if (this.#isSyncing) return true;
     const current = this.#current;
     if (!this.#directory.send('')) {
       this.#deps.log.warn('the socket keeper has exited; restarting it');
       this.set(this.#wanted);
     } else if (current && Object.keys(current.applied?.problems ?? {}).length > 0) this.#sendConfig(current);
+    return this.problem !== '';
   }
 
   #accept(socket: Socket): void {
@@ -281,7 +293,7 @@ export class KeptProcess<Config, Report> {
     socket.on('close', () => {
       if (this.#workers.delete(worker) && worker.hello?.draining === false)
         this.#deps.log.warn('the process has exited; its keeper restarts it', { pid: worker.hello.pid });
-      this.#progress.notify();
+      this.#noteChange();
     });
     socket.on('drain', () => {
       if (worker.sentRevision !== this.#sent.revision) this.#sendConfig(worker);
@@ -292,7 +304,7 @@ export class KeptProcess<Config, Report> {
       if (!applied) return;
       worker.applied = { revision: applied.revision, problems: { ...applied.problems } };
       this.#drainReplaced();
-      this.#progress.notify();
+      this.#noteChange();
     });
     this.#sendConfig(worker);
   }

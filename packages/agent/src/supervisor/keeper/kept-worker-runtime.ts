@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { getSystemErrorMessage, getSystemErrorName } from 'node:util';
-import { AppError, type Clock, installPaths } from '#base';
+import { AppError, type Clock, installPaths, Ticker } from '#base';
 import {
   type AgentMessage,
   agentGrantName,
@@ -15,7 +15,7 @@ import {
   type WorkerMessage,
 } from './protocol.ts';
 
-/** Interval in milliseconds at which a kept worker checks that its keeper runs, and looks for a missing agent. */
+/** Interval in milliseconds at which a kept worker looks for a missing agent. */
 const reconnectMs = 250;
 /** Maximum time in milliseconds that a replaced proxy process keeps serving its open connections. Then it closes them. */
 const drainTimeoutMs = 3_600_000;
@@ -60,9 +60,12 @@ export function runKeptWorker<Config, Report>(
 ): void {
   const [build = '', uid = ''] = process.argv.slice(2);
   const keeperPid = process.ppid;
-  const openSocket = loadSocketAddon();
+  const { openSocket, exitWithKeeper } = loadSocketAddon();
   const stored = readStoredConfig<Config>();
   dropPrivileges(Number(uid));
+  // Without its keeper, a worker can't open sockets, and its listeners would block those of the next one.
+  exitWithKeeper();
+  if (process.ppid !== keeperPid) process.exit(1);
   let agent: Socket | undefined;
   let draining = false;
   const send = (message: WorkerMessage<Report>): boolean => {
@@ -79,33 +82,33 @@ export function runKeptWorker<Config, Report>(
     clock.after(drainTimeoutMs, () => process.exit(0));
     void service.drain().then(() => process.exit(0));
   };
-  const connect = (): void => {
-    // Without its keeper, a worker can't open sockets, and its listeners would block those of the next one.
-    if (process.ppid !== keeperPid) process.exit(1);
-    if (agent && !agent.destroyed) return;
+  const connect = (): boolean => {
     try {
       agent = new Socket({ fd: openSocket(agentGrantName), readable: true, writable: true });
     } catch {
-      return;
+      return false;
     }
+    agent.once('close', () => reconnect.wake());
     onKeeperMessages(agent, onMessage);
     send({ hello: { pid: process.pid, build, draining } });
+    return true;
   };
+  const reconnect = new Ticker(clock, reconnectMs, () => !connect(), { unref: false });
   if (stored !== undefined) service.apply(stored);
-  connect();
-  clock.every(reconnectMs, connect);
+  if (!connect()) reconnect.wake();
 }
 
-function loadSocketAddon(): (name: string) => number {
-  const addon = { exports: {} as { request(name: string): number } };
+function loadSocketAddon(): { openSocket(name: string): number; exitWithKeeper(): void } {
+  const addon = { exports: {} as { request(name: string): number; exitWithKeeper(): void } };
   process.dlopen(addon, join(installPaths.native, 'prebuilt', `serai-sockets-${process.arch}.node`));
-  return (name) => {
+  const openSocket = (name: string): number => {
     const fd = addon.exports.request(name);
     if (fd >= 0) return fd;
     throw new AppError('unavailable', getSystemErrorMessage(fd), {
       context: { errno: getSystemErrorName(fd) },
     });
   };
+  return { openSocket, exitWithKeeper: addon.exports.exitWithKeeper };
 }
 
 /** A missing or damaged file only means that the worker waits for its agent. */

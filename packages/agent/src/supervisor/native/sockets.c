@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A Node-API addon for workers of the socket keeper. `request(name)` returns the descriptor of that socket, or a negative
-// errno. It blocks until the keeper replies, and the keeper never waits for the network.
+// errno. It blocks until the keeper replies, and the keeper never waits for the network. `exitWithKeeper()` has the
+// kernel kill the worker when its keeper exits. A change of the user undoes that.
 // The few declarations of Node-API and the C library are repeated here so that the addon builds without headers.
 
 #include "socket-reply.h"
@@ -17,8 +18,10 @@ int napi_create_int32(env, int, value *result);
 long send(int fd, const void *data, unsigned long bytes, int flags);
 long recvmsg(int fd, struct msghdr_ *, int flags);
 int *__errno_location(void);
+int prctl(int option, ...);
 
 enum { EINTR_ = 4, EINVAL_ = 22, EMFILE_ = 24, EPIPE_ = 32, MSG_CMSG_CLOEXEC_ = 0x40000000 };
+enum { PR_SET_PDEATHSIG_ = 1, SIGKILL_ = 9 };
 
 static int exchange(const char *name) {
   int error = 0;
@@ -47,9 +50,18 @@ static value request(env node, void *call) {
   return result;
 }
 
+static value exitWithKeeper(env node, void *call) {
+  (void)node;
+  (void)call;
+  prctl(PR_SET_PDEATHSIG_, (unsigned long)SIGKILL_, 0UL, 0UL, 0UL);
+  return 0;
+}
+
 value napi_register_module_v1(env node, value exports) {
   value function;
   if (napi_create_function(node, 0, 0, request, 0, &function) == 0)
     napi_set_named_property(node, exports, "request", function);
+  if (napi_create_function(node, 0, 0, exitWithKeeper, 0, &function) == 0)
+    napi_set_named_property(node, exports, "exitWithKeeper", function);
   return exports;
 }

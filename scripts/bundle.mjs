@@ -21,6 +21,17 @@ const uiEntries = {
   'icon.svg': 'icon.svg',
 };
 
+/** The entry points of the agent's helper processes and threads. */
+const workerEntries = [
+  'jobspec/parse-worker.ts',
+  'artifact/fetch/artifact-fetcher.ts',
+  'agent/build/template-evaluator.ts',
+  'agent/consul/dns-worker.ts',
+  'ingress/proxy/ingress-worker.ts',
+  'mesh/proxy/mesh-worker.ts',
+  'engine/embedded/checkpoint-worker.ts',
+];
+
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 /** An optional argument selects a separate output directory, for packaging. */
 const dist = process.argv[2] ?? join(root, 'dist');
@@ -126,21 +137,10 @@ function plainBuiltins() {
 
 async function bundle(outdir) {
   const lazy = new Set();
-  const program = await build({
-    entryPoints: {
-      serai: entry,
-      'parse-worker': join(root, 'packages/agent/src/jobspec/parse-worker.ts'),
-      'artifact-fetcher': join(root, 'packages/agent/src/artifact/fetch/artifact-fetcher.ts'),
-      'template-evaluator': join(root, 'packages/agent/src/agent/build/template-evaluator.ts'),
-      'dns-worker': join(root, 'packages/agent/src/agent/consul/dns-worker.ts'),
-      'ingress-worker': join(root, 'packages/agent/src/ingress/proxy/ingress-worker.ts'),
-      'mesh-worker': join(root, 'packages/agent/src/mesh/proxy/mesh-worker.ts'),
-      'checkpoint-worker': join(root, 'packages/agent/src/engine/embedded/checkpoint-worker.ts'),
-    },
+  const options = {
     outdir,
     outExtension: { '.js': '.mjs' },
     bundle: true,
-    splitting: true,
     format: 'esm',
     platform: 'node',
     target: 'node24',
@@ -155,7 +155,16 @@ async function bundle(outdir) {
     logLevel: 'warning',
     metafile: true,
     plugins: [lazyLibraries(lazy), plainBuiltins()],
-  });
+  };
+  const [program, workers] = await Promise.all([
+    build({ ...options, entryPoints: { serai: entry }, splitting: true }),
+    // A file of its own has only what a worker uses. Shared chunks would cost each process megabytes of memory.
+    build({
+      ...options,
+      entryNames: '[name]',
+      entryPoints: workerEntries.map((path) => join(root, 'packages/agent/src', path)),
+    }),
+  ]);
   await build({
     entryPoints: [join(root, 'packages/agent/src/cli/output/print-version.ts')],
     outfile: join(outdir, 'version.cjs'),
@@ -197,7 +206,7 @@ async function bundle(outdir) {
 
   const pages = await bundleUi(join(outdir, 'ui'));
   await writeParts(outdir, [
-    ...Object.keys({ ...program.metafile.inputs, ...pages.metafile.inputs }).map((path) => join(root, path)),
+    ...Object.keys({ ...program.metafile.inputs, ...workers.metafile.inputs, ...pages.metafile.inputs }).map((path) => join(root, path)),
     ...Object.keys(libraries.metafile.inputs).map((path) => join(root, 'packages/agent', path)),
   ]);
 }

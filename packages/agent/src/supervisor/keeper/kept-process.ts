@@ -241,7 +241,7 @@ export class KeptProcess<Config, Report> {
 
   async #listen(): Promise<void> {
     const { directory, entry, nodeFlags } = this.#options;
-    // The entry imports its chunks by their content hashes, so it changes whenever the worker's code does.
+    // The bundled entry contains all of the worker's code.
     const identity = [process.execPath, process.version, nodeFlags, entry, readFileSync(entry, 'utf8')];
     this.#build = createHash('sha256').update(JSON.stringify(identity)).digest('hex').slice(0, 16);
     makeDirectory(directory, 0o700);

@@ -31,6 +31,8 @@ export const oldestVersions: Readonly<Partial<Record<HostProgram, string>>> = {
 
 /** Timeout in milliseconds for a program to print its version. After it, the version counts as unknown. */
 const versionTimeoutMs = 5_000;
+/** Number of host checks that share one reading of the facts that rarely change without a reboot. */
+const checksPerSystemRead = 20;
 
 /** What the host check knows about a machine, apart from its firewall rules. */
 export interface HostFacts {
@@ -56,6 +58,8 @@ export class HostFactReader {
   readonly #host: HostAccess;
   readonly #cniPath: string;
   readonly #versions = new Map<HostProgram, string>();
+  #system: Pick<HostFacts, 'osRelease' | 'controllers'> | undefined;
+  #checks = 0;
 
   constructor({ cniPath }: { readonly cniPath: string }, host: HostAccess) {
     this.#cniPath = cniPath;
@@ -67,10 +71,14 @@ export class HostFactReader {
     const isOn = async (path: string): Promise<boolean> => (await read(path))?.trim() === '1';
     const isRestricted = !isRoot && (await isOn('/proc/sys/kernel/apparmor_restrict_unprivileged_userns'));
     const found = await Promise.all(programs.map(async (name) => [name, await this.#version(name)] as const));
-    return {
+    if (this.#checks++ % checksPerSystemRead === 0) this.#system = undefined;
+    this.#system ??= {
       osRelease: (await read('/etc/os-release')) ?? (await read('/usr/lib/os-release')) ?? '',
-      isRoot,
       controllers: await this.#controllers(),
+    };
+    return {
+      ...this.#system,
+      isRoot,
       isSelinuxEnforcing: await isOn('/sys/fs/selinux/enforce'),
       deniesUserNamespaces: isRestricted && (await read('/proc/self/attr/current'))?.trim() === 'unconfined',
       programs: Object.fromEntries(found.filter(([, version]) => version !== undefined)),

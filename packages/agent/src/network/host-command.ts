@@ -47,10 +47,8 @@ const systemDirectories = ['/usr/local/sbin', '/usr/sbin', '/sbin', '/usr/local/
 
 /** Returns the directories in which networking commands are searched. */
 export function commandSearchPath(): string[] {
-  return [
-    ...(process.env['PATH'] ?? '').split(':').filter((directory) => directory !== ''),
-    ...systemDirectories,
-  ];
+  const inherited = (process.env['PATH'] ?? '').split(':').filter((directory) => directory !== '');
+  return [...new Set([...inherited, ...systemDirectories])];
 }
 
 /** Runs a networking command on the host, with a timeout and bounded output. */

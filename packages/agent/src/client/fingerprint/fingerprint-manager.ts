@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Runs the fingerprinters: all once before the node registers, the periodic ones and the drivers from then on.
 
-import { type Clock, type Logger, TaskSet } from '#base';
+import { type Clock, type Logger, Notifier, TaskSet } from '#base';
 import type { HostReader } from '../host/host-reader.ts';
 import type { ClientOptions } from '../options.ts';
 import type { DriverChange, DriverFingerprints, DriverState } from './driver-fingerprints.ts';
@@ -30,6 +30,7 @@ export class FingerprintManager {
   readonly #work: TaskSet;
   readonly #fingerprinters: readonly Fingerprinter[];
   readonly #parts: Fingerprint[];
+  readonly #ticks = new Map<number, Notifier>();
   #driverRound: Promise<boolean> | undefined;
 
   constructor(options: ClientOptions, dependencies: FingerprintDependencies) {
@@ -77,12 +78,28 @@ export class FingerprintManager {
   }
 
   #repeat(name: string, periodMs: number, round: () => Promise<boolean>): void {
+    const ticks = this.#ticksEvery(periodMs);
     this.#work.run(`fingerprint ${name}`, async (signal) => {
       while (!signal.aborted) {
-        await this.#deps.clock.sleep(periodMs, signal);
+        await ticks.next(signal);
         if (await round()) this.#deps.onChange();
       }
     });
+  }
+
+  /** Returns the timer that all fingerprinters with one period share, so that the process wakes once for them. */
+  #ticksEvery(periodMs: number): Notifier {
+    const known = this.#ticks.get(periodMs);
+    if (known) return known;
+    const ticks = new Notifier();
+    this.#ticks.set(periodMs, ticks);
+    this.#work.run('fingerprint timer', async (signal) => {
+      while (!signal.aborted) {
+        await this.#deps.clock.sleep(periodMs, signal);
+        ticks.notify();
+      }
+    });
+    return ticks;
   }
 
   /** Runs one fingerprinter and returns whether its result changed. A failure keeps the last result. */

@@ -2,7 +2,9 @@
 // Detects this node's devices: GPUs and accelerators automatically, and those under /dev that the operator configures.
 
 import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { AppError, Glob, type Logger } from '#base';
 import { boolField, parseDriverConfig, stringListField } from '#model';
@@ -106,6 +108,8 @@ const deviceHost: DeviceHost = {
   list: (path) => readdir(path).catch(() => []),
   nvidiaSmi: async (args) => {
     const env = { PATH: process.env['PATH'] ?? '' };
+    // Failing to start a program costs as much as starting it.
+    if (!env.PATH.split(':').some((directory) => existsSync(join(directory, 'nvidia-smi')))) return undefined;
     const run = promisify(execFile)('nvidia-smi', args, {
       env,
       timeout: nvidiaTimeoutMs,

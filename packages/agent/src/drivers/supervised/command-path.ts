@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Resolves a task's `command` to an executable.
 
-import { constants } from 'node:fs';
+import { constants, existsSync } from 'node:fs';
 import { access, stat } from 'node:fs/promises';
 import { dirname, isAbsolute, join, relative } from 'node:path';
 import { AppError, SafeDir } from '#base';
@@ -77,7 +77,8 @@ export async function findInPath(name: string, path: string | undefined): Promis
     .split(':')
     .filter(isAbsolute)) {
     const candidate = join(directory, name);
-    if ((await examine(candidate)) === 'executable') return candidate;
+    // Driver fingerprints repeat this search, and a synchronous miss is much cheaper.
+    if (existsSync(candidate) && (await examine(candidate)) === 'executable') return candidate;
   }
   return undefined;
 }

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Reads the operator's CNI networks from `cni_config_dir`.
 
-import { readdir, readFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '#base';
 import { type CniNetwork, parseCniNetwork } from './network-config.ts';
+import { namesIn } from './plugin-directories.ts';
 
 /** The CNI networks loaded from configuration files, and the problems found in them. */
 export interface NetworkFiles {
@@ -18,10 +19,8 @@ export interface NetworkFiles {
 export async function readCniNetworks(directory: string): Promise<NetworkFiles> {
   const networks = new Map<string, CniNetwork>();
   const problems: string[] = [];
-  const files = (await readdir(directory).catch(() => [])).filter((name) =>
-    /\.(conf|conflist|json)$/.test(name),
-  );
-  for (const file of files.sort()) {
+  const files = namesIn(directory).filter((name) => /\.(conf|conflist|json)$/.test(name));
+  for (const file of files) {
     const path = join(directory, file);
     try {
       const network = parseCniNetwork(await readFile(path, 'utf8'), path);

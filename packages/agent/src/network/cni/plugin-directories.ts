@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// Locates the host's CNI plugins.
+// Locates the host's CNI plugins. Lookups are synchronous, because fingerprinters repeat them, and the thread pool costs
+// many times more than they do.
 
-import { access, constants, readdir } from 'node:fs/promises';
+import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { AppError } from '#base';
 
@@ -17,7 +18,7 @@ export function cniPluginDirectories(cniPath: string): readonly string[] {
 export async function findPlugin(directories: readonly string[], type: string): Promise<string> {
   for (const directory of directories) {
     const path = join(directory, type);
-    if (await isExecutable(path)) return path;
+    if (isExecutable(path)) return path;
   }
   throw new AppError('not-found', missingPlugins([type], directories));
 }
@@ -34,17 +35,28 @@ export function missingPlugins(types: readonly string[], directories: readonly s
 export async function listPlugins(directories: readonly string[]): Promise<ReadonlyMap<string, string>> {
   const found = new Map<string, string>();
   for (const directory of directories) {
-    for (const name of (await readdir(directory).catch(() => [])).sort()) {
+    for (const name of namesIn(directory)) {
       const path = join(directory, name);
-      if (!found.has(name) && (await isExecutable(path))) found.set(name, path);
+      if (!found.has(name) && isExecutable(path)) found.set(name, path);
     }
   }
   return found;
 }
 
-async function isExecutable(path: string): Promise<boolean> {
-  return await access(path, constants.X_OK).then(
-    () => true,
-    () => false,
-  );
+/** Returns the sorted names in a directory, or none if it can't be read. */
+export function namesIn(directory: string): string[] {
+  try {
+    return existsSync(directory) ? readdirSync(directory).sort() : [];
+  } catch {
+    return [];
+  }
+}
+
+function isExecutable(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return true;
+  } catch {
+    return false;
+  }
 }

@@ -2,9 +2,10 @@
 // The host access that networking needs: commands, and files under /proc and /sys.
 
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
-import { access, readdir, readFile, writeFile } from 'node:fs/promises';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { commandSearchPath, type RunHostCommand, runHostCommand } from './host-command.ts';
+import { watchHostNetwork } from './host-watch.ts';
 import { isNamespace } from './namespaces.ts';
 
 /** The host commands and kernel files that allocation networking uses. */
@@ -21,6 +22,8 @@ export interface NetworkHost {
   readonly isNamespace: (path: string) => Promise<boolean>;
   readonly exists: (path: string) => Promise<boolean>;
   readonly hasCommand: (name: string) => Promise<boolean>;
+  /** Reports changes of the kernel's rules, routes and links until it resolves. Without it, they are polled. */
+  readonly watch?: typeof watchHostNetwork;
   /** Whether the agent may create namespaces. */
   readonly isRoot: boolean;
 }
@@ -41,17 +44,9 @@ export const networkHost: NetworkHost = {
     return true;
   },
   isNamespace,
-  exists,
-  hasCommand: async (name) => {
-    const found = await Promise.all(commandSearchPath().map((directory) => exists(join(directory, name))));
-    return found.includes(true);
-  },
+  // Synchronous, because fingerprinters repeat these lookups, and the thread pool costs many times more than they do.
+  exists: async (path) => existsSync(path),
+  hasCommand: async (name) => commandSearchPath().some((directory) => existsSync(join(directory, name))),
+  watch: watchHostNetwork,
   isRoot: process.getuid?.() === 0,
 };
-
-async function exists(path: string): Promise<boolean> {
-  return await access(path).then(
-    () => true,
-    () => false,
-  );
-}

@@ -9,6 +9,7 @@ import type { ClientDependencies, ClientOptions } from '../options.ts';
 import { NodeAddresses } from './backend-guard.ts';
 import { NodeClusterNetwork, type NodeClusterNetworkDependencies } from './cluster-network.ts';
 import { clusterFingerprinter, networkFingerprinters } from './fingerprinters.ts';
+import { ChangeGate, HostChanges } from './host-changes.ts';
 import { hostCheckFingerprinter } from './host-check.ts';
 
 /** A client's allocation networking, and the fingerprinters that advertise it. */
@@ -30,17 +31,19 @@ export function buildNetworks(
   },
 ): ClientNetworks {
   const { stateDir, networks: options, ingress } = clientOptions;
-  const { networkHost: machine, random, drivers } = dependencies;
+  const { networkHost: machine, random, drivers, clock } = dependencies;
   const { log, attribute } = client;
   if (!machine) return { networks: undefined, fingerprinters: [] };
   const makerOf = (driver: string) => namespaceManagerOf(drivers, driver);
   const dockerGateway = (): string | undefined => attribute('driver.docker.bridge_ip');
   // Only a server's own client is introduced in process.
   const isServer = dependencies.introduce !== undefined;
+  const changes = new HostChanges();
   const cluster = new NodeClusterNetwork(clientOptions, {
     ...dependencies,
     ...client,
     machine,
+    changes,
     isServer,
     networks: () => networks,
   });
@@ -56,7 +59,10 @@ export function buildNetworks(
     fingerprinters: [
       ...networkFingerprinters(new NetworkDetector(options, machine), { log }),
       clusterFingerprinter({ machine, isServer, conditions: () => cluster.conditions() }),
-      hostCheckFingerprinter({ networks: options, ingress }, { machine, firewall: networks.firewall }),
+      hostCheckFingerprinter(
+        { networks: options, ingress },
+        { machine, firewall: networks.firewall, gate: new ChangeGate(changes, clock), dockerGateway },
+      ),
     ],
   };
 }

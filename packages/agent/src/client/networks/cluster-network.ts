@@ -42,6 +42,7 @@ import {
 import { hasReason, isOutage, type RpcCaller } from '#rpc';
 import type { ClientOptions } from '../options.ts';
 import type { TaskResolvers } from '../task/task-resolvers.ts';
+import { ChangeGate, type HostChanges } from './host-changes.ts';
 import { ServerAddresses } from './server-addresses.ts';
 
 /** Maximum wait in milliseconds of a node's blocking query for changes of the cluster network. */
@@ -54,6 +55,8 @@ const maxTunnelKeyAgeMs = 30 * 86_400_000;
 const roundMs = 1_000;
 /** Number of rounds between two checks of the host's rules, routes and programs. */
 const roundsPerCheck = 5;
+/** Pause in milliseconds between rounds on a node that has no peers to probe and no changes to check. */
+const idleRoundMs = 15_000;
 const retryBackoff = { minMs: 200, maxMs: 3_000 };
 /** Pause in milliseconds before servers of an older release are asked again. */
 const oldServersMs = 30_000;
@@ -61,6 +64,7 @@ const oldServersMs = 30_000;
 /** What a client's part of the cluster network needs from the rest of the agent. */
 export interface NodeClusterNetworkDependencies {
   readonly machine: NetworkHost;
+  readonly changes: HostChanges;
   readonly rpc: RpcCaller;
   readonly clock: Clock;
   readonly random: Random;
@@ -85,6 +89,11 @@ export class NodeClusterNetwork implements ClusterLink {
   readonly #servers: ServerAddresses;
   readonly #viewChanged = new Notifier();
   readonly #roundWanted = new Notifier();
+  readonly #repairGate: ChangeGate;
+  readonly #routesGate: ChangeGate;
+  #routes: string[] = [];
+  /** Whether the view has changed, or a report has failed, since the last check began. */
+  #isUnsettled = false;
   #key: TunnelKey | undefined;
   /** What the servers were last told about this node, and about its paths. */
   #told = { member: '', paths: '' };
@@ -97,6 +106,8 @@ export class NodeClusterNetwork implements ClusterLink {
     this.#options = options;
     this.#deps = dependencies;
     this.#work = new TaskSet(dependencies.log);
+    this.#repairGate = new ChangeGate(dependencies.changes, dependencies.clock);
+    this.#routesGate = new ChangeGate(dependencies.changes, dependencies.clock);
     const { networks, minDynamicPort, maxDynamicPort } = options;
     this.#servers = new ServerAddresses(() => [
       ...options.clusterNetwork.serverHosts,
@@ -123,10 +134,12 @@ export class NodeClusterNetwork implements ClusterLink {
 
   /** Call it after the networks' records are loaded, and before allocations are restored. */
   async start(): Promise<void> {
-    if (!this.#deps.machine.isRoot) return;
+    const { machine, changes, log } = this.#deps;
+    if (!machine.isRoot) return;
     await this.#member.load();
     this.#key = await loadTunnelKey(this.#keyPath);
     if (this.#member.isActive) await this.#member.sync().catch(() => {});
+    this.#work.run('host changes', (signal) => changes.follow(machine, log, signal));
     this.#work.run('cluster network', (signal) => this.#maintain(signal));
   }
 
@@ -261,6 +274,7 @@ export class NodeClusterNetwork implements ClusterLink {
         // Lets a waiting allocation record its address first, so that one run of nft covers both.
         await clock.sleep(0, signal);
         await this.#member.sync().catch(() => {});
+        this.#isUnsettled = true;
         this.#roundWanted.notify();
       } catch (error) {
         if (signal.aborted) throw error;
@@ -279,12 +293,13 @@ export class NodeClusterNetwork implements ClusterLink {
     const member = this.#member;
     for (let checkedMs = Number.NEGATIVE_INFINITY; ; ) {
       const isDue = clock.monotonicMs() - checkedMs >= roundMs * roundsPerCheck;
-      if (isDue) checkedMs = clock.monotonicMs();
+      if (isDue) [checkedMs, this.#isUnsettled] = [clock.monotonicMs(), false];
       try {
         const isUsed = this.#isHub || member.isActive;
         if (isUsed && !this.#isStarted && (await clusterHostProblems(machine)).local === '')
           this.#startFollowing();
-        if (isDue) await member.repair();
+        if (member.isFailing) this.#repairGate.open();
+        if (isDue) await this.#repairGate.run(() => member.repair());
         await member.probe(this.#options.clusterNetwork.serverHosts.filter((host) => isIPv4(host)));
         await member.save();
       } catch (error) {
@@ -292,13 +307,22 @@ export class NodeClusterNetwork implements ClusterLink {
       }
       // Not awaited: probes and repairs go on while no server responds.
       this.#tell(isDue, signal);
-      const done = new AbortController();
-      const either = AbortSignal.any([signal, done.signal]);
-      const pauseMs = member.isActive ? roundMs : roundMs * roundsPerCheck;
-      await Promise.race([clock.sleep(pauseMs, either), this.#roundWanted.next(either)]).finally(() =>
-        done.abort(),
-      );
+      await this.#nextRound(signal);
     }
+  }
+
+  async #nextRound(signal: AbortSignal): Promise<void> {
+    const { clock, changes } = this.#deps;
+    const { isActive, hasPeers, isFailing } = this.#member;
+    const isIdle = isActive && !(hasPeers || isFailing || this.#isUnsettled || this.#repairGate.isOpen);
+    const busyMs = isActive ? roundMs : roundMs * roundsPerCheck;
+    const done = new AbortController();
+    const either = AbortSignal.any([signal, done.signal]);
+    await Promise.race([
+      clock.sleep(isIdle ? idleRoundMs : busyMs, either),
+      this.#roundWanted.next(either),
+      ...(isIdle ? [changes.changed.next(either)] : []),
+    ]).finally(() => done.abort());
   }
 
   #telling = false;
@@ -321,6 +345,7 @@ export class NodeClusterNetwork implements ClusterLink {
         });
         this.#told.paths = JSON.stringify(Paths);
       } catch (error) {
+        this.#isUnsettled = true;
         if (!signal.aborted)
           this.#deps.log.debug('failed to report to the servers about the cluster network', { error });
       } finally {
@@ -340,7 +365,7 @@ export class NodeClusterNetwork implements ClusterLink {
     const { rpc, machine, node, isServer } = this.#deps;
     const [{ tunnel }, Routes, Servers] = await Promise.all([
       clusterHostProblems(machine),
-      this.#member.host.routes(),
+      this.#currentRoutes(),
       this.#servers.list(),
     ]);
     const key = await this.#currentKey();
@@ -364,6 +389,15 @@ export class NodeClusterNetwork implements ClusterLink {
       if (!isOutage(error) && !signal.aborted) this.#joinProblem = AppError.from(error).message;
       throw error;
     }
+  }
+
+  async #currentRoutes(): Promise<string[]> {
+    // Events arrive up to a second late, and the servers judge a join by these routes.
+    if (this.#told.member === '') this.#routesGate.open();
+    await this.#routesGate.run(async () => {
+      this.#routes = await this.#member.host.routes();
+    });
+    return this.#routes;
   }
 
   /** A key is replaced only while the servers respond, since the peers drop the node's packets until they have the new one. */

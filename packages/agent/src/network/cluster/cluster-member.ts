@@ -116,6 +116,15 @@ export class ClusterMember {
     return this.#range !== '';
   }
 
+  get hasPeers(): boolean {
+    return this.#peers.length > 0;
+  }
+
+  /** Whether the last attempt to apply the rules and routes failed. */
+  get isFailing(): boolean {
+    return this.#problems.rules !== '';
+  }
+
   get hasAllocations(): boolean {
     return [...this.#deps.networks()].some(({ cluster }) => cluster);
   }
@@ -174,7 +183,7 @@ export class ClusterMember {
     const isDamaged = await this.#mutex.take('', () => this.host.check());
     if (isDamaged) this.ipv6.forget();
     if (isDamaged) this.#deps.log.warn('restoring rules of the cluster network that another program removed');
-    if (isDamaged || this.#problems.rules !== '') await this.sync();
+    if (isDamaged || this.isFailing) await this.sync();
   }
 
   /** Probes the peers that are due, and changes their paths. `servers` are further addresses of relays. */

@@ -2,6 +2,7 @@
 // The leader copies the region's public keys to Vault whenever a root key is added or removed.
 
 import type { JsonWebKey } from 'node:crypto';
+import { once } from 'node:events';
 import { AppError, type TaskSet } from '#base';
 import { type KeyRing, signToken } from '#secrets';
 import { activeRootKey, type RowChange, rootKeys } from '#state';
@@ -14,7 +15,7 @@ import {
 } from '#vault';
 import type { VaultContext } from './context.ts';
 
-/** Interval in milliseconds at which the leader retries a failed copy of its keys and notices reloaded `vault` blocks. */
+/** Interval in milliseconds at which the leader retries a failed copy of its keys. */
 const vaultKeyRetryMs = 15_000;
 /** Lifetime in seconds of the JWT with which the leader logs in to Vault. */
 const loginSeconds = 60;
@@ -43,14 +44,19 @@ export class VaultKeyPublisher {
   }
 
   start(tasks: TaskSet): void {
-    tasks.run('vault keys', async (signal) => {
-      const { vaults, clock } = this.#context;
-      while (!signal.aborted) {
-        this.#changed = new AbortController();
-        await Promise.all(vaults.all.map((cluster) => this.#publish(cluster, signal)));
-        await clock.sleep(vaultKeyRetryMs, AbortSignal.any([signal, this.#changed.signal])).catch(() => {});
-      }
-    });
+    const unsubscribe = this.#context.vaults.onChange(() => this.#changed.abort());
+    tasks.run('vault keys', (signal) => this.#keepPublishing(signal).finally(unsubscribe));
+  }
+
+  async #keepPublishing(signal: AbortSignal): Promise<void> {
+    const { vaults, clock } = this.#context;
+    while (!signal.aborted) {
+      this.#changed = new AbortController();
+      const woken = AbortSignal.any([signal, this.#changed.signal]);
+      const current = await Promise.all(vaults.all.map((cluster) => this.#publish(cluster, signal)));
+      if (current.includes(false)) await clock.sleep(vaultKeyRetryMs, woken).catch(() => {});
+      else if (!woken.aborted) await once(woken, 'abort');
+    }
   }
 
   onCommit(changes: readonly RowChange[]): void {
@@ -99,22 +105,25 @@ export class VaultKeyPublisher {
     return result;
   }
 
-  async #publish(cluster: VaultClusterOptions, signal: AbortSignal): Promise<void> {
+  /** Returns false if it must be retried. */
+  async #publish(cluster: VaultClusterOptions, signal: AbortSignal): Promise<boolean> {
     const { store, log } = this.#context;
-    if (cluster.jwtMount === undefined || cluster.auth.kind !== 'identity') return;
+    if (cluster.jwtMount === undefined || cluster.auth.kind !== 'identity') return true;
     const ids = rootKeys(store.snapshot())
       .filter(({ Withdrawn }) => !Withdrawn)
       .map(({ KeyID }) => KeyID)
       .join();
-    if (this.#outcomes.get(cluster) === ids) return;
+    if (this.#outcomes.get(cluster) === ids) return true;
     try {
       await this.#sync(cluster, signal);
       this.#outcomes.set(cluster, ids);
+      return true;
     } catch (error) {
       const reason = AppError.from(error).message;
-      if (signal.aborted || this.#outcomes.get(cluster) === reason) return;
+      if (signal.aborted || this.#outcomes.get(cluster) === reason) return false;
       this.#outcomes.set(cluster, reason);
       log.warn('failed to copy the public keys to Vault; retrying', { cluster: cluster.name, reason });
+      return false;
     }
   }
 

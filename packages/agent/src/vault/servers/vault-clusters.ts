@@ -27,6 +27,7 @@ export class VaultClusters {
   /** Token issuers by cluster name. */
   #issuers = new Map<string, VaultTokenIssuer>();
   readonly #callers = new WeakMap<VaultClusterOptions, VaultCaller>();
+  readonly #listeners = new Set<() => void>();
   #started = false;
 
   constructor(options: readonly VaultClusterOptions[], dependencies: VaultClustersDependencies) {
@@ -86,12 +87,19 @@ export class VaultClusters {
     await Promise.all(this.issuers.map((issuer) => issuer.stop()));
   }
 
+  /** Calls `listener` after the options have changed. Returns the function that unsubscribes it. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
   /** Applies reloaded options. The old issuers stop only after the new ones have started. */
   async configure(options: readonly VaultClusterOptions[]): Promise<void> {
     if (isSame(this.#options, options)) return;
     const before = this.issuers;
     this.#options = options;
     if (this.#started) await this.start();
+    for (const listener of this.#listeners) listener();
     await Promise.all(before.map((issuer) => issuer.stop()));
   }
 

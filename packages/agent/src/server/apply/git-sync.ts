@@ -38,14 +38,19 @@ export class GitSourceSync {
     this.#context = context;
   }
 
-  /** Starts the syncs that are due. Call it about once a second. They end with `tasks`. */
-  tick(tasks: TaskSet): void {
+  /** Starts the syncs that are due, which end with `tasks`. Returns the milliseconds until the next may be due. */
+  tick(tasks: TaskSet): number {
     const { store, clock } = this.#context;
     const state = store.snapshot();
     for (const name of this.#progress.keys()) if (!state.get('gitSources', name)) this.#progress.delete(name);
+    let restMs = Number.POSITIVE_INFINITY;
     for (const source of state.list('gitSources')) {
       const progress = this.#progressOf(source);
-      if (source.Paused || progress.dueMs > clock.monotonicMs()) continue;
+      if (source.Paused) continue;
+      const leftMs = progress.dueMs - clock.monotonicMs();
+      // After a sync that is in progress or starts now, the next is at least one interval away.
+      restMs = Math.min(restMs, leftMs > 0 && Number.isFinite(leftMs) ? leftMs : source.Interval / 1e6);
+      if (leftMs > 0) continue;
       progress.dueMs = Number.POSITIVE_INFINITY;
       tasks.run(`Git source ${source.Name}`, (signal) =>
         this.sync(source.Name, signal).finally(() => {
@@ -53,6 +58,7 @@ export class GitSourceSync {
         }),
       );
     }
+    return restMs;
   }
 
   /** Fetches and applies a source, after any sync of it that is in progress, and stores the result. */

@@ -21,8 +21,6 @@ import { dueCopy, isObsolete, settleCopy } from './kept-copies.ts';
 import { relocate } from './relocate.ts';
 import { verifyBackups } from './repositories.ts';
 
-/** Interval in milliseconds at which the leader looks for backups and kept copies that are due. */
-export const backupTickMs = 5_000;
 /** Maximum number of volumes that are backed up or verified at the same time. The others wait. */
 const maxBackupsAtOnce = 4;
 /** Timeout in milliseconds for one backup, verification, restore or move. After it, the operation fails. */
@@ -58,8 +56,8 @@ export class BackupService {
     if (changes.some(({ table }) => table === 'backupOperations')) this.tick();
   }
 
-  /** Starts whatever is due. */
-  tick(): void {
+  /** Starts whatever is due. Returns the milliseconds until the next scheduled backup, or 0 while there is work. */
+  tick(): number {
     const state = this.#context.store.snapshot();
     const nowMs = this.#context.clock.nowMs();
     for (const operation of openBackupOperations(state)) {
@@ -74,6 +72,7 @@ export class BackupService {
         this.#tasks.run('kept copies', (signal) => this.#tidy(row.ID, signal));
     if (!this.#isScheduling && isBackupDue(state, nowMs))
       this.#tasks.run('scheduled backup', () => this.#schedule());
+    return this.#active.size + this.#busy.size > 0 ? 0 : nextBackupMs(state) - nowMs;
   }
 
   async #schedule(): Promise<void> {
@@ -160,12 +159,16 @@ export class BackupService {
   }
 }
 
-function isBackupDue(state: StateReader, nowMs: number): boolean {
+/** Returns when the next scheduled backup is due, in Unix milliseconds. Infinity if there is no schedule. */
+function nextBackupMs(state: StateReader): number {
   const settings = backupSettings(state);
-  if (!settings || settings.Interval === 0 || settings.Epoch === 0) return false;
-  return (
-    Date.parse(settings.NextRun) <= nowMs && !openBackupOperations(state).some(({ Scheduled }) => Scheduled)
-  );
+  if (!settings || settings.Interval === 0 || settings.Epoch === 0) return Number.POSITIVE_INFINITY;
+  const atMs = Date.parse(settings.NextRun);
+  return Number.isNaN(atMs) ? Number.POSITIVE_INFINITY : atMs;
+}
+
+function isBackupDue(state: StateReader, nowMs: number): boolean {
+  return nextBackupMs(state) <= nowMs && !openBackupOperations(state).some(({ Scheduled }) => Scheduled);
 }
 
 function scheduleBackup(tx: Tx, { nowMs, nowIso, uuid }: Stamp): void {

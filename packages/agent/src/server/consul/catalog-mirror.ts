@@ -80,6 +80,15 @@ export class CatalogMirror {
     if (this.#nodes.size + this.#services.size > 0) this.#tasks.run('catalog', () => this.#work());
   }
 
+  /** Whether a KV tombstone or an unused claim on a service name is waiting to expire. */
+  get hasExpiringRows(): boolean {
+    const state = this.#context.store.snapshot();
+    if (state.count('kvTraces') > 0) return true;
+    return state
+      .list('serviceIndexes')
+      .some(({ Claims = [] }) => Claims.some(({ IdleSinceMs }) => IdleSinceMs !== undefined));
+  }
+
   /** Periodically syncs the servers, which change without a commit, and deletes expired KV tombstones. */
   async tick(): Promise<void> {
     const { options, writes, clock } = this.#context;

@@ -32,8 +32,6 @@ const maxConcurrentOrdersPerNamespace = 2;
 const maxLocalPerRound = 25;
 /** Minimum and maximum pause in milliseconds between two rounds of the ingress controller. */
 const pauseMs = { least: 50, most: 600_000, afterError: 5_000 };
-/** Interval in milliseconds at which the expiry of the ingress's certificates is published as a metric. */
-const gaugesMs = 10_000;
 
 /** Keeps the ingress's host owners and certificates up to date while this server leads. */
 export class IngressController {
@@ -52,12 +50,12 @@ export class IngressController {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const publish = (): void => publishCertificateExpiries(this.#context, this.#expiries);
-    const timer = this.#context.clock.every(gaugesMs, publish, { unref: true });
+    const { metrics } = this.#context;
+    const unregister = metrics.onRead(() => publishCertificateExpiries(this.#context, this.#expiries));
     try {
       await this.#keepReconciling(signal);
     } finally {
-      timer.cancel();
+      unregister();
       publishCertificateExpiries(this.#context, []);
     }
   }

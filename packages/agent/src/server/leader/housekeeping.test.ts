@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Evaluation } from '@serai/api';
-import { AppError, type Metrics, nullMetrics } from '#base';
+import { AppError } from '#base';
 import { upsertEvals } from '#state';
 import { mockEval, TestCluster } from '#testing';
 import type { ServerContext } from '../context.ts';
@@ -19,12 +19,11 @@ function contextWith(
     ...context,
     broker: Object.assign(Object.create(context.broker) as typeof context.broker, {
       takeCanceled: () => of.canceled?.splice(0) ?? [],
-      publishMetrics: () => {},
+      stats: () => context.broker.stats(),
     }),
     blocked: Object.assign(Object.create(context.blocked) as typeof context.blocked, {
       takeDuplicates: () => of.duplicates?.splice(0) ?? [],
       unblockDependents: () => {},
-      stats: () => ({ blocked: 3, escaped: 1 }),
     }),
     ...of.overrides,
   };
@@ -72,30 +71,12 @@ test('cancellations are retried in the next round if the write queue is full', a
     write: (...args: Parameters<typeof writes.write>) =>
       full ? Promise.reject(new AppError('limit', 'too many writes')) : writes.write(...args),
   });
-  Object.defineProperty(limited, 'depth', { value: 0 });
   const housekeeping = new Housekeeping(
     contextWith(cluster, { canceled: [open('older')], overrides: { writes: limited } }),
   );
-  await housekeeping.run();
+  assert.equal(await housekeeping.run(), true);
   assert.equal(cluster.state.evaluation('older')?.Status, 'pending');
   full = false;
-  await housekeeping.run();
+  assert.equal(await housekeeping.run(), false);
   assert.equal(cluster.state.evaluation('older')?.Status, 'canceled');
-});
-
-test('housekeeping sets the blocked evaluation, heartbeat and plan queue gauges', async (t) => {
-  const cluster = await TestCluster.start(t);
-  await cluster.addNodes(2);
-  const seen = new Map<string, number>();
-  const metrics: Metrics = { ...nullMetrics, gauge: (name, value) => void seen.set(name, value) };
-  await new Housekeeping(contextWith(cluster, { overrides: { metrics } })).run();
-  assert.deepEqual(
-    [
-      seen.get('nomad.nomad.blocked_evals.total_blocked'),
-      seen.get('nomad.nomad.blocked_evals.total_escaped'),
-      seen.get('nomad.nomad.heartbeat.active'),
-      seen.get('nomad.nomad.plan.queue_depth'),
-    ],
-    [3, 1, 2, 0],
-  );
 });

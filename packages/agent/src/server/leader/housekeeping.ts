@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// The leader's once-per-second housekeeping.
+// The leader's housekeeping of evaluations.
 
 import type { Evaluation } from '@serai/api';
-import { AppError, type Metrics } from '#base';
+import { AppError } from '#base';
 import { isTerminalEval } from '#model';
 import { dependencyWaitMessage } from '#scheduler';
 import { jobKey, upsertEvals } from '#state';
@@ -10,20 +10,10 @@ import type { LeaderContext } from './context.ts';
 
 /** Evaluations canceled by one write. */
 const maxPerWrite = 1_000;
-/** ACL tokens that expire within this time count in the `expires_soon` metric, in milliseconds. */
-const expiresSoonMs = 24 * 3_600_000;
-
-/** The gauges that only the leader publishes. */
-const leaderGauges = /^nomad\.(nomad\.(autopilot|broker|blocked_evals|heartbeat|plan)|acl\.token)\./;
-
-/** Removes the leader's gauges from a server that has stepped down, which would otherwise report their last values forever. */
-export function removeLeaderGauges(metrics: Metrics): void {
-  metrics.remove(({ name }, kind) => kind === 'gauge' && leaderGauges.test(name));
-}
 
 /**
- * The leader's once-per-second task that marks superseded evaluations as canceled in the state, unblocks those whose job
- * dependencies have changed, and publishes its gauges.
+ * The leader's duty that marks superseded evaluations as canceled in the state, and unblocks those whose job dependencies
+ * have changed.
  */
 export class Housekeeping {
   readonly #context: LeaderContext;
@@ -34,8 +24,10 @@ export class Housekeeping {
     this.#context = context;
   }
 
-  async run(): Promise<void> {
-    this.#publishMetrics();
+  /** Returns whether it must run again even if nothing is committed. */
+  async run(): Promise<boolean> {
+    // Evaluations in the broker can be superseded or blocked again without a commit.
+    const { ready, unacked, pending } = this.#context.broker.stats();
     this.#unblockDependents();
     this.#collectCanceled();
     while (this.#canceled.length > 0) {
@@ -45,10 +37,11 @@ export class Housekeeping {
       } catch (error) {
         if (!['unavailable', 'limit'].includes(AppError.from(error).code)) throw error;
         // Overloaded or stopping: the next round tries again.
-        return;
+        return true;
       }
       this.#canceled = this.#canceled.slice(part.length);
     }
+    return ready + unacked + pending > 0;
   }
 
   #unblockDependents(): void {
@@ -86,25 +79,5 @@ export class Housekeeping {
       });
       upsertEvals(tx, open);
     });
-  }
-
-  #publishMetrics(): void {
-    const { broker, blocked, heartbeats, writes, metrics } = this.#context;
-    broker.publishMetrics();
-    const stats = blocked.stats();
-    metrics.gauge('nomad.nomad.blocked_evals.total_blocked', stats.blocked);
-    metrics.gauge('nomad.nomad.blocked_evals.total_escaped', stats.escaped);
-    metrics.gauge('nomad.nomad.heartbeat.active', heartbeats.active);
-    metrics.gauge('nomad.nomad.plan.queue_depth', writes.depth);
-    metrics.gauge('nomad.acl.token.expires_soon', this.#expiringTokens());
-  }
-
-  #expiringTokens(): number {
-    const { store, clock } = this.#context;
-    const soonMs = clock.nowMs() + expiresSoonMs;
-    let count = 0;
-    for (const { ExpirationTime: expires } of store.snapshot().byIndex('aclTokens', 'expires', 'yes'))
-      if (expires !== null && Date.parse(expires) <= soonMs) count += 1;
-    return count;
   }
 }

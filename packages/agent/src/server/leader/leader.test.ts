@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Namespace, Node_UpdateDrain, zeroTime } from '@serai/api';
-import { AppError, MetricsRegistry, must } from '#base';
+import { AppError, MetricsRegistry, must, nullLogger } from '#base';
 import { GatedEngine, mockJob, mockTaskGroup, mockUpdate, TestCluster, VirtualClock } from '#testing';
 import { Leader } from './leader.ts';
 
@@ -121,12 +121,17 @@ test('a server that steps down no longer reports the gauges of a leader', async 
   const cluster = await TestCluster.start(t);
   const metrics = new MetricsRegistry({ nowMs: () => cluster.clock.nowMs() });
   const leader = new Leader({ ...cluster.server.context, metrics });
-  const names = (): string[] => metrics.totals().gauges.map(({ name }) => name);
+  const read = async (): Promise<Map<string, number>> => {
+    await metrics.collect({ clock: cluster.clock, log: nullLogger });
+    return new Map(metrics.totals().gauges.map(({ name, value }) => [name, value]));
+  };
+  await cluster.addNodes(2);
   await leader.establish();
-  await cluster.advance(2 * second);
-  assert.ok(names().includes('nomad.nomad.heartbeat.active'));
+  const gauges = await read();
+  assert.equal(gauges.get('nomad.nomad.heartbeat.active'), 2);
+  assert.equal(gauges.get('nomad.nomad.blocked_evals.total_blocked'), 0);
   await leader.stop();
-  assert.deepEqual(names(), []);
+  assert.equal((await read()).size, 0);
 });
 
 test('a server that fails to start closes its storage engine and leaves no timers', async (t) => {
@@ -197,4 +202,19 @@ test('a node that sends a heartbeat just after its timer has fired ends up ready
   assert.ok(['ready', 'down'].includes(cluster.state.node(node.id)?.Status ?? ''));
   await cluster.advance(minute, 5 * second);
   assert.equal(cluster.state.node(node.id)?.Status, 'ready');
+});
+
+test('an idle leader rests, and a commit wakes it', async (t) => {
+  const cluster = await TestCluster.start(t);
+  await cluster.advance(30 * second);
+  const { broker, heartbeats, writes } = cluster.server.context;
+  const housekeeping = t.mock.method(broker, 'takeCanceled');
+  const ticks = t.mock.method(heartbeats, 'tick');
+  await cluster.advance(20 * second);
+  assert.deepEqual([housekeeping.mock.callCount(), ticks.mock.callCount()], [0, 4]);
+  await writes.write('test', (tx) => {
+    tx.put('namespaces', { ...must(tx.namespace('default'), 'namespace'), Description: 'changed' });
+  });
+  await cluster.advance(5 * second);
+  assert.equal(housekeeping.mock.callCount(), 1);
 });

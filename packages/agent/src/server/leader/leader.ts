@@ -11,16 +11,13 @@ import {
   type QuotaUsageRow,
   type RowChange,
   recordLeader,
-  recordSilentNodes,
   type StateSnapshot,
   silentNodes,
 } from '#state';
 import { replicateFromAuthoritativeRegion } from '../acl/regions/replication.ts';
 import { GitSourceSync } from '../apply/git-sync.ts';
-import { BackupService, backupTickMs } from '../backup/service.ts';
+import { BackupService } from '../backup/service.ts';
 import { GossipKeyRotator } from '../cluster/gossip/key-rotation.ts';
-import { LeadershipTransfer } from '../cluster/leadership/transfer.ts';
-import { publishServerHealth } from '../cluster/server-health.ts';
 import { makeInitialToken } from '../consul/acl/token-writes.ts';
 import { CatalogMirror } from '../consul/catalog-mirror.ts';
 import { stampFor } from '../core/stamp.ts';
@@ -38,7 +35,6 @@ import { acceptsAllocs, changesPlacement, statusAfterMissedHeartbeat } from '../
 import { isLegacyNode, serverIdOf } from '../nodes/node-server.ts';
 import { changeNodeStatus, nodeDescriptions } from '../nodes/node-status.ts';
 import { NotificationService } from '../notify/notifier.ts';
-import { autoRebalancer } from '../rebalance/step.ts';
 import { replaceGossipKey } from '../stolen/server-keys.ts';
 import { expireVariableLock } from '../variables/variable-endpoints.ts';
 import type { LostLock } from '../variables/variable-locks.ts';
@@ -48,26 +44,13 @@ import { CsiClaimWatcher } from '../volumes/csi/claim-watcher.ts';
 import { VolumeCreator } from '../volumes/volume-creator.ts';
 import { GarbageCollector } from './collector.ts';
 import type { LeaderContext } from './context.ts';
-import { Housekeeping, removeLeaderGauges } from './housekeeping.ts';
+import { Duties } from './duties.ts';
+import { leaderDuties } from './duty-list.ts';
+import { offerLeaderGauges } from './gauges.ts';
 import { WorkerPool } from './workers.ts';
 
-/** Interval in milliseconds at which the leader queries the servers' health for its gauges. */
-const autopilotGaugesMs = 10_000;
-/** How often canceled and duplicate evaluations are written back and the gauges are set. Milliseconds. */
-const housekeepingMs = 1_000;
 /** Interval for recording the index in the time table and retrying rejected plans, in milliseconds. */
 const minuteMs = 60_000;
-
-/** Interval for recording which nodes have overdue heartbeats, in milliseconds. */
-const silenceMs = 15_000;
-/** Interval for the upkeep of the servers' records, in milliseconds. */
-const serversMs = 10_000;
-
-/** Interval between the steps of an automatic rebalancing, in milliseconds. */
-const rebalanceMs = 10_000;
-
-/** Interval of the leader's self-check, in milliseconds. */
-const selfCheckIntervalMs = 500;
 
 /** The services and timers of one leadership term. */
 interface Term {
@@ -85,7 +68,9 @@ interface Term {
   readonly machines: MachineReconciler;
   readonly backups: BackupService;
   readonly timers: Timer[];
-  unsubscribe: () => void;
+  /** The functions that end the term's subscriptions. */
+  readonly subscriptions: (() => void)[];
+  duties?: Duties;
 }
 
 /** Starts and stops the leader-only services: scheduling, heartbeats, deployments, drains and garbage collection. */
@@ -141,18 +126,19 @@ export class Leader {
       machines: new MachineReconciler(this.#context, tasks),
       backups: new BackupService(this.#context, tasks),
       timers: [],
-      unsubscribe: () => {},
+      subscriptions: [],
     };
     this.#term = term;
     await this.#initialize();
     // This server stepped down during the write.
     if (this.#term !== term) return;
-    term.unsubscribe = store.onCommit(this.#onCommit);
+    term.subscriptions.push(store.onCommit(this.#onCommit), offerLeaderGauges(this.#context));
     broker.setEnabled(true);
     blocked.setEnabled(true);
     this.#restore(term, store.snapshot());
     this.workers.start(tasks);
     term.vaultKeys.start(tasks);
+    this.#startDuties(term);
     this.#startTimers(term);
     tasks.run('global ACLs', (signal) => replicateFromAuthoritativeRegion(this.#context, signal));
     tasks.run('ingress ports', (signal) => releaseIngressPorts(this.#context, signal));
@@ -182,7 +168,7 @@ export class Leader {
     if (this.#leading) log.info('cluster leadership lost');
     this.#leading = false;
     this.#term = undefined;
-    term.unsubscribe();
+    for (const unsubscribe of term.subscriptions) unsubscribe();
     for (const timer of term.timers) timer.cancel();
     broker.setEnabled(false);
     blocked.setEnabled(false);
@@ -194,7 +180,6 @@ export class Leader {
     term.drainer.stop();
     term.periodic.stop();
     this.workers.stopped();
-    removeLeaderGauges(this.#context.metrics);
     await term.tasks.stop();
   }
 
@@ -242,46 +227,29 @@ export class Leader {
     broker.batch(() => {
       for (const evaluation of evaluations) broker.enqueue(evaluation);
     });
+    this.#term?.duties?.wake();
   };
 
+  #startDuties(term: Term): void {
+    const { clock, store, conditions } = this.#context;
+    const services = { ...term, notifications: this.#notifications, gitSources: this.gitSources };
+    const duties = new Duties(leaderDuties(this.#context, services), { clock, tasks: term.tasks });
+    const wake = (): void => duties.wake();
+    term.duties = duties;
+    term.timers.push(duties);
+    term.subscriptions.push(store.onCommit(wake), conditions.onChange(wake));
+  }
+
+  /** Starts the work that is due after a fixed time, whatever happens meanwhile. */
   #startTimers(term: Term): void {
-    const { clock, blocked, engine, options } = this.#context;
-    const housekeeping = new Housekeeping(this.#context);
-    let tidying = false;
-    const tidy = async (): Promise<void> => {
-      this.#notifications.tick(term.tasks);
-      if (tidying) return;
-      tidying = true;
-      await housekeeping.run().finally(() => {
-        tidying = false;
-      });
-    };
+    const { clock, blocked, options } = this.#context;
     const every = (intervalMs: number, callback: () => void): void => {
       term.timers.push(clock.every(intervalMs, callback, { unref: true }));
     };
-    every(housekeepingMs, () => {
-      term.machines.tick();
-      term.tasks.run('housekeeping', tidy);
-    });
-    every(housekeepingMs, () => this.gitSources.tick(term.tasks));
-    every(backupTickMs, () => term.backups.tick());
-    every(autopilotGaugesMs, () =>
-      term.tasks.run('autopilot gauges', (signal) => publishServerHealth(this.#context, signal)),
-    );
-    const handOver = new LeadershipTransfer(this.#context);
-    // A single server has nobody to hand over to, and only logs its condition.
-    every(engine.shared ? selfCheckIntervalMs : serversMs, () =>
-      term.tasks.run('hand over', (signal) => handOver.check(signal)),
-    );
-    every(silenceMs, () => term.tasks.run('silent nodes', () => this.#recordSilence()));
-    every(serversMs, () => term.machines.tidyServers());
-    every(serversMs, () => term.tasks.run('catalog', () => term.catalog.tick()));
     every(minuteMs, () => {
       this.#collector.tick();
       blocked.unblockConflicts();
     });
-    const rebalance = autoRebalancer(this.#context);
-    every(rebalanceMs, () => term.tasks.run('rebalance', rebalance));
     const rotation = new GossipKeyRotator(this.#context, (signal) => replaceGossipKey(this.#context, signal));
     every(minuteMs, () => term.tasks.run('gossip key', (signal) => rotation.run(signal)));
     const { keyring } = this.#context;
@@ -445,16 +413,6 @@ export class Leader {
     log.warn('node missed its heartbeat', { node_id: nodeId, status });
     // Keep a timer on a disconnected node. It is marked down once no allocation awaits its reconnection.
     if (status === 'disconnected') heartbeats.watchAgain(nodeId);
-  }
-
-  /** Stores overdue heartbeats for the next leader. Usually there is nothing to write. */
-  async #recordSilence(): Promise<void> {
-    const { heartbeats, store, writes } = this.#context;
-    const state = store.snapshot();
-    const overdue = Object.entries(heartbeats.overdue());
-    const silent = overdue.filter(([id]) => state.node(id)?.Status !== 'disconnected');
-    if (silent.length === 0 && Object.keys(silentNodes(state)).length === 0) return;
-    await writes.write('silent nodes', (tx) => recordSilentNodes(tx, Object.fromEntries(silent)));
   }
 
   /** Marks a node down or disconnected and returns its status, or undefined if it has returned or was deleted. */

@@ -20,6 +20,8 @@ interface Watched {
   readonly ofServers: readonly { readonly node: Node; readonly serverId: string }[];
   /** The nodes whose machines have announced their reset. */
   readonly reset: readonly Node[];
+  /** Whether no other agent has a live node. */
+  readonly isAlone: boolean;
 }
 
 /** The leader's reconciler of machines: it probes them, and removes the records of those that are gone. */
@@ -35,10 +37,13 @@ export class MachineReconciler {
     this.#tasks = tasks;
   }
 
-  /** Call it once per second. */
-  tick(): void {
-    this.#context.heartbeats.tick();
+  /** Starts the steps that are due. Returns the milliseconds within which it must be called again. */
+  tick(): number {
+    const { heartbeats, store } = this.#context;
+    const { isAlone, reset } = this.#watch(store.snapshot());
+    const nextMs = heartbeats.tick({ isAlone });
     this.reconcile();
+    return reset.length + heartbeats.unheard.length > 0 ? 0 : nextMs;
   }
 
   /** Starts the steps that are due and not in progress. */
@@ -76,13 +81,15 @@ export class MachineReconciler {
     if (this.#watched?.table === table) return this.#watched;
     const ofServers: Watched['ofServers'][number][] = [];
     const reset: Node[] = [];
+    let isAlone = true;
     for (const node of state.nodes()) {
       const serverId = serverIdOf(state, node);
       if (serverId === this.#context.options.serverId) continue;
+      if (node.Status !== 'down') isAlone = false;
       if (node.Status !== 'down' && serverId !== undefined) ofServers.push({ node, serverId });
       if (node.Status === 'down' && node.StatusDescription === nodeDescriptions.reset) reset.push(node);
     }
-    this.#watched = { table, ofServers, reset };
+    this.#watched = { table, ofServers, reset, isAlone };
     return this.#watched;
   }
 

@@ -186,3 +186,12 @@ test('a node does not expire while it waits for a slow write', async () => {
   await clock.advance(1_000);
   assert.deepEqual(expired, ['n1']);
 });
+
+test('a server that is alone with its node checks for stalls less often, and still notices a long one', async () => {
+  const { beats, clock, expired } = heartbeats(0);
+  beats.enable([]);
+  beats.reset('own');
+  assert.deepEqual([beats.tick(), beats.tick({ isAlone: true })], [1_000, 5_000]);
+  await clock.advance(100_000);
+  assert.deepEqual(expired, []);
+});

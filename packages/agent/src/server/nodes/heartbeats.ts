@@ -27,6 +27,8 @@ const rollCallMs = 3_000;
 const serverBeats = 4;
 /** Delay before a node's expiry is checked again while one of its calls is being served, in milliseconds. */
 const recheckMs = 1_000;
+/** Interval between the checks for a stall of this process, in milliseconds: the usual one, and the longest. */
+const stallCheckMs = { usual: 1_000, alone: 5_000 };
 
 interface Awaited {
   readonly timer: Timer;
@@ -111,9 +113,15 @@ export class Heartbeats {
     return this.#timers.has(nodeId);
   }
 
-  /** Call it once per second, so that a stall of this process is noticed. */
-  tick(): void {
-    this.#time.tick();
+  /**
+   * Notices a stall of this process, and returns the milliseconds within which it must be called again. A server that
+   * `isAlone` with its own node stalls together with it, so only stalls that could use up the grace period matter.
+   */
+  tick({ isAlone = false } = {}): number {
+    const { usual, alone } = stallCheckMs;
+    const nextMs = isAlone ? Math.max(usual, Math.min(alone, this.#options.graceMs / 2)) : usual;
+    this.#time.tick(nextMs);
+    return nextMs;
   }
 
   /**

@@ -4,8 +4,6 @@
 
 import type { Clock } from '#base';
 
-/** The interval at which `tick` is called, in milliseconds. */
-const tickMs = 1_000;
 /** How late a tick may be before the delay counts as a stall, in milliseconds. */
 const jitterMs = 100;
 /** A stall of this many milliseconds makes clients give up on their heartbeats and retry. */
@@ -25,9 +23,9 @@ export class ResponsiveTime {
     this.#clock = clock;
   }
 
-  /** Call it once per second. A late call reveals a stall. */
-  tick(): void {
-    this.#dueMs = this.#noticeStall() + tickMs;
+  /** Announces the next call within this many milliseconds. A late call reveals a stall. */
+  tick(nextMs: number): void {
+    this.#dueMs = this.#noticeStall() + nextMs;
   }
 
   /** Call it when the ticks stop. */

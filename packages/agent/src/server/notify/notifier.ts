@@ -50,13 +50,13 @@ export class NotificationService {
     this.#sources?.reset();
   }
 
-  /** Call it about once a second. Its background work ends with `tasks`. */
-  tick(tasks: TaskSet): void {
+  /** Starts what is due, which ends with `tasks`. Returns the milliseconds until it has more to do without a commit. */
+  tick(tasks: TaskSet): number {
     const all = this.#trackTargets();
     this.#failing.update(all, tasks.signal);
     for (const target of all.filter(isPingTarget)) this.#ping(tasks, target);
     const targets = all.filter((target) => !isPingTarget(target));
-    if (targets.length === 0) return;
+    if (targets.length === 0) return Math.min(...all.map((target) => this.#untilPingMs(target)));
     this.#sources ??= new AlertSources(this.#context);
     const sources = this.#sources;
     if (targets.some(({ Namespaces }) => !Namespaces?.length))
@@ -65,6 +65,13 @@ export class NotificationService {
       await sources.catchUp();
       if (!signal.aborted) this.#queueChanges(tasks, sources);
     });
+    // Alerts also depend on the time, on denied requests and on the other servers.
+    return 0;
+  }
+
+  /** A failing target is watched closely, because it becomes a condition after a while. */
+  #untilPingMs(target: NotifyTargetRow): number {
+    return target.LastError === '' ? this.#progressOf(target).retryAtMs - this.#context.clock.monotonicMs() : 0;
   }
 
   /** Returns the current targets, and keeps the progress of only those. */

@@ -44,35 +44,29 @@ function markMoves(tx: Tx, plan: readonly GroupPlan[], stamp: Stamp): Set<string
   return new Set(transitions.keys());
 }
 
-/** Whether a node has lately joined, come back or been made eligible again, and has stayed since. */
-function hasReturned(node: Node, nowMs: number): boolean {
+/** Returns the milliseconds since a node joined, came back or was made eligible again. */
+function sinceReturnMs(node: Node, nowMs: number): number {
   const event = node.Events?.findLast(({ Subsystem }) => Subsystem === 'Cluster' || Subsystem === 'Drain');
-  const ageMs = nowMs - Math.max(node.StatusUpdatedAt * 1_000, Date.parse(event?.Timestamp ?? '') || 0);
-  return acceptsAllocs(node) && ageMs >= settleMs && ageMs <= returnWindowMs;
+  return nowMs - Math.max(node.StatusUpdatedAt * 1_000, Date.parse(event?.Timestamp ?? '') || 0);
 }
 
 /**
- * Returns the leader's periodic task that moves allocations onto returned nodes while `AutoRebalance` is on. It keeps
- * nothing between runs, so a new leader continues.
+ * Takes one step of moving allocations onto returned nodes while `AutoRebalance` is on, and returns whether more may
+ * follow. It keeps nothing between steps, so a new leader continues.
  */
-export function autoRebalancer(context: CoreContext): (signal: AbortSignal) => Promise<void> {
-  let isBusy = false;
-  return async (signal) => {
-    const state = context.store.snapshot();
-    if (isBusy || !state.schedulerConfig().AutoRebalance) return;
-    const nowMs = context.clock.nowMs();
-    const returned = new Set(
-      [...state.nodes()].filter((node) => hasReturned(node, nowMs)).map(({ ID }) => ID),
-    );
-    if (returned.size === 0) return;
-    isBusy = true;
-    try {
-      const isTarget = ({ ID }: Node): boolean => returned.has(ID);
-      const scope = { region: context.options.region, jobs: state.jobs(), isTarget };
-      const plan = await runCooperatively(planRebalance(state, scope));
-      if (!signal.aborted) await startMoves(context, plan);
-    } finally {
-      isBusy = false;
-    }
-  };
+export async function rebalanceAutomatically(context: CoreContext, signal: AbortSignal): Promise<boolean> {
+  const state = context.store.snapshot();
+  if (!state.schedulerConfig().AutoRebalance) return false;
+  const nowMs = context.clock.nowMs();
+  const returned = [...state.nodes()].filter(
+    (node) => acceptsAllocs(node) && sinceReturnMs(node, nowMs) <= returnWindowMs,
+  );
+  const settled = new Set(returned.filter((node) => sinceReturnMs(node, nowMs) >= settleMs).map(({ ID }) => ID));
+  if (settled.size > 0) {
+    const isTarget = ({ ID }: Node): boolean => settled.has(ID);
+    const scope = { region: context.options.region, jobs: state.jobs(), isTarget };
+    const plan = await runCooperatively(planRebalance(state, scope));
+    if (!signal.aborted) await startMoves(context, plan);
+  }
+  return returned.length > 0;
 }

@@ -255,8 +255,10 @@ test("a wildcard's certificate serves the names that it covers, until it is no l
   const { Source, Names, Problem } = must(await status(), 'status');
   assert.deepEqual([Source, Names, Problem], ['acme', ['*.example.com'], '']);
 
-  const gauges = () =>
-    metrics.totals().gauges.filter(({ name }) => name.endsWith('certificate.expiration_seconds'));
+  const gauges = () => {
+    void metrics.collect(cluster.server.context);
+    return metrics.totals().gauges.filter(({ name }) => name.endsWith('certificate.expiration_seconds'));
+  };
   const ofIngress = () => gauges().filter(({ labels }) => labels['source'] === 'acme');
   await eventually(() => ofIngress().length === 3);
   const gauge = must(

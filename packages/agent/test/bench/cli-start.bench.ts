@@ -61,7 +61,8 @@ try {
   const show = (ms: number | undefined): string => (ms ?? 0).toFixed(1).padStart(6);
   for (const { name, times } of programs) {
     times.sort((a, b) => a - b);
-    if (name.startsWith('serai '))
+    // peer.bench.ts reports the commands that reach an agent.
+    if (name === 'serai version')
       recordFigure({ what: `\`${name}\``, value: times[runs / 2] ?? 0, unit: 'ms' });
     console.log(
       `${name.padEnd(22)} median ${show(times[runs / 2])} ms, fastest ${show(times[0])} ms, slowest ${show(times.at(-1))} ms`,

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// The same work for Serai and for Nomad, one after the other on the same machine: start, memory, submission to running,
-// recovery, and requests without and with security. Each runs in namespaces of its own, without a route to other hosts.
-//   PEER_NOMAD=/path/to/nomad npm run bench -- peer       needs root and Linux
+// The same work for Serai and for Nomad, one after the other on the same machine. A secured agent gives the figures for
+// start, memory, submission, commands, requests and recovery. A second one, without TLS and ACLs, serves requests to wrk.
+// Each agent runs in namespaces of its own, without a route to other hosts.
+//   PEER_NOMAD=/path/to/nomad npm run bench -- peer       needs root, Linux and wrk
 
 import assert from 'node:assert/strict';
 import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
@@ -15,14 +16,14 @@ import { type Certificates, Contender, taskPids } from './peer/contender.ts';
 const serai = join(import.meta.dirname, '../../../../serai');
 const tasks = Number(process.env['SERAI_BENCH_JOBS'] ?? 100);
 const submissions = 7;
-/** Time for an agent to settle before its memory is read, in milliseconds. */
+/** Time for an agent to settle before it is measured, in milliseconds. */
 const idleMs = 6_000;
-/** Requests over all routes before any is measured. The JIT compiler optimizes by number of calls, not by time. */
-const warmUpRequests = 50_000;
 /** Seconds of load per route, for warm-up and for measurement. */
-const [warmUpSeconds, loadSeconds] = [0.3, 1.5];
-/** Time limit for each program. */
-const timeoutSeconds = 400;
+const [warmUpSeconds, loadSeconds] = [1, 3];
+const commands = ['node status', 'job status'] as const;
+const commandRuns = 21;
+/** Time limit for each agent. */
+const timeoutSeconds = 300;
 
 const routes = {
   '/v1/status/leader': '/v1/status/leader',
@@ -58,6 +59,12 @@ async function elapsedMs(work: () => Promise<unknown>): Promise<number> {
   return performance.now() - startMs;
 }
 
+async function medianMs(runs: number, work: (run: number) => Promise<unknown>): Promise<number> {
+  const times: number[] = [];
+  for (let run = 0; run < runs; run++) times.push(await elapsedMs(() => work(run)));
+  return times.sort((a, b) => a - b)[runs >> 1] ?? Number.NaN;
+}
+
 async function submit(agent: Contender, ID: string): Promise<void> {
   const task = {
     Name: 't',
@@ -83,15 +90,31 @@ async function runJob(agent: Contender, id: string): Promise<void> {
   await untilRunning(agent, `/v1/job/${id}/allocations`, 1);
 }
 
+/** Submits the remaining jobs, and waits until all tasks run. */
+async function fill(agent: Contender, running: number): Promise<void> {
+  for (let i = running; i < tasks; i++) await submit(agent, `task-${i}`);
+  await untilRunning(agent, '/v1/allocations', tasks);
+}
+
 async function measureRequests(agent: Contender, topic: string): Promise<Figure[]> {
-  for (let sent = 0; sent < warmUpRequests; )
-    for (const path of Object.values(routes))
-      sent += (await agent.rate(path, warmUpSeconds)).wall * warmUpSeconds;
   const figures: Figure[] = [];
   for (const [route, path] of Object.entries(routes)) {
+    await agent.rate(path, warmUpSeconds);
     const { wall, cpu } = await agent.rate(path, loadSeconds);
-    console.log(`${topic} ${route}: ${Math.round(wall)}/s, ${Math.round(cpu)} per CPU second`);
-    figures.push({ topic, what: `\`${route}\``, value: cpu, unit: '', ratioAtLeast: 1 });
+    const row = { what: `\`${route}\``, unit: '', ratioAtLeast: 1 };
+    figures.push({ ...row, topic, value: wall }, { ...row, topic: `${topic}-cpu`, value: cpu });
+  }
+  return figures;
+}
+
+async function measureCommands(agent: Contender): Promise<Figure[]> {
+  const figures: Figure[] = [];
+  for (const command of commands) {
+    const run = (): Promise<void> => agent.runCommand(command.split(' '));
+    // The first run fills Serai's compile cache.
+    await run();
+    const value = await medianMs(commandRuns, run);
+    figures.push({ topic: 'commands', what: `\`${command}\``, value, unit: 'ms', ratioAtMost: 1 });
   }
   return figures;
 }
@@ -105,31 +128,30 @@ async function issueCertificates(): Promise<Certificates> {
   return { ca: ca.issuer.certificatePem, server: await pair('server'), user: await pair('cli') };
 }
 
-/** Restarts the agent with mutual TLS and ACLs, and switches to a token that can only read. */
-async function secure(agent: Contender, config: string): Promise<void> {
-  await agent.kill();
-  await agent.startSecured(await issueCertificates(), config);
-  // The agent has finished its recovery once it runs a job.
-  await runJob(agent, 'secured');
+/** Runs work with a token that can only read. */
+async function asReader<T>(agent: Contender, work: () => Promise<T>): Promise<T> {
+  const management = agent.token;
   await agent.ask('PUT', '/v1/acl/policy/read', { Name: 'read', Rules: readPolicy });
   const token = { Type: 'client', Policies: ['read'] };
   agent.token = (await agent.ask<{ readonly SecretID: string }>('PUT', '/v1/acl/token', token)).SecretID;
+  const result = await work();
+  agent.token = management;
+  return result;
 }
 
-async function measure(program: string): Promise<Figure[]> {
-  const agent = new Contender(program);
+async function measureSecured(program: string): Promise<Figure[]> {
+  const config = program === serai ? seraiSecurity : '';
+  const agent = new Contender(program, { certificates: await issueCertificates(), config });
   const startMs = await elapsedMs(() => agent.start());
   await sleep(idleMs);
-  const idleMb = agent.memoryMb;
-  const submitMs: number[] = [];
-  for (let i = 0; i < submissions; i++) submitMs.push(await elapsedMs(() => runJob(agent, `task-${i}`)));
-  const burstMs = await elapsedMs(async () => {
-    for (let i = submissions; i < tasks; i++) await submit(agent, `task-${i}`);
-    await untilRunning(agent, '/v1/allocations', tasks);
-  });
+  const submitMs = await medianMs(submissions, (run) => runJob(agent, `task-${run}`));
+  const burstMs = await elapsedMs(() => fill(agent, submissions));
   await sleep(idleMs);
   const busyMb = agent.memoryMb;
-  const plain = await measureRequests(agent, 'plain');
+  const reads = await asReader(agent, async () => [
+    ...(await measureCommands(agent)),
+    ...(await measureRequests(agent, 'secured')),
+  ]);
 
   const pids = taskPids();
   const recoveryMs = await elapsedMs(async () => {
@@ -138,41 +160,49 @@ async function measure(program: string): Promise<Figure[]> {
     await runJob(agent, 'recovered');
   });
   assert.equal(taskPids().filter((pid) => pids.includes(pid)).length, tasks, 'tasks that survived');
-
-  await secure(agent, program === serai ? seraiSecurity : '');
-  const secured = await measureRequests(agent, 'secured');
   await agent.kill();
 
   const topic = 'headline';
-  const medianMs = submitMs.sort((a, b) => a - b)[submissions >> 1] ?? Number.NaN;
   return [
     { topic, what: `Memory with ${tasks} running tasks`, value: busyMb, unit: 'MB' },
-    { topic, what: 'Job submission, until its task runs', value: medianMs, unit: 'ms' },
+    { topic, what: 'Job submission, until its task runs', value: submitMs, unit: 'ms' },
     { topic, what: '`kill -9` of the agent, until it runs a new job', value: recoveryMs / 1_000, unit: 's' },
-    { topic, what: 'Memory, idle', value: idleMb, unit: 'MB' },
     { what: 'First start, until the node is ready', value: startMs / 1_000, unit: 's' },
     { what: `${tasks - submissions} jobs in a row, until all run`, value: burstMs / 1_000, unit: 's' },
-    ...plain,
-    ...secured,
+    ...reads,
   ];
 }
 
-/** Runs this file again for one program. Its tasks and helper processes end with their namespace. */
-function measureIsolated(program: string): Figure[] {
-  console.log(`measuring ${program}`);
+async function measurePlain(program: string): Promise<Figure[]> {
+  const agent = new Contender(program);
+  await agent.start();
+  await fill(agent, 0);
+  await sleep(idleMs);
+  const figures = await measureRequests(agent, 'plain');
+  await agent.kill();
+  return figures;
+}
+
+/** Runs this file again for one agent. Its tasks and helper processes end with their namespace. */
+function measureIsolated(program: string, mode: string): Figure[] {
+  console.log(`measuring ${program}, ${mode}`);
   using directory = mkdtempDisposableSync('/tmp/serai-peer-');
   const file = join(directory.path, 'figures.json');
-  const env = { SERAI_BENCH_PROGRAM: program, SERAI_BENCH_RESULT: file };
+  const env = { SERAI_BENCH_PROGRAM: program, SERAI_BENCH_MODE: mode, SERAI_BENCH_RESULT: file };
   assert.ok(runIsolated(import.meta.filename, { timeoutSeconds, env }), `measuring ${program} failed`);
   return JSON.parse(readFileSync(file, 'utf8'));
 }
 
 const { PEER_NOMAD: nomad, SERAI_BENCH_PROGRAM: program, SERAI_BENCH_RESULT: result } = process.env;
-if (program && result) writeFileSync(result, JSON.stringify(await measure(program)));
-else if (nomad) {
+if (program && result) {
+  const measure = process.env['SERAI_BENCH_MODE'] === 'plain' ? measurePlain : measureSecured;
+  writeFileSync(result, JSON.stringify(await measure(program)));
+} else if (nomad) {
   const peerName = `Nomad ${programVersion(nomad, 'version')}`;
-  const [ours, theirs] = [measureIsolated(serai), measureIsolated(nomad)];
-  const figures = ours.map((figure, i) => ({ ...figure, peer: theirs[i]?.value, peerName }));
-  console.table(figures, ['topic', 'what', 'value', 'peer', 'unit']);
-  figures.forEach(recordFigure);
+  for (const mode of ['secured', 'plain']) {
+    const [ours, theirs] = [measureIsolated(serai, mode), measureIsolated(nomad, mode)];
+    const figures = ours.map((figure, i) => ({ ...figure, peer: theirs[i]?.value, peerName }));
+    console.table(figures, ['topic', 'what', 'value', 'peer', 'unit']);
+    figures.forEach(recordFigure);
+  }
 } else console.log('PEER_NOMAD names no program: nothing to compare with');

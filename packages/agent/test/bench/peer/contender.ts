@@ -2,7 +2,7 @@
 // Runs Serai or Nomad as one agent that is both server and client, with its state on disk. It needs exclusive use of
 // the process and network namespaces of `runIsolated`.
 
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { globSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { request as plainRequest } from 'node:http';
@@ -12,13 +12,20 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createSecureContext, type SecureContext } from 'node:tls';
-import { sendHttpLoad } from './load.ts';
+import { promisify } from 'node:util';
+import { sendHttpLoad, sendWrkLoad } from './load.ts';
 
-/** The PEM certificates and keys for mutual TLS between a benchmark and an agent's HTTP API. */
+/** The PEM certificates and keys for an agent's mutual TLS, and for its user. */
 export interface Certificates {
   readonly ca: string;
   readonly server: { readonly cert: string; readonly key: string };
   readonly user: { readonly cert: string; readonly key: string };
+}
+
+/** The certificates and further configuration of an agent with ACLs and mutual TLS for HTTP and RPC. */
+export interface Security {
+  readonly certificates: Certificates;
+  readonly config: string;
 }
 
 /** Longest wait for a condition, in milliseconds. */
@@ -81,47 +88,57 @@ export class Contender {
   readonly #program: string;
   readonly #directory = mkdtempSync(join(tmpdir(), 'peer-'));
   readonly #foreignPids = new Set(readProcesses('comm').keys());
+  readonly #config: string;
+  readonly #tls: { readonly secureContext: SecureContext } | undefined;
+  /** The variables that connect the program's CLI to this agent. */
+  readonly #cliEnv: Readonly<Record<string, string>> = {};
   #process: ChildProcess | undefined;
-  #tls: { readonly secureContext: SecureContext } | undefined;
 
-  constructor(program: string) {
+  constructor(program: string, security?: Security) {
     this.#program = program;
+    this.#config = `data_dir = "${this.#directory}/data"\n${sharedConfig}`;
+    if (!security) return;
+    const { ca, server, user } = security.certificates;
+    const caFile = this.#write('ca.pem', ca);
+    this.#tls = { secureContext: createSecureContext({ ca, ...user }) };
+    this.#cliEnv = {
+      NOMAD_ADDR: `https://127.0.0.1:${port}`,
+      NOMAD_CACERT: caFile,
+      NOMAD_CLIENT_CERT: this.#write('user.pem', user.cert),
+      NOMAD_CLIENT_KEY: this.#write('user-key.pem', user.key),
+    };
+    this.#config += `acl {
+  enabled = true
+}
+tls {
+  http                   = true
+  rpc                    = true
+  verify_https_client    = true
+  verify_server_hostname = true
+  ca_file                = "${caFile}"
+  cert_file              = "${this.#write('cert.pem', server.cert)}"
+  key_file               = "${this.#write('key.pem', server.key)}"
+}
+${security.config}`;
   }
 
-  /** Starts the agent on its existing data, and waits for a ready node. */
+  /** Starts the agent on its existing data, and waits for a ready node. A secured agent's first start bootstraps ACLs. */
   async start(): Promise<void> {
-    this.#spawn('');
+    this.#process = spawn(this.#program, ['agent', `-config=${this.#write('agent.hcl', this.#config)}`], {
+      stdio: ['ignore', 'ignore', 'inherit'],
+    });
     await this.until('a ready node', async () => {
+      if (this.#tls)
+        this.token ||= (await this.ask<{ readonly SecretID: string }>('POST', '/v1/acl/bootstrap')).SecretID;
       const nodes = await this.ask<readonly { readonly Status: string }[]>('GET', '/v1/nodes');
       return nodes.some(({ Status }) => Status === 'ready');
     });
   }
 
-  /** Starts the agent with ACLs, mutual TLS for HTTP and further configuration, and takes the bootstrap token. */
-  async startSecured({ ca, server, user }: Certificates, config: string): Promise<void> {
-    this.#tls = { secureContext: createSecureContext({ ca, ...user }) };
-    this.#spawn(`acl {
-  enabled = true
-}
-tls {
-  http                = true
-  verify_https_client = true
-  ca_file             = "${this.#write('ca.pem', ca)}"
-  cert_file           = "${this.#write('cert.pem', server.cert)}"
-  key_file            = "${this.#write('key.pem', server.key)}"
-}
-${config}`);
-    await this.until('the ACL bootstrap', async () => {
-      this.token = (await this.ask<{ readonly SecretID: string }>('POST', '/v1/acl/bootstrap')).SecretID;
-      return true;
-    });
-  }
-
-  #spawn(config: string): void {
-    const file = this.#write('agent.hcl', `data_dir = "${this.#directory}/data"\n${sharedConfig}${config}`);
-    this.#process = spawn(this.#program, ['agent', `-config=${file}`], {
-      stdio: ['ignore', 'ignore', 'inherit'],
-    });
+  /** Runs a command of the program's own CLI against this agent. Rejects if it fails. */
+  async runCommand(args: readonly string[]): Promise<void> {
+    const env = { ...process.env, ...this.#cliEnv, NOMAD_TOKEN: this.token };
+    await promisify(execFile)(this.#program, args, { env });
   }
 
   #write(name: string, content: string): string {
@@ -162,11 +179,14 @@ ${config}`);
     return JSON.parse(content || 'null') as T;
   }
 
-  /** Measures GET requests per second, and per second of the agent's CPU time. */
+  /** Measures GET requests per second, and per second of the agent's CPU time. Without TLS, wrk sends them. */
   async rate(path: string, seconds: number): Promise<{ readonly wall: number; readonly cpu: number }> {
     const before = this.#cpuSeconds();
-    const requests = await sendHttpLoad({ port, path, seconds, token: this.token, tls: this.#tls });
-    return { wall: requests / seconds, cpu: requests / (this.#cpuSeconds() - before) };
+    const load = { port, path, seconds };
+    const { requests, perSecond } = await (this.#tls
+      ? sendHttpLoad({ ...load, token: this.token, tls: this.#tls })
+      : sendWrkLoad(load));
+    return { wall: perSecond, cpu: requests / (this.#cpuSeconds() - before) };
   }
 
   /** The first field of schedstat is a thread's time on a CPU, in nanoseconds. */

@@ -1,34 +1,52 @@
 // SPDX-License-Identifier: MPL-2.0
-// An HTTP load generator on raw sockets, so that it takes little CPU time from the server that it measures.
+// HTTP load generators: wrk, and one on raw sockets for mutual TLS, since wrk has no client certificates. Both take
+// little CPU time from the server that they measure.
 
-import { connect as connectPlain, type Socket } from 'node:net';
-import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import { execFile } from 'node:child_process';
+import type { Socket } from 'node:net';
+import { type ConnectionOptions, connect } from 'node:tls';
+import { promisify } from 'node:util';
 
 /** The GET requests that a load generator sends to a port on loopback. */
 export interface HttpLoad {
   readonly port: number;
   readonly path: string;
-  readonly token: string;
-  readonly tls: ConnectionOptions | undefined;
   readonly seconds: number;
+}
+
+/** How many requests a load generator completed, in all and per second. */
+export interface LoadResult {
+  readonly requests: number;
+  readonly perSecond: number;
 }
 
 /** Each connection has one request in flight. */
 const connections = 8;
 const lastChunk = '\r\n0\r\n\r\n';
 
-/** Sends requests on keep-alive connections for some time, and returns their number. Rejects unless all have status 200. */
-export async function sendHttpLoad({ port, path, token, tls, seconds }: HttpLoad): Promise<number> {
-  const tokenLine = token === '' ? '' : `X-Nomad-Token: ${token}\r\n`;
-  const request = Buffer.from(`GET ${path} HTTP/1.1\r\nHost: localhost\r\n${tokenLine}\r\n`);
-  const endMs = performance.now() + seconds * 1_000;
-  const address = { host: '127.0.0.1', port };
-  const sockets = Array.from({ length: connections }, () =>
-    tls ? connectTls({ ...tls, ...address }) : connectPlain(address),
-  );
+/** Runs wrk with one thread. Rejects if a request fails. */
+export async function sendWrkLoad({ port, path, seconds }: HttpLoad): Promise<LoadResult> {
+  const args = ['-t1', `-c${connections}`, `-d${seconds}s`, `http://127.0.0.1:${port}${path}`];
+  const { stdout } = await promisify(execFile)('wrk', args);
+  const found = /(\d+) requests in .*\nRequests\/sec: +([\d.]+)/.exec(stdout);
+  // wrk lists socket errors and error responses between these two lines.
+  if (!found) throw new Error(`wrk reported errors: ${stdout}`);
+  return { requests: Number(found[1]), perSecond: Number(found[2]) };
+}
+
+/** Sends requests on keep-alive TLS connections. Rejects unless all have status 200. */
+export async function sendHttpLoad(
+  load: HttpLoad & { readonly token: string; readonly tls: ConnectionOptions },
+): Promise<LoadResult> {
+  const { port, path, token, tls, seconds } = load;
+  const request = Buffer.from(`GET ${path} HTTP/1.1\r\nHost: localhost\r\nX-Nomad-Token: ${token}\r\n\r\n`);
+  const startMs = performance.now();
+  const endMs = startMs + seconds * 1_000;
+  const sockets = Array.from({ length: connections }, () => connect({ ...tls, host: '127.0.0.1', port }));
   try {
     const counts = await Promise.all(sockets.map((socket) => repeat(socket, request, endMs)));
-    return counts.reduce((sum, count) => sum + count);
+    const requests = counts.reduce((sum, count) => sum + count);
+    return { requests, perSecond: (requests * 1_000) / (performance.now() - startMs) };
   } finally {
     for (const socket of sockets) socket.destroy();
   }

@@ -476,7 +476,7 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'audit.filter.<name>.stages': 'Stages to exclude: `OperationReceived`, `OperationComplete`. Empty: both.',
   'audit.filter.<name>.operations':
     'HTTP methods or operation names to exclude, such as `job.register`. Empty: all.',
-  'telemetry.collection_interval': 'Interval for collecting node and task metrics.',
+  'telemetry.collection_interval': 'How long a sample of node and task metrics is reused.',
   'telemetry.in_memory_collection_interval': 'Aggregation interval of `/v1/metrics`.',
   'telemetry.disable_dispatched_job_summary_metrics':
     'Omit the summary metrics of dispatched jobs and periodic launches.',

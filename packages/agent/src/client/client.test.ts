@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { AppError } from '#base';
+import { AppError, nullLogger } from '#base';
 import { ClientHarness, FakeDriver, fakeAlloc, fakeTask, restartPolicy } from '#testing';
 import { volumePeriodMs } from '#volumes';
 
@@ -331,6 +331,7 @@ test("gauges carry Nomad's names and the node's labels", async (t) => {
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
   await bench.pass(2_500);
+  await bench.metrics.collect({ clock: bench.clock, log: nullLogger });
   const gauges = new Map(bench.metrics.interval().gauges.map((gauge) => [gauge.name, gauge]));
   assert.equal(gauges.get('nomad.client.allocations.running')?.value, 1);
   assert.equal(gauges.get('nomad.client.allocated.cpu')?.value, 500);

@@ -141,7 +141,7 @@ export interface ClientOptions extends TaskLogOptions {
   /** Kill all tasks and remove their directories when the client stops (dev mode). */
   readonly destroyAllocsOnStop: boolean;
 
-  /** Interval at which statistics are sampled and gauges are published. */
+  /** Time for which a sample of the host or of a task is reused. */
   readonly collectionIntervalMs: number;
   readonly publishAllocationMetrics: boolean;
   readonly publishNodeMetrics: boolean;

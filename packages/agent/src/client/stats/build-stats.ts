@@ -18,18 +18,22 @@ export function buildStats(
   readonly usage: UsageRecorder;
 } {
   const totalMhz = (): number => deps.node().NodeResources?.Cpu.CpuShares ?? 0;
-  const hostStats = new HostStatsCollector({ allocDir: options.allocDir, totalMhz }, deps);
+  const ofHost = { allocDir: options.allocDir, totalMhz, maxAgeMs: options.collectionIntervalMs };
+  const hostStats = new HostStatsCollector(ofHost, deps);
   // A separate collector, so that a sample's CPU usage covers the whole time since the previous sample.
-  const forHistory = new HostStatsCollector({ allocDir: options.allocDir, totalMhz }, deps);
+  const forHistory = new HostStatsCollector(ofHost, deps);
+  const publisher = new StatsPublisher(options, { ...deps, host: hostStats });
   const path = options.devMode ? undefined : join(options.stateDir, 'usage-history.jsonl');
   return {
     hostStats,
-    publisher: new StatsPublisher(options, { ...deps, host: hostStats }),
+    publisher,
     usage: new UsageRecorder(path, {
       ...deps,
       totalMhz,
       runners: () => deps.allocs.runners(),
-      hostStats: () => forHistory.collect(),
+      hostStats: () => forHistory.cpuAndMemory(),
+      onTaskSample: (runner, task, usage) => publisher.recordTask(runner, task, usage),
+      onRound: () => publisher.refreshNode(),
     }),
   };
 }

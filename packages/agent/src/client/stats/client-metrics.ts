@@ -106,8 +106,12 @@ export function publishCounts(metrics: Metrics, runners: readonly AllocRunner[],
     metrics.gauge(`nomad.client.allocations.${name}`, value, labels);
 }
 
-/** Publishes the host's memory, CPU and disk metrics. */
-export function publishHost(metrics: Metrics, stats: HostStats, labels: Labels): void {
+/** Publishes the host's memory, CPU and disk metrics from a sample that covers this many collection `intervals`. */
+export function publishHost(
+  metrics: Metrics,
+  stats: HostStats,
+  { labels, intervals }: { readonly labels: Labels; readonly intervals: number },
+): void {
   for (const [name, value] of Object.entries(stats.Memory ?? {}))
     metrics.gauge(`nomad.client.host.memory.${name.toLowerCase()}`, value, labels);
   for (const core of stats.CPU ?? []) {
@@ -118,7 +122,7 @@ export function publishHost(metrics: Metrics, stats: HostStats, labels: Labels):
     metrics.gauge('nomad.client.host.cpu.total', core.TotalPercent, own);
     metrics.gauge('nomad.client.host.cpu.total_percent', core.TotalPercent, own);
     metrics.gauge('nomad.client.host.cpu.total_ticks', core.TotalTicks, own);
-    metrics.incr('nomad.client.host.cpu.total_ticks_count', core.TotalTicks, own);
+    metrics.incr('nomad.client.host.cpu.total_ticks_count', core.TotalTicks * intervals, own);
   }
   for (const disk of stats.DiskStats ?? []) {
     const own = { ...labels, disk: disk.Device };
@@ -148,6 +152,8 @@ export function publishTask(
   input: {
     readonly runner: AllocRunner;
     readonly task: string;
+    /** The number of collection intervals that the sample covers. */
+    readonly intervals: number;
     readonly metaKeys?: readonly string[] | undefined;
   },
 ): void {
@@ -170,7 +176,7 @@ export function publishTask(
     metrics.gauge('nomad.client.allocs.cpu.total_ticks', cpu.TotalTicks, labels);
     metrics.gauge('nomad.client.allocs.cpu.throttled_periods', cpu.ThrottledPeriods, labels);
     metrics.gauge('nomad.client.allocs.cpu.throttled_time', cpu.ThrottledTime, labels);
-    metrics.incr('nomad.client.allocs.cpu.total_ticks_count', cpu.TotalTicks, labels);
+    metrics.incr('nomad.client.allocs.cpu.total_ticks_count', cpu.TotalTicks * input.intervals, labels);
   }
   const memory = usage.ResourceUsage?.MemoryStats;
   for (const measured of memory?.Measured ?? []) {

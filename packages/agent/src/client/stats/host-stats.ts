@@ -14,12 +14,16 @@ const diskTypes: ReadonlySet<string> = new Set(
 );
 /** Maximum number of disks reported in host statistics. Further ones are omitted. */
 const maxDisks = 64;
+/** Time in milliseconds after which the previous sample is used instead of a new one that waits for a hung disk. */
+export const slowSampleMs = 1_000;
 
 /** The allocation directory and total CPU compute that a client needs to sample the host's resource usage. */
 export interface HostStatsOptions {
   readonly allocDir: string;
   /** Total compute in MHz, for converting percentages to ticks. */
   readonly totalMhz: () => number;
+  /** Time in milliseconds for which `latest` reuses a sample. */
+  readonly maxAgeMs: number;
 }
 
 /** Samples the host's CPU, memory and disk usage. */
@@ -28,7 +32,8 @@ export class HostStatsCollector {
   readonly #host: HostReader;
   readonly #clock: Clock;
   #times: ReadonlyMap<string, CpuTimes> = new Map();
-  #latest: HostStats | undefined;
+  #latest: { readonly stats: HostStats; readonly atMs: number } | undefined;
+  #sampling: Promise<HostStats> | undefined;
 
   constructor(options: HostStatsOptions, dependencies: { readonly host: HostReader; readonly clock: Clock }) {
     this.#options = options;
@@ -36,22 +41,53 @@ export class HostStatsCollector {
     this.#clock = dependencies.clock;
   }
 
-  /** Returns the last sample, taking one if there is none. */
+  /** Returns a recent sample, taking one if necessary. Concurrent callers share it. */
   async latest(): Promise<HostStats> {
-    return this.#latest ?? (await this.collect());
+    const known = this.#latest;
+    if (known && this.#clock.monotonicMs() - known.atMs < this.#options.maxAgeMs) return known.stats;
+    this.#sampling ??= new Promise((resolve, reject) => {
+      const timer = known && this.#clock.after(slowSampleMs, () => resolve(known.stats));
+      void this.collect()
+        .finally(() => {
+          timer?.cancel();
+          this.#sampling = undefined;
+        })
+        .then(resolve, reject);
+    });
+    return await this.#sampling;
   }
 
   async collect(): Promise<HostStats> {
-    const [cpu, memory, mounts, uptime, allocDir] = await Promise.all([
-      this.#host.readText('/proc/stat'),
-      this.#host.readText('/proc/meminfo'),
+    const atMs = this.#clock.monotonicMs();
+    const [load, mounts, uptime, allocDir] = await Promise.all([
+      this.cpuAndMemory(),
       this.#host.readText('/proc/self/mountinfo'),
       this.#host.readText('/proc/uptime'),
       this.#diskOf(this.#options.allocDir, '', ''),
     ]);
+    const stats: HostStats = {
+      Memory: load.Memory,
+      CPU: load.CPU,
+      DiskStats: await this.#disks(mounts ?? ''),
+      AllocDirStats: allocDir ?? null,
+      DeviceStats: [],
+      Uptime: Math.floor(Number((uptime ?? '').split(' ')[0]) || 0),
+      Timestamp: this.#clock.nowNs(),
+      CPUTicksConsumed: load.CPUTicksConsumed,
+    };
+    this.#latest = { stats, atMs };
+    return stats;
+  }
+
+  /** Takes a sample without the disks. */
+  async cpuAndMemory(): Promise<Pick<HostStats, 'Memory' | 'CPU' | 'CPUTicksConsumed'>> {
+    const [cpu, memory] = await Promise.all([
+      this.#host.readText('/proc/stat'),
+      this.#host.readText('/proc/meminfo'),
+    ]);
     const cpus = this.#cpus(cpu ?? '');
     const memInfo = parseMemInfo(memory ?? '');
-    this.#latest = {
+    return {
       Memory: {
         Total: memInfo.total,
         Available: memInfo.available,
@@ -59,14 +95,8 @@ export class HostStatsCollector {
         Free: memInfo.free,
       },
       CPU: cpus,
-      DiskStats: await this.#disks(mounts ?? ''),
-      AllocDirStats: allocDir ?? null,
-      DeviceStats: [],
-      Uptime: Math.floor(Number((uptime ?? '').split(' ')[0]) || 0),
-      Timestamp: this.#clock.nowNs(),
       CPUTicksConsumed: cpus.reduce((sum, core) => sum + core.TotalTicks, 0),
     };
-    return this.#latest;
   }
 
   #cpus(text: string): NonNullable<HostStats['CPU']>[number][] {

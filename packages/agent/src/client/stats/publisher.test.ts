@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import { MetricsRegistry, nullLogger } from '#base';
+import { type TestContext, test } from 'node:test';
+import { CpuStats, make, ResourceUsage, TaskResourceUsage } from '@serai/api';
+import { collectTimeoutMs, MetricsRegistry, nullLogger } from '#base';
 import { mockAlloc, mockNode, VirtualClock } from '#testing';
 import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 import type { Allocs } from '../allocs/allocs.ts';
@@ -9,17 +10,23 @@ import type { ClientOptions } from '../options.ts';
 import type { HostStatsCollector } from './host-stats.ts';
 import { endedCountersMs, StatsPublisher } from './publisher.ts';
 
-test("an allocation's series are removed when it ends, and its counters only after they could be scraped", async (t) => {
+/** Starts a publisher for one allocation whose task uses 100 MHz. */
+async function setUp(t: TestContext) {
   const clock = new VirtualClock();
   const metrics = new MetricsRegistry({ nowMs: () => clock.nowMs() });
   const alloc = mockAlloc();
+  const usage = make(TaskResourceUsage, {
+    ResourceUsage: make(ResourceUsage, { CpuStats: make(CpuStats, { TotalTicks: 100 }) }),
+  });
+  const task = { state: { StartedAt: clock.nowIso() }, stats: t.mock.fn(async () => usage) };
   const runner = {
     id: alloc.ID,
     alloc,
     isOver: false,
     isWaiting: false,
     status: { status: 'running' },
-    tasks: new Map(),
+    tasks: new Map([['web', task]]),
+    task: () => task,
   };
   const publisher = new StatsPublisher(
     {
@@ -31,13 +38,48 @@ test("an allocation's series are removed when it ends, and its counters only aft
       clock,
       metrics,
       log: nullLogger,
-      host: { collect: async () => ({}) } as unknown as HostStatsCollector,
+      host: { latest: async () => ({}) } as unknown as HostStatsCollector,
       allocs: { runners: () => [runner as unknown as AllocRunner] } as unknown as Allocs,
       node: () => mockNode(),
       status: () => ({ nodeStatus: 'ready', eligibility: 'eligible' }),
     },
   );
   t.after(() => publisher.stop());
+  await publisher.start();
+  const read = (): Promise<void> => metrics.collect({ clock, log: nullLogger });
+  return { clock, metrics, alloc, runner, task, publisher, read };
+}
+
+test('tasks are sampled only for a read, and their counter covers the time between reads', async (t) => {
+  const { clock, metrics, task, read } = await setUp(t);
+  await clock.advance(15_000);
+  assert.equal(task.stats.mock.callCount(), 0);
+  await Promise.all([read(), read()]);
+  await read();
+  assert.equal(task.stats.mock.callCount(), 1);
+  await clock.advance(5_000);
+  await read();
+  const ticks = metrics.totals().counters.find(({ name }) => name.endsWith('.total_ticks_count'));
+  assert.equal(ticks?.sum, 20 * 100);
+});
+
+test('a hung driver delays only the first read', async (t) => {
+  const { clock, task, read } = await setUp(t);
+  task.stats.mock.mockImplementation(() => new Promise<never>(() => {}));
+  const first = read();
+  await clock.advance(collectTimeoutMs);
+  await first;
+  await read();
+  assert.equal(task.stats.mock.callCount(), 1);
+});
+
+test("an allocation's series are removed when it ends, and its counters only after they could be scraped", async (t) => {
+  const { clock, metrics, alloc, runner, publisher } = await setUp(t);
+  const refreshAfter = async (ms: number): Promise<void> => {
+    await clock.advance(ms);
+    publisher.refreshNode();
+    await clock.advance(1);
+  };
   const labels = { alloc_id: alloc.ID, job: alloc.JobID };
   const known = (): string[] => {
     const { gauges, counters } = metrics.totals();
@@ -47,12 +89,11 @@ test("an allocation's series are removed when it ends, and its counters only aft
   };
   metrics.gauge('nomad.client.allocs.cpu.user', 1, labels);
   metrics.incr('nomad.client.allocs.complete', 1, labels);
-  await publisher.start();
-  await clock.advance(endedCountersMs * 2);
+  await refreshAfter(endedCountersMs * 2);
   assert.deepEqual(known(), ['nomad.client.allocs.cpu.user', 'nomad.client.allocs.complete']);
   runner.isOver = true;
-  await clock.advance(1_000);
+  await refreshAfter(1_000);
   assert.deepEqual(known(), ['nomad.client.allocs.complete']);
-  await clock.advance(endedCountersMs + 1_000);
+  await refreshAfter(endedCountersMs + 1_000);
   assert.deepEqual(known(), []);
 });

@@ -6,12 +6,13 @@ import { mountOf, parseMountInfo } from '#base';
 import { FakeHost, VirtualClock } from '#testing';
 import { parseMemInfo } from '../host/meminfo.ts';
 import { sumUsage } from './alloc-stats.ts';
-import { cpuPercent, HostStatsCollector, parseCpuTimes } from './host-stats.ts';
+import { cpuPercent, HostStatsCollector, parseCpuTimes, slowSampleMs } from './host-stats.ts';
 
 test('host statistics: percentages cover the time since the previous sample', async () => {
   const host = new FakeHost();
   const clock = new VirtualClock();
-  const collector = new HostStatsCollector({ allocDir: '/a', totalMhz: () => 5200 }, { host, clock });
+  const options = { allocDir: '/a', totalMhz: () => 5200, maxAgeMs: 1_000 };
+  const collector = new HostStatsCollector(options, { host, clock });
   await collector.collect();
   host.files.set('/proc/stat', 'cpu0 60 0 10 130 0 0 0 0\ncpu1 10 0 10 180 0 0 0 0\n');
   const stats = await collector.collect();
@@ -43,7 +44,7 @@ test('a machine without readable statistics reports zeros', async () => {
   const host = new FakeHost();
   host.files.clear();
   const collector = new HostStatsCollector(
-    { allocDir: '/a', totalMhz: () => 0 },
+    { allocDir: '/a', totalMhz: () => 0, maxAgeMs: 1_000 },
     { host, clock: new VirtualClock() },
   );
   const stats = await collector.latest();
@@ -94,4 +95,20 @@ test('usage of an allocation is the sum of its tasks', () => {
   assert.equal(sum.CpuStats?.Percent, 3.5);
   assert.deepEqual(sum.MemoryStats?.Measured, ['RSS', 'Cache']);
   assert.equal(sumUsage([]).MemoryStats?.RSS, 0);
+});
+
+test('the host is sampled on demand, and a hung disk yields the previous sample', async (t) => {
+  const [host, clock] = [new FakeHost(), new VirtualClock()];
+  const options = { allocDir: '/a', totalMhz: () => 0, maxAgeMs: 1_000 };
+  const collector = new HostStatsCollector(options, { host, clock });
+  const first = await collector.latest();
+  await clock.advance(1_000);
+  const second = await collector.latest();
+  assert.notEqual(second, first);
+  t.mock.method(host, 'usage', () => new Promise<undefined>(() => {}));
+  await clock.advance(1_000);
+  const late = collector.latest();
+  await clock.advance(slowSampleMs);
+  assert.equal(await late, second);
+  assert.equal(await collector.latest(), second);
 });

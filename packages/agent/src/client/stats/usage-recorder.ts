@@ -9,6 +9,7 @@ import {
   make,
   type ReplyOf,
   type RequestOf,
+  type TaskResourceUsage,
   usageRanges,
 } from '@serai/api';
 import { AppError, type Clock, type Logger, TaskSet, writeFileAtomic } from '#base';
@@ -27,7 +28,11 @@ export interface UsageRecorderDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   readonly runners: () => readonly AllocRunner[];
-  readonly hostStats: () => Promise<HostStats>;
+  readonly hostStats: () => Promise<Pick<HostStats, 'Memory' | 'CPUTicksConsumed'>>;
+  /** Receives each sample of a task, since the next one no longer covers the CPU time before it. */
+  readonly onTaskSample: (runner: AllocRunner, task: string, usage: TaskResourceUsage) => void;
+  /** Called before each periodic round of samples. */
+  readonly onRound: () => void;
   /** The node's CPU capacity in MHz. */
   readonly totalMhz: () => number;
 }
@@ -58,6 +63,7 @@ export class UsageRecorder {
       while (!signal.aborted) {
         // Start just after each interval begins, so that every interval gets one sample.
         await clock.sleep(sampleIntervalMs - (clock.nowMs() % sampleIntervalMs) + 100, signal);
+        this.#deps.onRound();
         await this.#round(signal);
         if (clock.monotonicMs() - savedMs < saveIntervalMs) continue;
         savedMs = clock.monotonicMs();
@@ -128,6 +134,7 @@ export class UsageRecorder {
       return;
     try {
       const { Tasks } = await allocUsage(runner, '');
+      for (const [name, usage] of Object.entries(Tasks ?? {})) this.#deps.onTaskSample(runner, name, usage);
       const tasks = new Map(
         Object.entries(Tasks ?? {}).map(([name, { ResourceUsage: used }]) => [
           name,

@@ -223,6 +223,8 @@ export abstract class SupervisedDriver implements TaskDriver {
       this.#checkEnabled();
     }
     this.#add(id, process, workDir);
+    // The CPU time from before the recovery must not count toward the next sample.
+    await this.stats(id);
     return process.isRunning();
   }
 
@@ -248,12 +250,9 @@ export abstract class SupervisedDriver implements TaskDriver {
 
   async stats(taskId: string): Promise<TaskResourceUsage> {
     const task = this.#get(taskId);
-    const [tree, limits] = await Promise.all([
-      task.process.usage(),
-      this.capabilities.fsIsolation === 'none' || !task.process.isRunning()
-        ? undefined
-        : task.process.cgroupUsage(),
-    ]);
+    const tree = await task.process.usage();
+    const hasLimits = this.capabilities.fsIsolation !== 'none' && tree.processes.length > 0;
+    const limits = hasLimits ? await task.process.cgroupUsage() : undefined;
     const now = { atMs: this.deps.clock.monotonicMs(), nowNs: this.deps.clock.nowNs() };
     const { usage, sample } = resourceUsage(tree, {
       ...now,

@@ -88,9 +88,12 @@ export function processesOfSession(session: number): ProcStat[] {
     .filter((stat) => stat.session === session && stat.state !== 'Z');
 }
 
+let bootId = '';
+
 /** Returns the kernel's boot ID. PIDs and start times are valid only within one boot. */
 export function readBootId(): string {
-  return readOrEmpty('/proc/sys/kernel/random/boot_id').trim();
+  bootId ||= readOrEmpty('/proc/sys/kernel/random/boot_id').trim();
+  return bootId;
 }
 
 /** Returns the memory page size from the auxiliary vector (AT_PAGESZ), since Node does not expose it. */

@@ -48,7 +48,8 @@ export class DockerTask {
   readonly #deps: DockerTaskDependencies;
   readonly #logs: LogCollector | undefined;
   readonly #gone = Promise.withResolvers<ExitResult>();
-  #lastCpu: CpuSample = noSample;
+  /** Undefined until the first sample of a recovered container. */
+  #lastCpu: CpuSample | undefined;
   #hasEnded = false;
 
   constructor(options: DockerTaskOptions, deps: DockerTaskDependencies) {
@@ -76,7 +77,8 @@ export class DockerTask {
   /** Starts the container, and removes it if that fails. */
   async start(): Promise<void> {
     const { containerId } = this;
-    const { engine, containers, watch } = this.#deps;
+    const { engine, containers, watch, clock } = this.#deps;
+    this.#lastCpu = { ...noSample, atMs: clock.monotonicMs() };
     try {
       this.#follow();
       // The daemon buffers output until the log files are open.

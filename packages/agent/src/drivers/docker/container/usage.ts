@@ -25,14 +25,15 @@ export interface UsageContext {
   readonly atMs: number;
   /** Unix time. */
   readonly nowNs: number;
-  readonly last: CpuSample;
+  /** Without it, CPU usage is 0. */
+  readonly last: CpuSample | undefined;
   readonly coreMhz: number;
 }
 
 /** Converts container statistics to resource usage, and returns the CPU sample for the next call. */
 export function containerUsageOf(
   stats: ContainerStats,
-  { atMs, nowNs, last, coreMhz }: UsageContext,
+  { atMs, nowNs, last: previous, coreMhz }: UsageContext,
 ): { readonly usage: TaskResourceUsage; readonly sample: CpuSample } {
   const { cpu_usage: cpu = {}, throttling_data: throttling = {} } = stats.cpu_stats ?? {};
   const sample: CpuSample = {
@@ -41,6 +42,7 @@ export function containerUsageOf(
     kernelNs: cpu.usage_in_kernelmode ?? 0,
     userNs: cpu.usage_in_usermode ?? 0,
   };
+  const last = previous ?? sample;
   const elapsedNs = (atMs - last.atMs) * nsPerMs;
   const percent = (now: number, before: number): number =>
     elapsedNs > 0 ? (Math.max(0, now - before) / elapsedNs) * 100 : 0;

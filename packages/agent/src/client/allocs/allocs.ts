@@ -3,7 +3,7 @@
 // garbage collector.
 
 import type { Allocation } from '@serai/api';
-import { AppError, type Logger } from '#base';
+import { AppError, type Logger, Notifier } from '#base';
 import { contestedVolume, isClientTerminal, isServerTerminal, writerOf } from '#model';
 import type { LocalAllocs } from '../alloc-runner/alloc-hook.ts';
 import { AllocRunner } from '../alloc-runner/alloc-runner.ts';
@@ -47,6 +47,7 @@ export class Allocs implements LocalAllocs {
   readonly #collected = new Map<string, number>();
   /** Migration tokens, by the ID of the allocation whose disk they grant access to. */
   readonly #diskTokens = new Map<string, string>();
+  readonly #changed = new Notifier();
   #stopped = false;
 
   constructor(options: AllocsOptions, dependencies: AllocsDependencies) {
@@ -59,6 +60,11 @@ export class Allocs implements LocalAllocs {
   }
   runners(): readonly AllocRunner[] {
     return [...this.#runners.values()];
+  }
+
+  /** Resolves when an allocation is added, or updated by the servers. */
+  untilChanged(signal: AbortSignal): Promise<void> {
+    return this.#changed.next(signal);
   }
 
   /** Returns an allocation's runner. @throws AppError with Nomad's message if it is not on this node */
@@ -112,6 +118,7 @@ export class Allocs implements LocalAllocs {
       if (this.#collected.has(id)) this.#collected.set(id, alloc.AllocModifyIndex);
       const runner = this.#runners.get(id);
       runner?.update(alloc);
+      this.#changed.notify();
       if (runner && alloc.ClientStatus === 'unknown') {
         runner.noteReconnected();
         this.#reportAgain(runner);
@@ -276,6 +283,7 @@ export class Allocs implements LocalAllocs {
       { ...this.#deps, localAllocs: this, onUpdate: (urgent) => this.#onUpdate(runner, urgent) },
     );
     this.#runners.set(runner.id, runner);
+    this.#changed.notify();
     return runner;
   }
 

@@ -35,6 +35,7 @@ export interface DisconnectDependencies {
   readonly clock: Clock;
   readonly allocs: {
     runners(): Iterable<{ readonly alloc: Allocation; readonly isOver: boolean; stop(): void }>;
+    untilChanged(signal: AbortSignal): Promise<void>;
   };
   /** Returns the time of the last successful heartbeat, in Unix milliseconds. */
   readonly heardMs: () => number;
@@ -57,19 +58,22 @@ export async function watchDisconnect(
     await clock.sleep(silenceCheckMs, signal);
     const nowMs = clock.nowMs();
     let shortestMs = Number.POSITIVE_INFINITY;
+    let hasLimit = false;
     for (const runner of allocs.runners()) {
       const limitMs = runner.isOver ? undefined : disconnectLimitMs(runner.alloc);
       if (limitMs === undefined) {
         received.delete(runner);
         continue;
       }
+      hasLimit = true;
       const known = received.get(runner);
       const atMs = known?.limitMs === limitMs ? known.atMs : nowMs;
       received.set(runner, { limitMs, atMs });
       if (mustStop(runner.alloc, nowMs - Math.max(heardMs(), atMs))) runner.stop();
       else shortestMs = Math.min(shortestMs, limitMs);
     }
-    if (nowMs - Math.max(heardMs(), requestedMs) >= shortestMs / heartbeatsPerLimit) {
+    if (!hasLimit) await allocs.untilChanged(signal);
+    else if (nowMs - Math.max(heardMs(), requestedMs) >= shortestMs / heartbeatsPerLimit) {
       requestedMs = nowMs;
       heartbeat();
     }

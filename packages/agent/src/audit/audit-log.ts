@@ -61,15 +61,21 @@ export class AuditLog implements Auditor, Startable {
   #chain = new HashChain(emptyChain);
   #key: KeyObject | undefined;
   #sealed = 0;
+  /** Set while a seal is due. */
   #timer: Timer | undefined;
+  #isRunning = false;
+  readonly #failureListeners: (() => void)[] = [];
   #sealing: Promise<void> = Promise.resolve();
 
   constructor(options: AuditLogOptions, dependencies: AuditLogDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#filters = new AuditFilters(options.filters);
+    const onFailure = (): void => {
+      for (const listener of this.#failureListeners) listener();
+    };
     this.#queues = options.sinks.map(
-      ({ sink, enforced }) => new SinkQueue({ enforced }, { ...dependencies, sink }),
+      ({ sink, enforced }) => new SinkQueue({ enforced }, { ...dependencies, sink, onFailure }),
     );
   }
 
@@ -86,10 +92,12 @@ export class AuditLog implements Auditor, Startable {
       });
     }
     await this.#begin(await loadHead(directory), tails);
-    this.#timer = this.#dependencies.clock.every(sealIntervalMs, () => this.#seal(), { unref: true });
+    this.#isRunning = true;
+    this.#sealSoon();
   }
 
   async stop(): Promise<void> {
+    this.#isRunning = false;
     this.#timer?.cancel();
     this.#seal();
     await this.#sealing;
@@ -104,6 +112,11 @@ export class AuditLog implements Auditor, Startable {
   /** The reason why calls are currently rejected, or undefined if all enforced sinks work. */
   get failureMessage(): string | undefined {
     return this.#queues.find((queue) => queue.enforced && queue.failed)?.failureMessage;
+  }
+
+  /** Calls `listener` whenever a sink starts to fail. */
+  onFailure(listener: () => void): void {
+    this.#failureListeners.push(listener);
   }
 
   /** Reopens the log files, for external log rotation. */
@@ -157,11 +170,13 @@ export class AuditLog implements Auditor, Startable {
   }
 
   #add(line: string): void {
+    this.#sealSoon();
     for (const queue of this.#queues) queue.add(line);
   }
 
   /** Writes a line and waits for the enforced sinks. */
   #record(line: string, durable: boolean): Promise<void> | undefined {
+    this.#sealSoon();
     const waits: Promise<void>[] = [];
     for (const queue of this.#queues) {
       if (queue.enforced) waits.push(queue.record(line, durable));
@@ -196,6 +211,15 @@ export class AuditLog implements Auditor, Startable {
         },
       );
     });
+  }
+
+  #sealSoon(): void {
+    if (this.#timer || !this.#isRunning) return;
+    const seal = (): void => {
+      this.#seal();
+      this.#timer = undefined;
+    };
+    this.#timer = this.#dependencies.clock.after(sealIntervalMs, seal, { unref: true });
   }
 
   #seal(): void {

@@ -49,6 +49,7 @@ export * from './text/suggestion.ts';
 export * from './text/text-file.ts';
 export * from './time/clock.ts';
 export * from './time/clock-jump-detector.ts';
+export * from './time/headroom.ts';
 export * from './time/jump-tolerant-clock.ts';
 export * from './time/ticker.ts';
 export * from './unpooled-buffer.ts';

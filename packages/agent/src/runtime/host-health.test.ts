@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
+import { tmpdir } from 'node:os';
 import test from 'node:test';
-import { type HostSample, hostHealthConditions } from './host-health.ts';
+import { Conditions, Notifier, nullLogger } from '#base';
+import { VirtualClock } from '#testing';
+import { HostHealthMonitor, type HostSample, hostHealthConditions } from './host-health.ts';
 
 const mebibyte = 1024 * 1024;
 const well: HostSample = {
@@ -29,4 +32,29 @@ test('conditions that stop a server are distinguished from early warnings', () =
   ]);
   assert.match(told({ heapPart: 0.97 }).join(), /^pressure: the agent has reached its heap limit/);
   assert.deepEqual(told({ audit: 'the log is gone' }), ['failure: the log is gone']);
+});
+
+test('a failure of the audit log is reported without waiting for the next check', async (t) => {
+  const clock = new VirtualClock();
+  const conditions = new Conditions(clock);
+  const checked = new Notifier();
+  let failure: string | undefined;
+  let notifyFailure = (): void => {};
+  const auditError = (): string | undefined => {
+    checked.notify();
+    return failure;
+  };
+  const onAuditFailure = (listener: () => void): void => {
+    notifyFailure = listener;
+  };
+  const monitor = new HostHealthMonitor(
+    { directory: tmpdir(), holdsEtcd: false },
+    { clock, log: nullLogger, conditions, auditError, onAuditFailure },
+  );
+  t.after(() => monitor.stop());
+  await Promise.all([checked.next(), monitor.start()]);
+  failure = 'the audit log is broken';
+  notifyFailure();
+  await checked.next();
+  assert.ok(conditions.list.some(({ id }) => id === 'audit-log'));
 });

@@ -4,10 +4,18 @@
 import { statfs } from 'node:fs/promises';
 import { freemem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
-import { type Clock, type Condition, type Conditions, type Logger, shellQuote, TaskSet } from '#base';
+import {
+  type Clock,
+  type Condition,
+  type Conditions,
+  type Logger,
+  Notifier,
+  nextCheckMs,
+  shellQuote,
+  shortestCheckMs,
+  TaskSet,
+} from '#base';
 
-/** Interval between checks of the host, in milliseconds. */
-const pollMs = 1_000;
 /** Free disk space in bytes below which a server cannot work. */
 const fullBytes = 1024 * 1024;
 /** Free disk space in bytes that etcd needs to preallocate its next log file. */
@@ -77,6 +85,8 @@ interface HostHealthDependencies {
   readonly log: Logger;
   readonly conditions: Conditions;
   readonly auditError: () => string | undefined;
+  /** Registers a listener that is called when the audit log starts to fail. */
+  readonly onAuditFailure: (listener: () => void) => void;
 }
 
 /** Monitors the disk, memory and audit log of a server's host, and raises their problems as conditions. */
@@ -93,10 +103,13 @@ export class HostHealthMonitor {
   }
 
   async start(): Promise<void> {
+    const due = new Notifier();
+    this.#with.onAuditFailure(() => due.notify());
     this.#tasks.run('check the host', async (signal) => {
       while (!signal.aborted) {
-        this.#report(await freeBytes(this.#of.directory));
-        await this.#with.clock.sleep(pollMs, signal).catch(() => {});
+        const pauseMs = this.#report(await freeSpace(this.#of.directory));
+        const timer = this.#with.clock.after(pauseMs, () => due.notify());
+        await due.next(signal).finally(() => timer.cancel());
       }
     });
   }
@@ -105,23 +118,36 @@ export class HostHealthMonitor {
     await this.#tasks.stop();
   }
 
-  #report(diskBytes: number | undefined): void {
+  /** Updates the conditions, and returns the milliseconds until the next check. */
+  #report(disk: FreeSpace | undefined): number {
     const { conditions, auditError } = this.#with;
     const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
-    const sample = { diskBytes, memoryBytes: freemem(), heapPart: used / limit, audit: auditError() };
+    const memoryBytes = freemem();
+    const sample = { diskBytes: disk?.bytes, memoryBytes, heapPart: used / limit, audit: auditError() };
     const found = hostHealthConditions({ ...this.#of, ...sample });
     for (const { id } of this.#raised) if (!found.some((each) => each.id === id)) conditions.clear(id);
     for (const condition of found) conditions.raise(condition);
     this.#raised = found;
+    if (found.length > 0 || !disk) return shortestCheckMs;
+    return nextCheckMs({
+      diskBytes: disk.bytes - lowBytes,
+      inodes: disk.inodes,
+      memoryBytes: Math.min(memoryBytes - lowMemoryBytes, limit * maxHeapPart - used),
+    });
   }
 }
 
+interface FreeSpace {
+  readonly bytes: number;
+  readonly inodes: number;
+}
+
 /** Returns the free disk space. For root, that includes the reserved blocks. */
-async function freeBytes(directory: string): Promise<number | undefined> {
+async function freeSpace(directory: string): Promise<FreeSpace | undefined> {
   try {
     const { bsize, bfree, bavail, files, ffree } = await statfs(directory);
-    if (files > 0 && ffree === 0) return 0;
-    return bsize * (process.getuid?.() === 0 ? bfree : bavail);
+    const inodes = files > 0 ? ffree : Infinity;
+    return { bytes: inodes === 0 ? 0 : bsize * (process.getuid?.() === 0 ? bfree : bavail), inodes };
   } catch {
     return undefined;
   }

@@ -318,6 +318,7 @@ async function startServer(
       signal,
       auditor,
       auditError: () => auditLog?.failureMessage,
+      onAuditFailure: (listener) => auditLog?.onFailure(listener),
     },
   );
 }

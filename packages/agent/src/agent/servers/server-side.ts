@@ -76,6 +76,8 @@ export interface ServerSideDependencies {
   readonly checkState: NonNullable<ServerDependencies['checkState']>;
   /** Returns why the audit log rejects requests, or undefined if it does not. */
   readonly auditError: () => string | undefined;
+  /** Registers a listener that is called when the audit log starts to fail. */
+  readonly onAuditFailure: (listener: () => void) => void;
   /** Called when another server wants to join, so that the state must move to etcd. */
   readonly onMoveState: () => void;
   /** Called when the others have removed this server from etcd, so that it must restart and rejoin. */

@@ -34,6 +34,8 @@ export interface SinkQueueDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics: Metrics;
+  /** Called when writes start to fail. */
+  readonly onFailure?: () => void;
 }
 
 interface Waiter {
@@ -186,9 +188,11 @@ export class SinkQueue {
   #fail(error: unknown, waiters: readonly Waiter[]): void {
     const { sink, clock, log, metrics } = this.#dependencies;
     metrics.incr('nomad.audit.failure');
-    if (!this.failed)
+    const isNew = !this.failed;
+    if (isNew)
       log.error('audit log not written', { sink: sink.name, refusing_calls: this.enforced, error });
     this.#reason = AppError.from(error).message;
+    if (isNew) this.#dependencies.onFailure?.();
     for (const { reject } of waiters) reject(this.rejection());
     this.#retry ??= clock.after(
       sinkRetryMs,

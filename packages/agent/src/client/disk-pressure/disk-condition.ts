@@ -13,20 +13,26 @@ const calmChecks = 3;
 const id = 'alloc-disk';
 const levels = [undefined, 'pressure', 'failure'] as const;
 
-/** Returns the function that takes each check of the file system, and raises or clears the condition. */
+/**
+ * Returns the function that takes each check of the file system, raises or clears the condition, and returns whether it
+ * is raised.
+ */
 export function diskConditionReporter(
   allocDir: string,
   conditions: Conditions,
-): (disk: FileSystemUsage | undefined) => void {
+): (disk: FileSystemUsage | undefined) => boolean {
   let reported = 0;
   let better = 0;
   return (disk) => {
     const level = disk ? levelOf(disk) : 0;
     better = level < reported ? better + 1 : 0;
-    if (level < reported && better < calmChecks) return;
+    if (level < reported && better < calmChecks) return true;
     [reported, better] = [level, 0];
     const kind = levels[level];
-    if (!kind) return conditions.clear(id);
+    if (!kind) {
+      conditions.clear(id);
+      return false;
+    }
     const lacksInodes = disk !== undefined && pressuresOf(disk)[0]?.resource === 'inodes';
     conditions.raise({
       id,
@@ -35,6 +41,7 @@ export function diskConditionReporter(
       fix: 'delete files or enlarge the disk',
       command: `df -h${lacksInodes ? 'i' : ''} ${shellQuote(allocDir)}`,
     });
+    return true;
   };
 }
 

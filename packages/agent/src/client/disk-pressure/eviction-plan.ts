@@ -67,6 +67,14 @@ export function hasAmpleSpace(disk: FileSystemUsage): boolean {
   return levelsOf(disk).every(({ free, threshold }) => free >= 2 * threshold);
 }
 
+/** Returns how much can be used before a file system no longer has ample space. What it doesn't report is unlimited. */
+export function headroomOf(disk: FileSystemUsage): { readonly diskBytes: number; readonly inodes: number } {
+  const [diskBytes = Infinity, inodes = Infinity] = levelsOf(disk).map(({ free, threshold }) =>
+    threshold > 0 ? free - 2 * threshold : Infinity,
+  );
+  return { diskBytes, inodes };
+}
+
 function levelsOf(disk: FileSystemUsage): Pressure[] {
   return [
     { resource: 'bytes', free: disk.available, threshold: Math.min(disk.size * 0.1, maxThresholdBytes) },

@@ -38,3 +38,25 @@ test('allocations are measured only under pressure, and with pauses', async (t) 
 test('the client option turns eviction off', async (t) => {
   assert.equal(await measurements(t, 0, { 'disk_pressure.evict': 'false' }), 0);
 });
+
+test('the pause between checks follows the free space', async (t) => {
+  const checksPerMinute = async (freeGib: number): Promise<number> => {
+    const clock = new VirtualClock();
+    const free = freeGib * 1024 ** 3;
+    const usage = t.mock.fn(async () => ({ size: 2 ** 40, free, available: free, inodes: 0, inodesFree: 0 }));
+    const evictor = new Evictor(
+      { allocDir: '/alloc', options: {} },
+      {
+        ...{ clock, log: nullLogger, metrics: nullMetrics, conditions: new Conditions(clock) },
+        ...{ host: { ...systemHost, usage }, allocs: { runners: () => [] }, events: { add: () => {} } },
+      },
+    );
+    await evictor.start();
+    await clock.advance(60_500);
+    await evictor.stop();
+    return usage.mock.callCount();
+  };
+  assert.equal(await checksPerMinute(3), 60);
+  assert.equal(await checksPerMinute(22), 6);
+  assert.equal(await checksPerMinute(500), 2);
+});

@@ -2,7 +2,15 @@
 // Watches the file system of the allocation directory. When it is almost full, raises a condition and evicts allocations
 // that exceed their `ephemeral_disk` size. No step depends on a successful write or on the servers, which may share the disk.
 
-import { type Clock, type Conditions, type Logger, type Metrics, TaskSet } from '#base';
+import {
+  type Clock,
+  type Conditions,
+  type Logger,
+  type Metrics,
+  nextCheckMs,
+  shortestCheckMs,
+  TaskSet,
+} from '#base';
 import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 import type { Allocs } from '../allocs/allocs.ts';
 import type { HostReader } from '../host/host-reader.ts';
@@ -15,12 +23,11 @@ import {
   type AllocUsage,
   evictionMessage,
   hasAmpleSpace,
+  headroomOf,
   planEvictions,
   pressuresOf,
 } from './eviction-plan.ts';
 
-/** Interval between checks of the free space. Milliseconds. */
-const checkIntervalMs = 1_000;
 /** Shortest pause between measurements while pressure lasts; file systems may release space with a delay. Milliseconds. */
 const measurePauseMs = 5_000;
 /**
@@ -73,11 +80,13 @@ export class Evictor {
     let nextMeasureMs: number | undefined;
     /** When the disk last had ample space. Until that has been seen, all files count as recent. */
     let ampleMs = 0;
+    let pauseMs = shortestCheckMs;
     while (!signal.aborted) {
-      await clock.sleep(checkIntervalMs, signal);
+      await clock.sleep(pauseMs, signal);
       const checkedMs = clock.nowMs();
       const disk = await host.usage(allocDir);
-      report(disk);
+      const isRaised = report(disk);
+      pauseMs = disk && !isRaised ? nextCheckMs(headroomOf(disk)) : shortestCheckMs;
       if (options['disk_pressure.evict'] === 'false') continue;
       if (disk && hasAmpleSpace(disk)) ampleMs = checkedMs;
       const [pressure] = disk ? pressuresOf(disk) : [];

@@ -23,3 +23,10 @@ export class ApiError extends Error {
     this.requestId = requestId;
   }
 }
+
+/** Awaits an API call, and returns undefined if it fails with one of these statuses. */
+export const unlessStatus = <T>(statuses: readonly number[], response: Promise<T>): Promise<T | undefined> =>
+  response.catch((error: unknown) => {
+    if (error instanceof ApiError && statuses.includes(error.status)) return undefined;
+    throw error;
+  });

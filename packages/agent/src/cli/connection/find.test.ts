@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ApiClient, ApiError } from '@serai/api';
+import { ApiClient } from '@serai/api';
 import { FakeTransport } from '#testing';
 import type { Api } from './api.ts';
 import {
@@ -12,7 +12,6 @@ import {
   findJobId,
   findNode,
   findNodeByName,
-  undefinedIfNotFound,
 } from './find.ts';
 
 const ids = ['ab120000-0000-4000-8000-000000000000', 'ab130000-0000-4000-8000-000000000000'];
@@ -108,12 +107,6 @@ test('an exact job name match wins over longer names', async () => {
   await assert.rejects(findJob(api(transport), 'we'), /Prefix matched multiple jobs\n\nID +Namespace/);
   transport.on('GET /v1/jobs', { body: [] });
   await assert.rejects(findJob(api(transport), 'x'), /No job\(s\) with prefix or ID "x" found/);
-});
-
-test('only a 404 is treated as not found', async () => {
-  assert.equal(await undefinedIfNotFound(Promise.reject(new ApiError(404, ''))), undefined);
-  await assert.rejects(undefinedIfNotFound(Promise.reject(new ApiError(500, ''))), ApiError);
-  assert.equal(await undefinedIfNotFound(Promise.resolve(3)), 3);
 });
 
 test("a node is found by name, but its name cannot take the place of another node's ID", async () => {

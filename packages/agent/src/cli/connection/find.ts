@@ -200,13 +200,3 @@ export function jobTarget(
 ): { readonly params: { readonly id: string }; readonly options: { readonly namespace: string } } {
   return { params: { id: job.ID }, options: { namespace: job.Namespace ?? api.namespace } };
 }
-
-/** Awaits an API call and returns undefined if it fails with 404. */
-export async function undefinedIfNotFound<T>(response: Promise<T>): Promise<T | undefined> {
-  try {
-    return await response;
-  } catch (error) {
-    if (error instanceof ApiError && error.status === 404) return undefined;
-    throw error;
-  }
-}

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `compose down`: stops a project's job, and deletes it or hands the project back to Docker Compose.
 
-import { type HostVolumeStub, type Job, routes } from '@serai/api';
+import { type HostVolumeStub, type Job, routes, unlessStatus } from '@serai/api';
 import { AppError } from '#base';
 import { type ComposeProject, convertCompose } from '../convert/convert.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
@@ -10,7 +10,7 @@ import { canonicalSource } from './container-checks.ts';
 import { composeJobOf, tasksOf } from './converted-job.ts';
 import { otherJobContainers } from './other-jobs.ts';
 import { containersToRestart, rivalOfContainers } from './restart-containers.ts';
-import { type ComposeSession, checkComposeOwner, findComposeJob, unlessStatus } from './session.ts';
+import { type ComposeSession, checkComposeOwner, findComposeJob } from './session.ts';
 import { checkNoTaskRuns, stopComposeJob } from './stop.ts';
 import { anonymousHostVolumes, composeHostVolumes, withoutReplicaIndex } from './volumes.ts';
 

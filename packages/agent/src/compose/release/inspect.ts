@@ -2,7 +2,7 @@
 // The first step of `compose up`: reads what the cluster and this machine have of a project. It changes nothing.
 
 import { hostname } from 'node:os';
-import { type AllocListStub, type Job, routes, type Variable } from '@serai/api';
+import { type AllocListStub, type Job, routes, unlessStatus, type Variable } from '@serai/api';
 import { UsageError } from '#base';
 import { noMemoryLimit, noOversubscriptionWarning, pinnedReference } from '#model';
 import { type ComposeProject, composeNames, convertCompose } from '../convert/convert.ts';
@@ -11,7 +11,7 @@ import { composeJobOf, tasksOf } from './converted-job.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
 import { type ExistingProject, isMigrated, type UpRequest, volumeMode } from './existing-project.ts';
 import { findTargetNode, type TargetNode } from './nodes.ts';
-import { type ComposeSession, checkComposeOwner, findComposeJob, unlessStatus } from './session.ts';
+import { type ComposeSession, checkComposeOwner, findComposeJob } from './session.ts';
 import { withSwarmVariables } from './swarm-files.ts';
 import { composeHostVolumes } from './volumes.ts';
 

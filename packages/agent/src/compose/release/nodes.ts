@@ -2,9 +2,9 @@
 // Finds out which node a Compose command means, and whether it runs on that node or on a laptop.
 
 import { hostname, networkInterfaces } from 'node:os';
-import { type Node, type NodeListStub, routes } from '@serai/api';
+import { type Node, type NodeListStub, routes, unlessStatus } from '@serai/api';
 import type { NodePin } from '../convert/service-context.ts';
-import { type ComposeSession, unlessStatus } from './session.ts';
+import type { ComposeSession } from './session.ts';
 
 /** Maximum number of nodes that `compose up -hostname` looks at. Beyond them, it constrains the job by host name. */
 const maxSearchedNodes = 200;

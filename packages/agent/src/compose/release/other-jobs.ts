@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds the other jobs that could run a service on a Compose project's data.
 
-import { type Job, routes } from '@serai/api';
+import { type Job, routes, unlessStatus } from '@serai/api';
 import type { ComposeContainer } from '../docker/docker-containers.ts';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
 import { canonicalSource } from './container-checks.ts';
 import { dataHosts } from './data-mounts.ts';
-import { type ComposeSession, unlessStatus } from './session.ts';
+import type { ComposeSession } from './session.ts';
 
 /** Returns the running containers on this machine of all jobs other than `own`. */
 export async function otherJobContainers(

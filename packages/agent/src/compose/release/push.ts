@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Builds a Compose project's images, and pushes them and its mounted files to the servers.
 
+import { unlessStatus } from '@serai/api';
 import { AppError } from '#base';
 import {
   buildImage,
@@ -13,7 +14,7 @@ import {
 import { pushedNameOf } from '../convert/builds.ts';
 import type { ComposeBuild, PushedContent } from '../convert/service-context.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
-import { type ComposeSession, unlessStatus } from './session.ts';
+import type { ComposeSession } from './session.ts';
 
 /** A session that can show builds and uploads. */
 export interface PushSession extends ComposeSession {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // What the commands of a Compose project work with: a client of the cluster, and somebody to tell about progress.
 
-import { type ApiClient, ApiError, type Job, routes } from '@serai/api';
+import { type ApiClient, type Job, routes, unlessStatus } from '@serai/api';
 import { AppError, type Clock, UsageError } from '#base';
 
 /** The connection and process that a Compose command runs in. */
@@ -19,13 +19,6 @@ export interface ComposeSession {
   readonly note: (text: string) => void;
   readonly warn: (text: string) => void;
 }
-
-/** Awaits an API call, and returns undefined if it fails with one of these statuses. */
-export const unlessStatus = <T>(statuses: readonly number[], response: Promise<T>): Promise<T | undefined> =>
-  response.catch((error: unknown) => {
-    if (error instanceof ApiError && statuses.includes(error.status)) return undefined;
-    throw error;
-  });
 
 /** Returns a Compose project's job, if it exists. Throws if the job of that name did not come from a Compose file. */
 export async function findComposeJob(

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // The host volumes of a Compose project.
 
-import { type HostVolumeStub, type Job, routes, type Task } from '@serai/api';
+import { type HostVolumeStub, type Job, routes, type Task, unlessStatus } from '@serai/api';
 import { hostVolumePrefixes } from '../convert/volumes.ts';
-import { type ComposeSession, unlessStatus } from './session.ts';
+import type { ComposeSession } from './session.ts';
 
 /** Returns a host volume's name without the index of its replica. */
 export const withoutReplicaIndex = (name: string): string => name.replace(/\[\d+\]$/, '');

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type ACLTokenResponse, hasApiReason, routes } from '@serai/api';
+import { type ACLTokenResponse, hasApiReason, routes, unlessStatus } from '@serai/api';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
-import { undefinedIfNotFound } from '../../connection/find.ts';
 import { formatUntil } from '../../output/format.ts';
 import { formatKeyValue } from '../../output/ui.ts';
 
@@ -26,7 +25,7 @@ token, it also counts the cluster's tokens, policies and roles.`,
       );
       return 0;
     }
-    const token = await undefinedIfNotFound(api.client.value(routes.aclTokens.self, {}));
+    const token = await unlessStatus([404], api.client.value(routes.aclTokens.self, {}));
     const rows: (readonly [string, string])[] = [['ACLs', 'enabled']];
     if (!token) {
       const anonymous =

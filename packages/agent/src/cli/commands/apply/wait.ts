@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Waits for the jobs that `serai apply` submitted. They deploy at the same time, and are followed in dependency order.
 
-import { type ApplyChange, type ApplyRequest, routes, type UndeployedJob } from '@serai/api';
+import { type ApplyChange, type ApplyRequest, routes, type UndeployedJob, unlessStatus } from '@serai/api';
 import { shellQuote } from '#base';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
-import { undefinedIfNotFound } from '../../connection/find.ts';
 import { DeploymentMonitor } from '../../monitor/deployment-monitor.ts';
 import { EvaluationMonitor } from '../../monitor/evaluation-monitor.ts';
 import { hintIfInterrupted } from '../../monitor/interrupted.ts';
@@ -136,7 +135,7 @@ async function waitForJob(
         : giveUp('its evaluations were garbage collected; run "serai apply" again');
     }
     const others = await Promise.all(
-      DependsOn.map((id) => undefinedIfNotFound(client.value(routes.jobs.get, of(id)))),
+      DependsOn.map((id) => unlessStatus([404], client.value(routes.jobs.get, of(id)))),
     );
     const isStuck = DependsOn.some(
       (id, at) => awaited.some(({ JobID }) => JobID === id) && (others[at]?.Status ?? 'dead') === 'dead',

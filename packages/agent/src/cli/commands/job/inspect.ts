@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type Job, type JobListStub, type JobSubmission, routes } from '@serai/api';
+import { type Job, type JobListStub, type JobSubmission, routes, unlessStatus } from '@serai/api';
 import { UsageError } from '#base';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
-import { findJob, jobTarget, undefinedIfNotFound } from '../../connection/find.ts';
+import { findJob, jobTarget } from '../../connection/find.ts';
 import type { Flags } from '../../flags.ts';
 import { printData, schemaOf, templateFlag } from '../../output/data.ts';
 import { formatJson } from '../../output/format.ts';
@@ -57,7 +57,7 @@ async function readSource(api: Api, stub: JobListStub, flags: Flags<'version'>):
     ? { Version: flags.int('version') }
     : await api.client.value(routes.jobs.get, target);
   const query = { version: Version };
-  const source = await undefinedIfNotFound(api.client.value(routes.jobs.submission, { ...target, query }));
+  const source = await unlessStatus([404], api.client.value(routes.jobs.submission, { ...target, query }));
   if (source) return source;
   throw new Error(
     `no source is stored for version ${Version} of job ${JSON.stringify(stub.ID)}: it was not submitted with one, or it was too large`,

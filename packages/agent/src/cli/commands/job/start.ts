@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type Job, type JobSubmission, routes } from '@serai/api';
+import { type Job, type JobSubmission, routes, unlessStatus } from '@serai/api';
 import { defineCommand } from '../../command.ts';
 import { detachFlag, exactArgs, policyOverrideFlag, verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
-import { findJob, jobTarget, undefinedIfNotFound } from '../../connection/find.ts';
+import { findJob, jobTarget } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 import { paint } from '../../output/ui.ts';
@@ -64,5 +64,5 @@ function submissionOf(
   target: ReturnType<typeof jobTarget>,
   { Version: version }: Job,
 ): Promise<JobSubmission | undefined> {
-  return undefinedIfNotFound(api.client.value(routes.jobs.submission, { ...target, query: { version } }));
+  return unlessStatus([404], api.client.value(routes.jobs.submission, { ...target, query: { version } }));
 }

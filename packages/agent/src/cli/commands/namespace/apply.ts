@@ -2,13 +2,12 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { make, Namespace, routes } from '@serai/api';
+import { make, Namespace, routes, unlessStatus } from '@serai/api';
 import { systemRandom, UsageError } from '#base';
 import { parseNamespace } from '#jobspec';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { exactArgs, readDocument } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
-import { undefinedIfNotFound } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 import { guardFlags, guardWrite } from '../../guard.ts';
@@ -71,7 +70,7 @@ async function fromFlags(
     throw new UsageError(`${JSON.stringify(name)} is not a valid namespace name: ${why}`);
   }
   if (flags.bool('json')) throw new UsageError(`-json requires a file, but there is none named ${name}`);
-  const known = await undefinedIfNotFound(api.client.value(routes.namespaces.get, { params: { name } }));
+  const known = await unlessStatus([404], api.client.value(routes.namespaces.get, { params: { name } }));
   const namespace = known ?? make(Namespace, { Name: name });
   return {
     ...namespace,

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { mkdir, readFile, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
-import { AppError, type Clock, parseMountInfo } from '#base';
+import { AppError, type Clock, commandSearchPath, parseMountInfo } from '#base';
 
 /** The name under which a confined command finds its volume, in its working directory. */
 export const volumeName = 'data';
@@ -38,12 +38,6 @@ export interface CommandResult {
   /** The last lines of its standard error. */
   readonly errors: readonly string[];
 }
-
-/** The `PATH` of all commands: the agent's, and the standard directories. */
-export const searchPath = (): string =>
-  [process.env['PATH'], '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin']
-    .filter(Boolean)
-    .join(':');
 
 /** Milliseconds that an interrupted restic gets to remove its lock. Then it is killed. */
 const interruptGraceMs = 5_000;
@@ -96,7 +90,7 @@ async function fullArgv({ argv, cwd, volume, input }: Command): Promise<string[]
 export async function runCommand(command: Command, clock: Clock): Promise<CommandResult> {
   const [file = '', ...args] = await fullArgv(command);
   command.signal.throwIfAborted();
-  const env = { ...command.env, PATH: searchPath() };
+  const env = { ...command.env, PATH: commandSearchPath() };
   const child = spawn(file, args, { cwd: command.cwd, env, detached: true });
   await once(child, 'spawn').catch((cause: unknown) => {
     throw new AppError('unavailable', `backups need ${file}, which util-linux provides`, { cause });

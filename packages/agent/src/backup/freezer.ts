@@ -5,8 +5,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { AppError, type Clock, type Random, writeFileAtomic } from '#base';
-import { searchPath } from './command.ts';
+import { AppError, type Clock, commandSearchPath, type Random, writeFileAtomic } from '#base';
 
 /** Thaws when its input ends, which the kernel does for a dead agent, or else after the given seconds. */
 const watchdog = `trap '' HUP INT TERM
@@ -69,7 +68,7 @@ export class Freezer {
     const seconds = String(Math.ceil(limitMs / 1000) + 1);
     const guard = spawn('/bin/sh', ['-c', watchdog, 'serai-thaw', seconds, ...files], {
       cwd: '/',
-      env: { PATH: searchPath() },
+      env: { PATH: commandSearchPath() },
       detached: true,
       stdio: ['pipe', 'ignore', 'ignore'],
     });

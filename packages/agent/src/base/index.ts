@@ -17,6 +17,7 @@ export * from './fs/atomic-write.ts';
 export * from './fs/install-paths.ts';
 export * from './fs/make-directory.ts';
 export * from './fs/mounts.ts';
+export * from './fs/search-path.ts';
 export * from './lifecycle.ts';
 export * from './log.ts';
 export * from './metrics.ts';

@@ -2,7 +2,7 @@
 // Runs host commands to completion: CNI plugins, ip, iptables and nft.
 
 import { spawn } from 'node:child_process';
-import { AppError } from '#base';
+import { AppError, commandSearchPath } from '#base';
 
 /** Timeout in milliseconds for a networking command or CNI plugin. After it, the process is killed. */
 const commandTimeoutMs = 60_000;
@@ -42,15 +42,6 @@ export interface HostCommandResult {
  */
 export type RunHostCommand = (hostCommand: HostCommand) => Promise<HostCommandResult>;
 
-/** System binary directories, which the agent's PATH may lack. */
-const systemDirectories = ['/usr/local/sbin', '/usr/sbin', '/sbin', '/usr/local/bin', '/usr/bin', '/bin'];
-
-/** Returns the directories in which networking commands are searched. */
-export function commandSearchPath(): string[] {
-  const inherited = (process.env['PATH'] ?? '').split(':').filter((directory) => directory !== '');
-  return [...new Set([...inherited, ...systemDirectories])];
-}
-
 /** Runs a networking command on the host, with a timeout and bounded output. */
 export const runHostCommand: RunHostCommand = ({
   file,
@@ -61,7 +52,7 @@ export const runHostCommand: RunHostCommand = ({
 }) =>
   new Promise((resolve, reject) => {
     const child = spawn(file, args, {
-      env: { PATH: commandSearchPath().join(':'), ...env },
+      env: { PATH: commandSearchPath(), ...env },
       timeout: timeoutMs,
       killSignal: 'SIGKILL',
       stdio: 'pipe',

@@ -4,7 +4,8 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { commandSearchPath, type RunHostCommand, runHostCommand } from './host-command.ts';
+import { commandSearchPath } from '#base';
+import { type RunHostCommand, runHostCommand } from './host-command.ts';
 import { watchHostNetwork } from './host-watch.ts';
 import { isNamespace } from './namespaces.ts';
 
@@ -46,7 +47,7 @@ export const networkHost: NetworkHost = {
   isNamespace,
   // Synchronous, because fingerprinters repeat these lookups, and the thread pool costs many times more than they do.
   exists: async (path) => existsSync(path),
-  hasCommand: async (name) => commandSearchPath().some((directory) => existsSync(join(directory, name))),
+  hasCommand: async (name) => commandSearchPath().split(':').some((directory) => existsSync(join(directory, name))),
   watch: watchHostNetwork,
   isRoot: process.getuid?.() === 0,
 };

@@ -8,7 +8,7 @@ import { existsSync } from 'node:fs';
 import { chown, mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { AppError, cleanPeerText } from '#base';
+import { AppError, cleanPeerText, commandSearchPath } from '#base';
 import { keyPem } from '#pki';
 import type { DnsProvider } from './provider.ts';
 import type { LegoRelay } from './relay.ts';
@@ -22,7 +22,8 @@ const inheritedVariable = /^((https?|no)_proxy|SSL_CERT_(FILE|DIR))$/i;
 /** The name of the account at the relay. The real CA never sees it. */
 const email = 'serai@localhost';
 
-const searchPath = (): string => process.env['PATH'] ?? '/usr/local/bin:/usr/bin:/bin';
+/** The agent's PATH alone decides which lego runs, if it has one. */
+const searchPath = (): string => process.env['PATH'] ?? commandSearchPath();
 
 /** Whether this host has the lego program. */
 export const isLegoInstalled = (): boolean =>

@@ -39,10 +39,10 @@ export function encodeOtlpProtobuf(batch: ShippedLines): Uint8Array {
   return writer.finish();
 }
 
-/** Returns a message's integers and byte strings by field number. It stops at malformed input. */
-function fieldsOf(bytes: number | Uint8Array | undefined): Map<number, number | Uint8Array> {
+/** Returns a message's integers and byte strings by field number, or undefined if it is malformed. */
+function fieldsOf(bytes: number | Uint8Array): Map<number, number | Uint8Array> | undefined {
+  if (!(bytes instanceof Uint8Array)) return undefined;
   const fields = new Map<number, number | Uint8Array>();
-  if (!(bytes instanceof Uint8Array)) return fields;
   try {
     for (const reader = new BinaryReader(bytes); reader.pos < reader.len; ) {
       const [field, type] = reader.tag();
@@ -50,24 +50,26 @@ function fieldsOf(bytes: number | Uint8Array | undefined): Map<number, number | 
       else if (type === WireType.Varint) fields.set(field, Number(reader.int64()));
       else reader.skip(type, field);
     }
+    return fields;
   } catch {
     // A proxy in front of the receiver may have sent something else.
+    return undefined;
   }
-  return fields;
 }
 
 const textOf = (value: number | Uint8Array | undefined): string =>
   value instanceof Uint8Array ? Buffer.from(value).toString() : '';
 
-/** Returns how many lines an ExportLogsServiceResponse rejects, and why. */
-export function decodeOtlpPartialSuccess(body: Uint8Array): {
-  readonly lines: number;
-  readonly reason: string;
-} {
-  const partialSuccess = fieldsOf(fieldsOf(body).get(1));
+/** Returns how many lines an ExportLogsServiceResponse rejects, and why. Undefined if the body is not such a message. */
+export function decodeOtlpPartialSuccess(
+  body: Uint8Array,
+): { readonly lines: number; readonly reason: string } | undefined {
+  const response = fieldsOf(body);
+  const partialSuccess = response && fieldsOf(response.get(1) ?? new Uint8Array());
+  if (!partialSuccess) return undefined;
   const lines = partialSuccess.get(1);
   return { lines: typeof lines === 'number' ? lines : 0, reason: textOf(partialSuccess.get(2)) };
 }
 
 /** Returns the message of the Status with which an OTLP receiver explains a failure. */
-export const decodeOtlpStatus = (body: Uint8Array): string => textOf(fieldsOf(body).get(2));
+export const decodeOtlpStatus = (body: Uint8Array): string => textOf(fieldsOf(body)?.get(2));

@@ -107,3 +107,18 @@ test('a batch is retried unless the receiver rejects its data, whose text stays 
   reply = undefined;
   await assert.rejects(sink.send(batch, AbortSignal.timeout(50)));
 });
+
+test('a successful status with a malformed body confirms no line, and is not retried', async (t) => {
+  let body: string | Buffer = '';
+  const { sink, requests } = await startReceiver(t, () => [200, body]);
+  const truncated = field(1, Buffer.from([8, 1])).subarray(0, -1);
+  const malformed = ['<html>Sign in</html>', '{"partialSuccess":', truncated, field(1, Buffer.from([8]))];
+  for (body of malformed) {
+    const refusal = await sink.send(batch, t.signal);
+    assert.equal(refusal?.lines, 2);
+    assert.match(refusal?.reason ?? '', /not an OTLP message/);
+  }
+  assert.equal(requests.length, malformed.length);
+  for (body of ['', '{"partialSuccess":{}}', field(1), field(9, 'a later field')])
+    assert.equal(await sink.send(batch, t.signal), undefined);
+});

@@ -26,6 +26,8 @@ const syslogAcceptMs = 1_000;
 
 const closedEarly =
   'the receiver closed a new connection; check that it expects TLS only for tls://, and requires no client certificate';
+const notOtlp =
+  'its response is not an OTLP message, so nothing confirms their delivery; check the address and any proxy in between';
 
 /** The lines of a batch that a receiver refused for good. */
 export interface SinkRefusal {
@@ -101,9 +103,19 @@ const mayBeEncoding = (error: unknown): boolean =>
   error instanceof OutboundError &&
   ([400, 406, 415, 422, 500].includes(error.httpStatus) || (error.httpStatus === 0 && error.isTemporary));
 
-function partialSuccessOf(response: HttpResponse): SinkRefusal {
-  if (isProtobuf(response)) return decodeOtlpPartialSuccess(response.body);
-  const text = response.body.toString();
+function isJsonObject(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return text.trimStart().startsWith('{');
+  } catch {
+    return false;
+  }
+}
+
+/** Reads a successful response, whatever its content type. Undefined if it is neither empty nor one of OTLP's. */
+function partialSuccessOf({ body }: HttpResponse): SinkRefusal | undefined {
+  const text = body.toString();
+  if (text.trim() !== '' && !isJsonObject(text)) return decodeOtlpPartialSuccess(body);
   return {
     lines: Number(/"rejectedLogRecords"\s*:\s*"?(\d+)/.exec(text)?.[1] ?? 0),
     reason: /"errorMessage"\s*:\s*"((?:[^"\\]|\\.)*)"/.exec(text)?.[1] ?? '',
@@ -160,7 +172,10 @@ function otlpSink(
       // A receiver may quote what it rejects, and the reason is shown outside the task's namespace.
       const withoutLines = (text: string): string => cleanPeerText(text, batch.lines);
       try {
-        const { lines, reason } = partialSuccessOf(await postInEither(batch, signal));
+        const result = partialSuccessOf(await postInEither(batch, signal));
+        // OTLP retries no successful status, and the receiver may have stored the lines.
+        if (!result) return { lines: batch.lines.length, reason: notOtlp };
+        const { lines, reason } = result;
         return lines > 0
           ? { lines, reason: withoutLines(reason) || 'the receiver gave no reason' }
           : undefined;

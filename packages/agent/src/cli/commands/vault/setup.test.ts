@@ -16,11 +16,12 @@ test("vault setup asks before it changes or deletes an auth method with another 
   const cluster = await TestCluster.start(t);
   const http = await testHttp(t, { dependencies: { rpc: cluster.rpc } });
   let keys: readonly string[] = ['the key of another cluster'];
+  let jwksUrl = '';
   const requests: string[] = [];
   const vault = createServer(({ method, url }, response) => {
     requests.push(`${method} ${url}`);
     const isConfig = method === 'GET' && url === '/v1/auth/jwt-nomad/config';
-    const body = isConfig ? { data: { jwt_validation_pubkeys: keys } } : { errors: ['permission denied'] };
+    const body = isConfig ? { data: { jwt_validation_pubkeys: keys, jwks_url: jwksUrl } } : { errors: ['permission denied'] };
     response.writeHead(isConfig ? 200 : 403).end(JSON.stringify(body));
   });
   await once(vault.listen(0, '127.0.0.1'), 'listening');
@@ -47,4 +48,13 @@ test("vault setup asks before it changes or deletes an auth method with another 
   const { PublicKeys } = await cluster.call(Keyring_ListPublic, {});
   keys = vaultPublicKeys((PublicKeys ?? []) as JsonWebKey[]);
   assert.doesNotMatch(await setUp('-destroy', '-y'), /has none of|Canceled/);
+
+  keys = [];
+  jwksUrl = 'https://other.example/jwks';
+  requests.length = 0;
+  for (const flags of [['-jwks-url=https://own.example/jwks'], ['-fixed-keys'], ['-destroy', '-y']])
+    assert.match(await setUp(...flags), /^1 .*fetches its keys from https:\/\/other\.example.*Canceled/s);
+  assert.deepEqual([...new Set(requests)], ['GET /v1/auth/jwt-nomad/config']);
+  for (const flags of [[], [`-jwks-url=${jwksUrl}`]])
+    assert.doesNotMatch(await setUp(...flags), /fetches its keys|Canceled/);
 });

@@ -72,21 +72,16 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
   usesApi: true,
   run: async (context, flags, args): Promise<number> => {
     exactArgs(args, 0, '');
-    const { identityRemoval, identitySetup, tokenSetup, vaultOf, vaultPublicKeys } = await import('#vault');
+    const { identityRemoval, identitySetup, tokenSetup, vaultOf } = await import('#vault');
     const { caller, token, address } = vaultOf(context.env, { clock: context.clock, random: systemRandom });
     const changes = !flags.bool('check') && !flags.bool('dry-run');
     const legacy = flags.bool('legacy');
     const guard = async (): Promise<void> => {
       const path = `auth/${plain(flags, 'auth-path')}/config`;
       const found = await caller.call({ path, token }).catch(() => undefined);
-      const theirs = (found?.data['jwt_validation_pubkeys'] ?? []) as readonly string[];
-      if (!changes || theirs.length === 0) return;
-      const keys = await connect(context, flags)
-        .client.value(routes.wellKnown.keys, {})
-        .catch(() => undefined);
-      const own = vaultPublicKeys((keys?.keys ?? []) as JsonWebKey[]);
-      if (!keys || theirs.some((pem) => own.includes(pem.trim()))) return;
-      const loss = `${path} has none of this cluster's keys. If it is another cluster's, its tasks can no longer log in: pass this cluster's -auth-path.`;
+      const sign = changes && found && (await signOfOtherCluster(context, flags, found.data));
+      if (!sign) return;
+      const loss = `${path} ${sign}. If it is another cluster's, its tasks can no longer log in: pass this cluster's -auth-path.`;
       await confirmLoss(context, [loss], flags.bool('yes'));
     };
     if (flags.bool('destroy')) {
@@ -117,12 +112,39 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
 const plain = <Name extends string>(flags: Flags<Name>, name: Name): string =>
   flags.text(name).replace(/^\/+|(?<!\/)\/+$/g, '');
 
+const jwksUrl = ({ env }: CommandContext, flags: FlagsOf<typeof command>): string =>
+  flags.text('jwks-url') ||
+  `${apiSettings(flags, env).address.replace(/(?<!\/)\/+$/, '')}/.well-known/jwks.json`;
+
+/** Describes what in an auth method's configuration suggests that it belongs to another cluster, if anything. */
+async function signOfOtherCluster(
+  context: CommandContext,
+  flags: FlagsOf<typeof command>,
+  config: Readonly<Record<string, unknown>>,
+): Promise<string | undefined> {
+  const url = config['jwks_url'];
+  if (typeof url === 'string' && url !== '') {
+    const keepsUrl = !(['jwks-url', 'jwks-ca-file', 'fixed-keys', 'destroy'] as const).some((name) =>
+      flags.has(name),
+    );
+    if (keepsUrl || url === jwksUrl(context, flags)) return undefined;
+    return `fetches its keys from ${url}, not from ${jwksUrl(context, flags)}`;
+  }
+  const theirs = (config['jwt_validation_pubkeys'] ?? []) as readonly string[];
+  if (theirs.length === 0) return undefined;
+  const keys = await connect(context, flags)
+    .client.value(routes.wellKnown.keys, {})
+    .catch(() => undefined);
+  const { vaultPublicKeys } = await import('#vault');
+  const own = vaultPublicKeys((keys?.keys ?? []) as JsonWebKey[]);
+  if (!keys || theirs.some((pem) => own.includes(pem.trim()))) return undefined;
+  return "has none of this cluster's keys";
+}
+
 async function setupOf(context: CommandContext, flags: FlagsOf<typeof command>): Promise<VaultSetup> {
   const api = connect(context, flags);
   const caFile = flags.text('jwks-ca-file');
-  const url =
-    flags.text('jwks-url') ||
-    `${apiSettings(flags, context.env).address.replace(/(?<!\/)\/+$/, '')}/.well-known/jwks.json`;
+  const url = jwksUrl(context, flags);
   if (!/^https?:\/\//.test(url))
     throw new UsageError(
       `-jwks-url ${JSON.stringify(url)} is not an HTTP URL: use https://…, or pass -fixed-keys`,

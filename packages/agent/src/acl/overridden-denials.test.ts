@@ -7,7 +7,7 @@ import { parsePolicy } from './parse/parse-policy.ts';
 const block = (namespace: string, path: string, capability: string): string =>
   `namespace "${namespace}" {\nvariables {\npath "${path}" { capabilities = ["${capability}"] }\n}\n}\n`;
 const warnings = (...blocks: string[]): string[] =>
-  overriddenDenials(parsePolicy(blocks.join(''), { name: 'p' }));
+  overriddenDenials([parsePolicy(blocks.join(''), { name: 'p' })]);
 
 test('a denial of variables that a closer namespace overrides gets a warning', () => {
   const denial = block('*', 'keys/*', 'deny');

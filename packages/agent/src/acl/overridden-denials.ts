@@ -8,15 +8,17 @@ import type { ParsedPolicy } from './policy.ts';
 /** Maximum number of denials, and of other variable rules, that are compared. Further ones get no warning. */
 const maxComparedRules = 50;
 
-/** Returns a warning for each denial of variables that has no effect in a namespace that it matches. */
-export function overriddenDenials(policy: ParsedPolicy): string[] {
-  const rules = policy.rules.filter(({ on }) => on === 'variable');
+/** Returns a warning for each denial of variables that, with all these policies, has no effect in a namespace that it matches. */
+export function overriddenDenials(policies: readonly ParsedPolicy[]): string[] {
+  const rules = policies.flatMap((policy) =>
+    policy.rules.filter(({ on }) => on === 'variable').map((rule) => ({ ...rule, source: policy.name })),
+  );
   const denials = rules.filter(({ grants }) => grants.has('deny')).slice(0, maxComparedRules);
   if (denials.length === 0) return [];
   const others = rules.filter(({ grants }) => !grants.has('deny')).slice(0, maxComparedRules);
-  const acl = compileAcl([policy]);
+  const acl = compileAcl(policies);
   const example = (pattern: string): string => pattern.replaceAll('*', 'x');
-  return denials.flatMap(({ name, path, line }) => {
+  return denials.flatMap(({ name, path, line, source }) => {
     const winner = others.find(
       (other) =>
         other.name !== name &&
@@ -26,7 +28,7 @@ export function overriddenDenials(policy: ParsedPolicy): string[] {
         ),
     );
     return winner
-      ? `line ${line}: the denial of ${JSON.stringify(path)} has no effect in namespace ${JSON.stringify(winner.name)}, whose own rules are closer: repeat it there`
+      ? `policy ${JSON.stringify(source)}, line ${line}: the denial of ${JSON.stringify(path)} has no effect in namespace ${JSON.stringify(winner.name)}, whose own rules are closer: repeat it there`
       : [];
   });
 }

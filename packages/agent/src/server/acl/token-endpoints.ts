@@ -10,6 +10,7 @@ import {
   ACLTokenListStub,
   isSessionSecret,
 } from '@serai/api';
+import { overriddenDenials } from '#acl';
 import { accessorToken, paginate } from '#model';
 import {
   type AclTokenRow,
@@ -22,6 +23,7 @@ import {
   secretHash,
   upsertAclTokens,
 } from '#state';
+import { AclCache } from '../authz/acl-cache.ts';
 import { findSession } from '../authz/session-secret.ts';
 import { cascadeOf } from '../core/cascade.ts';
 import type { Endpoint } from '../core/endpoint.ts';
@@ -32,6 +34,12 @@ import type { AclContext } from './context.ts';
 import { offBoardPerson } from './off-boarding.ts';
 import { rawExecWarnings } from './raw-exec.ts';
 import { admitToken, currentRoles, readableTokenSecret, secretForCreator, toApiToken } from './token.ts';
+
+/** Returns the risks of a token's policies, including those of its roles. */
+const tokenWarnings = (state: StateReader, policies: readonly string[]): string[] => [
+  ...rawExecWarnings(state, 'This token', policies),
+  ...overriddenDenials(new AclCache().parsedPolicies(state, policies)),
+];
 
 /** Returns the RPC endpoints that read and write ACL tokens. */
 export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
@@ -54,11 +62,7 @@ export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
       // The response includes the secrets of new tokens.
       const Tokens = result.map((row, i) => toApiToken(row, admitted[i]?.secret));
       const Warnings = result.flatMap(({ AccessorID }) =>
-        rawExecWarnings(
-          context.store.snapshot(),
-          'This token',
-          context.authorizer.byAccessor(AccessorID)?.policies ?? [],
-        ),
+        tokenWarnings(context.store.snapshot(), context.authorizer.byAccessor(AccessorID)?.policies ?? []),
       );
       return { Tokens, Index: index, ...(Warnings.length > 0 && { Warnings }) };
     }),

@@ -27,9 +27,14 @@ export class AclCache {
   of(state: StateReader, names: Iterable<string>): Acl {
     const wanted = [...new Set(names)].sort();
     return this.#cached(state, wanted.join('\0'), () => {
-      const policies = this.#read(wanted.flatMap((name) => state.get('aclPolicies', name) ?? []));
-      return policies && policies.length > 0 ? compileAcl(policies) : denyAll;
+      const policies = this.parsedPolicies(state, wanted);
+      return policies.length > 0 ? compileAcl(policies) : denyAll;
     });
+  }
+
+  /** Returns the named policies that exist, or none if one of them doesn't parse. */
+  parsedPolicies(state: StateReader, names: Iterable<string>): readonly ParsedPolicy[] {
+    return this.#read([...new Set(names)].flatMap((name) => state.get('aclPolicies', name) ?? [])) ?? [];
   }
 
   /** Returns a task's ACL: access to its own variables, plus the policies attached to its job. */

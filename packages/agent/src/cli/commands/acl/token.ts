@@ -199,6 +199,7 @@ secret and the expiry cannot be changed.`,
       'Error updating token',
       client.value(routes.aclTokens.put, { params, body }),
     );
+    for (const warning of token.Warnings ?? []) context.ui.warn(warning);
     if (await printData(context, flags, { value: token, schema: schemaOf(routes.aclTokens.put) })) return 0;
     context.ui.output(tokenText(token, context.ui));
     return 0;

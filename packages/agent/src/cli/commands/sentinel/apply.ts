@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { make, routes, SentinelPolicy } from '@serai/api';
+import { make, routes, SentinelPolicy, unlessStatus } from '@serai/api';
 import { AppError } from '#base';
 import { builtinPolicies, nomadImport, nomadImportWarning, Policy } from '#sentinel';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { readDocument } from '../../common-flags.ts';
-import { connect } from '../../connection/api.ts';
+import { type Api, connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import { guardFlags, guardWrite } from '../../guard.ts';
 
@@ -50,6 +50,13 @@ function builtinPolicySource(
   };
 }
 
+/** Returns the level of a policy that is applied without one. Scripts get Nomad's default even for an existing policy. */
+async function defaultLevel({ ask }: CommandContext, { client }: Api, name: string): Promise<string> {
+  if (!ask) return 'advisory';
+  const reading = unlessStatus([404], client.value(routes.sentinel.get, { params: { name } }));
+  return (await attempting('Error reading Sentinel policy', reading))?.EnforcementLevel ?? 'advisory';
+}
+
 /** The `serai sentinel apply` command. */
 export const command = defineCommand({
   usage: 'sentinel apply [options] <name> [<file>]',
@@ -65,7 +72,7 @@ file is needed; "sentinel list -builtin" lists the built-in policies.`,
     level: {
       kind: 'text',
       hint: 'level',
-      help: 'Enforcement level: "advisory" warns, "soft-mandatory" rejects the job unless -policy-override is set, and "hard-mandatory" always rejects it. Default: advisory.',
+      help: 'Enforcement level: "advisory" warns, "soft-mandatory" rejects the job unless -policy-override is set, and "hard-mandatory" always rejects it. Default: advisory, but on a terminal an existing policy keeps its level.',
     },
     'enforcement-level': { kind: 'text', hint: 'level', help: 'Alias of -level.' },
     scope: { kind: 'text', help: 'Scope of the policy: "submit-job".' },
@@ -88,16 +95,17 @@ file is needed; "sentinel list -builtin" lists the built-in policies.`,
       : { text: await readPolicyFile(context, name, path), description: '' };
     const namespace = flags.has('namespace') ? flags.text('namespace') : '';
     const stored = namespace === '' ? name : `${name}-${namespace}`;
+    const api = connect(context, flags);
+    const { client } = api;
+    const level = flags.text('level') || flags.text('enforcement-level');
     const policy = make(SentinelPolicy, {
       Name: stored,
       Namespace: namespace,
       Description: flags.text('description') || found.description,
       Scope: flags.text('scope') || 'submit-job',
-      EnforcementLevel: flags.text('level') || flags.text('enforcement-level') || 'advisory',
+      EnforcementLevel: level || (await defaultLevel(context, api, stored)),
       Policy: found.text,
     });
-    const api = connect(context, flags);
-    const { client } = api;
     await guardWrite({ ...context, api, flags }, 'sentinel', policy);
     await attempting(
       'Error writing Sentinel policy',

@@ -17,8 +17,8 @@ export interface FetchRequest {
   readonly fileName: string;
   /** Skips certificate verification. */
   readonly insecure: boolean;
-  /** Set for a confined job: the node's networks for tasks. The download is kept off them and off the node itself. */
-  readonly taskNetworks?: readonly string[];
+  /** Set for a confined job. */
+  readonly confinement?: Confinement;
   readonly limits: FetchLimits;
   /** The known_hosts file of the agent's user, used in addition to the system's. */
   readonly knownHosts: string;
@@ -68,3 +68,11 @@ export const limitKeys: Readonly<Record<keyof FetchLimits, string>> = {
   unpackedBytes: 'client.artifact.decompression_size_limit',
   files: 'client.artifact.decompression_file_count_limit',
 };
+
+/** The addresses that a confined job's download is kept off, besides loopback and link-local ones. */
+export interface Confinement {
+  /** The node's networks for tasks. */
+  readonly taskNetworks: readonly string[];
+  /** The addresses of the cluster's nodes, whose firewalls admit connections from each other. */
+  readonly nodeAddresses: readonly string[];
+}

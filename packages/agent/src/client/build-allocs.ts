@@ -17,6 +17,7 @@ import type { TaskApi } from './identity/task-api.ts';
 import type { NodeImages } from './images/node-images.ts';
 import { awaitIngressDrain } from './ingress/drain.ts';
 import type { NodeMesh } from './mesh/node-mesh.ts';
+import { fetchNodeAddresses } from './networks/backend-guard.ts';
 import type { ClientNetworks } from './networks/build-networks.ts';
 import type { Registration } from './node/registration.ts';
 import type { ClientDependencies, ClientOptions } from './options.ts';
@@ -80,6 +81,7 @@ export function buildAllocs(
     nodeSecret: secretId,
     options: options.options,
     artifacts: deps.artifacts,
+    nodeAddresses: (signal) => fetchNodeAddresses(deps.rpc, { region, node: node(), signal }),
     devices: deps.devices,
     templates: options.templates,
     sources: { vault: vault.source, ...clusterSources(options, deps, { identities, node, mesh }) },

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { addressCheck, routedEngineNetworks } from './denied-addresses.ts';
 
 test('only a confined job is kept off loopback, link-local and task networks', () => {
-  const [open, confined] = [addressCheck(), addressCheck(['172.26.64.1/20'])];
+  const [open, confined] = [addressCheck(), addressCheck({ taskNetworks: ['172.26.64.1/20'], nodeAddresses: [] })];
   for (const address of [
     '127.8.0.1',
     '0.0.0.0',
@@ -15,12 +15,24 @@ test('only a confined job is kept off loopback, link-local and task networks', (
     'fe80::1',
     '172.26.70.2',
   ]) {
-    assert.equal(confined(address, 'it')?.code, 'denied', address);
-    assert.equal(open(address, 'it'), undefined, address);
+    assert.equal(confined(address, 80, 'it')?.code, 'denied', address);
+    assert.equal(open(address, 80, 'it'), undefined, address);
   }
   for (const address of ['10.0.0.5', '172.26.80.2', '2001:db8::1'])
-    assert.equal(confined(address, 'it'), undefined);
-  assert.match(String(open('169.254.169.254', 'it')), /metadata service/);
+    assert.equal(confined(address, 80, 'it'), undefined);
+  assert.match(String(open('169.254.169.254', 80, 'it')), /metadata service/);
+});
+
+test("a confined job reaches only the ingress's ports of a node", () => {
+  const nodeAddresses = ['10.0.0.5', '2001:db8::5', '172.26.64.1'];
+  const check = addressCheck({ taskNetworks: ['172.26.64.0/20'], nodeAddresses });
+  for (const address of ['10.0.0.5', '::ffff:10.0.0.5', '2001:db8::5']) {
+    assert.match(String(check(address, 25_000, 'it')), /is port 25000 of a node/, address);
+    for (const port of [80, 443]) assert.equal(check(address, port, 'it'), undefined, address);
+    assert.equal(addressCheck()(address, 25_000, 'it'), undefined, address);
+  }
+  assert.equal(check('10.0.0.6', 25_000, 'it'), undefined);
+  assert.equal(check('172.26.64.1', 80, 'it')?.code, 'denied');
 });
 
 test("the networks of Docker's bridges are found in the routes", () => {

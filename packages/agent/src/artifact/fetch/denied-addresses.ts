@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs';
 import { BlockList, isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { AppError } from '#base';
+import type { Confinement } from '../protocol.ts';
 
 /** Cloud metadata services: most clouds; Amazon ECS, EKS and EC2; Alibaba Cloud; Azure; Google Cloud; Oracle Cloud. */
 const metadataServices = [
@@ -14,11 +15,13 @@ const metadataServices = [
 ];
 /** Loopback, unspecified and link-local addresses. */
 const nodeNetworks = ['127.0.0.0/8', '0.0.0.0/8', '169.254.0.0/16', '::/127', 'fe80::/10'];
+/** The ports of the ingress, which are the only ones that a confined job's download may use on a node. */
+const ingressPorts = [80, 443];
 /** The bridges of Docker and Podman, whose networks are not in the agent's configuration. */
 const engineInterface = /^(docker\d+|br-[0-9a-f]{12}|(cni-)?podman\d+)$/;
 
-/** Returns the error for an IP address that a download may not contact, or undefined. `what` names the source. */
-export type AddressCheck = (address: string, what: string) => AppError | undefined;
+/** Returns the error for an IP address and port that a download may not contact, or undefined. `what` names the source. */
+export type AddressCheck = (address: string, port: number, what: string) => AppError | undefined;
 
 function blockListOf(networks: readonly string[]): BlockList {
   const list = new BlockList();
@@ -30,14 +33,16 @@ function blockListOf(networks: readonly string[]): BlockList {
   return list;
 }
 
-/** Creates the check for a download. A confined job's also gets `taskNetworks`, and is kept off them and off the node. */
+/** Creates the check for a download. A confined job's is also kept off the task networks and the nodes. */
 export function addressCheck(
-  taskNetworks?: readonly string[],
+  confinement?: Confinement,
   metadata: readonly string[] = metadataServices,
 ): AddressCheck {
   const always = blockListOf(metadata);
-  const confined = blockListOf(taskNetworks ? [...nodeNetworks, ...taskNetworks] : []);
-  return (address, what) => {
+  const internal = blockListOf(confinement ? [...nodeNetworks, ...confinement.taskNetworks] : []);
+  const nodes = blockListOf(confinement?.nodeAddresses ?? []);
+  const remedy = 'use another address, or submit the job with the capability alloc-node-exec';
+  return (address, port, what) => {
     if (isIP(address) === 0) return undefined;
     const family = isIP(address) === 6 ? 'ipv6' : 'ipv4';
     if (always.check(address, family))
@@ -45,16 +50,30 @@ export function addressCheck(
         'denied',
         `${what} is a cloud metadata service (${address}), which artifacts may not use`,
       );
-    if (!confined.check(address, family)) return undefined;
+    if (internal.check(address, family))
+      return new AppError(
+        'denied',
+        `${what} is on the node's loopback, link-local or task network (${address}): ${remedy}`,
+      );
+    if (ingressPorts.includes(port) || !nodes.check(address, family)) return undefined;
     return new AppError(
       'denied',
-      `${what} is on the node's loopback, link-local or task network (${address}): use another address, or submit the job with the capability alloc-node-exec`,
+      `${what} is port ${port} of a node (${address}), where artifacts may use only ports ${ingressPorts.join(' and ')}: publish it through the ingress, ${remedy}`,
     );
   };
 }
 
+/** Adds the addresses of this host's interfaces, and the networks of its Docker and Podman. */
+export function withLocalAddresses({ taskNetworks, nodeAddresses }: Confinement): Confinement {
+  const own = Object.values(networkInterfaces()).flatMap((list) => (list ?? []).map(({ address }) => address));
+  return {
+    taskNetworks: [...taskNetworks, ...findEngineNetworks()],
+    nodeAddresses: [...nodeAddresses, ...own],
+  };
+}
+
 /** Returns the networks of Docker and Podman on this host. Only the routes show a bridge without containers. */
-export function findEngineNetworks(): string[] {
+function findEngineNetworks(): string[] {
   const local = Object.entries(networkInterfaces())
     .filter(([name]) => engineInterface.test(name))
     .flatMap(([, addresses]) => (addresses ?? []).flatMap(({ cidr }) => cidr ?? []));

@@ -13,7 +13,7 @@ import { type Checksum, findChecksum, type KnownHash } from '../source/checksum-
 import { redactedSource } from '../source/detect.ts';
 import { DownloadBudget } from './budget.ts';
 import { decompressed } from './decompress.ts';
-import { type AddressCheck, addressCheck, findEngineNetworks } from './denied-addresses.ts';
+import { type AddressCheck, addressCheck, withLocalAddresses } from './denied-addresses.ts';
 import { cloneRepository } from './git.ts';
 import { checkOutBranch } from './git-checkout.ts';
 import { downloadFile, downloadText, type HttpDownloadRequest, HttpStatusError } from './http-download.ts';
@@ -68,7 +68,7 @@ class Work {
     deps: FetchDependencies & { readonly directory: string },
   ) {
     this.#request = request;
-    this.#denied = addressCheck(request.taskNetworks && [...request.taskNetworks, ...findEngineNetworks()]);
+    this.#denied = addressCheck(request.confinement && withLocalAddresses(request.confinement));
     this.#source = source;
     this.#deps = deps;
     this.#budget = new DownloadBudget(request.limits);
@@ -84,8 +84,8 @@ class Work {
         'a repository has no checksum: pin a commit instead with ref = "<commit>"',
       );
     const into = join(this.scratch, 'repository');
-    const { insecure, knownHosts, taskNetworks } = this.#request;
-    const denied = taskNetworks ? this.#denied : undefined;
+    const { insecure, knownHosts, confinement } = this.#request;
+    const denied = confinement ? this.#denied : undefined;
     const { clock, privateDir } = this.#deps;
     const budget = this.#budget;
     const onSize = (bytes: number): void => this.#deps.report({ kind: 'progress', bytes, totalBytes: null });

@@ -98,10 +98,10 @@ async function relay(client: Socket, denied: AddressCheck): Promise<void> {
   client.pause();
   const host =
     request[3] === 3 ? request.toString('latin1', 5, request.length - 2) : formatIp(request.subarray(4, -2));
-  const check = (address: string): AppError | undefined => denied(address, host);
+  const port = request.readUInt16BE(request.length - 2);
+  const check = (address: string): AppError | undefined => denied(address, port, host);
   const denial = check(host);
   if (denial) throw denial;
-  const port = request.readUInt16BE(request.length - 2);
   const remote = connect({ host, port, lookup: checkedLookup(host, check), allowHalfOpen: true });
   await once(remote, 'connect');
   client.write(Buffer.from([5, 0, 0, 1, 0, 0, 0, 0, 0, 0]));

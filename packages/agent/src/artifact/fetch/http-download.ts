@@ -159,7 +159,8 @@ async function send(
   clock: Clock,
 ): Promise<HttpStream> {
   const peer = redactedSource(url.href);
-  const check = (address: string): AppError | undefined => denied(address, peer);
+  const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80));
+  const check = (address: string): AppError | undefined => denied(address, port, peer);
   const denial = check(url.hostname.replace(/^\[|\]$/g, ''));
   if (denial) throw denial;
   const client = new OutboundClient({ peer, insecure, secrets: Object.values(headers) }, clock);

@@ -10,7 +10,7 @@ import {
   type Node,
   type TaskGroup,
 } from '@serai/api';
-import { backoffMs, type Clock, type Logger, TaskSet } from '#base';
+import { AppError, backoffMs, type Clock, type Logger, TaskSet } from '#base';
 import { isGuardedIngressPolicy, publishedServices } from '#ingress';
 import { usesClusterNetwork } from '#model';
 import type { AllocNetworks, NodeAddressFeed } from '#network';
@@ -86,6 +86,27 @@ export class BackendGuards {
   /** Stops following an allocation that has ended. */
   forget(allocId: string): void {
     this.#allocs.delete(allocId);
+  }
+}
+
+/** Asks the servers once for the addresses that may reach guarded ports. @throws AppError `unavailable` */
+export async function fetchNodeAddresses(
+  rpc: RpcCaller,
+  { region, node, signal }: { readonly region: string; readonly node: Node; readonly signal: AbortSignal },
+): Promise<readonly string[]> {
+  const args = make(Ingress_GetNodeAddresses.request, {
+    Region: region,
+    NodeID: node.ID,
+    AuthToken: node.SecretID,
+  });
+  try {
+    return (await rpc.call(Ingress_GetNodeAddresses, args, { signal })).Addresses ?? [];
+  } catch (error) {
+    signal.throwIfAborted();
+    throw new AppError(
+      'unavailable',
+      `failed to get the addresses of the nodes from the servers: ${AppError.from(error).message}`,
+    );
   }
 }
 

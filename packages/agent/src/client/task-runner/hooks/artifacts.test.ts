@@ -58,7 +58,8 @@ async function scene(t: TestContext, get: Get = pretend, inspect = true, contain
       await get(order, place);
     },
   };
-  const hook = artifactsHook({ clock, artifacts: { downloader, inspect } });
+  const nodeAddresses = async (): Promise<string[]> => ['10.0.0.5'];
+  const hook = artifactsHook({ clock, artifacts: { downloader, inspect }, nodeAddresses });
   const startAs = async (Namespace: string, Name: string, artifacts: readonly object[]): Promise<void> => {
     const defaults = { GetterMode: 'any', RelativeDest: 'local/' };
     const context = {
@@ -68,7 +69,7 @@ async function scene(t: TestContext, get: Get = pretend, inspect = true, contain
       node: make(Node, { Meta: { up: '../../../..' } }),
       region: 'global',
       alloc: { Namespace },
-      job: {},
+      job: Namespace === 'confined' ? { ConfinedAs: 1 } : {},
       signal: new AbortController().signal,
       emit: (event: TaskEventDraft) => events.push(event),
       task: mockTask({
@@ -360,4 +361,15 @@ test('at most 16 downloads run at once, 12 of them for one namespace, and furthe
   gate.resolve();
   await Promise.all([first, second]);
   assert.deepEqual([ofOneNamespace, ofBoth, sources.length], [12, 16, 18]);
+});
+
+test("only a confined job's download is told the addresses of the nodes", async (t) => {
+  const told: unknown[] = [];
+  const { startAs } = await scene(t, (order, place) => {
+    told.push(order.confinement?.nodeAddresses);
+    return pretend(order, place);
+  });
+  await startAs('confined', 'web', [{ GetterSource: 'https://x.test/one' }]);
+  await startAs('default', 'other', [{ GetterSource: 'https://x.test/one' }]);
+  assert.deepEqual(told, [['10.0.0.5'], undefined]);
 });

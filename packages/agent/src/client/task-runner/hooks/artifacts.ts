@@ -42,6 +42,8 @@ export interface ArtifactHookDependencies {
   readonly artifacts: TaskDownloads | undefined;
   /** Undefined if all tasks use the host network. */
   readonly networks?: AllocNetworks | undefined;
+  /** Asks the servers for the addresses of all nodes. */
+  readonly nodeAddresses?: (signal: AbortSignal) => Promise<readonly string[]>;
   /** Provides the files that were pushed to the servers. */
   readonly images?: Pick<NodeImages, 'unpack'> | undefined;
 }
@@ -68,6 +70,7 @@ function stagingDownloader({
   artifacts,
   images,
   networks,
+  nodeAddresses,
   clock,
 }: ArtifactHookDependencies): (
   planned: PlannedDownload,
@@ -91,6 +94,9 @@ function stagingDownloader({
         return await images.unpack({ allocId: alloc.ID, reference: source, signal, report }, { into, owner });
       }
       if (!artifacts) throw new AppError('unsupported', 'this client cannot download artifacts');
+      const confinement = context.job.ConfinedAs
+        ? { taskNetworks: networks?.taskNetworks() ?? [], nodeAddresses: (await nodeAddresses?.(signal)) ?? [] }
+        : undefined;
       const progress = followProgress(redactedSource(source), { clock, report });
       await artifacts.downloader
         .get(
@@ -101,7 +107,7 @@ function stagingDownloader({
             mode: mode === 'file' || mode === 'dir' ? mode : 'any',
             fileName: planned.fileName,
             insecure: artifact.GetterInsecure ?? false,
-            ...(context.job.ConfinedAs ? { taskNetworks: networks?.taskNetworks() ?? [] } : {}),
+            ...(confinement && { confinement }),
           },
           { directory, owner, signal, onProgress: progress.update },
         )

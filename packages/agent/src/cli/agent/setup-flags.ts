@@ -46,7 +46,7 @@ export const setupFlags = {
   'raw-exec': {
     kind: 'bool',
     default: true,
-    help: 'Enable the raw_exec driver, whose tasks run as the agent’s user without isolation.',
+    help: 'Enable the raw_exec driver, whose tasks run as the agent’s user without isolation. In a cluster that confines tenants, a root agent runs those of submitters without alloc-node-exec as an unprivileged account.',
   },
 } satisfies FlagSpecs;
 

@@ -7,6 +7,7 @@ import { AppError, systemRandom } from '#base';
 import { parseJob } from '#jobspec';
 import { canonicalizeJob, validateJob } from '#model';
 import { type ComposeProject, convertCompose } from './convert.ts';
+import type { NodePin } from './service-context.ts';
 import type { ConvertedStack } from './stack.ts';
 
 type Result = ConvertedStack & {
@@ -336,4 +337,14 @@ test('the other networks of a service on the network named host are reported', (
     'services: { a: { image: a, networks: [host, back] } }\nnetworks: { host: { external: true }, back: }',
   );
   assert.match(notes, /a: uses the host's network, and does not join back/);
+});
+
+test("a service with local data is pinned by its node's ID, and by host name only if the ID is unknown", () => {
+  const text = 'services: {db: {image: "redis:7", volumes: ["data:/data"]}}\nvolumes: {data: {external: true}}';
+  const pinOf = (node: NodePin): string[] =>
+    (convert(text, { node }).parsed.TaskGroups?.[0]?.Constraints ?? [])
+      .filter(({ LTarget }) => LTarget.includes('unique'))
+      .map(({ LTarget, RTarget }) => `${LTarget} ${RTarget}`);
+  assert.deepEqual(pinOf({ id: 'ab12', hostname: 'm1' }), ['${node.unique.id} ab12']);
+  assert.deepEqual(pinOf({ hostname: 'm1' }), ['${attr.unique.hostname} m1']);
 });

@@ -27,9 +27,9 @@ test("without a file argument, the audit log in the context's data directory is 
     expires: '2036-01-01T00:00:00Z',
   };
   writeFileSync(join(directory, 'context.json'), JSON.stringify(saved), { mode: 0o600 });
-  const verify = async (...files: string[]): Promise<FakeTerminal> => {
+  const verify = async (...files: string[]): Promise<FakeTerminal & { readonly code: number }> => {
     const ui = new FakeTerminal();
-    await dispatch(['audit', 'verify', ...files], {
+    const code = await dispatch(['audit', 'verify', ...files], {
       ui,
       env: { SERAI_CONTEXT: directory },
       cwd: '/',
@@ -39,14 +39,17 @@ test("without a file argument, the audit log in the context's data directory is 
       readBytes: async () => new Uint8Array(0),
       stdinIsPiped: false,
     });
-    return ui;
+    return Object.assign(ui, { code });
   };
   const log = join(dataDir, 'audit', 'audit.log');
   const ui = await verify();
   assert.ok(ui.out.startsWith(`==> ${log}\n`), ui.out + ui.err);
   assert.match(ui.err, /without a signature anyone could have rewritten it/);
   assert.doesNotMatch(ui.out, /No line was changed/);
-  assert.match((await verify('-allow-unsigned')).out, /No line was changed/);
+  assert.equal(ui.code, 1);
+  const allowed = await verify('-allow-unsigned');
+  assert.match(allowed.out, /No line was changed/);
+  assert.equal(allowed.code, 0);
 
   // The last entry of the agent's own log is known, even if the log is given by path. That of a copy is not.
   writeFileSync(join(dataDir, 'audit', 'head.json'), '{"seq":9,"hash":"x"}');

@@ -31,8 +31,10 @@ interface Running {
 
 const ProcessFile = struct('EtcdProcess', { pid: int, startTicks: str, args: list(str), proxyUrl: str });
 
-/** Interval between liveness checks, in milliseconds. */
+/** Interval between liveness checks of an adopted etcd, in milliseconds. */
 const pollMs = 200;
+/** Interval between liveness checks of a child process, whose exit is also an event, in milliseconds. */
+const childPollMs = 30_000;
 /** Timeout in milliseconds for a managed etcd to shut down gracefully. After it, the process is killed. */
 const stopTimeoutMs = 10_000;
 
@@ -50,6 +52,8 @@ export class EtcdProcess {
   readonly #clock: Clock;
   readonly #log: Logger;
   #running: Running | undefined;
+  /** Aborts when the last etcd that this agent started has exited. */
+  #exited: AbortSignal = AbortSignal.abort();
 
   constructor(options: EtcdProcessOptions, dependencies: { readonly clock: Clock; readonly log: Logger }) {
     this.#options = options;
@@ -107,7 +111,12 @@ export class EtcdProcess {
 
   /** Resolves when etcd has exited or the signal aborts. */
   async ended(signal: AbortSignal): Promise<void> {
-    while (this.alive && !signal.aborted) await this.#clock.sleep(pollMs, signal).catch(() => {});
+    while (this.alive && !signal.aborted) {
+      const waited = this.#exited.aborted
+        ? this.#clock.sleep(pollMs, signal)
+        : this.#clock.sleep(childPollMs, AbortSignal.any([signal, this.#exited]));
+      await waited.catch(() => {});
+    }
   }
 
   #path(name: string): string {
@@ -149,6 +158,9 @@ export class EtcdProcess {
         child.once('spawn', resolve);
         child.once('error', (error) => reject(notStarted(binary, error)));
       });
+      const exited = new AbortController();
+      child.once('exit', () => exited.abort());
+      this.#exited = exited.signal;
       child.on('error', () => {});
       child.unref();
       (child.stdio[3] as Socket | null)?.unref();

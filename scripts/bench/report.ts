@@ -12,10 +12,10 @@ import { type BenchmarkResult, benchmarksOfPage, fillBenchmarkTables, withShared
 
 const pages = ['docs/performance.md', 'README.md'] as const;
 /** Time limits in seconds, so that a benchmark that hangs doesn't stop the report. */
-const maxSeconds: Readonly<Record<string, number>> = { rest: 900, peer: 480, c2m: 600 };
+const maxSeconds: Readonly<Record<string, number>> = { rest: 900, peer: 480, c2m: 7_200 };
 const defaultMaxSeconds = 180;
 /** Benchmarks that boot machines of their own, which have no route out and can't be nested in `runIsolated`. */
-const selfIsolated = ['rest'];
+const selfIsolated = ['rest', 'c2m'];
 /** Skips the web UI's pages of simulated nodes, which take minutes and have no table. */
 const sizes = { SERAI_BENCH_NODES: '0' };
 /** A result counts as measured under load if other processes used more than this many cores on average. */
@@ -29,7 +29,7 @@ const kernelThreadParent = '2';
 const programs: Readonly<Record<string, readonly string[]>> = {
   peer: [process.env['PEER_NOMAD'] || '$PEER_NOMAD'],
   rest: ['etcd', 'dockerd', 'busybox', 'wg', 'curl'],
-  'etcd-rate': ['etcd'],
+  c2m: ['etcd'],
   mesh: ['haproxy'],
   ingress: ['caddy', 'h2load'],
   dns: ['dnsmasq'],
@@ -85,7 +85,11 @@ function measure(name: string, timeoutSeconds: number): BenchmarkResult | undefi
   const lines = readFileSync(file, 'utf8').trim().split('\n');
   const figures: Figure[] = lines.map((line) => JSON.parse(line));
   // JSON turns NaN and Infinity into null.
-  const numbers = figures.flatMap(({ value, peer = 0, peers = {} }) => [value, peer, ...Object.values(peers)]);
+  const numbers = figures.flatMap(({ value, peer = 0, peers = {} }) => [
+    value,
+    peer,
+    ...Object.values(peers),
+  ]);
   if (!numbers.every(Number.isFinite)) return undefined;
   return { figures, isUnderLoad: foreignCores > maxForeignCores };
 }

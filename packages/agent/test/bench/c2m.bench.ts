@@ -1,85 +1,77 @@
 // SPDX-License-Identifier: MPL-2.0
-// The million-container challenge: 1,000 jobs of 1,000 tasks on 5,000 simulated clients. The server is the built program with its
-// state on a real disk; the clients are a process of their own, each with its connection; this one submits and watches, as a user does.
-//   npm run bench -- c2m            SERAI_BENCH_SCALE=0.1 for a tenth, SERAI_BENCH_CHART=file.svg for the curve,
-//                                   SERAI_BENCH_ETCD=1 for a state in an etcd of three members,
-//                                   SERAI_BENCH_UNTIL=200000 to end after so many allocations,
-//                                   SERAI_BENCH_PROGRAM=path for another build
+// Fills a cluster of simulated clients with jobs of 1,000 tasks, on Serai and on Nomad, one after the other. The servers
+// are the real programs with their state on disk; the clients are a process of their own, each with its connection. Each
+// run has its own namespaces, without a route to other hosts. Needs root, Linux and etcd.
+//   npm run bench -- c2m      SERAI_BENCH_CASES=1x20000,3x200000 selects the numbers of servers and allocations,
+//                             SERAI_BENCH_ONLY=serai leaves out Nomad, SERAI_BENCH_PROGRAM=path runs another build,
+//                             SERAI_BENCH_SECONDS=120 shortens the time that a program has to fill the cluster
+// The million-container challenge is SERAI_BENCH_CASES=1x1000000 SERAI_BENCH_ONLY=serai.
 
-import { writeFile } from 'node:fs/promises';
-import type { NodeListStub } from '@serai/api';
-import { chartOf } from './c2m/chart.ts';
-import { clientsApart } from './c2m/clients.ts';
-import { Meter, type Sample, spreadOf } from './c2m/meter.ts';
-import { Probes } from './c2m/probes.ts';
-import { BenchServer } from './c2m/server.ts';
-import { scaleOf } from './c2m/world.ts';
-import { recordFigure } from './figures.ts';
-import { percentile } from './submit/dev-agent.ts';
+import assert from 'node:assert/strict';
+import { appendFileSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { installPaths } from '#base';
+import { nomadProgram } from '../conformance/nomad/nomad-program.ts';
+import { type Measurements, measure, type Run } from './c2m/measure.ts';
+import { type Figure, programVersion, recordFigure } from './figures.ts';
+import { runIsolated } from './isolated.ts';
 
-const scale = scaleOf(Number(process.env['SERAI_BENCH_SCALE'] ?? 1));
-/** Number of allocations after which the run ends. It can end early, with the full set of jobs still submitted. */
-const total = Number(process.env['SERAI_BENCH_UNTIL'] ?? scale.jobs * scale.perJob);
+/** Seconds that a program has to fill the cluster. */
+const fillSeconds = Number(process.env['SERAI_BENCH_SECONDS'] ?? 2_400);
+/** Seconds that a run has for everything else, including the restart. */
+const otherSeconds = 360;
 
-await using server = await BenchServer.start({ etcd: process.env['SERAI_BENCH_ETCD'] !== undefined });
-const probes = new Probes(server);
-const clients = await clientsApart(scale.nodes, server.rpcAddress, (jobs) => probes.running(jobs));
-try {
-  const meter = new Meter(server);
-  probes.start();
-  await Promise.all([meter.until(total), server.submitJobs(scale)]);
-  await probes.stop();
-  const nodes = await server.ask<readonly NodeListStub[]>('/v1/nodes');
-  const { samples } = meter;
-  const at = (count: number): Sample => samples.find(({ placed }) => placed >= count) as Sample;
-  const last = samples.at(-1) as Sample;
-  console.log(`${scale.nodes} nodes, ${scale.jobs} jobs of ${scale.perJob} tasks`);
-  console.log(
-    `placed and durable after ${at(total).seconds.toFixed(1)} s, running after ${last.seconds.toFixed(1)} s: ${Math.round(total / last.seconds)}/s`,
-  );
-  for (const quarter of [1, 2, 3, 4]) {
-    const [from, to] = [at((total * (quarter - 1)) / 4), at((total * quarter) / 4)];
-    const count = to.placed - from.placed;
-    const cpuUs = Math.round(((to.cpuSeconds - from.cpuSeconds) / count) * 1e6);
-    console.log(
-      `  quarter ${quarter}: ${Math.round(count / (to.seconds - from.seconds))}/s, ${cpuUs} us of the server's processor each`,
-    );
-  }
-  console.log(
-    `processor time: server ${last.cpuSeconds.toFixed(1)} s, clients ${clients.cpuSeconds().toFixed(1)} s`,
-  );
-  console.log(`largest resident memory of the server ${Math.round(server.peakBytes / 1e6)} MB`);
-  console.log(`job of one task, submitted to running: ${spreadOf(probes.timesMs)}`);
-  console.log(`GET /v1/jobs: ${spreadOf(meter.listsMs)}`);
-  console.log(`GET /v1/status/leader, which waits for turns of the event loop: ${spreadOf(meter.turnsMs)}`);
-  console.log(`nodes that are not ready: ${nodes.filter(({ Status }) => Status !== 'ready').length}`);
-  recordFigure({
-    what: `${total.toLocaleString('en-US')} allocations stored and running`,
-    value: last.seconds,
-    unit: 's',
-    atMost: 90,
-  });
-  recordFigure({ what: 'Peak memory of the server', value: server.peakBytes / 1e9, unit: 'GB', atMost: 1.5 });
-  const p99 = (timesMs: readonly number[]): number => Number(percentile(timesMs, 0.99));
-  recordFigure({
+const rows: Readonly<Record<keyof Measurements, Omit<Figure, 'value'>>> = {
+  running: { what: `Allocations running at the time limit of ${fillSeconds} s`, unit: '' },
+  allocationsPerSecond: { what: 'Allocations placed and running', unit: '/s', ratioAtLeast: 2 },
+  peakMb: { what: 'Peak memory of all server processes', unit: 'MB', ratioAtMost: 0.5 },
+  probeP99Ms: {
     what: 'Meanwhile, a one-task job from submission to running, p99',
-    value: p99(probes.timesMs),
     unit: 'ms',
-    atMost: 1_000,
-  });
-  recordFigure({
-    what: 'Meanwhile, `GET /v1/jobs`, p99',
-    value: p99(meter.listsMs),
-    unit: 'ms',
-    atMost: 100,
-  });
-  const chart = process.env['SERAI_BENCH_CHART'];
-  if (chart) await writeFile(chart, chartOf(samples));
-} finally {
-  await clients.stop();
+    ratioAtMost: 1,
+  },
+  restartSeconds: { what: 'Ready again after `kill -9` of all servers', unit: 's', ratioAtMost: 1 },
+};
+
+/** Runs this file again for one program. A run that fails or runs out of time returns what it has measured until then. */
+function measureIsolated(run: Run): Measurements {
+  console.log(`\n${run.program}: ${run.servers} servers, ${run.allocations} allocations`);
+  using directory = mkdtempDisposableSync('/tmp/serai-c2m-');
+  const file = join(directory.path, 'measurements.jsonl');
+  writeFileSync(file, '{}');
+  const timeoutSeconds = fillSeconds + otherSeconds;
+  const env = { SERAI_BENCH_RUN: JSON.stringify(run), SERAI_BENCH_RESULT: file };
+  if (!runIsolated(import.meta.filename, { timeoutSeconds, env })) console.error('this run is incomplete');
+  const lines = readFileSync(file, 'utf8').split('\n');
+  return Object.assign({}, ...lines.map((line) => JSON.parse(line)));
 }
-const seconds = await server.restart();
-console.log(
-  `killed, and leading again after ${seconds.toFixed(1)} s with ${Math.round(server.peakBytes / 1e6)} MB`,
-);
-recordFigure({ what: 'Leading again after `kill -9`', value: seconds, unit: 's', atMost: 10 });
+
+/** Measures one case, such as `3x20000`, which is also the topic of its table. */
+function compare(topic: string, nomad: string | undefined): void {
+  assert.match(topic, /^\d+x\d+000$/, 'a case is SERVERSxALLOCATIONS, in whole thousands of allocations');
+  const [servers = 0, allocations = 0] = topic.split('x').map(Number);
+  const program = process.env['SERAI_BENCH_PROGRAM'] ?? installPaths.launcher;
+  const ours = measureIsolated({ program, servers, allocations, fillSeconds });
+  const theirs = nomad ? measureIsolated({ program: nomad, servers, allocations, fillSeconds }) : {};
+  const peerName = nomad && `Nomad ${programVersion(nomad, 'version')}`;
+  const isFull = [ours, theirs].every(({ running = allocations }) => running >= allocations);
+  const figures = (Object.keys(rows) as (keyof Measurements)[]).flatMap((key) => {
+    const value = ours[key];
+    if (value === undefined || (key === 'running' && isFull)) return [];
+    // Memory, waiting and restart time depend on the size, so they get no verdict if the sizes differ.
+    return [
+      { ...rows[key], ...(!isFull && { ratioAtMost: undefined }), topic, value, peer: theirs[key], peerName },
+    ];
+  });
+  console.table(figures, ['topic', 'what', 'value', 'peer', 'unit']);
+  figures.forEach(recordFigure);
+}
+
+const { SERAI_BENCH_RUN: run, SERAI_BENCH_RESULT: result } = process.env;
+if (run && result)
+  await measure(JSON.parse(run), (measured) => appendFileSync(result, `\n${JSON.stringify(measured)}`));
+else {
+  const nomad = process.env['SERAI_BENCH_ONLY'] === 'serai' ? undefined : nomadProgram();
+  const cases = process.env['SERAI_BENCH_CASES'] ?? '1x20000,3x20000,1x200000,3x200000';
+  for (const topic of cases.split(',')) compare(topic, nomad);
+}

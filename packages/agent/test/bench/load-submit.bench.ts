@@ -31,7 +31,7 @@ const rpc = new ServersCaller(
   { servers: [`${agent.host}:4647`], region: 'global' },
   { pool, clock: systemClock, random: systemRandom, log: nullLogger },
 );
-const scale = { ...scaleOf(1), nodes };
+const scale = { ...scaleOf(1_000_000), nodes };
 const clients: SimulatedClient[] = [];
 let running = 0;
 let started = 0;

@@ -3,9 +3,10 @@
 // `/v1/jobs` and `/v1/metrics` with 10,000 jobs.
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { installPaths } from '#base';
 import { clientsApart } from './c2m/clients.ts';
-import { spreadOf } from './c2m/meter.ts';
-import { BenchServer } from './c2m/server.ts';
+import { BenchCluster } from './c2m/cluster.ts';
+import { spreadOf } from './c2m/measure.ts';
 import { challengeJob } from './c2m/world.ts';
 
 const nodes = 100;
@@ -13,9 +14,9 @@ const nodes = 100;
 const restMs = 15_000;
 const users = 8;
 
-await using server = await BenchServer.start({ etcd: false });
+await using server = await BenchCluster.start(installPaths.launcher, 1);
 let running = 0;
-const clients = await clientsApart(nodes, server.rpcAddress, (jobs) => {
+const clients = await clientsApart(nodes, server.rpcServers, (jobs) => {
   running += jobs.length;
 });
 let next = 0;
@@ -23,7 +24,7 @@ let next = 0;
 async function submit(jobs: number, perJob: number): Promise<void> {
   const wanted = running + (jobs - next) * perJob;
   const user = async (): Promise<void> => {
-    while (next < jobs) await server.ask('/v1/jobs', { Job: challengeJob(next++, { nodes, jobs, perJob }) });
+    while (next < jobs) await server.register(challengeJob(next++, { nodes, jobs, perJob }));
   };
   await Promise.all(Array.from({ length: Math.min(users, jobs - next) }, user));
   while (running < wanted) await sleep(20);
@@ -45,9 +46,8 @@ async function scrape(path: string, changes: boolean): Promise<void> {
 try {
   await submit(1_000, 10);
   await sleep(restMs);
-  const megabytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MB`;
   console.log(
-    `1,000 jobs, 10,000 allocations: ${megabytes(server.residentBytes)}, at most ${megabytes(server.peakBytes)}`,
+    `1,000 jobs, 10,000 allocations: ${server.total('residentMb')} MB, at most ${server.total('peakMb')} MB`,
   );
   await submit(10_000, 1);
   for (const path of ['/v1/jobs', '/v1/metrics', '/v1/metrics?format=prometheus'])

@@ -72,7 +72,7 @@ async function populate(agent: TestAgent, origin: string): Promise<Clients> {
   const wanted = nodeCount * allocationsPerNode;
   const all = Promise.withResolvers<void>();
   let running = 0;
-  const clients = await clientsApart(nodeCount, `${agent.address}:4647`, (jobs) => {
+  const clients = await clientsApart(nodeCount, { addresses: [`${agent.address}:4647`] }, (jobs) => {
     running += jobs.length;
     if (running >= wanted) all.resolve();
   });

@@ -3,8 +3,18 @@
 
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
+import { connect as connectTls, createSecureContext } from 'node:tls';
 import { nullLogger, nullMetrics, systemClock, systemRandom, TaskSet } from '#base';
-import { ConnectionPool, clientPool, Router, type RpcCaller, ServersCaller, tcpDial } from '#rpc';
+import {
+  ConnectionPool,
+  clientPool,
+  type Dial,
+  Router,
+  type RpcCaller,
+  ServersCaller,
+  tcpDial,
+  tlsSelector,
+} from '#rpc';
 import { SimulatedClient } from './simulated-client.ts';
 import { simulatedNode } from './world.ts';
 
@@ -27,18 +37,25 @@ export interface Clients {
   readonly stop: () => Promise<void>;
 }
 
+/** The servers' RPC addresses, which must accept one connection per node, and the PEM files for mutual TLS. */
+export interface RpcServers {
+  readonly addresses: readonly string[];
+  readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string };
+}
+
 type OnRunning = (jobs: readonly string[]) => void;
 
 type Message =
   | { readonly ready: true }
   | { readonly running: readonly string[]; readonly cpuSeconds: number };
 
-/**
- * Starts the clients, and resolves when all nodes are ready. `address` is the server's RPC address, which must accept
- * one connection per node.
- */
-export async function clientsApart(nodes: number, address: string, onRunning: OnRunning): Promise<Clients> {
-  const child: ChildProcess = fork(import.meta.filename, [String(nodes), address], {
+/** Starts the clients, spread evenly over the servers, and resolves when all nodes are ready. */
+export async function clientsApart(
+  nodes: number,
+  servers: RpcServers,
+  onRunning: OnRunning,
+): Promise<Clients> {
+  const child: ChildProcess = fork(import.meta.filename, [String(nodes), JSON.stringify(servers)], {
     execArgv: clientFlags,
   });
   let cpuSeconds = 0;
@@ -58,12 +75,25 @@ export async function clientsApart(nodes: number, address: string, onRunning: On
   return { cpuSeconds: () => cpuSeconds, stop };
 }
 
-async function connect(address: string): Promise<RpcCaller> {
+function dialOf({ tls }: RpcServers): Dial {
+  const plain = tcpDial(systemClock);
+  if (!tls) return plain;
+  const secureContext = createSecureContext(tls);
+  return async (address, signal) => {
+    const socket = await plain(address, signal);
+    socket.write(Buffer.from([tlsSelector]));
+    const secure = connectTls({ socket, secureContext, servername: 'server.global.nomad' });
+    await once(secure, 'secureConnect');
+    return secure;
+  };
+}
+
+async function connect(address: string, dial: Dial): Promise<RpcCaller> {
   const dependencies = { clock: systemClock, log: nullLogger };
   const pool = new ConnectionPool(clientPool, {
     ...dependencies,
     metrics: nullMetrics,
-    dial: tcpDial(systemClock),
+    dial,
     reverse: new Router(),
   });
   const servers = { servers: [address], region: 'global' };
@@ -73,7 +103,9 @@ async function connect(address: string): Promise<RpcCaller> {
 }
 
 if (process.argv[1] === import.meta.filename && process.send) {
-  const [nodes = '0', address = ''] = process.argv.slice(2);
+  const [nodes = '0', json = ''] = process.argv.slice(2);
+  const servers: RpcServers = JSON.parse(json);
+  const dial = dialOf(servers);
   const tell = (message: Message): void => void process.send?.(message);
   process.once('disconnect', () => process.exit());
   const running: string[] = [];
@@ -86,9 +118,10 @@ if (process.argv[1] === import.meta.filename && process.send) {
   let next = 0;
   const lane = async (): Promise<void> => {
     while (next < Number(nodes)) {
+      const address = servers.addresses[next % servers.addresses.length] ?? '';
       const node = simulatedNode(next++);
       await new SimulatedClient(node, {
-        rpc: await connect(address),
+        rpc: await connect(address, dial),
         clock: systemClock,
         tasks,
         onRunning,

@@ -42,6 +42,7 @@ export interface SimulatedClientDependencies {
 export class SimulatedClient {
   readonly #node: Node;
   readonly #with: SimulatedClientDependencies;
+  readonly #caller: { readonly Region: string; readonly AuthToken: string };
   #heartbeat: Timer | undefined;
   /** Each client has its own signal. One shared by thousands is slow, because all its listeners are in one list. */
   readonly #stopping = new AbortController();
@@ -49,6 +50,7 @@ export class SimulatedClient {
   constructor(node: Node, dependencies: SimulatedClientDependencies) {
     this.#node = node;
     this.#with = dependencies;
+    this.#caller = { Region: 'global', AuthToken: node.SecretID };
   }
 
   /** Resolves once the node is ready. */
@@ -83,7 +85,7 @@ export class SimulatedClient {
     const { rpc, clock, tasks } = this.#with;
     const reply = await rpc.call(
       Node_UpdateStatus,
-      make(Node_UpdateStatus.request, { Region: 'global', NodeID: this.#node.ID, Status: 'ready' }),
+      make(Node_UpdateStatus.request, { ...this.#caller, NodeID: this.#node.ID, Status: 'ready' }),
     );
     this.#heartbeat = clock.after(
       Math.max(1_000, reply.HeartbeatTTL / 1e6),
@@ -97,16 +99,18 @@ export class SimulatedClient {
     let index = 0;
     while (!signal.aborted) {
       const request = make(Node_GetClientAllocs.request, {
-        Region: 'global',
+        ...this.#caller,
         NodeID: this.#node.ID,
         SecretID: this.#node.SecretID,
         MinQueryIndex: index,
         MaxQueryTime: waitNs,
+        AllowStale: index > 0,
       });
       const wanted = await rpc.call(Node_GetClientAllocs, request, { signal });
       const fresh = this.#fresh(wanted.Allocs ?? {}, index);
-      if (fresh.length > 0) await this.#fetchAndReport(fresh, { after: index, signal });
-      index = wanted.Index;
+      const newest = Math.max(...fresh.map((id) => wanted.Allocs?.[id] ?? 0));
+      if (fresh.length > 0) await this.#fetchAndReport(fresh, { after: newest - 1, signal });
+      index = Math.max(index, wanted.Index);
     }
   }
 
@@ -119,11 +123,11 @@ export class SimulatedClient {
     { after, signal }: { readonly after: number; readonly signal: AbortSignal },
   ): Promise<void> {
     const { rpc, onRunning } = this.#with;
-    const asked = { Region: 'global', AllocIDs: ids, AuthToken: this.#node.SecretID, MinQueryIndex: after };
+    const asked = { ...this.#caller, AllocIDs: ids, AllowStale: true, MinQueryIndex: after };
     const fetched = await rpc.call(fetchAllocs, make(Alloc_GetAllocs.request, asked), { signal });
     const news = (fetched.Allocs ?? []).filter((alloc) => alloc.ClientStatus === 'pending');
     if (news.length === 0) return;
-    const request = make(Node_UpdateAlloc.request, { Region: 'global', Alloc: news.map(running) });
+    const request = make(Node_UpdateAlloc.request, { ...this.#caller, Alloc: news.map(running) });
     await rpc.call(Node_UpdateAlloc, request, { signal });
     onRunning(news.map(({ JobID }) => JobID));
   }

@@ -3,7 +3,8 @@
 
 import { type Job, make, type Node, Resources } from '@serai/api';
 import { type Random, seededRandom } from '#base';
-import { mockJob, mockNode, mockNodeResources, mockTask, mockTaskGroup } from '#testing';
+import { mockJob, mockTask, mockTaskGroup } from '../../../src/testing/mock-job.ts';
+import { mockNode, mockNodeResources } from '../../../src/testing/mock-node.ts';
 
 export interface Scale {
   readonly nodes: number;
@@ -12,16 +13,9 @@ export interface Scale {
   readonly perJob: number;
 }
 
-/**
- * Returns the size of the challenge. The default is the full size; `SERAI_BENCH_SCALE=0.1` runs a tenth of the nodes
- * and jobs.
- */
-export function scaleOf(share: number): Scale {
-  return {
-    nodes: Math.max(10, Math.round(5_000 * share)),
-    jobs: Number(process.env['SERAI_BENCH_JOBS'] ?? Math.max(2, Math.round(1_000 * share))),
-    perJob: 1_000,
-  };
+/** Returns the nodes and jobs for a number of allocations. The full challenge has a million. */
+export function scaleOf(allocations: number): Scale {
+  return { nodes: Math.ceil(allocations / 200), jobs: allocations / 1_000, perJob: 1_000 };
 }
 
 /** Returns a node with capacity for 220 of the tasks, so that a tenth of the cluster stays free. */
@@ -32,7 +26,7 @@ export function simulatedNode(index: number, random: Random = seededRandom(index
     ID: random.uuid(),
     SecretID: random.uuid(),
     Name: `node-${index}`,
-    Attributes: { ...mockNode().Attributes, 'serai.version': '0.2.0' },
+    Attributes: { ...mockNode().Attributes, 'nomad.version': '1.11.3', 'serai.version': '0.2.0' },
     Datacenter: `dc${(index % 3) + 1}`,
     NodeResources: {
       ...resources,

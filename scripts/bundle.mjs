@@ -206,7 +206,9 @@ async function bundle(outdir) {
 
   const pages = await bundleUi(join(outdir, 'ui'));
   await writeParts(outdir, [
-    ...Object.keys({ ...program.metafile.inputs, ...workers.metafile.inputs, ...pages.metafile.inputs }).map((path) => join(root, path)),
+    ...Object.keys({ ...program.metafile.inputs, ...workers.metafile.inputs, ...pages.metafile.inputs }).map(
+      (path) => join(root, path),
+    ),
     ...Object.keys(libraries.metafile.inputs).map((path) => join(root, 'packages/agent', path)),
   ]);
 }

@@ -68,7 +68,8 @@ function formatTarget({ value, unit, peer, atMost, atLeast, ratioAtLeast, ratioA
   if (atLeast !== undefined) return verdict(`≥ ${formatValue(atLeast, unit)}`, value >= atLeast);
   if (ratioAtLeast !== undefined && peer)
     return verdict(`ratio ≥ ${ratioAtLeast}`, value / peer >= ratioAtLeast);
-  if (ratioAtMost !== undefined && peer) return verdict(`ratio ≤ ${ratioAtMost}`, value / peer <= ratioAtMost);
+  if (ratioAtMost !== undefined && peer)
+    return verdict(`ratio ≤ ${ratioAtMost}`, value / peer <= ratioAtMost);
   return '';
 }
 

@@ -47,7 +47,10 @@ export const networkHost: NetworkHost = {
   isNamespace,
   // Synchronous, because fingerprinters repeat these lookups, and the thread pool costs many times more than they do.
   exists: async (path) => existsSync(path),
-  hasCommand: async (name) => commandSearchPath().split(':').some((directory) => existsSync(join(directory, name))),
+  hasCommand: async (name) =>
+    commandSearchPath()
+      .split(':')
+      .some((directory) => existsSync(join(directory, name))),
   watch: watchHostNetwork,
   isRoot: process.getuid?.() === 0,
 };

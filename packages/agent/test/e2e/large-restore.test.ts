@@ -28,7 +28,10 @@ const jobs = Array.from({ length: Math.ceil(allocs / allocsPerJob) }, (_, at) =>
 async function enlarge(from: string, to: string): Promise<void> {
   const engine = new MemoryEngine();
   const store = new StateStore({}, { clock: systemClock });
-  const writes = new WriteLoop({}, { engine, store, clock: systemClock, log: nullLogger, metrics: nullMetrics });
+  const writes = new WriteLoop(
+    {},
+    { engine, store, clock: systemClock, log: nullLogger, metrics: nullMetrics },
+  );
   await writes.start();
   await readArchive({ engine, store, writes }, createReadStream(from));
   const nodes = Array.from({ length: Math.ceil(allocs / allocsPerNode) }, () => mockNode());
@@ -38,7 +41,13 @@ async function enlarge(from: string, to: string): Promise<void> {
     const { result: Job } = await writes.write('job', (tx) => upsertJob(tx, { job: given }));
     const EvalID = systemRandom.uuid();
     const rows = Array.from({ length: count }, (_, index) =>
-      mockAlloc({ Job, EvalID, index, NodeID: nodes[index % nodes.length]?.ID ?? '', ClientStatus: 'running' }),
+      mockAlloc({
+        Job,
+        EvalID,
+        index,
+        NodeID: nodes[index % nodes.length]?.ID ?? '',
+        ClientStatus: 'running',
+      }),
     );
     await Promise.all(rows.map((row) => writes.write('alloc', (tx) => tx.put('allocs', row))));
   }
@@ -78,7 +87,9 @@ test('a large snapshot restores through a follower into three servers on a busy 
 
   loadOneCore(t);
   loadOneCore(t);
-  const restore = await follower.serai('operator snapshot restore large.snap', { timeoutMs: 5 * waitTimeoutMs });
+  const restore = await follower.serai('operator snapshot restore large.snap', {
+    timeoutMs: 5 * waitTimeoutMs,
+  });
   const logs = servers.map(({ running }) => running.stdout + running.stderr).join('\n');
   assert.equal(restore.code, 0, `${restore.stderr}\n${logs}`);
   if (restore.stderr !== '') t.diagnostic(restore.stderr);

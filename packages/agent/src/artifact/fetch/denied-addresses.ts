@@ -65,7 +65,9 @@ export function addressCheck(
 
 /** Adds the addresses of this host's interfaces, and the networks of its Docker and Podman. */
 export function withLocalAddresses({ taskNetworks, nodeAddresses }: Confinement): Confinement {
-  const own = Object.values(networkInterfaces()).flatMap((list) => (list ?? []).map(({ address }) => address));
+  const own = Object.values(networkInterfaces()).flatMap((list) =>
+    (list ?? []).map(({ address }) => address),
+  );
   return {
     taskNetworks: [...taskNetworks, ...findEngineNetworks()],
     nodeAddresses: [...nodeAddresses, ...own],

@@ -189,8 +189,7 @@ export class SinkQueue {
     const { sink, clock, log, metrics } = this.#dependencies;
     metrics.incr('nomad.audit.failure');
     const isNew = !this.failed;
-    if (isNew)
-      log.error('audit log not written', { sink: sink.name, refusing_calls: this.enforced, error });
+    if (isNew) log.error('audit log not written', { sink: sink.name, refusing_calls: this.enforced, error });
     this.#reason = AppError.from(error).message;
     if (isNew) this.#dependencies.onFailure?.();
     for (const { reject } of waiters) reject(this.rejection());

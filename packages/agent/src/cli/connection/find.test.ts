@@ -5,14 +5,7 @@ import { test } from 'node:test';
 import { ApiClient } from '@serai/api';
 import { FakeTransport } from '#testing';
 import type { Api } from './api.ts';
-import {
-  evenPrefix,
-  findAlloc,
-  findJob,
-  findJobId,
-  findNode,
-  findNodeByName,
-} from './find.ts';
+import { evenPrefix, findAlloc, findJob, findJobId, findNode, findNodeByName } from './find.ts';
 
 const ids = ['ab120000-0000-4000-8000-000000000000', 'ab130000-0000-4000-8000-000000000000'];
 

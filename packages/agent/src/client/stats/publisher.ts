@@ -79,7 +79,12 @@ export class StatsPublisher {
     const runningMs = Math.max(0, clock.nowMs() - Date.parse(task.state.StartedAt));
     const coveredMs = Math.min(runningMs, nowMs - (this.#publishedMs.get(task) ?? this.#startedMs));
     this.#publishedMs.set(task, nowMs);
-    publishTask(metrics, usage, { runner, task: name, metaKeys, intervals: coveredMs / collectionIntervalMs });
+    publishTask(metrics, usage, {
+      runner,
+      task: name,
+      metaKeys,
+      intervals: coveredMs / collectionIntervalMs,
+    });
   }
 
   /** Removes series with outdated node labels, and those of finished allocations. */
@@ -122,13 +127,18 @@ export class StatsPublisher {
     const before = this.#hostSample;
     const atMs = before?.stats === stats ? before.atMs : clock.monotonicMs();
     this.#hostSample = { stats, atMs };
-    publishHost(metrics, stats, { labels, intervals: (atMs - (before?.atMs ?? atMs)) / collectionIntervalMs });
+    publishHost(metrics, stats, {
+      labels,
+      intervals: (atMs - (before?.atMs ?? atMs)) / collectionIntervalMs,
+    });
   }
 
   async #publishTasks(): Promise<void> {
     if (!this.#options.publishAllocationMetrics) return;
     const live = this.#deps.allocs.runners().filter(({ isOver }) => !isOver);
-    const queue = live.flatMap((runner) => [...runner.tasks.keys()].map((name) => ({ runner, name }))).values();
+    const queue = live
+      .flatMap((runner) => [...runner.tasks.keys()].map((name) => ({ runner, name })))
+      .values();
     const worker = async (): Promise<void> => {
       for (const { runner, name } of queue) await this.#sampleTask(runner, name);
     };

@@ -340,7 +340,8 @@ test('the other networks of a service on the network named host are reported', (
 });
 
 test("a service with local data is pinned by its node's ID, and by host name only if the ID is unknown", () => {
-  const text = 'services: {db: {image: "redis:7", volumes: ["data:/data"]}}\nvolumes: {data: {external: true}}';
+  const text =
+    'services: {db: {image: "redis:7", volumes: ["data:/data"]}}\nvolumes: {data: {external: true}}';
   const pinOf = (node: NodePin): string[] =>
     (convert(text, { node }).parsed.TaskGroups?.[0]?.Constraints ?? [])
       .filter(({ LTarget }) => LTarget.includes('unique'))

@@ -55,7 +55,8 @@ class FakeEtcd {
     if (guard && !this.rows.get(keys.head)?.startsWith(textOf(guard, 7))) return false;
     for (const operation of fieldsOf(transaction, 2)) {
       for (const put of fieldsOf(operation, 2)) this.rows.set(textOf(put, 1), textOf(put, 2));
-      for (const range of fieldsOf(operation, 3)) for (const key of this.#within(range)) this.rows.delete(key);
+      for (const range of fieldsOf(operation, 3))
+        for (const key of this.#within(range)) this.rows.delete(key);
     }
     return true;
   }

@@ -38,7 +38,9 @@ test('a duty runs once per interval, however often it is woken', async () => {
 });
 
 test('a duty runs in the first interval after its deadline', async () => {
-  const { clock, runs } = start((time) => (time.monotonicMs() < 7_500 ? 7_500 - time.monotonicMs() : forever));
+  const { clock, runs } = start((time) =>
+    time.monotonicMs() < 7_500 ? 7_500 - time.monotonicMs() : forever,
+  );
   await clock.advance(20_000);
   assert.deepEqual(runs, [1, 7, 8]);
 });

@@ -71,7 +71,9 @@ export class NotificationService {
 
   /** A failing target is watched closely, because it becomes a condition after a while. */
   #untilPingMs(target: NotifyTargetRow): number {
-    return target.LastError === '' ? this.#progressOf(target).retryAtMs - this.#context.clock.monotonicMs() : 0;
+    return target.LastError === ''
+      ? this.#progressOf(target).retryAtMs - this.#context.clock.monotonicMs()
+      : 0;
   }
 
   /** Returns the current targets, and keeps the progress of only those. */

@@ -61,7 +61,9 @@ export async function rebalanceAutomatically(context: CoreContext, signal: Abort
   const returned = [...state.nodes()].filter(
     (node) => acceptsAllocs(node) && sinceReturnMs(node, nowMs) <= returnWindowMs,
   );
-  const settled = new Set(returned.filter((node) => sinceReturnMs(node, nowMs) >= settleMs).map(({ ID }) => ID));
+  const settled = new Set(
+    returned.filter((node) => sinceReturnMs(node, nowMs) >= settleMs).map(({ ID }) => ID),
+  );
   if (settled.size > 0) {
     const isTarget = ({ ID }: Node): boolean => settled.has(ID);
     const scope = { region: context.options.region, jobs: state.jobs(), isTarget };

@@ -17,7 +17,8 @@ export interface Stack {
 }
 
 /** Returns a command that starts a daemon, with its output in `<name>.log`. */
-export const daemon = (name: string, line: string): string => `(setsid ${line} >${name}.log 2>&1 </dev/null &)`;
+export const daemon = (name: string, line: string): string =>
+  `(setsid ${line} >${name}.log 2>&1 </dev/null &)`;
 
 /** Returns a command that requests a host's page from the ingress of a machine. */
 export const fetchPage = ({ address }: Place, host: string): string =>

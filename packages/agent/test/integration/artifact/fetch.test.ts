@@ -356,7 +356,11 @@ test("a confined job's artifact does not reach the loopback, by any getter", asy
     `git::http://localhost:${port}/repo.git`,
     `git::git://127.0.0.1:${port}/repo.git`,
   ])
-    await assert.rejects(get(t, source, { confinement: { taskNetworks: [], nodeAddresses: [] } }), /on the node's loopback/, source);
+    await assert.rejects(
+      get(t, source, { confinement: { taskNetworks: [], nodeAddresses: [] } }),
+      /on the node's loopback/,
+      source,
+    );
   assert.equal(requests, 0);
 });
 

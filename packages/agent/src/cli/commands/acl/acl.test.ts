@@ -216,7 +216,8 @@ test('deleting an unknown policy causes a warning instead of a success message',
 
 test("a token or role gets a warning if one of its policies overrides another's denial", async (t) => {
   const { run } = await setUp(t);
-  const warning = /policy "no-keys", line \d+: the denial of "keys\/\*" has no effect in namespace "production"/;
+  const warning =
+    /policy "no-keys", line \d+: the denial of "keys\/\*" has no effect in namespace "production"/;
   for (const name of ['no-keys', 'all']) await run(`acl policy apply ${name} ${name}.hcl`);
   const token = await run('acl token create -policy no-keys');
   const role = await run('acl role create -name careful -policy no-keys');

@@ -43,7 +43,10 @@ The command monitors the drain until it ends. Interrupting it does not cancel th
     m: { kind: 'text', hint: 'message', help: 'Message to store with the drain.' },
     meta: { kind: 'list', hint: 'key=value', help: 'Metadata to store with the drain.' },
     self: { kind: 'bool', help: 'Use the node of the agent that the CLI connects to.' },
-    yes: { kind: 'bool', help: 'Do not ask about an ID prefix, or about allocations that no other node has capacity for.' },
+    yes: {
+      kind: 'bool',
+      help: 'Do not ask about an ID prefix, or about allocations that no other node has capacity for.',
+    },
   },
   usesApi: true,
   run: async (context, flags, args): Promise<number> => {

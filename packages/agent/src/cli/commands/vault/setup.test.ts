@@ -21,7 +21,9 @@ test("vault setup asks before it changes or deletes an auth method with another 
   const vault = createServer(({ method, url }, response) => {
     requests.push(`${method} ${url}`);
     const isConfig = method === 'GET' && url === '/v1/auth/jwt-nomad/config';
-    const body = isConfig ? { data: { jwt_validation_pubkeys: keys, jwks_url: jwksUrl } } : { errors: ['permission denied'] };
+    const body = isConfig
+      ? { data: { jwt_validation_pubkeys: keys, jwks_url: jwksUrl } }
+      : { errors: ['permission denied'] };
     response.writeHead(isConfig ? 200 : 403).end(JSON.stringify(body));
   });
   await once(vault.listen(0, '127.0.0.1'), 'listening');

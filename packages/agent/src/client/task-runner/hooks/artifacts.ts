@@ -95,7 +95,10 @@ function stagingDownloader({
       }
       if (!artifacts) throw new AppError('unsupported', 'this client cannot download artifacts');
       const confinement = context.job.ConfinedAs
-        ? { taskNetworks: networks?.taskNetworks() ?? [], nodeAddresses: (await nodeAddresses?.(signal)) ?? [] }
+        ? {
+            taskNetworks: networks?.taskNetworks() ?? [],
+            nodeAddresses: (await nodeAddresses?.(signal)) ?? [],
+          }
         : undefined;
       const progress = followProgress(redactedSource(source), { clock, report });
       await artifacts.downloader

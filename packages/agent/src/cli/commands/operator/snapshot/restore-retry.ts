@@ -24,7 +24,8 @@ export async function retryAfterLeaderChange(
       await restore();
       return;
     } catch (error) {
-      const isUnchanged = hasApiReason(error, 'no-leader') || (error instanceof ApiError && error.status === 409);
+      const isUnchanged =
+        hasApiReason(error, 'no-leader') || (error instanceof ApiError && error.status === 409);
       if (!isUnchanged || retries === maxRestoreRetries) throw error;
     }
     ui.warn('The leader changed or is not known, and nothing was restored: retrying');

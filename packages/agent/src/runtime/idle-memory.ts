@@ -2,6 +2,7 @@
 // Returns memory to the system after a busy period. V8 shrinks its heap only after a collection, which an idle process never
 // triggers, and glibc keeps free pages between live allocations until it is asked.
 
+import { flushCompileCache } from 'node:module';
 import { getHeapStatistics } from 'node:v8';
 import type { Clock, Timer } from '#base';
 import { loadAllocator } from './allocator.ts';
@@ -35,7 +36,7 @@ export function releaseMemoryWhenIdle({
   clock,
   cpuMs = usedMs,
   heapBytes = () => getHeapStatistics().used_heap_size,
-  collect = collectGarbage,
+  collect = releaseCodeAndGarbage,
   trim = loadAllocator().trim,
 }: IdleMemoryDependencies): Timer {
   let samples = 0;
@@ -62,6 +63,12 @@ export function releaseMemoryWhenIdle({
 function usedMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1_000;
+}
+
+/** Node keeps a copy of the compile cache, about 5 MB, until it has saved it. By itself, it does that only at exit. */
+function releaseCodeAndGarbage(): Promise<void> {
+  flushCompileCache();
+  return collectGarbage();
 }
 
 /** Runs a full V8 garbage collection of this process's heap through the inspector protocol. No port is opened. */

@@ -2,8 +2,7 @@
 // Address templates: {{ GetPrivateIP }}, {{ GetInterfaceIP "eth0" }}, {{ GetAllInterfaces | include "network"
 // "10.0.0.0/8" | attr "address" }}. The names are those of go-sockaddr.
 
-import { createRequire } from 'node:module';
-import { formatIp, parseIp } from '#base';
+import { compileRe2, formatIp, parseIp } from '#base';
 import { inNetwork, isLinkLocal, isLoopback, isPrivate, isPublic } from './ip.ts';
 import type { InterfaceAddress, NetworkInfo } from './network.ts';
 
@@ -310,9 +309,8 @@ function comparison(key: string, sign: number, network: NetworkInfo): Comparison
 
 /** RE2, so that no pattern takes long. Loaded at the first use. */
 function pattern(text: string): import('re2js').RE2JS {
-  const { RE2JS } = createRequire(import.meta.url)('re2js') as typeof import('re2js');
   try {
-    return RE2JS.compile(text.slice(0, 200));
+    return compileRe2(text.slice(0, 200));
   } catch (error) {
     throw new TemplateError(
       `invalid regular expression: ${error instanceof Error ? error.message : String(error)}`,

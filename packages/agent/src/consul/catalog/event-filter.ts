@@ -2,8 +2,8 @@
 // Decides which agents a user event is for.
 
 import type { CatalogService, UserEvent } from '@serai/api';
-import { RE2JS } from 're2js';
-import { AppError, regexSize } from '#base';
+import type { RE2JS } from 're2js';
+import { AppError, compileRe2, regexSize } from '#base';
 
 /** Maximum size in instructions of a Consul user event's node, service or tag filter. Larger ones get a 400. */
 const maxEventFilterSize = 1_000;
@@ -11,7 +11,7 @@ const maxEventFilterSize = 1_000;
 function compile(pattern: string): RE2JS {
   if (regexSize(pattern) > maxEventFilterSize)
     throw new AppError('invalid', `it has more than ${maxEventFilterSize} instructions`);
-  return RE2JS.compile(pattern);
+  return compileRe2(pattern);
 }
 
 /** Returns why a filter of a Consul user event is not a valid regular expression, or undefined if it is. */

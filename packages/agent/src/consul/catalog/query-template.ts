@@ -3,8 +3,8 @@
 // fields.
 
 import type { PreparedQuery } from '@serai/api';
-import { RE2JS } from 're2js';
-import { AppError, checkRegexSize } from '#base';
+import type { RE2JS } from 're2js';
+import { AppError, checkRegexSize, compileRe2 } from '#base';
 
 /** Maximum length in characters of the regular expression in a prepared query template. Longer ones are rejected. */
 const maxPattern = 1_024;
@@ -63,7 +63,7 @@ function valuesOf({ Name: prefix, Template }: PreparedQuery, full: string): Valu
   let pattern: RE2JS;
   try {
     checkRegexSize(Template.Regexp);
-    pattern = RE2JS.compile(Template.Regexp);
+    pattern = compileRe2(Template.Regexp);
   } catch (error) {
     throw invalid(`Bad template: Bad Regexp: ${AppError.from(error).message}`);
   }

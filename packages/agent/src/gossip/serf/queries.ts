@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Serf queries, which are broadcast to all members. Each responds directly to the sender.
 
-import { RE2JS } from 're2js';
-import { encodeMsgpack, type Random } from '#base';
+import { compileRe2, encodeMsgpack, type Random } from '#base';
 import { type Address, ipBytes } from '../codec/address.ts';
 import { decodeBody, withType } from '../codec/messages.ts';
 import { PacketError } from '../codec/packet-error.ts';
@@ -127,7 +126,7 @@ function matches(filter: Uint8Array, { name, tags }: { name: string; tags: Tags 
   if (filter[0] !== 1) return false;
   const { Tag: tag, Expr: pattern } = decodeBody(tagShape, body);
   if (pattern.length > maxPatternLength) return false;
-  return RE2JS.compile(pattern)
+  return compileRe2(pattern)
     .matcher(tags[tag] ?? '')
     .find();
 }

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // The regular expressions of middlewares. Tenants write them, so they are RE2's, which match in linear time.
 
-import { createRequire } from 'node:module';
 import type { RE2JS } from 're2js';
-import { regexSize } from '#base';
+import { compileRe2, regexSize } from '#base';
 
 /** Maximum estimated number of instructions in a regular expression of an ingress middleware. Larger ones are rejected. */
 const maxMiddlewarePatternSize = 300;
@@ -11,16 +10,14 @@ const maxMiddlewarePatternSize = 300;
 const maxReplacements = 8;
 const cachedPatterns = 256;
 
-let library: typeof import('re2js') | undefined;
 const compiled = new Map<string, RE2JS>();
 
 /** Compiles a middleware's regular expression. Returns undefined if it is invalid or too large. */
 export function middlewarePattern(text: string): RE2JS | undefined {
   const known = compiled.get(text);
   if (known || regexSize(text) > maxMiddlewarePatternSize) return known;
-  library ??= createRequire(import.meta.url)('re2js') as typeof import('re2js');
   try {
-    const pattern = library.RE2JS.compile(text);
+    const pattern = compileRe2(text);
     if (compiled.size >= cachedPatterns) compiled.clear();
     compiled.set(text, pattern);
     return pattern;

@@ -2,8 +2,8 @@
 // Compares a selected value with a filter's literal, according to the value's type.
 
 import type { Schema } from '@serai/api';
-import { RE2JS } from 're2js';
-import { AppError, regexSize } from '#base';
+import type { RE2JS } from 're2js';
+import { AppError, compileRe2, regexSize } from '#base';
 import type { MatchOperator, Selector } from './ast.ts';
 import type { FilterBudget } from './budget.ts';
 
@@ -104,7 +104,7 @@ function compilePattern(pattern: string, name: string): ValueTest {
   let compiled: RE2JS;
   try {
     // Linear time in the text, whatever the pattern.
-    compiled = RE2JS.compile(pattern);
+    compiled = compileRe2(pattern);
   } catch (error) {
     throw mismatch(`error parsing regexp ${JSON.stringify(pattern)}: ${AppError.from(error).message}`);
   }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
+import { createRequire } from 'node:module';
 import { test } from 'node:test';
 import { Allocation, DrainStrategy, Job, make, Node, PeriodicConfig, TaskState } from '@serai/api';
 import fc from 'fast-check';
-import { RE2JS } from 're2js';
 import { AppError } from '#base';
 import {
   compileFilter,
@@ -239,7 +239,7 @@ test('selectors cannot access prototype properties', () => {
 });
 
 test('an identical filter string is compiled once', (t) => {
-  const compile = t.mock.method(RE2JS, 'compile');
+  const compile = t.mock.method(createRequire(import.meta.url)('re2js').RE2JS, 'compile');
   for (let i = 0; i < 3; i++) compileFilter('ID matches "compiled once"');
   assert.equal(compile.mock.callCount(), 1);
 });

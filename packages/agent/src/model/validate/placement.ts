@@ -2,8 +2,7 @@
 // Validates constraints, affinities and spreads: operators, operands and weights.
 
 import type { Affinity, Constraint, Spread } from '@serai/api';
-import { RE2JS } from 're2js';
-import { AppError, checkRegexSize } from '#base';
+import { AppError, checkRegexSize, compileRe2 } from '#base';
 import { parseVersionConstraint } from '../version.ts';
 import { type ErrorList, quote } from './error-list.ts';
 import { isInterpolated } from './path.ts';
@@ -126,7 +125,7 @@ function regexpProblem(pattern: string): string | undefined {
     return `Regular expression failed to compile: longer than ${maxPatternLength} characters`;
   try {
     checkRegexSize(pattern);
-    RE2JS.compile(pattern);
+    compileRe2(pattern);
     return undefined;
   } catch (error) {
     return `Regular expression failed to compile: ${AppError.from(error).message}`;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // The operators of constraints and affinities.
 
-import { RE2JS } from 're2js';
-import { maxRegexSize, regexSize } from '#base';
+import type { RE2JS } from 're2js';
+import { compileRe2, maxRegexSize, regexSize } from '#base';
 import { parseVersionConstraint, type VersionConstraint, type VersionFlavor } from '#model';
 
 /** A constraint operator that compares two resolved operands. An operand is undefined if the node lacks it. */
@@ -107,7 +107,7 @@ function regexpComparison(): (left: string, right: string) => boolean {
 function compilePattern(text: string): RE2JS | null {
   if (text.length > maxPatternLength || regexSize(text) > maxRegexSize) return null;
   try {
-    return RE2JS.compile(text);
+    return compileRe2(text);
   } catch {
     return null; // validation tells the user; a stored job with a bad pattern matches nothing
   }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // The services that operators need from the interpreter.
 
-import { RE2JS } from 're2js';
-import { AppError, checkRegexSize } from '#base';
+import type { RE2JS } from 're2js';
+import { AppError, checkRegexSize, compileRe2 } from '#base';
 import { PolicyError } from '../policy-error.ts';
 import { Undefined } from '../value/value.ts';
 import type { RunBudget } from './budget.ts';
@@ -76,7 +76,7 @@ export class OperatorContext {
   #compile(text: string): Pattern {
     try {
       const size = checkRegexSize(text);
-      const pattern = { compiled: RE2JS.compile(text), size };
+      const pattern = { compiled: compileRe2(text), size };
       if (size <= maxKeptPatternSize && this.#patterns.size < maxPatterns) this.#patterns.set(text, pattern);
       return pattern;
     } catch (error) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Regular expressions for templates, using RE2, which matches in linear time.
 
-import { RE2JS } from 're2js';
-import { maxRegexSize, regexSize } from '#base';
+import type { RE2JS } from 're2js';
+import { compileRe2, maxRegexSize, regexSize } from '#base';
 import { checkStringLength, maxTemplateMatched } from './limits.ts';
 
 /**
@@ -30,7 +30,7 @@ export function compilePattern(pattern: string, text: string): Matcher {
   if (!pattern.isWellFormed()) throw new Error('the regular expression is not valid UTF-8');
   let compiled: RE2JS;
   try {
-    compiled = RE2JS.compile(pattern);
+    compiled = compileRe2(pattern);
   } catch {
     // its message has the pattern, which may be made of values
     throw new Error('the regular expression is not valid');

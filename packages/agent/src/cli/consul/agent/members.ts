@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul members`, `consul join`, `consul leave`, `consul force-leave`
 
-import { UsageError } from '#base';
+import { compileRe2, UsageError } from '#base';
 import { attempting } from '../../failure.ts';
 import { consulCommand } from '../api.ts';
 import { columns } from '../format.ts';
@@ -63,8 +63,7 @@ export const members = consulCommand({
     const all =
       (await attempting('Error retrieving members', api.get<Member[] | null>('agent/members', { query }))) ??
       [];
-    const { RE2JS } = await import('re2js');
-    const state = RE2JS.compile(flags.text('status'));
+    const state = compileRe2(flags.text('status'));
     const found = all
       .filter(({ Status }) => state.matcher(states[Status] ?? 'unknown').find())
       .sort((a, b) => (a.Name < b.Name ? -1 : 1));

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // regex_replace with RE2 patterns, which take linear time whatever the pattern is.
 
-import { createRequire } from 'node:module';
-import { maxRegexSize, regexSize } from '#base';
+import { compileRe2, maxRegexSize, regexSize } from '#base';
 import type { Budget } from '../../budget.ts';
 import { ArgumentError } from '../spec.ts';
 
@@ -57,10 +56,8 @@ function groupText(matcher: Matcher, name: string): string {
 }
 
 function compile(pattern: string): import('re2js').RE2JS {
-  // Loaded at the first use: most files have no patterns.
-  const { RE2JS } = createRequire(import.meta.url)('re2js') as typeof import('re2js');
   try {
-    return RE2JS.compile(pattern);
+    return compileRe2(pattern);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new ArgumentError(1, `invalid regular expression: ${reason}`);

@@ -56,7 +56,6 @@ export class NodeMeshTraffic {
   publish(of: {
     readonly nowMs: number;
     readonly local: ReadonlySet<string>;
-    readonly stateAgeMs: number;
   }): MeshTraffic[] {
     this.#totals.retain((identity) => of.local.has(identity));
     this.#metrics.remove(({ name, labels }) => {
@@ -79,8 +78,6 @@ export class NodeMeshTraffic {
           others.reduce((sum, { Open }) => sum + Open, first.Open),
           labelsOf(first),
         );
-    if (of.local.size > 0)
-      this.#metrics.gauge('nomad.client.mesh.state_age_seconds', Math.round(of.stateAgeMs / 1000));
     return totals;
   }
 

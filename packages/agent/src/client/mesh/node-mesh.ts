@@ -245,6 +245,11 @@ export class NodeMesh {
     return this.#identities().size > 0;
   }
 
+  get #stateAgeMs(): number {
+    const { viewMs } = this.#state;
+    return viewMs === 0 ? 0 : Math.max(0, this.#deps.clock.nowMs() - viewMs);
+  }
+
   #identities(): Set<string> {
     return new Set(localMeshInstances(this.#state).map(({ identity }) => identity));
   }
@@ -268,6 +273,11 @@ export class NodeMesh {
     this.#noteActivity();
     if (this.#isStarted) return;
     this.#isStarted = true;
+    const { metrics } = this.#deps;
+    const unregister = metrics.onRead(() => {
+      if (this.isUsed) metrics.gauge('nomad.client.mesh.state_age_seconds', Math.round(this.#stateAgeMs / 1000));
+    });
+    this.#work.signal.addEventListener('abort', unregister);
     this.#work.run('mesh view', (signal) => this.#followView(signal));
     this.#work.run('mesh certificates', (signal) => this.#renewCertificates(signal));
     this.#work.run('mesh reports', (signal) => this.#report(signal));
@@ -397,15 +407,14 @@ export class NodeMesh {
       while (isMeshUnused(this.#state) && sent.allocs === 0) await this.#changed.next(signal);
       if (clock.monotonicMs() - this.#activeMs > quietMs)
         await this.#waitFor(this.#activity, sent.atMs + viewWaitMs - clock.monotonicMs(), signal);
-      const { credentials, viewMs } = this.#state;
+      const { credentials } = this.#state;
       const nowMs = clock.monotonicMs();
-      const stateAgeMs = viewMs === 0 ? 0 : Math.max(0, clock.nowMs() - viewMs);
       const content = {
         Allocations: this.#allocIds().length,
         RootIDs: [...credentials.values()].map(({ leaf }) => leaf.RootID),
         Problem:
           [...this.#failures].find(([what]) => what !== 'report to the servers')?.[1] ?? this.#proxy.problem,
-        Traffic: this.#traffic.publish({ nowMs, local: this.#identities(), stateAgeMs }),
+        Traffic: this.#traffic.publish({ nowMs, local: this.#identities() }),
       };
       const { due: Denials, recorded } = this.#traffic.denials(nowMs, denialsPerReport);
       const text = JSON.stringify(content);
@@ -415,7 +424,7 @@ export class NodeMesh {
           ...this.#credentials(),
           ...content,
           Denials,
-          StateAge: stateAgeMs * 1e6,
+          StateAge: this.#stateAgeMs * 1e6,
         });
         await rpc.call(Mesh_Report, args, { signal, timeoutMs: meshCallTimeoutMs });
         recorded();

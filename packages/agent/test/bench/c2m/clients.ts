@@ -19,7 +19,7 @@ import { SimulatedClient } from './simulated-client.ts';
 import { simulatedNode } from './world.ts';
 
 /** Number of concurrent registrations. */
-const registering = 64;
+const registering = 16;
 /** Reports of running allocations are batched into one message per this many milliseconds. */
 const tellMs = 10;
 

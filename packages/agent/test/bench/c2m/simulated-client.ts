@@ -57,8 +57,10 @@ export class SimulatedClient {
   async start(): Promise<void> {
     const { rpc, tasks } = this.#with;
     const Node: Node = { ...this.#node, Status: 'initializing' };
-    await rpc.call(Node_Register, make(Node_Register.request, { Region: 'global', Node }));
-    await this.#beat();
+    await this.#untilDone(async () => {
+      await rpc.call(Node_Register, make(Node_Register.request, { Region: 'global', Node }));
+      await this.#beat();
+    });
     tasks.run(`client ${this.#node.Name}`, () => this.#untilDone(() => this.#work(this.#stopping.signal)));
   }
 

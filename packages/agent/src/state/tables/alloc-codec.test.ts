@@ -116,6 +116,19 @@ test('scores with the same keys are stored in columns, and others unchanged', ()
   assert.equal(names?.length, 1);
 });
 
+test('decoded rows share equal scores, and only those', () => {
+  const decodedScores = (scores: Record<string, number>): unknown => {
+    const alloc = make(Allocation, { Metrics: metrics(score('n1', scores)) });
+    const decoded = decodeAlloc(encodeAlloc(alloc)).Metrics?.ScoreMetaData?.[0]?.Scores;
+    assert.deepEqual(Object.entries(decoded ?? {}), Object.entries(scores));
+    return decoded;
+  };
+  assert.equal(decodedScores({ binpack: 0.5, spread: 1 }), decodedScores({ binpack: 0.5, spread: 1 }));
+  assert.notEqual(decodedScores({ binpack: 0.5, spread: 1 }), decodedScores({ binpack: 0.5, spread: 0 }));
+  assert.notEqual(decodedScores({ binpack: 1, spread: 1 }), decodedScores({ spread: 1, binpack: 1 }));
+  assert.notEqual(decodedScores({ binpack: 1, spread: 1 }), decodedScores({ binpack: 1 }));
+});
+
 test('an encoded row is less than half the size of its JSON object', () => {
   const alloc = mockAlloc({
     Metrics: metrics(

@@ -76,6 +76,10 @@ const parsedResources = new ObjectMemo(
 );
 /** The previous row's score names, reused while they stay the same. */
 let lastNames: readonly string[] = [];
+/** Decoded rows share one copy of each string that many of them have, as the rows of a plan do. */
+const sharedTexts = new ObjectMemo((text: string) => text);
+/** The scores that were decoded last, reused while they stay the same. Similar nodes have equal scores. */
+let lastScores: Readonly<Record<string, number>> = {};
 
 const compactStart = Buffer.from(`[${allocFormatVersion},`);
 
@@ -212,6 +216,7 @@ export function decodeAllocResources(json: string): AllocatedResources | null {
 function rowOf(list: Packed): Allocation {
   const at = allocPosition;
   const text = (position: number): string => (list[position] || '') as string;
+  const shared = (position: number): string => sharedTexts.of(text(position));
   const number = (position: number): number => (list[position] || 0) as number;
   const object = <T>(position: number): T | null => (list[position] || null) as T | null;
   const job = object<readonly [number, number]>(at.Job);
@@ -219,11 +224,11 @@ function rowOf(list: Packed): Allocation {
   return {
     ID: text(at.ID),
     Namespace: text(at.Namespace),
-    EvalID: text(at.EvalID),
+    EvalID: shared(at.EvalID),
     Name: text(at.Name),
-    NodeID: text(at.NodeID),
-    NodeName: text(at.NodeName),
-    JobID: text(at.JobID),
+    NodeID: shared(at.NodeID),
+    NodeName: shared(at.NodeName),
+    JobID: shared(at.JobID),
     Job: (job && { CreateIndex: job[0], Version: job[1] }) as Allocation['Job'],
     TaskGroup: text(at.TaskGroup),
     Resources: object(at.Resources),
@@ -240,7 +245,7 @@ function rowOf(list: Packed): Allocation {
     AllocStates: numbered(object(at.AllocStates)),
     PreviousAllocation: text(at.PreviousAllocation),
     NextAllocation: text(at.NextAllocation),
-    DeploymentID: text(at.DeploymentID),
+    DeploymentID: shared(at.DeploymentID),
     DeploymentStatus: object(at.DeploymentStatus),
     RescheduleTracker: object(at.RescheduleTracker),
     NetworkStatus: object(at.NetworkStatus),
@@ -364,7 +369,10 @@ function unpackMetrics(list: Packed): AllocMetric {
 }
 
 function unpackScore(score: Packed, names: readonly string[]): NodeScoreMeta {
-  const Scores: Record<string, number> = {};
-  for (let at = 0; at < names.length; at++) Scores[names[at] as string] = score[2 + at] as number;
-  return { NodeID: score[0] as string, Scores, NormScore: score[1] as number };
+  if (!hasNames(lastScores, names) || names.some((name, at) => lastScores[name] !== score[2 + at])) {
+    const scores: Record<string, number> = {};
+    for (let at = 0; at < names.length; at++) scores[names[at] as string] = score[2 + at] as number;
+    lastScores = scores;
+  }
+  return { NodeID: sharedTexts.of(score[0] as string), Scores: lastScores, NormScore: score[1] as number };
 }

@@ -38,6 +38,12 @@ const childPollMs = 30_000;
 /** Timeout in milliseconds for a managed etcd to shut down gracefully. After it, the process is killed. */
 const stopTimeoutMs = 10_000;
 
+/**
+ * Growth of etcd's heap, in percent, at which Go collects garbage; its default is 100. Most of that heap is recent Raft
+ * entries, which have no pointers and cost the collector little.
+ */
+const heapGrowthPercent = 50;
+
 /** A wrapper script that stops etcd when the agent's end of a pipe closes, which happens however the agent exits. */
 const leash = [
   'trap : TERM',
@@ -151,6 +157,7 @@ export class EtcdProcess {
           PATH: process.env['PATH'],
           HOME: directory,
           GOMAXPROCS: process.env['GOMAXPROCS'],
+          GOGC: String(heapGrowthPercent),
           ...(proxyUrl !== '' && { HTTPS_PROXY: proxyUrl }),
         },
       });

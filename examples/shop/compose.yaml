@@ -1,6 +1,6 @@
 x-app: &app
   build: .
-  environment: { PGHOST: db, PGUSER: postgres, PGPASSWORD: "${DB_PASSWORD}" }
+  environment: { PGHOST: db, PGUSER: postgres, PGPASSWORD: "${DB_PASSWORD:?}" }
 
 services:
   web:
@@ -10,7 +10,7 @@ services:
     healthcheck: { test: "wget -qO- http://127.0.0.1:8000", interval: 2s }
     labels:
       traefik.enable: "true"
-      traefik.http.routers.web.rule: Host(`${DOMAIN}`)
+      traefik.http.routers.web.rule: Host(`${DOMAIN:?}`)
       traefik.http.services.web.loadbalancer.server.port: "8000"
   worker:
     <<: *app
@@ -24,7 +24,7 @@ services:
   db:
     image: postgres:17
     restart: always
-    environment: { POSTGRES_PASSWORD: "${DB_PASSWORD}" }
+    environment: { POSTGRES_PASSWORD: "${DB_PASSWORD:?}" }
     volumes: ["data:/var/lib/postgresql/data"]
     healthcheck: { test: pg_isready -h 127.0.0.1, interval: 2s }
   redis:

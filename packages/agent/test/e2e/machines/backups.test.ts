@@ -158,7 +158,7 @@ async function scenario(t: TestContext, machines: TutorialMachines): Promise<voi
   const [first = assert.fail()] = machines.nodes;
   writeFileSync(join(first.home, 'shop.nomad.hcl'), job);
   for (const step of jobTutorial.steps)
-    if (!/release=2|job (promote|revert)/.test(step.command)) await machines.follow(step);
+    if (!/release=2|job (promote|revert)|var patch/.test(step.command)) await machines.follow(step);
   const serial = await visit(machines, first);
   const results = startLoad(machines.visitor, {
     host,

@@ -13,14 +13,52 @@ import { jobTutorial, skipWithoutTutorial, TutorialMachines } from './stage/tuto
 
 const skip = skipWithoutTutorial();
 const host = 'shop.example.com';
+const { steps } = jobTutorial;
+const rotatesAt = steps.findIndex(({ section }) => section === 'Rotate the password');
+/** A password that needs quoting in SQL. */
+const password = "it's-rotated";
 
 test('the tutorial for a job file works as written', { skip, timeout: 1_800_000 }, async (t) => {
   const machines = await TutorialMachines.boot(t);
   await machines.withLogs(t, async () => {
-    for (const step of jobTutorial.steps) await machines.follow(step);
+    for (const step of steps.slice(0, rotatesAt)) await machines.follow(step);
+    await rotateAndRestore(machines);
   });
   await operateUnderLoad(t, machines);
 });
+
+const sql = (machines: TutorialMachines, statement: string): Promise<string> =>
+  machines.shell(
+    `serai alloc exec -job -group=db shop psql -At -v ON_ERROR_STOP=1 <<'SQL'\n${statement}\nSQL`,
+  );
+
+/** Follows the rotation, rotates again, and checks that the site works on a backup from before both. */
+async function rotateAndRestore(machines: TutorialMachines): Promise<void> {
+  const untilServing = (): Promise<true> =>
+    holds('the site serves', async () =>
+      assert.match(await machines.shell(`curl -sS --max-time 10 https://${host}`), /^Release 1, visit \d+/),
+    );
+  const rotating = async (rotate: () => Promise<unknown>): Promise<void> => {
+    const old = new Set((await machines.running('web')).map(({ ID }) => ID));
+    await rotate();
+    await holds('both instances are replaced', async () => {
+      const instances = await machines.running('web');
+      return instances.length === 2 && instances.every(({ ID }) => !old.has(ID));
+    });
+    await untilServing();
+  };
+  await machines.shell('serai backup run');
+  await sql(machines, 'CREATE TABLE after_backup ()');
+  await rotating(async () => {
+    for (const step of steps.slice(rotatesAt)) assert.equal(await machines.follow(step), '');
+  });
+  await rotating(() => machines.shell(`serai var patch nomad/jobs/shop password="${password}"`));
+  await machines.shell('serai volume restore -yes shop-db');
+  await holds('the database has the old data', async () =>
+    assert.equal((await sql(machines, "SELECT to_regclass('after_backup') IS NULL")).trim(), 't'),
+  );
+  await untilServing();
+}
 
 async function certificateSerial(machines: TutorialMachines): Promise<string | undefined> {
   const status: IngressStatus = JSON.parse(await machines.shell('serai ingress status -json'));
@@ -72,10 +110,6 @@ async function operateUnderLoad(t: TestContext, machines: TutorialMachines): Pro
       (await machines.running('web')).every(({ ID }) => ID !== old?.ID),
     );
   };
-  const sql = (statement: string): Promise<string> =>
-    machines.shell(
-      `serai alloc exec -i=false -t=false ${db?.ID} sh -c 'PGPASSWORD=$(cat /secrets/password) psql -h 127.0.0.1 -d postgres ${statement}'`,
-    );
 
   await step('an update of a single instance', async () => {
     await replacing(() => 'serai job run -var release=3 shop.nomad.hcl');
@@ -84,10 +118,10 @@ async function operateUnderLoad(t: TestContext, machines: TutorialMachines): Pro
   await step('a drain', () =>
     replacing((id) => `serai node drain -enable -yes ${id}; serai node eligibility -enable ${id}`),
   );
-  await step('a rotated database password', async () => {
-    await sql('-U shop -c "CREATE ROLE next SUPERUSER LOGIN PASSWORD \\$\\$rotated\\$\\$"');
-    await replacing(() => 'serai var put -force nomad/jobs/shop user=next password=rotated');
-    await sql('-U next -c "ALTER ROLE shop NOLOGIN"');
+  await step('a change of the database user', async () => {
+    await sql(machines, `CREATE ROLE next SUPERUSER LOGIN PASSWORD $$${password}$$`);
+    await replacing(() => 'serai var patch nomad/jobs/shop user=next');
+    await sql(machines, 'ALTER ROLE shop NOLOGIN');
   });
   await step('a certificate renewal', async () => {
     const before = await certificateSerial(machines);

@@ -8,6 +8,7 @@ import { test } from 'node:test';
 import { root } from '../stage/program.ts';
 import { curlOn, startLoad } from './stage/ingress.ts';
 import { holds } from './stage/mesh.ts';
+import type { Newcomer } from './stage/newcomer.ts';
 import { appTutorial, isInstallation, skipWithoutTutorial, TutorialMachines } from './stage/tutorial.ts';
 import { startDocker } from './stage/tutorial-docker.ts';
 
@@ -17,12 +18,13 @@ const example = join(root, 'examples/shop');
 const { steps } = appTutorial;
 const shipsAt = steps.findIndex(({ section }) => section === 'Ship a change');
 const losesAt = steps.findIndex(({ section }) => section === 'Lose a machine');
+const replacesAt = steps.findIndex(({ section }) => section === 'Replace the machine');
 
 test('the app is live and backed up after 10 commands and 40 lines of configuration', () => {
   const last = steps.findIndex(({ command }) => command.includes('serai backup setup'));
   const typed = steps.slice(0, last + 1).filter((step) => !isInstallation(step));
   assert.equal(typed.flatMap(({ machines }) => machines).length, 10);
-  assert.ok(last < shipsAt && shipsAt < losesAt);
+  assert.ok(last < shipsAt && shipsAt < losesAt && losesAt < replacesAt);
 
   const read = (name: string): string => readFileSync(join(example, name), 'utf8');
   assert.equal(appTutorial.file, read('compose.yaml'));
@@ -34,11 +36,13 @@ test('the app is live and backed up after 10 commands and 40 lines of configurat
 test('the main tutorial works as written', { skip, timeout: 1_800_000 }, async (t) => {
   const machines = await TutorialMachines.boot(t);
   cpSync(example, join(machines.visitor.home, 'shop'), { recursive: true });
+  const spare = await machines.add();
   await startDocker(t, machines);
   await machines.withLogs(t, async () => {
     for (const step of steps.slice(0, shipsAt)) await machines.follow(step);
     t.diagnostic(`${await shipUnderLoad(machines)} requests during the releases`);
-    await loseDatabase(machines);
+    const survivor = await loseDatabase(machines);
+    await replaceMachine(machines, survivor, spare);
   });
 });
 
@@ -48,13 +52,17 @@ const onLaptop = (machines: TutorialMachines, command: string): Promise<string> 
 const sql = (machines: TutorialMachines, query: string): Promise<string> =>
   onLaptop(machines, `serai compose exec -i=false db psql -Atc '${query}'`);
 
+function untilServing({ visitor, pebble }: TutorialMachines, { name, address }: Newcomer): Promise<true> {
+  const args = ['--cacert', pebble.root, '--connect-to', `::${address}:`, `https://${host}`];
+  return holds(`${name} serves`, async () => assert.match(await curlOn(visitor, args), /^Hello/));
+}
+
 /** Follows the releases while every machine takes orders. Returns the number of requests, of which none may fail. */
 async function shipUnderLoad(machines: TutorialMachines): Promise<number> {
-  const { nodes, visitor, pebble } = machines;
-  for (const { address } of nodes) {
-    const args = ['--cacert', pebble.root, '--connect-to', `::${address}:`, `https://${host}`];
-    await holds('each machine serves', async () => assert.match(await curlOn(visitor, args), /^Hello/));
-  }
+  const { visitor, pebble } = machines;
+  // The last machine is the spare, which has not joined yet.
+  const nodes = machines.nodes.slice(0, -1);
+  for (const node of nodes) await untilServing(machines, node);
   const startedAt = (): Promise<string> => sql(machines, 'SELECT pg_postmaster_start_time()');
   const before = await startedAt();
   const results = startLoad(visitor, { host, root: pebble.root, nodes, path: '/', pauseMs: 700 });
@@ -80,14 +88,17 @@ async function shipUnderLoad(machines: TutorialMachines): Promise<number> {
   return pages.length;
 }
 
-/** Turns the database's machine off where the tutorial turns off `m2`, and checks that the orders come back. */
-async function loseDatabase(machines: TutorialMachines): Promise<void> {
+/**
+ * Turns the database's machine off where the tutorial turns off `m2`, and checks that the orders come back. Returns a
+ * server that still runs.
+ */
+async function loseDatabase(machines: TutorialMachines): Promise<Newcomer> {
   const [db] = await machines.running('db');
   const lost = machines.nodes.find(({ name }) => name === db?.NodeName) ?? assert.fail('db does not run');
   const survivor = machines.nodes.find((node) => node !== lost) ?? assert.fail();
   const orders = Number(await sql(machines, 'SELECT count(*) FROM orders'));
   assert.ok(orders > 0, 'the worker stored no order');
-  for (const step of steps.slice(losesAt)) {
+  for (const step of steps.slice(losesAt, replacesAt)) {
     if (step.command !== 'poweroff') {
       await machines.follow({ ...step, command: step.command.replace(/\bm2$/, lost.name) });
       continue;
@@ -106,4 +117,19 @@ async function loseDatabase(machines: TutorialMachines): Promise<void> {
     const page = await onLaptop(machines, `curl -sS --max-time 10 https://${host}`);
     assert.ok(Number(/Orders: (\d+)/.exec(page)?.[1]) >= orders, page);
   });
+  return survivor;
+}
+
+/** Joins the spare machine through `survivor`, since the lost machine may have been `m1`. */
+async function replaceMachine(
+  machines: TutorialMachines,
+  survivor: Newcomer,
+  spare: Newcomer,
+): Promise<void> {
+  for (const step of steps.slice(replacesAt))
+    await machines.follow({ ...step, command: step.command.replace('203.0.113.1', survivor.address) });
+  await holds('the cluster tolerates another loss', async () =>
+    assert.match(await onLaptop(machines, 'serai operator autopilot health'), /FailureTolerance\W+1/),
+  );
+  await untilServing(machines, spare);
 }

@@ -85,6 +85,7 @@ export class TutorialMachines {
   recoveryKey = '';
   readonly #boot: Awaited<ReturnType<typeof meshNetwork>>;
   #token = '';
+  /** The command that `context invite` has printed. */
   #invitation = '';
 
   private constructor(
@@ -178,7 +179,7 @@ export class TutorialMachines {
     if (isInstallation(step)) return '';
     const filled = command
       .replace('<token>', this.#token)
-      .replace('<invitation>', this.#invitation)
+      .replace(/^serai context join .*/, this.#invitation)
       .replace('203.0.113.1', '10.0.0.1')
       .replace(/s3:\S+/, this.target)
       .replace(/-acme=\S+/, this.pebble.options.join(' '))
@@ -192,8 +193,8 @@ export class TutorialMachines {
       };
       // The tutorials say that the certificate takes a moment.
       await (command.startsWith('curl ') ? holds(command, run) : run());
-      this.#token ||= /serai-1-server-[^\s@]+/.exec(printed)?.[0] ?? '';
-      this.#invitation ||= /serai-1-cli-[^\s@]+/.exec(printed)?.[0] ?? '';
+      this.#token = /^serai-1-server-\S+$/m.exec(printed)?.[0] ?? this.#token;
+      this.#invitation ||= /^serai context join .*/m.exec(printed)?.[0] ?? '';
       this.recoveryKey ||= /serai-recovery-\w+/.exec(printed)?.[0] ?? '';
     }
     return printed;

@@ -218,7 +218,8 @@ async function killWhileFrozen({ shop, orders }: Scene): Promise<void> {
   await untilWriting(orders);
   fs.rmSync(hold);
   await machine.ok('up');
-  await machine.until('backup list', /orders .*failed: it was interrupted/);
+  // The new leader repeats the backup.
+  await machine.until('backup list', /^(?!.*\b(running|queued|interrupted)\b)/s);
   assert.match(
     await machine.ok('backup verify -key-file=recovery.key orders'),
     /recovery key is correct.*succeeded/s,

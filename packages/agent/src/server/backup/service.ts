@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The leader's backup service: starts scheduled backups, carries out queued operations, and ends those that a former
-// leader left unfinished.
+// The leader's backup service: starts scheduled backups, carries out queued operations, and repeats or ends those that a
+// former leader left unfinished.
 
 import { BackupOperation, type BackupProgress, make } from '@serai/api';
 import { AppError, KeyedSemaphore, Notifier, type TaskSet } from '#base';
@@ -12,6 +12,7 @@ import {
   type StateReader,
   type Tx,
   updateBackupSettings,
+  updateBackupSource,
 } from '#state';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { backUp } from './back-up.ts';
@@ -20,6 +21,7 @@ import { releaseVolumes } from './holds.ts';
 import { dueCopy, isObsolete, settleCopy } from './kept-copies.ts';
 import { relocate } from './relocate.ts';
 import { verifyBackups } from './repositories.ts';
+import { stateSourceRow } from './sources.ts';
 
 /** Maximum number of volumes that are backed up or verified at the same time. The others wait. */
 const maxBackupsAtOnce = 4;
@@ -28,8 +30,13 @@ const backupOperationTimeoutMs = 86_400_000;
 /** Maximum number of errors that a backup operation records. The others are only counted. */
 const maxOperationErrors = 20;
 
-const interrupted =
-  'it was interrupted, because the leader stopped or changed. The data and earlier backups are intact: start it again';
+/** Maximum number of times that a backup or verification is repeated after a leader change. Then it fails. */
+const maxOperationRepeats = 5;
+/** Milliseconds before the first repetition, in which the nodes find the new leader. Each further one waits twice as long. */
+const firstRepeatDelayMs = 5_000;
+
+const interruption = 'it was interrupted, because the leader stopped or changed';
+const interrupted = `${interruption}. The data and earlier backups are intact: start it again`;
 
 /** Runs the cluster's backups, restores and moves during one leadership term. */
 export class BackupService {
@@ -98,12 +105,13 @@ export class BackupService {
     });
   }
 
-  async #carryOut(operation: BackupOperation, term: AbortSignal): Promise<void> {
+  async #carryOut(found: BackupOperation, term: AbortSignal): Promise<void> {
     const { writes, clock, log } = this.#context;
     const late = new AbortController();
     const timer = clock.after(backupOperationTimeoutMs, () =>
       late.abort(new AppError('timeout', 'it did not finish within a day')),
     );
+    const operation = mayRepeat(found) ? repetitionOf(found, clock.nowIso()) : found;
     const errors: string[] = [];
     let pauseMs = 0;
     const signal = AbortSignal.any([term, late.signal]);
@@ -124,10 +132,7 @@ export class BackupService {
       },
     };
     try {
-      if (operation.Status !== 'queued') throw new AppError('canceled', interrupted);
-      await writes.write('start backup operation', (tx) =>
-        tx.put('backupOperations', { ...operation, Status: 'running' }),
-      );
+      await begin(run);
       await (operation.Kind === 'backup' ? backUp : operation.Kind === 'verify' ? verifyBackups : relocate)(
         run,
       );
@@ -159,6 +164,43 @@ export class BackupService {
   }
 }
 
+/** A restore or move is not repeated, since it would stop tasks and replace data at a time that nobody chose. */
+const mayRepeat = ({ Kind, Status, Errors }: BackupOperation): boolean =>
+  Status === 'running' &&
+  (Kind === 'backup' || Kind === 'verify') &&
+  (Errors?.length ?? 0) < maxOperationRepeats;
+
+/** It keeps its ID, so that callers can follow it. Until it ends, its errors are its interruptions. */
+const repetitionOf = (operation: BackupOperation, nowIso: string): BackupOperation => ({
+  ...operation,
+  Status: 'queued',
+  Errors: [...(operation.Errors ?? []), interruption],
+  // Its backups get this time.
+  Created: nowIso,
+});
+
+/** Marks an operation as running, and delays a repetition. @throws AppError if a former leader has begun it */
+async function begin({ context, operation, signal, report }: OperationRun): Promise<void> {
+  const { writes, clock } = context;
+  if (operation.Status !== 'queued') throw new AppError('canceled', interrupted);
+  const [repeats, nowMs] = [operation.Errors?.length ?? 0, clock.nowMs()];
+  await writes.write('start backup operation', (tx) => {
+    tx.put('backupOperations', { ...operation, Status: 'running' });
+    if (repeats > 0) noteMissingBackup(tx, operation, interruption, nowMs);
+  });
+  if (repeats === 0) return;
+  report(operation.Subject, { Step: 'starting again after a leader change', DoneBytes: 0, TotalBytes: 0 });
+  await clock.sleep(firstRepeatDelayMs * 2 ** (repeats - 1), signal);
+  report(operation.Subject, undefined);
+}
+
+/** Records why the state still has no backup if the attempt could not, so that this gets attention. */
+function noteMissingBackup(tx: Tx, { Kind }: BackupOperation, reason: string, nowMs: number): void {
+  const row = stateSourceRow(tx);
+  if (Kind === 'backup' && row.Backups.length === 0 && row.Error === '')
+    updateBackupSource(tx, row, () => ({ Error: reason, FailingSinceMs: nowMs }));
+}
+
 /** Returns when the next scheduled backup is due, in Unix milliseconds. Infinity if there is no schedule. */
 function nextBackupMs(state: StateReader): number {
   const settings = backupSettings(state);
@@ -186,7 +228,8 @@ function endOperation(
   stamp: Stamp,
 ): void {
   releaseVolumes(tx, operation.ID, stamp);
-  // A scheduled backup that a restart has cut short is made up for, not skipped.
+  if (errors[0] !== undefined) noteMissingBackup(tx, operation, errors[0], stamp.nowMs);
+  // A scheduled backup that has used up its repetitions is made up for, not skipped.
   if (operation.Scheduled && operation.Status === 'running')
     updateBackupSettings(tx, { NextRun: new Date(stamp.nowMs + 60_000).toISOString() });
   // Its namespace may have been deleted.

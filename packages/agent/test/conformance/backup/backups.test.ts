@@ -258,3 +258,36 @@ test('a backup fails when its node is silent for longer than the limit', async (
   assert.match((await scene.source(id)).Error, /it stopped responding/);
   assert.match(await scene.errorsOf(started), /it stopped responding/);
 });
+
+test('a new leader repeats an interrupted first backup, which gets attention until it succeeds', async (t) => {
+  const scene = await Scene.start(t);
+  const { cluster, restic } = scene;
+  await scene.setUp();
+  restic.isStuck = true;
+  const started = scene.startBackup();
+  await started;
+  await cluster.advance(1_000);
+  await cluster.restart();
+  await cluster.advance(1_000);
+  assert.deepEqual(await scene.attention(), ['medium backup-late cluster state']);
+  restic.isStuck = false;
+  await cluster.advance(10_000);
+  assert.equal(await scene.errorsOf(started), '');
+  assert.deepEqual(await scene.attention(), []);
+});
+
+test('a backup fails after five interrupted repetitions', async (t) => {
+  const scene = await Scene.start(t);
+  const { cluster, restic } = scene;
+  await scene.setUp();
+  restic.isStuck = true;
+  const started = scene.startBackup();
+  const { ID } = (await started).Operation;
+  for (let attempt = 0; attempt < 6; attempt++) {
+    await cluster.advance(1_000);
+    assert.equal(cluster.state.get('backupOperations', ID)?.Status, 'running');
+    await cluster.restart();
+  }
+  assert.match(await scene.errorsOf(started), /it was interrupted.*start it again/);
+  assert.deepEqual(await scene.attention(), ['medium backup-late cluster state']);
+});

@@ -37,6 +37,8 @@ type Stored = Snapshot & { readonly contents: string };
 class FakeTarget implements Restic {
   readonly repositories = new Map<string, { readonly password: string; snapshots: Stored[] }>();
   isReachable = true;
+  /** Whether listing snapshots takes until it is canceled. */
+  isStuck = false;
   readonly #clock: Clock;
   #made = 0;
 
@@ -61,7 +63,8 @@ class FakeTarget implements Restic {
   async init({ path, password }: Repository): Promise<void> {
     this.repositories.set(path, { password: password.reveal(), snapshots: [] });
   }
-  async snapshots({ path, password }: Repository): Promise<Snapshot[]> {
+  async snapshots(...[{ path, password }, signal]: Parameters<Restic['snapshots']>): Promise<Snapshot[]> {
+    if (this.isStuck) await this.#clock.sleep(86_400_000, signal);
     return [...this.open(path, password.reveal()).snapshots];
   }
   async backup(

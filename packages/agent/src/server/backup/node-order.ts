@@ -8,10 +8,12 @@ import {
   type BackupProgress,
   ClientBackup_Run,
   make,
+  type Node,
   OrderedVolume,
 } from '@serai/api';
 import { repositoryAt } from '#backup';
 import { AppError, Notifier } from '#base';
+import { releasesAttribute } from '#model';
 import { frameError, type RpcStream } from '#rpc';
 import type { BackupSourceRow } from '#state';
 import { streamNode } from '../cluster/to-node.ts';
@@ -20,12 +22,15 @@ import type { TargetSecrets } from './target.ts';
 
 /** Timeout in milliseconds for a node that backs up, restores or moves a volume to report progress. After it, the operation fails. */
 const nodeSilenceTimeoutMs = 120_000;
+const reconnectMs = 1_000;
 
 /** What the leader gives and takes during an order. */
 interface OrderCall {
   readonly context: BackupContext;
   readonly signal: AbortSignal;
   readonly onProgress?: (progress: BackupProgress) => void;
+  /** If given, a node that is ready but does not respond is waited for, and this is called meanwhile. */
+  readonly onWaiting?: () => void;
   /** The node waits until the result settles. */
   readonly onPayload?: (payload: Uint8Array) => Promise<void>;
 }
@@ -35,6 +40,13 @@ export function orderedVolume(row: BackupSourceRow, secrets?: TargetSecrets): Or
   const { ID, Kind, Namespace, Name, Repository } = row;
   const access = secrets && { Repository, Password: repositoryAt(secrets, Repository).password.reveal() };
   return make(OrderedVolume, { ID, Kind, Namespace, Name, ...access });
+}
+
+const takesOrders = ({ Attributes }: Node): boolean => Boolean(Attributes?.[releasesAttribute]);
+
+function unreachable(node: Node, cause: unknown): AppError {
+  const what = takesOrders(node) ? 'does not respond' : 'needs Serai 0.4.0 or later';
+  return new AppError('unavailable', `node ${node.Name} ${what}: ${AppError.from(cause).message}`, { cause });
 }
 
 /** An order that a node is carrying out. Disposing it cancels what is left. */
@@ -61,30 +73,25 @@ export class NodeOrder {
     order: Partial<BackupOrder> & { readonly NodeID: string },
     call: OrderCall,
   ): Promise<NodeOrder> {
-    const { context, signal } = call;
-    const node = context.store.snapshot().node(order.NodeID);
-    if (node?.Status !== 'ready')
-      throw new AppError(
-        'unavailable',
-        node ? `node ${node.Name} is ${node.Status}` : 'its node is no longer in the cluster',
-      );
+    const { context, signal, onWaiting } = call;
     const args = make(BackupOrder, { ...order, Region: context.options.region });
     const method = ClientBackup_Run;
-    try {
-      const stream = await streamNode(context, {
-        nodeId: node.ID,
-        from: method,
-        to: method,
-        args,
-        rpc: { signal },
-      });
-      return new NodeOrder(stream, node.Name, call);
-    } catch (cause) {
-      throw new AppError(
-        'unavailable',
-        `node ${node.Name} is unreachable, or runs a version before Serai 0.4.0: ${AppError.from(cause).message}`,
-        { cause },
-      );
+    for (let waitedMs = 0; ; waitedMs += reconnectMs) {
+      const node = context.store.snapshot().node(order.NodeID);
+      if (node?.Status !== 'ready') {
+        const what = node ? `node ${node.Name} is ${node.Status}` : 'its node is no longer in the cluster';
+        const next = waitedMs > 0 ? ': repeat the command to use another node' : '';
+        throw new AppError('unavailable', `${what}${next}`);
+      }
+      try {
+        const request = { nodeId: node.ID, from: method, to: method, args, rpc: { signal } };
+        return new NodeOrder(await streamNode(context, request), node.Name, call);
+      } catch (cause) {
+        if (!onWaiting || !takesOrders(node) || waitedMs >= nodeSilenceTimeoutMs)
+          throw unreachable(node, cause);
+        onWaiting();
+      }
+      await context.clock.sleep(reconnectMs, signal);
     }
   }
 

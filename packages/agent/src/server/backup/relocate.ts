@@ -87,8 +87,18 @@ async function begin(run: OperationRun, node: Node, arrival: Arrival): Promise<T
       // Docker's names are not per namespace, so one that this namespace never used may be another's.
       MustBeNew: kind === 'docker' && !wasHere && !replaces,
     },
-    { context, signal, onProgress: (progress) => run.report(labelOf(row), progress) },
+    {
+      ...{ context, signal },
+      onProgress: (progress) => run.report(labelOf(row), progress),
+      onWaiting: () =>
+        run.report(`node ${node.Name}`, {
+          Step: 'waiting until it responds or is marked down',
+          DoneBytes: 0,
+          TotalBytes: 0,
+        }),
+    },
   );
+  run.report(`node ${node.Name}`, undefined);
   return { ...arrival, order, from, isDump, awaitsDump: isMove ? row.AwaitsDump : isDump, copyId };
 }
 

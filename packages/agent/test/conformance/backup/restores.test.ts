@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import {
   Alloc_CheckDependencies,
   Backup_MoveVolume,
+  Backup_RestoreVolume,
   GroupDependency,
   HostVolume_Delete,
   Job_Placement,
@@ -273,4 +274,19 @@ test('an allocation whose dump is not loaded is marked, and the jobs and groups 
   // A backup by name accepts the volume's contents.
   assert.equal(await scene.errorsOf(scene.startBackup(id)), '');
   assert.deepEqual(await waits(), [undefined, '', undefined]);
+});
+
+test('a restore waits until a silent node responds or is marked down', async (t) => {
+  const scene = await Scene.start(t);
+  const { cluster, machines } = scene;
+  const [own] = machines;
+  const VolumeID = await scene.addVolume();
+  own.missedOrders = 2;
+  await scene.restore(VolumeID, 'empty');
+  own.missedOrders = Number.POSITIVE_INFINITY;
+  own.node.goSilent();
+  const started = cluster.call(Backup_RestoreVolume, { Restore: { VolumeID, Backup: 'empty', Node: '' } });
+  await started;
+  await cluster.until(() => cluster.state.node(own.node.id)?.Status === 'down', 120_000);
+  assert.match(await scene.errorsOf(started), /node node-0 is down: repeat the command/);
 });

@@ -10,6 +10,7 @@ import type { TestContext } from 'node:test';
 import * as api from '@serai/api';
 import { newRecoveryKey, type Repository, type Snapshot } from '#backup';
 import { AppError, type Clock, must, seededRandom, systemClock } from '#base';
+import { releasesAttribute } from '#model';
 import type { RpcCaller } from '#rpc';
 import {
   type FakeNode,
@@ -90,6 +91,8 @@ export class Machine {
   before = async (_order: api.BackupOrder): Promise<void> => {};
   /** Whether the task's `restore_command` fails. */
   rejectsDump = false;
+  /** How many of the next orders do not reach it. */
+  missedOrders = 0;
   readonly node: FakeNode;
   readonly #offered: Record<string, NonNullable<api.Node['HostVolumes']>[string]> = {};
   readonly #cluster: TestCluster;
@@ -113,6 +116,7 @@ export class Machine {
           ? Promise.reject(new AppError('unavailable', 'no response'))
           : rpc.call(method, args, options),
       stream: async (_method, args) => {
+        if (this.missedOrders-- > 0) throw new AppError('not-found', 'No path to node');
         const input = new PassThrough({ objectMode: true }).on('error', () => {});
         const frames = this.#carryOut(args as unknown as api.BackupOrder, input[Symbol.asyncIterator]());
         return {
@@ -230,6 +234,7 @@ export class Scene {
       const Attributes = {
         ...mockNode().Attributes,
         'serai.version': '0.4.0',
+        [releasesAttribute]: '1',
         'plugins.host_volume.mkdir.version': '1',
       };
       const machine = new Machine(await cluster.addNode({ Attributes }), cluster, restic);

@@ -46,7 +46,7 @@ export {
   hostVolumeError,
   writesDockerVolume,
 } from './feasible/host-volumes.ts';
-export { volumeLocationRule, wantsVolumePerNode } from './feasible/volume-location.ts';
+export { isVolumeHeld, volumeLocationRule, wantsVolumePerNode } from './feasible/volume-location.ts';
 export { type Fleet, newFleet } from './fleet/fleet.ts';
 export type { StateView } from './fleet/state-view.ts';
 export { allocsFit, evaluateNodePlan, type NodePlanVerdict } from './node-plan.ts';

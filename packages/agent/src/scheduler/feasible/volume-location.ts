@@ -8,6 +8,11 @@ import type { VolumeUser } from './host-volumes.ts';
 
 type LocationState = Pick<StateView, 'hostVolume' | 'volumeRecords'>;
 
+const held = 'is being moved or restored';
+
+/** Whether a node was refused because a move or restore holds a volume. */
+export const isVolumeHeld = (reason: string): boolean => reason.endsWith(held);
+
 /**
  * Whether a group expects a volume of its own on every node that it runs on. The scheduler doesn't place by static and
  * Docker volumes, so only other groups can follow one of those to another node.
@@ -44,7 +49,7 @@ function locationCheck(
     const here = records.find((record) =>
       id === '' ? record.Kind !== 'host' && record.NodeID === node.ID : record.ID === id,
     );
-    if (here?.HeldBy) return `volume ${name} is being moved or restored`;
+    if (here?.HeldBy) return `volume ${name} ${held}`;
     if (id !== '') return here?.Pinned && state.hostVolume?.(id)?.NodeID !== node.ID ? elsewhere : undefined;
     return !here && mustFollow ? elsewhere : undefined;
   };

@@ -14,6 +14,7 @@ import {
   Node_Remove,
   Node_UpdateEligibility,
   NodeVolumeOrder,
+  Overview_Attention,
 } from '@serai/api';
 import { must } from '#base';
 import { dependencyWaitMessage } from '#scheduler';
@@ -289,4 +290,17 @@ test('a restore waits until a silent node responds or is marked down', async (t)
   await started;
   await cluster.until(() => cluster.state.node(own.node.id)?.Status === 'down', 120_000);
   assert.match(await scene.errorsOf(started), /node node-0 is down: repeat the command/);
+});
+
+test('a job that waits only for its volume to be moved is not reported as unplaced', async (t) => {
+  const scene = await Scene.start(t);
+  const { cluster, machines } = scene;
+  const id = await scene.addVolume();
+  await cluster.run(database());
+  machines[0].before = () => new Promise(() => {});
+  await move(scene, id, 'node-1');
+  await cluster.advance(10_000);
+  assert.ok(cluster.state.evalsByJob('default', 'db').some(({ Status }) => Status === 'blocked'));
+  const { Attention } = await cluster.call(Overview_Attention, { Namespace: '*' });
+  assert.ok(!Attention?.Items?.some(({ Kind }) => Kind === 'job-unplaced'));
 });

@@ -4,7 +4,7 @@
 import { type Allocation, crashRestarts, isRequestedRestart, type Job } from '@serai/api';
 import { shellQuote } from '#base';
 import { isAllocRestartPending, isAllocRestartRetried, isSystemLike } from '#model';
-import { dependencyWaitMessage, isOrdinaryWait } from '#scheduler';
+import { dependencyWaitMessage, isOrdinaryWait, isVolumeHeld } from '#scheduler';
 import type { StateReader } from '#state';
 import { failingCheckIssue } from './checks.ts';
 import { deploymentIssues } from './deployments.ts';
@@ -66,7 +66,10 @@ function unplacedIssue(view: JobView): Issue | undefined {
   const newest = blocked.at(-1);
   if (!newest) return undefined;
   // If the other job has a problem, it is reported there.
-  const failed = Object.entries(newest.FailedTGAllocs ?? {}).filter(([, { WaitingFor }]) => {
+  const failed = Object.entries(newest.FailedTGAllocs ?? {}).filter(([, metric]) => {
+    const { WaitingFor, ConstraintFiltered } = metric;
+    // The end of the move or restore evaluates the job again.
+    if (Object.keys(ConstraintFiltered ?? {}).some(isVolumeHeld)) return false;
     if (!WaitingFor) return true;
     // The evaluation's own message may be out of date.
     const Message = dependencyWaitMessage(state, job.Namespace, WaitingFor.JobID);

@@ -42,3 +42,8 @@ test('restic is stopped after a few retries of one request, and at once if the t
   assert.throws(() => watch(retry('Save(b)', 'connection refused')), /unreachable/);
   assert.throws(() => watch(retry('Save(c)', 'no space left on device')), /target is full/);
 });
+
+test("an error omits restic's note about its next attempt", () => {
+  const line = 'Stat(<config/>) returned error, retrying after 11.689144463s: Stat: Access Denied.';
+  assert.equal(errorOf(1, line).message, 'the backup target denied access (restic: Stat: Access Denied.)');
+});

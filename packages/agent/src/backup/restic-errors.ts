@@ -9,6 +9,9 @@ type ResticFault = 'no-repository' | 'wrong-key' | 'locked' | 'partial' | 'other
 
 const noSpace = /no space left|quota exceeded|insufficient storage|storage ?(is )?full|no free volumes/i;
 
+/** What precedes the cause in the line about a request that restic repeats. */
+const retryNote = /^.+? returned error, retrying after \S+: /;
+
 /** The first that matches applies. Old versions ask whether there is a repository after any failure to open one. */
 const causes: readonly (readonly [RegExp, ResticFault, string])[] = [
   [/wrong password or no key found/, 'wrong-key', 'the recovery key does not open the backups in the target'],
@@ -55,7 +58,7 @@ export function resticError({ exitCode, errors }: CommandResult, ownDirectory: s
   // Go prints a stack trace after some errors, with a function or a source position on each line.
   const lines = errors.map(textOf).filter((line) => line.includes(' ') || exitCode === 3);
   const error = (restic: ResticFault, what: string, line: string | undefined): AppError =>
-    new AppError('unavailable', line ? `${what} (restic: ${line.slice(0, 300)})` : what, {
+    new AppError('unavailable', line ? `${what} (restic: ${line.replace(retryNote, '').slice(0, 300)})` : what, {
       context: { restic },
     });
   if (exitCode === 3)

@@ -129,7 +129,7 @@ export async function setUpBackups(
   if (isGiven && !takesOver) requireNoTrial(before);
   const isSame = before?.URL === secrets.target.URL && before.KeyID === recoveryKeyId(secrets.key);
   const claim = { before, isSame, takesOver, signal };
-  const epoch = isGiven ? await claimTarget(toolsOf(context), secrets, claim) : undefined;
+  const epoch = isGiven ? await claimTarget(toolsOf(context), secrets, claim).catch(rejectTarget) : undefined;
   const held = isGiven && before ? await listHeld(context, secrets, signal) : undefined;
   const nextMs = clock.nowMs() + policy.Interval / 1e6;
   const settings = {
@@ -150,6 +150,12 @@ export async function setUpBackups(
     tx.put('backupSettings', { ...settings, ModifyIndex: tx.index });
   });
   return { Settings: publicSettings({ ...settings, ModifyIndex: index }), Index: index };
+}
+
+/** A target that restic can't use is a mistake in the request, not a failure of the server. */
+function rejectTarget(error: unknown): never {
+  const isOfRestic = error instanceof AppError && error.context['restic'] !== undefined;
+  throw isOfRestic ? new AppError('invalid', error.message, { cause: error }) : error;
 }
 
 /** What a target holds of the recorded repositories. */

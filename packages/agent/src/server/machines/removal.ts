@@ -3,7 +3,7 @@
 
 import type { HostVolume, Node_Remove } from '@serai/api';
 import { AppError } from '#base';
-import { isTerminal } from '#model';
+import { isTerminal, unqualifiedVolumeName } from '#model';
 import {
   aclToken,
   deleteReferenced,
@@ -102,8 +102,8 @@ function effectsOf({ store, servers }: MachineContext, { serverId, nodeId }: Mac
     ...(aclToken(state, serverId ?? '') ? ['deletes the management token of its CLI'] : []),
     ...abandonedVolumes(state, nodeId).map(({ ID, Namespace, Name }) =>
       hasBackup(state, ID)
-        ? `keeps host volume ${Namespace}/${Name}, whose jobs wait until the machine joins again, or for "serai volume restore ${ID.slice(0, 8)}"`
-        : `keeps host volume ${Namespace}/${Name}, so its jobs wait until the machine joins again. To give up its data: serai volume delete -type host -force -namespace ${Namespace} ${ID}`,
+        ? `keeps host volume ${Namespace}/${unqualifiedVolumeName(Name, Namespace)}, whose jobs wait until the machine joins again, or for "serai volume restore ${ID.slice(0, 8)}"`
+        : `keeps host volume ${Namespace}/${unqualifiedVolumeName(Name, Namespace)}, so its jobs wait until the machine joins again. To give up its data: serai volume delete -type host -force -namespace ${Namespace} ${ID}`,
     ),
   ];
 }

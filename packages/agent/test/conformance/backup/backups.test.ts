@@ -119,7 +119,7 @@ test('an unreachable target is not stored, and later fails a backup before any t
   const scene = await Scene.start(t);
   await scene.addVolume();
   scene.restic.isReachable = false;
-  await assert.rejects(scene.setUp(), /unreachable/);
+  await assert.rejects(scene.setUp(), { status: 400, message: /unreachable/ });
   assert.equal(scene.cluster.state.count('backupSettings'), 0);
   scene.restic.isReachable = true;
   await scene.setUp();
@@ -276,6 +276,7 @@ test('a new leader repeats an interrupted first backup, which gets attention unt
   assert.deepEqual(await scene.attention(), []);
 });
 
+// maxOperationRepeats
 test('a backup fails after five interrupted repetitions', async (t) => {
   const scene = await Scene.start(t);
   const { cluster, restic } = scene;

@@ -304,3 +304,16 @@ test('a job that waits only for its volume to be moved is not reported as unplac
   const { Attention } = await cluster.call(Overview_Attention, { Namespace: '*' });
   assert.ok(!Attention?.Items?.some(({ Kind }) => Kind === 'job-unplaced'));
 });
+
+test("a node's removal names the namespace of a job's volume once", async (t) => {
+  const scene = await Scene.start(t);
+  const { cluster, machines } = scene;
+  const volume = must(cluster.state.hostVolume(await scene.addVolume()), 'volume');
+  await cluster.server.context.writes.write('rename', (tx) =>
+    tx.put('hostVolumes', { ...volume, Name: 'default/queue' }),
+  );
+  machines[0].node.goSilent();
+  await cluster.until(() => cluster.state.node(machines[0].node.id)?.Status === 'down', 120_000);
+  const { Effects } = await cluster.call(Node_Remove, { Machine: machines[0].node.id });
+  assert.match(String(Effects), /keeps host volume default\/queue,/);
+});

@@ -96,6 +96,14 @@ const hints: readonly { readonly reason: ApiReason; readonly status?: number; re
     hint: 'Each server keeps its latest 1,000 denials until it stops. "serai audit search -outcome denied" shows older ones.',
   },
   {
+    reason: 'nothing-to-promote',
+    hint: 'There is nothing to promote: this deployment has ended. A canary starts when you run a changed job whose update block sets canary.',
+  },
+  {
+    reason: 'canaries-unhealthy',
+    hint: 'The canaries are not healthy yet. Wait until "serai job status <job>" shows them as healthy, and repeat the command.',
+  },
+  {
     reason: 'no-leader',
     hint: 'This server knows no leader. The servers elect one within seconds if a majority is running and connected. "serai attention" shows what is missing, and what to do if half or more are permanently lost.',
   },
@@ -130,7 +138,10 @@ const noAgentHint = 'Is an agent running there? "serai up" starts one; -address 
 
 const connectionHints: Readonly<Record<ConnectionTarget, Readonly<Record<ConnectionProblem, string>>>> = {
   given: { tls: httpsHint, refused: noAgentHint },
-  none: { tls: httpsHint, refused: noAgentHint },
+  none: {
+    tls: httpsHint,
+    refused: `To use a cluster on other machines, run "serai context invite" there, and the "serai context join" command that it prints here. ${noAgentHint}`,
+  },
   root: {
     tls: 'The agent on this machine belongs to root, and so do its credentials. Run this command with sudo.',
     refused: 'The agent on this machine belongs to root. Run this command with sudo.',

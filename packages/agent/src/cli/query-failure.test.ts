@@ -43,3 +43,13 @@ test('API errors are wrapped as query failures, and usage errors are not', () =>
   const named = new CommandFailure('Error submitting job', refused);
   assert.equal(asQueryFailure(named, { usage: 'job run', hasArgument: true }), named);
 });
+
+test('without a context, the hint leads with joining an existing cluster', () => {
+  assert.match(describeFailure(refused, 'none').hint, /serai context join.*serai up/);
+});
+
+test('a refused promotion says whether to wait', () => {
+  const hint = (status: number, text: string): string => describeFailure(new ApiError(status, text)).hint;
+  assert.match(hint(500, "rpc error: can't promote terminal deployment"), /nothing to promote/);
+  assert.match(hint(409, '1 error occurred:\n\t* Task group "web" has 0/1 healthy allocations'), /Wait until/);
+});

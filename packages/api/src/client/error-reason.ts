@@ -18,6 +18,8 @@ const reasonTexts = {
   'primary-gossip-key': /removing the primary key is not allowed/,
   'unknown-gossip-key': /requested key is not in the keyring/,
   'job-index-mismatch': /^\s*Enforcing job modify index/,
+  'nothing-to-promote': /can't promote terminal deployment/,
+  'canaries-unhealthy': /Task group ".*" has \d+\/\d+ healthy allocations/,
   'privilege-denied': /which no client allows/,
   'consul-already-bootstrapped': /ACL bootstrap no longer allowed/,
   'consul-not-bootstrapped': /ACL system must be bootstrapped/,

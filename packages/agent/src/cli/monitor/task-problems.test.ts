@@ -63,3 +63,13 @@ test('a wait for a template is no longer reported once the task has started', ()
     [1, 0, 1],
   );
 });
+
+test('a wait for a variable names the command that creates it', () => {
+  const line = (namespace: string): string => {
+    const DisplayMessage = `Missing: nomad.var.block(nomad/jobs/shop@${namespace}.global)`;
+    const Events = [make(TaskEvent, { Type: 'Template', DisplayMessage })];
+    return taskProblems([{ ID: 'a1', TaskStates: { web: make(TaskState, { Events }) } }]).join();
+  };
+  assert.match(line('default'), /serai var put nomad\/jobs\/shop KEY=VALUE$/);
+  assert.match(line('prod'), /serai var put -namespace=prod nomad\/jobs\/shop /);
+});

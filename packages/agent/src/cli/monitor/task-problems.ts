@@ -2,6 +2,7 @@
 // Extracts from task events why tasks fail to start or keep running.
 
 import type { AllocListStub, TaskEvent } from '@serai/api';
+import { shellQuote } from '#base';
 import { shortId } from '../output/format.ts';
 
 /** A task waits for a variable or a secret, or for another task or job. */
@@ -24,6 +25,15 @@ function withoutEndedWaits(events: readonly TaskEvent[]): TaskEvent[] {
   return events.filter(({ Type }, i) => !waits.includes(Type) || i > started);
 }
 
+/** Adds the command that creates a variable for which a template waits. */
+function withFix(message: string): string {
+  const [, path, namespace] = /^Missing: .*?nomad\.var\.block\(([^@()]+)@([^.()]+)\./.exec(message) ?? [];
+  // A denied read has its own advice.
+  if (!path || !namespace || message.includes('Permission denied')) return message;
+  const flag = namespace === 'default' ? '' : ` -namespace=${shellQuote(namespace)}`;
+  return `${message}. If the variable does not exist, create it: serai var put${flag} ${shellQuote(path)} KEY=VALUE`;
+}
+
 /** Returns one line for each distinct task failure in the events of the allocations. */
 export function taskProblems(allocs: readonly Pick<AllocListStub, 'ID' | 'TaskStates'>[]): readonly string[] {
   const lines = new Map<string, string>();
@@ -34,7 +44,7 @@ export function taskProblems(allocs: readonly Pick<AllocListStub, 'ID' | 'TaskSt
         const failed =
           event.Type === 'Terminated' && (event.ExitCode !== 0 || event.Signal !== 0 || state.Restarts > 1);
         if (!failed && !problems.includes(event.Type)) continue;
-        const what = `${event.Type}: ${event.DisplayMessage || event.Message}`;
+        const what = `${event.Type}: ${withFix(event.DisplayMessage || event.Message)}`;
         const key = `${task}\0${what}`;
         if (!lines.has(key))
           lines.set(key, `Task ${JSON.stringify(task)} of allocation "${shortId(ID)}": ${what}`);

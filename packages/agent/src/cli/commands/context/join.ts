@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { routes } from '@serai/api';
-import { joinHostPort, localPlatform, makeDurableDirectory, splitHostPort, UsageError } from '#base';
+import { AppError, joinHostPort, localPlatform, makeDurableDirectory, splitHostPort, UsageError } from '#base';
 import { type JoinToken, keyPem, newKey, parseJoinToken, roleName } from '#pki';
 import { apiFlags } from '../../api-flags.ts';
 import { type CommandContext, defineCommand } from '../../command.ts';
@@ -74,17 +74,42 @@ interface Invitation {
 }
 
 /** Parses the command's argument. Its errors never contain the invitation. */
-function parseInvitation(text: string): Invitation {
+export function parseInvitation(text: string): Invitation {
   const at = text.lastIndexOf('@');
   const server = at < 0 ? undefined : splitHostPort(text.slice(at + 1));
   if (!server?.host)
     throw new UsageError("the invitation must be followed by the server's host: serai-1-cli-…@host[:port]");
-  const token = parseJoinToken(text.slice(0, at));
+  if (text.indexOf('@') < at)
+    throw new UsageError(
+      'the argument has more than one @<host>: "serai context invite" prints the invitation with its host, so keep only one',
+    );
+  const token = invitationToken(text.slice(0, at));
   if (token.role !== 'cli')
     throw new UsageError(
       `this token adds a ${token.role} to the cluster with "serai join". For a context, use "serai context invite"`,
     );
   return { token, host: server.host, port: server.port ?? rpcPort };
+}
+
+function invitationToken(text: string): JoinToken {
+  try {
+    return parseJoinToken(text);
+  } catch (cause) {
+    throw new AppError(
+      'invalid',
+      'this is not an invitation: it has the form serai-1-cli-<pin>-<id>-<secret>, from "serai context invite"; was it copied completely?',
+      { cause },
+    );
+  }
+}
+
+/** Rewords the refusal of an invitation. A server can't tell an unknown one from a machine's join token. */
+export function asInvitationError(error: unknown): unknown {
+  if (!(error instanceof Error && error.message.includes('the join token is not valid'))) return error;
+  return new AppError(
+    'denied',
+    'the invitation is not valid: it was already used, has expired or is unknown. Create a new one with "serai context invite"',
+  );
 }
 
 async function join(
@@ -102,7 +127,9 @@ async function join(
   const [key, joinAddress] = [newKey(), joinHostPort(host, port)];
   const { issued, token, servers, ...accepted } = await attempting(
     `Error joining at ${joinAddress}`,
-    acceptInvitation({ address: joinAddress, region, clock }, invitation, key),
+    acceptInvitation({ address: joinAddress, region, clock }, invitation, key).catch((error: unknown) => {
+      throw asInvitationError(error);
+    }),
   );
   const address = `https://${joinHostPort(host, accepted.httpPort || httpPort)}`;
   const backup = await backUpContext(directory, { token, caFile: '' });

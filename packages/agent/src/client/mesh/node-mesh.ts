@@ -85,6 +85,8 @@ export class ProxyFlush {
 
 /** The user and group ID of the mesh proxy. It is outside the ranges that distributions and systemd assign. */
 const proxyUid = 65_530;
+/** The proxy trusts only the mesh's roots, so Node need not load the public CAs that it bundles. */
+const nodeFlags = ['--use-openssl-ca'];
 /** Time in milliseconds after which the servers confirm a node's mesh rules and endpoints even if nothing changed. */
 const viewWaitMs = 30_000;
 /** Timeout in milliseconds for a client's mesh RPCs, beyond the wait of a blocking query. Then the call is retried. */
@@ -158,7 +160,7 @@ export class NodeMesh {
     });
     const entry = fileURLToPath(installPaths.worker('mesh/proxy/mesh-worker'));
     this.#proxy = new KeptProcess(
-      { name: 'mesh', directory: join(stateDir, 'mesh', 'proxy'), entry, uid: proxyUid },
+      { name: 'mesh', directory: join(stateDir, 'mesh', 'proxy'), entry, uid: proxyUid, nodeFlags },
       {
         clock,
         log,

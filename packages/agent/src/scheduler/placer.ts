@@ -17,7 +17,7 @@ import {
   stickyVolumeError,
   writesDockerVolume,
 } from './feasible/host-volumes.ts';
-import { volumeLocationRule } from './feasible/volume-location.ts';
+import { isVolumeHeld, volumeLocationRule } from './feasible/volume-location.ts';
 import { Fleet } from './fleet/fleet.ts';
 import { portsWithheldFrom } from './fleet/port-use.ts';
 import type { StateView } from './fleet/state-view.ts';
@@ -262,11 +262,14 @@ export class Placer {
     const refusals = new Map<string, Set<string>>();
     const accept = (node: Node): string | undefined => {
       const others = this.proposal.allocsOf(this.fleet.rowOf(node.ID) ?? -1);
+      const location = refuseLocation?.(node);
       const reason =
+        // A hold outlasts what else keeps the group away, such as the writer that is stopping.
+        (location !== undefined && isVolumeHeld(location) ? location : undefined) ??
         refuseCsi?.(node, others) ??
         refuseCreated(node) ??
         hostVolumeError(state, user, { node, others }) ??
-        refuseLocation?.(node) ??
+        location ??
         stickyVolumeError(state, user, { node, placed, isGone });
       if (reason !== undefined) refusals.set(reason, (refusals.get(reason) ?? new Set()).add(node.ID));
       return reason;

@@ -9,6 +9,7 @@ export type { ConvertedStack } from './convert/stack.ts';
 export { readLocalDockerSettings } from './docker/local-settings.ts';
 export {
   composeEnvFiles,
+  defaultEnvPaths,
   findComposeFiles,
   maxComposeBytes,
   projectFiles,

@@ -27,6 +27,8 @@ export interface ComposeProject extends Partial<Omit<StackOptions, 'job' | 'proj
   readonly name?: string | undefined;
   /** The name of the project's directory, which names the project if nothing else does. */
   readonly directoryName?: string;
+  /** The env files that `variables` were looked up in, whether or not they exist. Used in errors. */
+  readonly envPaths?: readonly string[];
   /** Access to the files that the project names. Without it, a relative path is an error. */
   readonly files?: ComposeProjectFiles;
   /** Sees the project after aliases and variables are expanded, and may throw to prevent its conversion. */
@@ -67,12 +69,19 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
         earlier: { ...scope?.earlier, COMPOSE_PROJECT_NAME: project },
       }),
   };
-  const missing = new Set<string>();
+  const [missing, filled] = [new Set<string>(), new Set<string>()];
   const file = readCompose({
     text: source.text,
     filename: source.filename ?? 'compose.yaml',
     overrides: source.overrides,
-    scope: { values, onMissing: (name) => missing.add(name) },
+    scope: {
+      values,
+      envPaths: source.envPaths,
+      onMissing: (name) => missing.add(name),
+      onExpand: (name, text) => {
+        if (text !== '') filled.add(name);
+      },
+    },
     profiles: source.profiles?.length
       ? source.profiles
       : (source.variables?.['COMPOSE_PROFILES'] ?? '').split(',').map((each) => each.trim()),
@@ -84,6 +93,8 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
   const empty = [...missing].map((name) => `the variable ${name} has no value: it is empty`);
   return {
     ...stack,
+    // An unset variable may have a default in some of its uses.
+    variableNames: { filled: [...filled.difference(missing)].sort(), unset: [...missing] },
     findings: rankedFindings([
       ...findingsOf('risk', empty),
       ...stack.findings,

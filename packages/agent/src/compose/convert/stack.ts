@@ -72,10 +72,15 @@ export interface ConvertedStack {
   readonly variableFiles: ReadonlyMap<string, ReadonlyMap<string, string>>;
   /** The entrypoint, command and user that each service sets, including secrets. */
   readonly processes: ReadonlyMap<string, Partial<ProcessSettings>>;
+  /** The names of the interpolated variables that have a value, and of those that are unset and have no default. */
+  readonly variableNames: { readonly filled: readonly string[]; readonly unset: readonly string[] };
 }
 
 /** Converts a Compose file to a job file. @throws AppError `invalid` that names the services that cannot be converted */
-export function convertStack(given: ComposeFile, options: StackOptions): ConvertedStack {
+export function convertStack(
+  given: ComposeFile,
+  options: StackOptions,
+): Omit<ConvertedStack, 'variableNames'> {
   const remarks: string[] = [];
   const brokenRoutes: string[] = [];
   const findings: Finding[] = [];

@@ -255,7 +255,11 @@ function parsed(text: string, loading: Loading): YamlMapping {
   return copied(parseComposeYaml(text, loading.filename), loading, (each) => {
     if (!each.includes('$')) return each;
     const values = new Set<string>();
-    const result = interpolate(each, { ...loading.scope, onExpand: (_, value) => void values.add(value) });
+    const onExpand = (name: string, value: string): void => {
+      values.add(value);
+      loading.scope.onExpand?.(name, value);
+    };
+    const result = interpolate(each, { ...loading.scope, onExpand });
     values.delete('');
     if (values.size > 0) loading.interpolated.set(result, values);
     return result;

@@ -16,7 +16,13 @@ export interface Interpolation {
   readonly onMissing: (name: string) => void;
   /** Called with the text that each variable expands to. */
   readonly onExpand?: (name: string, text: string) => void;
+  /** The env files that the values were looked up in, for errors. */
+  readonly envPaths?: readonly string[] | undefined;
 }
+
+/** Says where a Compose variable can be set, given the env files that were looked for. */
+export const variablePlaces = (envPaths: readonly string[] = []): string =>
+  [...envPaths, 'the environment'].map((place) => `in ${place}`).join(' or ');
 
 /** Expands the Compose variables in a string. @throws AppError `invalid` */
 export function interpolate(text: string, scope: Interpolation, depth = 0): string {
@@ -73,8 +79,10 @@ function braced(inner: string, scope: Interpolation, depth: number): string {
     return text;
   }
   if (operator.endsWith('+')) return isSet ? other() : '';
-  if (operator.endsWith('?') && !isSet)
-    throw new AppError('invalid', `the variable ${name} is needed: ${other() || 'it has no value'}`);
+  if (operator.endsWith('?') && !isSet) {
+    const fix = scope.envPaths ? ` (set it ${variablePlaces(scope.envPaths)})` : '';
+    throw new AppError('invalid', `the variable ${name} is needed: ${other() || 'it has no value'}${fix}`);
+  }
   return textOf(name, scope);
 }
 

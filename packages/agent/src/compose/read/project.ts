@@ -60,13 +60,11 @@ export function readProjectEnv(
   envFiles: readonly string[] | undefined,
   env: Variables,
 ): Variables {
-  const dotEnv = resolve(directory, '.env');
-  const isDisabled = /^(1|t|true)$/i.test(env['COMPOSE_DISABLE_ENV_FILE'] ?? '');
-  // A Python virtual environment is often a directory of this name.
-  const hasDotEnv = !isDisabled && statSync(dotEnv, { throwIfNoEntry: false })?.isFile();
+  // A Python virtual environment is often a directory named .env.
+  const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() === true;
   const texts: string[] = [];
   let values = env;
-  for (const path of envFiles ?? (hasDotEnv ? [dotEnv] : [])) {
+  for (const path of envFiles ?? defaultEnvPaths(directory, env).filter(isFile)) {
     const text = readText(path);
     // Parsed alone for the line numbers of errors, and together because a line sees the latest value before it.
     parseEnvFile(text, path, values);
@@ -75,6 +73,10 @@ export function readProjectEnv(
   }
   return values;
 }
+
+/** Returns the env files that are looked for if none is named: the `.env` in `directory`, unless that is disabled. */
+export const defaultEnvPaths = (directory: string, env: Variables): string[] =>
+  /^(1|t|true)$/i.test(env['COMPOSE_DISABLE_ENV_FILE'] ?? '') ? [] : [resolve(directory, '.env')];
 
 /** Returns the env files that replace a Compose project's `.env`: those `given`, or else those in COMPOSE_ENV_FILES. */
 export function composeEnvFiles(cwd: string, given: readonly string[], env: Variables): string[] | undefined {

@@ -9,7 +9,7 @@ import { readableNodes } from './nodes.ts';
 const plan = {
   job: { ID: 'shop' },
   items: new Map(),
-  stack: { builds: new Map([['web', {}]]), uploads: new Map() },
+  stack: { builds: new Map([['web', {}]]), uploads: new Map(), variableNames: { filled: [] } },
 } as never;
 
 /** A session whose client knows only these routes. */

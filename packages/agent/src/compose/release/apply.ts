@@ -17,6 +17,7 @@ import type { LocalComposeProject } from '../docker/local-docker.ts';
 import { tasksOf } from './converted-job.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
 import type { Inspection } from './inspect.ts';
+import { withVariableRecord } from './lost-variables.ts';
 import type { ReleasePlan } from './plan.ts';
 import { checkSameDaemon } from './same-daemon.ts';
 import { type ComposeSession, findComposeJob } from './session.ts';
@@ -167,12 +168,12 @@ async function storeVariable(
 async function register(
   session: ApplySession,
   seen: Inspection,
-  { job, spec, hcl, pulled }: ReleasePlan,
+  { job, spec, hcl, stack, pulled }: ReleasePlan,
 ): Promise<ReleaseOutcome> {
   // A secret or an image may have been fixed since a failure, although the job is unchanged.
   const body = {
     Job: spec,
-    Submission: { Source: hcl, Format: 'hcl2' },
+    Submission: { Source: withVariableRecord(hcl, stack), Format: 'hcl2' },
     RetryFailed: true,
     PullGroups: pulled,
   };

@@ -30,7 +30,7 @@ export function withSwarmVariables(
     const variables = readProjectEnv(directory, envFiles, { ...env, COMPOSE_PROJECT_NAME: project });
     const files = projectFiles(directory, variables);
     const envFile = (path: string) => files.envFile(path, true);
-    return { ...source, name: job, variables, files: { ...files, envFile } };
+    return { ...source, name: job, variables, envPaths: envFiles, files: { ...files, envFile } };
   };
   if (request.swarm ?? existing.job?.Meta?.['compose_swarm'] === 'true') return { ...asSwarm(), swarm: true };
   if (request.swarm !== undefined || existing.job || !existing.local?.hasSwarmVolumes) return source;

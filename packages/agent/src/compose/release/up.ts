@@ -12,6 +12,7 @@ import { checkJobType, checkProjectData } from './data-checks.ts';
 import { checkSameProject, type UpRequest } from './existing-project.ts';
 import { checkDockerFirewall, hostSettingNotes } from './host-settings.ts';
 import { type Inspection, inspectProject } from './inspect.ts';
+import { checkLostVariables } from './lost-variables.ts';
 import { filesOmittedByMigration } from './migration-changes.ts';
 import { readableNodes } from './nodes.ts';
 import { planRelease, type ReleasePlan } from './plan.ts';
@@ -35,6 +36,7 @@ export async function composeUp(
   if (request.migrate && !seen.isMigration)
     session.note('the project is already migrated, so this is an update');
   const draft = planRelease(seen);
+  await checkLostVariables(session, seen, draft.stack);
   session.report(rankedFindings([...(await checkRelease(session, seen, draft)), ...draft.findings]));
   await checkAdmission(session, seen, draft);
   const { builds, uploads } = draft.stack;

@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { checkComposeOwner, composeNames } from '#compose';
+import { checkComposeOwner, composeNames, convertCompose } from '#compose';
 import { parseFlags } from '../../flags.ts';
 import { readComposeProject } from './project.ts';
 
@@ -54,4 +54,13 @@ test("without -f, the working directory's .env overrides the project's", async (
   };
   assert.deepEqual(await values([]), ['top', 'top', 'inner-top']);
   assert.deepEqual(await values(['releases/r1/compose.yaml']), ['inner', 'inner', 'inner-inner']);
+});
+
+test('the error for a required variable names the .env that was looked for', async (t) => {
+  const cwd = join(directoryWithRelease(t), 'releases/r1');
+  const project = { ...(await read(cwd, {})), text: 'services: { a: { image: "${TAG:?}" } }' };
+  assert.throws(
+    () => convertCompose(project),
+    ({ message }: Error) => message.includes(`(set it in ${join(cwd, '.env')} or in the environment)`),
+  );
 });

@@ -10,6 +10,7 @@ import {
   type ComposeSession,
   composeEnvFiles,
   composeNames,
+  defaultEnvPaths,
   findComposeFiles,
   maxComposeBytes,
   projectFiles,
@@ -114,7 +115,8 @@ export async function readComposeProject(
   const directory = dirname(resolve(cwd, names[0] ?? '-'));
   const variables = readProjectEnv(directory, envFiles, outer);
   const files = projectFiles(directory, variables);
-  return { ...first, overrides, variables, files, directoryName: basename(directory) };
+  const envPaths = envFiles ?? defaultEnvPaths(directory, outer);
+  return { ...first, overrides, variables, envPaths, files, directoryName: basename(directory) };
 }
 
 /** Whether the flags, the environment or the working directory select a Compose file. */

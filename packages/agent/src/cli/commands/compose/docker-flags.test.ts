@@ -34,3 +34,10 @@ test('--tail prints the last lines of each log, and those that follow', async ()
   await printJobLogs({ ui, signal }, response(...past, 'a4', 'c1'), { json: true, skip });
   assert.deepEqual(printed, ['b1', 'a2', 'a3', 'a4', 'c1']);
 });
+
+test('down -v leads to -purge, and changes nothing', async () => {
+  for (const flag of ['-v', '--volumes']) {
+    const { flags } = parseFlags(down.flags, [flag]);
+    await assert.rejects(async () => await down.run({} as never, flags as never, []), /pass -purge/);
+  }
+});

@@ -28,6 +28,7 @@ no Compose file, it deletes all of the project's.`,
     ...composeProfileFlag,
     ...removeOrphansFlag,
     purge: { kind: 'bool', help: 'Also delete the job, its variable, and its host volumes with their data.' },
+    volumes: { kind: 'bool', alias: 'v', hidden: true, help: 'A flag of Docker Compose: see -purge.' },
     rollback: {
       kind: 'bool',
       help: 'Undo "compose up -migrate": start the containers of Docker Compose again.',
@@ -36,6 +37,11 @@ no Compose file, it deletes all of the project's.`,
   usesApi: true,
   run: async (context, flags, args) => {
     if (args.length > 0) throw new UsageError('this command takes no arguments');
+    // It is no alias, because -purge deletes more than Docker Compose would.
+    if (flags.bool('volumes'))
+      throw new UsageError(
+        'to delete the volumes, pass -purge instead of -v or -volumes: it also deletes the job and its secrets',
+      );
     const { project, job: id } = await selectedComposeNames(context, flags);
     await composeDown(composeSession(connect(context, flags), context), {
       ...{

@@ -22,6 +22,9 @@ interface Source extends TraefikSource {
 /** The default port of Traefik's API and dashboard. */
 const dashboardPort = 8080;
 
+/** The note for a project whose Traefik has certificates. It does not apply to a cluster with an ACME CA. */
+export const localCertificatesNote = `Traefik's certificates are not taken over: they come from the local CA unless "serai ingress configure -acme" has set another`;
+
 /** Whether a Compose service runs Traefik. */
 export const isTraefik = ({ raw }: ComposeService): boolean =>
   /(^|\/)traefik([:@][^/]*)?$/.test(scalarString(raw['image']) ?? '');
@@ -35,6 +38,9 @@ export function traefikLabelsOf({ raw, fileLabels }: ComposeService): Record<str
   };
   return Object.fromEntries(Object.entries(all).filter(([key]) => /^traefik\./i.test(key)));
 }
+
+const namesResolver = (service: ComposeService): boolean =>
+  Object.keys(traefikLabelsOf(service)).some((key) => /\.certresolver$/i.test(key));
 
 const portOf = ({ listens }: ComposeService, backend: TraefikLabels): number =>
   Number(backend.get('loadbalancer.server.port') ?? Math.min(...listens));
@@ -107,11 +113,9 @@ export function applyTraefikLabels(
     "Traefik labels became ingress tags, which need a node with the ingress (serai up -ingress). Settings in Traefik's own configuration do not apply. To keep Traefik, pass -ingress=false",
     'the ingress responds with 504 if a service takes more than 5m to start a response',
   );
-  if (published.some(({ routes }) => routes.some((tags) => !tags.includes('ingress.tls=off'))))
-    note(
-      'difference',
-      `Traefik's certificates are not taken over: they come from the local CA until you run "serai ingress configure -acme"`,
-    );
+  const usesTls = published.some(({ routes }) => routes.some((tags) => !tags.includes('ingress.tls=off')));
+  if (usesTls && services.some((each) => isTraefik(each) || namesResolver(each)))
+    note('difference', localCertificatesNote);
   return services.flatMap((service) => {
     if (!isTraefik(service))
       return [{ ...service, routes: routesOf(published.filter(({ source }) => source.service === service)) }];

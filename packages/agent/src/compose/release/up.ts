@@ -7,6 +7,7 @@ import type { ComposeProject } from '../convert/convert.ts';
 import { type Finding, findingsOf, rankedFindings } from '../convert/findings.ts';
 import { readLocalDockerSettings } from '../docker/local-settings.ts';
 import { type ApplySession, applyRelease, checkAdmission, type ReleaseOutcome } from './apply.ts';
+import { findingsForIngress } from './certificates.ts';
 import { tasksOf } from './converted-job.ts';
 import { checkJobType, checkProjectData } from './data-checks.ts';
 import { checkSameProject, type UpRequest } from './existing-project.ts';
@@ -37,7 +38,8 @@ export async function composeUp(
     session.note('the project is already migrated, so this is an update');
   const draft = planRelease(seen);
   await checkLostVariables(session, seen, draft.stack);
-  session.report(rankedFindings([...(await checkRelease(session, seen, draft)), ...draft.findings]));
+  const findings = [...(await checkRelease(session, seen, draft)), ...draft.findings];
+  session.report(rankedFindings(await findingsForIngress(session, findings)));
   await checkAdmission(session, seen, draft);
   const { builds, uploads } = draft.stack;
   const plan =

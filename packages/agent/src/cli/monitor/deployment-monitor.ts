@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Monitors a deployment until it finishes or needs manual promotion.
 
-import { type AllocListStub, type Deployment, type Evaluation, routes } from '@serai/api';
+import { type AllocListStub, type Deployment, type Evaluation, routes, unlessStatus } from '@serai/api';
 import type { CommandContext } from '../command.ts';
 import type { Api } from '../connection/api.ts';
 import { shortId } from '../output/format.ts';
@@ -60,6 +60,11 @@ export class DeploymentMonitor {
   readonly #printedOutput = new Set<string>();
   #display: readonly string[] = [];
   #problems: readonly string[] = [];
+  /** The groups whose allocations all ran before the deployment. */
+  #kept: ReadonlySet<string> = new Set();
+  /** When the deployment's job version was submitted, in Unix nanoseconds. Read on first use. */
+  #beganNs: number | undefined;
+  #groupCount = 0;
   #tasksAtMs = 0;
   #isUnplaced = false;
 
@@ -81,6 +86,11 @@ export class DeploymentMonitor {
   async follow(deploymentId: string): Promise<boolean> {
     const id = JSON.stringify(shortId(deploymentId, this.#verbose));
     this.#timeline.headline(`Monitoring deployment ${id}`);
+    // A rollback is followed by the same monitor.
+    this.#problems = [];
+    this.#kept = new Set();
+    this.#beganNs = undefined;
+    this.#tasksAtMs = 0;
     const { ui, env } = this.#context;
     const screen = ui.interactive && env['TERM'] !== 'dumb' ? new LiveBlock(ui) : undefined;
     const input = { params: { id: deploymentId } };
@@ -136,15 +146,28 @@ export class DeploymentMonitor {
   /** Refreshes the task problems while any group has allocations that are not healthy. Returns the output of new crashes. */
   async #refreshTaskProblems(deployment: Deployment): Promise<readonly Excerpt[]> {
     const { clock } = this.#context;
-    const isDue = isOver(deployment) || clock.monotonicMs() >= this.#tasksAtMs;
-    const open = Object.values(deployment.TaskGroups ?? {}).some((g) => g.HealthyAllocs < g.PlacedAllocs);
-    if (!isDue || !open) return [];
+    const groups = Object.values(deployment.TaskGroups ?? {});
+    const isDue =
+      isOver(deployment) || groups.length !== this.#groupCount || clock.monotonicMs() >= this.#tasksAtMs;
+    if (!isDue || !groups.some((g) => g.HealthyAllocs < g.PlacedAllocs)) return [];
+    this.#groupCount = groups.length;
     this.#tasksAtMs = clock.monotonicMs() + tasksEveryMs;
     const allocs = await this.#allocations(deployment);
-    this.#problems = taskProblems(allocs);
     // An allocation that was updated in place may have crashed long ago.
     const started = allocs.filter(({ CreateIndex }) => CreateIndex >= deployment.CreateIndex);
+    const older = allocs.filter(({ CreateIndex }) => CreateIndex < deployment.CreateIndex);
+    const recent = older.length > 0 ? taskProblems(older, await this.#began(deployment)) : [];
+    this.#problems = [...taskProblems(started), ...recent];
+    this.#kept = groupsOf(older).difference(groupsOf(started));
     return this.#crashOutput && !isOver(deployment) ? await this.#crashOutput(started) : [];
+  }
+
+  async #began({ JobID: id, JobVersion, Namespace: namespace }: Deployment): Promise<number> {
+    if (this.#beganNs !== undefined) return this.#beganNs;
+    const of = { params: { id }, options: { namespace }, signal: this.#context.signal };
+    const job = await unlessStatus([403, 404], this.#api.client.value(routes.jobs.versions, of));
+    this.#beganNs = job?.Versions?.find(({ Version }) => Version === JobVersion)?.SubmitTime ?? 0;
+    return this.#beganNs;
   }
 
   /** Monitors the rollback that a failed deployment started, if any. Its result does not affect the exit code. */
@@ -175,7 +198,8 @@ export class DeploymentMonitor {
     const width = over ? Infinity : ui.width - bodyIndent.length - 1;
     const parts = [deploymentText(deployment, display, width)];
     if (this.#verbose) parts.push(allocationsText(await this.#allocations(deployment), display));
-    if (this.#problems.length > 0) parts.push(this.#problems.join('\n'));
+    const notes = [...keptLines(deployment, this.#kept).values(), ...this.#problems];
+    if (notes.length > 0) parts.push(notes.join('\n'));
     const body = parts.join('\n\n').split('\n');
     const lines = [
       `  ${sign} Deployment ${id} ${over ? endText(deployment, waits) : 'in progress...'}`,
@@ -195,7 +219,7 @@ export class DeploymentMonitor {
   #print(deployment: Deployment, waits: boolean): void {
     const id = JSON.stringify(shortId(deployment.ID, this.#verbose));
     const waiting = isOver(deployment) ? [] : waitingLines(deployment);
-    const lines = [...progress(deployment), ...waiting, ...this.#problems];
+    const lines = [...progress(deployment, this.#kept), ...waiting, ...this.#problems];
     for (const line of lines) if (!this.#display.includes(line)) this.#timeline.line(line);
     this.#display = lines;
     if (isOver(deployment)) {
@@ -220,11 +244,27 @@ function isOver({ Status }: Deployment): boolean {
   return ['successful', 'failed', 'cancelled', 'blocked'].includes(Status);
 }
 
-function progress({ TaskGroups }: Deployment): readonly string[] {
-  return Object.entries(TaskGroups ?? {})
+const groupsOf = (allocs: readonly AllocListStub[]): Set<string> =>
+  new Set(allocs.map(({ TaskGroup }) => TaskGroup));
+
+/** Returns a line for each group that is not restarted, until its health has been confirmed. */
+function keptLines(deployment: Deployment, kept: ReadonlySet<string>): Map<string, string> {
+  const groups = isOver(deployment) ? [] : Object.entries(deployment.TaskGroups ?? {});
+  return new Map(
+    groups
+      .filter(([name, g]) => kept.has(name) && g.PlacedAllocs >= g.DesiredTotal)
+      .filter(([, g]) => g.UnhealthyAllocs === 0 && g.HealthyAllocs < g.PlacedAllocs)
+      .map(([name]) => [name, `Group ${JSON.stringify(name)} is keeping its tasks`]),
+  );
+}
+
+function progress(deployment: Deployment, kept: ReadonlySet<string>): readonly string[] {
+  const unchanged = keptLines(deployment, kept);
+  return Object.entries(deployment.TaskGroups ?? {})
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(
       ([name, g]) =>
+        unchanged.get(name) ??
         `Group ${JSON.stringify(name)}: ${g.PlacedAllocs}/${g.DesiredTotal} placed, ${g.HealthyAllocs} healthy, ${g.UnhealthyAllocs} unhealthy`,
     );
 }

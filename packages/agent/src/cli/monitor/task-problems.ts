@@ -34,8 +34,11 @@ function withFix(message: string): string {
   return `${message}. If the variable does not exist, create it: serai var put${flag} ${shellQuote(path)} KEY=VALUE`;
 }
 
-/** Returns one line for each distinct task failure in the events of the allocations. */
-export function taskProblems(allocs: readonly Pick<AllocListStub, 'ID' | 'TaskStates'>[]): readonly string[] {
+/** Returns one line for each distinct task failure in the events of the allocations, from a Unix time on. */
+export function taskProblems(
+  allocs: readonly Pick<AllocListStub, 'ID' | 'TaskStates'>[],
+  sinceNs = 0,
+): readonly string[] {
   const lines = new Map<string, string>();
   for (const { ID, TaskStates } of allocs)
     for (const [task, state] of Object.entries(TaskStates ?? {}))
@@ -44,6 +47,8 @@ export function taskProblems(allocs: readonly Pick<AllocListStub, 'ID' | 'TaskSt
         const failed =
           event.Type === 'Terminated' && (event.ExitCode !== 0 || event.Signal !== 0 || state.Restarts > 1);
         if (!failed && !problems.includes(event.Type)) continue;
+        // A wait that has not ended is current, however old its event is.
+        if (event.Time < sinceNs && !waits.includes(event.Type)) continue;
         const what = `${event.Type}: ${withFix(event.DisplayMessage || event.Message)}`;
         const key = `${task}\0${what}`;
         if (!lines.has(key))

@@ -34,6 +34,7 @@ export class ReleaseGates {
   readonly #isOpen: boolean;
   /** What every group waits for while images are being pulled. */
   readonly #pulling: string | undefined;
+  readonly #pulled: ReadonlySet<string>;
   readonly #unmet = new Map<string, string | undefined>();
 
   constructor(of: GateInput) {
@@ -42,7 +43,8 @@ export class ReleaseGates {
     const { previous } = progress;
     const isReleased = previous?.JobCreateIndex === job.CreateIndex && previous.JobVersion === job.Version;
     this.#isOpen = !job.Release || isReleased || input.evaluation.AnnotatePlan;
-    const images = groupsToPull(job).map(({ Name }) => JSON.stringify(Name));
+    this.#pulled = new Set(groupsToPull(job).map(({ Name }) => Name));
+    const images = [...this.#pulled].map((name) => JSON.stringify(name));
     this.#pulling =
       images.length > 0 ? `waiting for the images of ${listed(images)} to be pulled` : undefined;
   }
@@ -52,7 +54,7 @@ export class ReleaseGates {
     if (this.#isOpen) return undefined;
     const { progress, job } = this.#of;
     if (progress.failed) return this.#hasUnfinishedPart(group) ? undefined : 'the deployment has failed';
-    if (this.#pulling !== undefined) return this.#pulling;
+    if (this.#pulling !== undefined) return this.#keepsTasks(group) ? 'keeping its tasks' : this.#pulling;
     const allocs = this.#allocsOf(group);
     if (progress.stateOf(group.Name) || allocs.some((alloc) => isOfVersion(alloc, job))) return undefined;
     return group.DependsOn?.length && this.#startsTasks(group) ? this.#firstUnmet(group) : undefined;
@@ -77,6 +79,12 @@ export class ReleaseGates {
     const state = this.#of.progress.stateOf(group.Name);
     if (!state || runsOnce(group)) return false;
     return state.HealthyAllocs < state.DesiredTotal || (state.DesiredCanaries > 0 && !state.Promoted);
+  }
+
+  /** Whether a group runs, and the version leaves its tasks alone whatever the pull finds. */
+  #keepsTasks(group: TaskGroup): boolean {
+    if (runsOnce(group) || group.Count === 0 || this.#pulled.has(group.Name)) return false;
+    return this.#allocsOf(group).some(isRunning) && !this.#startsTasks(group);
   }
 
   /** Whether the version starts a group or replaces its tasks. A new count alone does not wait. */
@@ -107,8 +115,6 @@ export class ReleaseGates {
     const { job } = this.#of;
     const allocs = this.#allocsOf(group);
     const waiting = `waiting for group ${JSON.stringify(group.Name)} to`;
-    const isRunning = (alloc: Allocation): boolean =>
-      !isTerminal(alloc) && alloc.ClientStatus === clientStatus.running && !alloc.DeploymentStatus?.Canary;
     if (runsOnce(group)) {
       if (hasRunOnce(job, group, allocs)) return undefined;
       if (Condition !== 'started') return `${waiting} complete`;
@@ -134,6 +140,9 @@ export class ReleaseGates {
     return this.#of.groups.get(Name) ?? [];
   }
 }
+
+const isRunning = (alloc: Allocation): boolean =>
+  !isTerminal(alloc) && alloc.ClientStatus === clientStatus.running && !alloc.DeploymentStatus?.Canary;
 
 /** Whether an allocation runs this very version of a job. */
 export const isOfVersion = ({ Job: ran }: Allocation, job: Job): boolean =>

@@ -85,7 +85,8 @@ async function untilRunning(cluster: BenchCluster, { allocations, fillSeconds }:
   const progress = setInterval(() => console.log(`${running} running`), progressMs).unref();
   while (running < allocations && performance.now() < endMs) {
     await sleep(sampleMs);
-    running = await countRunning(cluster);
+    // An overloaded server may fail a request.
+    running = await countRunning(cluster).catch(() => running);
   }
   clearInterval(progress);
   return running;

@@ -10,6 +10,7 @@ import { cp, mkdir, mkdtemp, readdir, rename, rm, stat, writeFile } from 'node:f
 import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
+import { commonChunk, directImports, importedNames } from './bundle-chunks.mjs';
 
 /** Milliseconds after which files of earlier builds are removed. */
 const keepMs = 3_600_000;
@@ -116,23 +117,23 @@ function plainBuiltins() {
   const setup = (building) => {
     building.onResolve({ filter: /^node:/ }, ({ kind, path, importer }) => {
       if (kind !== 'import-statement') return undefined;
-      const imports = new RegExp(`^import \\{([^}]*)\\} from '${path}'`, 'm');
-      const list = imports.exec(readFileSync(importer, 'utf8'))?.[1];
-      if (list === undefined) return undefined;
-      const names = [...list.matchAll(/(?:^|,)\s*(?!type \w)(\w+)/g)].map(([, name]) => name);
+      const names = importedNames(importer, path);
+      if (!names) return undefined;
       const id = `${relative(root, importer)} ${path}`;
       return { path: id, namespace: 'builtin', pluginData: { path, names }, sideEffects: false };
     });
     building.onLoad({ filter: /./, namespace: 'builtin' }, ({ pluginData: { path, names } }) => ({
-      contents: [...new Set(names)]
-        .map(
-          (name) =>
-            `export const ${name} = /* @__PURE__ */ (() => process.getBuiltinModule('${path}').${name})();`,
-        )
-        .join('\n'),
+      contents: names.map((name) => `export const ${name} = ${builtinValue(path, name)};`).join('\n'),
     }));
   };
   return { name: 'plain builtins', setup };
+}
+
+/** Returns the expression for an export of a built-in module. Few commands use node:fs/promises, so a call loads it. */
+function builtinValue(path, name) {
+  const value = `process.getBuiltinModule('${path}').${name}`;
+  const isDeferred = path === 'node:fs/promises' && name !== 'constants';
+  return isDeferred ? `(...args) => ${value}(...args)` : `/* @__PURE__ */ (() => ${value})()`;
 }
 
 async function bundle(outdir) {
@@ -157,7 +158,12 @@ async function bundle(outdir) {
     plugins: [lazyLibraries(lazy), plainBuiltins()],
   };
   const [program, workers] = await Promise.all([
-    build({ ...options, entryPoints: { serai: entry }, splitting: true }),
+    build({
+      ...options,
+      entryPoints: { serai: entry },
+      splitting: true,
+      plugins: [...options.plugins, commonChunk(), directImports()],
+    }),
     // A file of its own has only what a worker uses. Shared chunks would cost each process megabytes of memory.
     build({
       ...options,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Runs a command line: finds the command, parses its flags, runs it and reports errors.
 
+import { isatty } from 'node:tty';
 import { installPaths, localPlatform, stripEnvCarriageReturns, systemClock, UsageError } from '#base';
 import { apiFlags } from './api-flags.ts';
 import type { Command, CommandContext } from './command.ts';
@@ -8,6 +9,7 @@ import { type CommandEntry, commandTable, resolveCommand } from './command-table
 import { FlagError, type FlagSpecs, type Flags, parseFlags } from './flags.ts';
 import { commandHelp, groupHelp, mainHelp } from './help.ts';
 import { ask, readBytes, readInput, stdinIsPiped } from './input.ts';
+import { checkDataFlags } from './output/data.ts';
 import { TerminalUi } from './output/ui.ts';
 
 /** Exit codes that all commands share. */
@@ -44,7 +46,7 @@ export async function runCli(argv: readonly string[]): Promise<number> {
     readBytes,
     stdinIsPiped: stdinIsPiped(),
     program: installPaths.launcher,
-    ask: process.stdin.isTTY === true && process.stderr.isTTY === true ? ask : undefined,
+    ask: isatty(0) && process.stderr.isTTY === true ? ask : undefined,
   });
   process.off('SIGINT', interrupt);
   process.off('SIGTERM', interrupt);
@@ -145,7 +147,7 @@ async function runCommand(
     parsed = flags;
     hasAddress ||= flags.has('address');
     if (command.rejectsLateFlags) rejectLateFlags(argv, args);
-    if (command.flags['t']?.kind === 'text') await (await import('./output/data.ts')).checkDataFlags(flags);
+    if (command.flags['t']?.kind === 'text') await checkDataFlags(flags);
     return await command.run(context, flags, args);
   } catch (error) {
     return await reportError(error, { entry, command, args: positional, flags: parsed, hasAddress, context });

@@ -10,6 +10,7 @@ import { NodeTransport } from './node-transport.ts';
 import { withRateLimitRetries } from './rate-limit-retry.ts';
 import { withServerFailover } from './server-failover.ts';
 import { type ApiSettings, apiSettings } from './settings.ts';
+import { transportTls } from './tls-files.ts';
 
 /**
  * A CLI command's connection to the agent's HTTP API: the typed client, and the region and namespace that the user
@@ -125,7 +126,6 @@ export function nodeTransport(
       loaded = undefined;
       if (saved && context)
         loaded = { saved: await renewIfDue(saved, context, address), atMs: context.clock.nowMs() };
-      const { transportTls } = await import('./tls-files.ts');
       return await transportTls(tls).catch(async (error: unknown) => {
         if (!saved || !context) throw error;
         // A starting agent or another command may be between writing the saved key and its certificate.

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Loads the files named by -ca-cert, -ca-path, -client-cert and -client-key.
 
-import { readdir, readFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '#base';
 import { pemText, readCertificates, readPrivateKey } from '#pki';
@@ -17,7 +18,7 @@ const maxCaFiles = 1_000;
  */
 export async function transportTls(settings: TlsSettings): Promise<TransportTls> {
   const ca = await authorities(settings);
-  const own = await ownCertificate(settings);
+  const own = ownCertificate(settings);
   return {
     ...own,
     ...(ca === undefined ? {} : { ca, allowPartialTrustChain: true }),
@@ -28,7 +29,7 @@ export async function transportTls(settings: TlsSettings): Promise<TransportTls>
 
 /** Returns the CA certificates as PEM, or undefined to use Node's default trust store. */
 async function authorities({ caCert, caPath }: TlsSettings): Promise<string | undefined> {
-  if (caCert !== '') return await certificates(caCert, '-ca-cert');
+  if (caCert !== '') return certificates(caCert, '-ca-cert');
   if (caPath === '') return undefined;
   const names = await readdir(caPath).catch((error: unknown) => {
     throw unreadable(caPath, '-ca-path', error);
@@ -37,11 +38,10 @@ async function authorities({ caCert, caPath }: TlsSettings): Promise<string | un
   if (files.length === 0 || files.length > maxCaFiles) {
     throw new AppError('invalid', `${caPath} (-ca-path) has ${files.length} files *.pem, *.crt or *.cer`);
   }
-  const texts = await Promise.all(files.map((name) => certificates(join(caPath, name), '-ca-path')));
-  return texts.join('');
+  return files.map((name) => certificates(join(caPath, name), '-ca-path')).join('');
 }
 
-async function ownCertificate({ clientCert, clientKey }: TlsSettings): Promise<TransportTls> {
+function ownCertificate({ clientCert, clientKey }: TlsSettings): TransportTls {
   if (clientCert === '' && clientKey === '') return {};
   if (clientCert === '' || clientKey === '') {
     const [missing, present] =
@@ -51,8 +51,8 @@ async function ownCertificate({ clientCert, clientKey }: TlsSettings): Promise<T
       `${present} is given without ${missing}: a certificate and its key belong together`,
     );
   }
-  const cert = await certificates(clientCert, '-client-cert');
-  const { key, pem } = readPrivateKey(await read(clientKey, '-client-key'), clientKey);
+  const cert = certificates(clientCert, '-client-cert');
+  const { key, pem } = readPrivateKey(read(clientKey, '-client-key'), clientKey);
   const leaf = readCertificates(cert, clientCert)[0];
   if (leaf && !leaf.checkPrivateKey(key)) {
     throw new AppError(
@@ -63,15 +63,16 @@ async function ownCertificate({ clientCert, clientKey }: TlsSettings): Promise<T
   return { cert, key: pem };
 }
 
-async function certificates(file: string, flag: string): Promise<string> {
-  return readCertificates(await read(file, flag), file)
+function certificates(file: string, flag: string): string {
+  return readCertificates(read(file, flag), file)
     .map((each) => each.toString())
     .join('');
 }
 
-async function read(file: string, flag: string): Promise<string> {
+/** Reads synchronously, which spares a command the start of Node's thread pool. */
+function read(file: string, flag: string): string {
   try {
-    return pemText(await readFile(file));
+    return pemText(readFileSync(file));
   } catch (error) {
     throw unreadable(file, flag, error);
   }

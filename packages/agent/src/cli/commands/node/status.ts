@@ -126,8 +126,8 @@ async function showNode(
     : [
         verbose ? nodeDriversText(node, ui) : '',
         nodeEventsText(node, { ui, verbose }),
-        await allocatedResourcesText(node, allocs, ui),
-        await devicesText(node, allocs, ui),
+        allocatedResourcesText(node, allocs, ui),
+        devicesText(node, allocs, ui),
         stats ? await allocUsageText(api, { node, allocs, ui }) : '',
         stats ? hostUsageText(stats, node, ui) : '',
         stats && flags.bool('stats') ? hostDetailText(stats, ui) : '',

@@ -2,6 +2,14 @@
 // Output sections of `node status` for allocated and used resources.
 
 import { type Allocation, ApiError, type HostStats, routes } from '@serai/api';
+import {
+  allocResourcesTotal,
+  deviceKey,
+  deviceKind,
+  devicesInUse,
+  isTerminal,
+  nodeAvailableResources,
+} from '#model';
 import type { Api } from '../../connection/api.ts';
 import { formatBytes } from '../../output/format.ts';
 import { formatKeyValue, formatList, heading } from '../../output/ui.ts';
@@ -31,12 +39,7 @@ async function orUnreachable<T>(response: Promise<T>): Promise<T | undefined> {
  * Formats the "Allocated Resources" section of `node status`, counted as the scheduler counts. Imports the counting
  * code lazily.
  */
-export async function allocatedResourcesText(
-  node: NodeDetails,
-  allocs: readonly Allocation[],
-  ui: Ui,
-): Promise<string> {
-  const { allocResourcesTotal, isTerminal, nodeAvailableResources } = await import('#model');
+export function allocatedResourcesText(node: NodeDetails, allocs: readonly Allocation[], ui: Ui): string {
   const total = nodeAvailableResources(node);
   const used = allocs.filter((alloc) => !isTerminal(alloc)).map(allocResourcesTotal);
   const sum = (pick: (one: (typeof used)[number]) => number): number =>
@@ -54,10 +57,9 @@ export async function allocatedResourcesText(
 }
 
 /** Formats the "Devices" section of `node status`, or '' if the node has none. */
-export async function devicesText(node: NodeDetails, allocs: readonly Allocation[], ui: Ui): Promise<string> {
+export function devicesText(node: NodeDetails, allocs: readonly Allocation[], ui: Ui): string {
   const kinds = node.NodeResources?.Devices ?? [];
   if (kinds.length === 0) return '';
-  const { deviceKey, deviceKind, devicesInUse } = await import('#model');
   const held = devicesInUse(allocs);
   const rows = kinds.map((kind) => {
     const instances = kind.Instances ?? [];
@@ -73,7 +75,6 @@ export async function allocUsageText(
   of: { readonly node: NodeDetails; readonly allocs: readonly Allocation[]; readonly ui: Ui },
 ): Promise<string> {
   const { node, allocs, ui } = of;
-  const { nodeAvailableResources } = await import('#model');
   const total = nodeAvailableResources(node);
   const running = allocs.filter((alloc) => alloc.ClientStatus === 'running');
   let [ticks, memory] = [0, 0];

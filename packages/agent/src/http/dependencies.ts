@@ -52,7 +52,7 @@ export interface Credentials {
   /** Bypasses cached authorization results. */
   readonly fresh?: boolean;
   /** The identity in the verified client certificate, if HTTPS requires one. */
-  readonly peer?: PeerIdentity;
+  readonly peer?: PeerIdentity | undefined;
 }
 
 /**

@@ -59,7 +59,7 @@ interface Origin {
   /** Whether it arrived on a task's API socket, which always requires a token. */
   readonly tasks: boolean;
   /** Set for a WebSocket upgrade request. */
-  readonly upgrade?: Upgrade;
+  readonly upgrade?: Upgrade | undefined;
 }
 
 interface Exchange extends Origin {
@@ -93,7 +93,16 @@ export class Pipeline {
     const { clock, log } = this.#parts.dependencies;
     const startMs = clock.monotonicMs();
     try {
-      await this.#route({ ...origin, request, response, target: parseTarget(request.url ?? '') });
+      const { peer, browsers, tasks, upgrade } = origin;
+      await this.#route({
+        peer,
+        browsers,
+        tasks,
+        upgrade,
+        request,
+        response,
+        target: parseTarget(request.url ?? ''),
+      });
     } catch (error) {
       await this.#fail(request, response, error);
     }
@@ -216,7 +225,8 @@ export class Pipeline {
     let release: (() => void) | undefined;
     try {
       const spec = entry.route.request;
-      const bytes = await this.#readBody(exchange, entry);
+      // The server discards an unread body after the response is sent.
+      const bytes = spec.kind === 'none' ? undefined : await this.#readBody(exchange, entry);
       if (bytes && isLargeJob(spec, bytes)) release = await this.#largeJobs.acquire(gone.signal);
       const body = bytes && (await decodeBody(spec, bytes));
       const subject = requestSubject(
@@ -273,11 +283,8 @@ export class Pipeline {
 
   async #readBody(exchange: Exchange, entry: Entry): Promise<Buffer | undefined> {
     const { request, response } = exchange;
-    const { kind } = entry.route.request;
-    // The server discards an unread body after the response is sent.
-    if (kind === 'none') return undefined;
     if (request.headers.expect) response.writeContinue();
-    if (kind === 'stream') return undefined;
+    if (entry.route.request.kind === 'stream') return undefined;
     return await readBody(request, limitOf(entry), this.#parts.dependencies.clock);
   }
 
@@ -335,10 +342,10 @@ export class Pipeline {
 
 function credentialsOf(
   { request, peer }: Exchange,
-  known: Pick<Credentials, 'token' | 'namespace' | 'object'>,
+  { token, namespace, object }: Required<Pick<Credentials, 'token' | 'namespace' | 'object'>>,
 ): Credentials {
   const remoteAddress = request.socket.remoteAddress ?? '';
-  return { ...known, remoteAddress, ...(peer === undefined ? {} : { peer }) };
+  return { token, namespace, object, remoteAddress, peer };
 }
 
 /** Returns the path without the query, which may contain secrets. */

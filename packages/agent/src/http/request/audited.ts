@@ -86,8 +86,13 @@ export function allocationOf({ route, params }: AuditedRequest): string | undefi
 
 /** Returns the namespace that the permissions of a request name, or undefined if they name none or several. */
 export function namespaceOfRights(rights: readonly string[]): string | undefined {
-  const named = new Set(rights.flatMap((right) => / namespace "([^"\\]+)"$/.exec(right)?.[1] ?? []));
-  return named.size === 1 ? [...named][0] : undefined;
+  let only: string | undefined;
+  for (const right of rights) {
+    const named: string | undefined = / namespace "([^"\\]+)"$/.exec(right)?.[1] ?? only;
+    if (only !== undefined && named !== only) return undefined;
+    only = named;
+  }
+  return only;
 }
 
 const textOf = (value: unknown): string => (typeof value === 'string' ? value : '');

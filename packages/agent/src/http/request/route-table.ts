@@ -48,8 +48,8 @@ export class RouteTable<T extends { readonly route: Route }> {
     if (fixed) return fixed;
     for (const pattern of this.#patterns.get(areaOf(path)) ?? []) {
       const { prefix, suffix, methods } = pattern;
-      if (!path.startsWith(prefix) || !path.endsWith(suffix)) continue;
       if (path.length < prefix.length + suffix.length) continue;
+      if (!path.endsWith(suffix) || !path.startsWith(prefix)) continue;
       // `/v1/job//scale` scales a job without an id, not one that is called `/scale`.
       if (suffix !== '' && path.length === prefix.length + suffix.length) return undefined;
       const params = paramsOf(pattern, path.slice(prefix.length, path.length - suffix.length));

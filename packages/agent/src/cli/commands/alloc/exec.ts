@@ -6,6 +6,7 @@ import type { ApiFlag } from '../../api-flags.ts';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { apiSettings } from '../../connection/settings.ts';
+import { transportTls } from '../../connection/tls-files.ts';
 import type { SocketTarget } from '../../exec/socket.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 import { jobFlag, targetAlloc, targetTask, taskFlag } from './target.ts';
@@ -95,7 +96,6 @@ export async function sessionTarget(
     namespace,
     ...(settings.region === '' ? {} : { region: settings.region }),
   });
-  const { transportTls } = await import('../../connection/tls-files.ts');
   const tls = settings.address.startsWith('https://') ? await transportTls(settings.tls) : undefined;
   return { ...settings, tls, path: `${path}?${parameters}` };
 }

@@ -227,5 +227,6 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'snapshotBodyBytes',
     'maxImportBytes',
     'maxExpandedSize',
+    'maxOperationRepeats',
   ],
 };

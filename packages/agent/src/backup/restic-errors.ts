@@ -58,9 +58,13 @@ export function resticError({ exitCode, errors }: CommandResult, ownDirectory: s
   // Go prints a stack trace after some errors, with a function or a source position on each line.
   const lines = errors.map(textOf).filter((line) => line.includes(' ') || exitCode === 3);
   const error = (restic: ResticFault, what: string, line: string | undefined): AppError =>
-    new AppError('unavailable', line ? `${what} (restic: ${line.replace(retryNote, '').slice(0, 300)})` : what, {
-      context: { restic },
-    });
+    new AppError(
+      'unavailable',
+      line ? `${what} (restic: ${line.replace(retryNote, '').slice(0, 300)})` : what,
+      {
+        context: { restic },
+      },
+    );
   if (exitCode === 3)
     return error('partial', 'some files could not be read, so the backup does not count', lines[0]);
   const full = lines.find((line) => noSpace.test(line) && line.includes(ownDirectory));

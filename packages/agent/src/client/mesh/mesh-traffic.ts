@@ -53,10 +53,7 @@ export class NodeMeshTraffic {
   }
 
   /** Updates the gauges, and returns the totals of the services that are still on this node. */
-  publish(of: {
-    readonly nowMs: number;
-    readonly local: ReadonlySet<string>;
-  }): MeshTraffic[] {
+  publish(of: { readonly nowMs: number; readonly local: ReadonlySet<string> }): MeshTraffic[] {
     this.#totals.retain((identity) => of.local.has(identity));
     this.#metrics.remove(({ name, labels }) => {
       if (!name.startsWith(metricPrefix)) return false;

@@ -277,7 +277,8 @@ export class NodeMesh {
     this.#isStarted = true;
     const { metrics } = this.#deps;
     const unregister = metrics.onRead(() => {
-      if (this.isUsed) metrics.gauge('nomad.client.mesh.state_age_seconds', Math.round(this.#stateAgeMs / 1000));
+      if (this.isUsed)
+        metrics.gauge('nomad.client.mesh.state_age_seconds', Math.round(this.#stateAgeMs / 1000));
     });
     this.#work.signal.addEventListener('abort', unregister);
     this.#work.run('mesh view', (signal) => this.#followView(signal));

@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { routes } from '@serai/api';
-import { AppError, joinHostPort, localPlatform, makeDurableDirectory, splitHostPort, UsageError } from '#base';
+import {
+  AppError,
+  joinHostPort,
+  localPlatform,
+  makeDurableDirectory,
+  splitHostPort,
+  UsageError,
+} from '#base';
 import { type JoinToken, keyPem, newKey, parseJoinToken, roleName } from '#pki';
 import { apiFlags } from '../../api-flags.ts';
 import { type CommandContext, defineCommand } from '../../command.ts';

@@ -12,7 +12,7 @@ import { type BenchmarkResult, benchmarksOfPage, fillBenchmarkTables, withShared
 
 const pages = ['docs/performance.md', 'README.md'] as const;
 /** Time limits in seconds, so that a benchmark that hangs doesn't stop the report. */
-const maxSeconds: Readonly<Record<string, number>> = { rest: 900, peer: 480, c2m: 7_200 };
+const maxSeconds: Readonly<Record<string, number>> = { rest: 900, peer: 900, c2m: 7_200 };
 const defaultMaxSeconds = 180;
 /** Benchmarks that boot machines of their own, which have no route out and can't be nested in `runIsolated`. */
 const selfIsolated = ['rest', 'c2m'];
@@ -27,7 +27,7 @@ const kernelThreadParent = '2';
 
 /** The programs that each benchmark needs. */
 const programs: Readonly<Record<string, readonly string[]>> = {
-  peer: [process.env['PEER_NOMAD'] || '$PEER_NOMAD'],
+  peer: ['wrk'],
   rest: ['etcd', 'dockerd', 'busybox', 'wg', 'curl'],
   c2m: ['etcd'],
   mesh: ['haproxy'],

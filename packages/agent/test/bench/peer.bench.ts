@@ -2,13 +2,14 @@
 // The same work for Serai and for Nomad, one after the other on the same machine. A secured agent gives the figures for
 // start, memory, submission, commands, requests and recovery. A second one, without TLS and ACLs, serves requests to wrk.
 // Each agent runs in namespaces of its own, without a route to other hosts.
-//   PEER_NOMAD=/path/to/nomad npm run bench -- peer       needs root, Linux and wrk
+//   npm run bench -- peer       needs root, Linux and wrk
 
 import assert from 'node:assert/strict';
 import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { TestCa } from '#testing';
+import { nomadProgram } from '../conformance/nomad/nomad-program.ts';
 import { type Figure, programVersion, recordFigure } from './figures.ts';
 import { runIsolated } from './isolated.ts';
 import { type Certificates, Contender, taskPids } from './peer/contender.ts';
@@ -193,11 +194,12 @@ function measureIsolated(program: string, mode: string): Figure[] {
   return JSON.parse(readFileSync(file, 'utf8'));
 }
 
-const { PEER_NOMAD: nomad, SERAI_BENCH_PROGRAM: program, SERAI_BENCH_RESULT: result } = process.env;
+const { SERAI_BENCH_PROGRAM: program, SERAI_BENCH_RESULT: result } = process.env;
 if (program && result) {
   const measure = process.env['SERAI_BENCH_MODE'] === 'plain' ? measurePlain : measureSecured;
   writeFileSync(result, JSON.stringify(await measure(program)));
-} else if (nomad) {
+} else {
+  const nomad = nomadProgram();
   const peerName = `Nomad ${programVersion(nomad, 'version')}`;
   for (const mode of ['secured', 'plain']) {
     const [ours, theirs] = [measureIsolated(serai, mode), measureIsolated(nomad, mode)];
@@ -205,4 +207,4 @@ if (program && result) {
     console.table(figures, ['topic', 'what', 'value', 'peer', 'unit']);
     figures.forEach(recordFigure);
   }
-} else console.log('PEER_NOMAD names no program: nothing to compare with');
+}

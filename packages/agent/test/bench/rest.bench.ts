@@ -3,7 +3,7 @@
 // Swarm, each on one machine and on three. All rest at the same time. Needs root, etcd, WireGuard, dockerd, a static
 // busybox and the programs of `scripts/test-programs.ts`.
 //   SERAI_BENCH_STACKS=serai:1,nomad,swarm:3  selects stacks, with one size or both
-//   SERAI_BENCH_SETTLE=90, SERAI_BENCH_WINDOW=120  are the seconds before and of the measurement
+//   SERAI_BENCH_SETTLE=330, SERAI_BENCH_WINDOW=120  are the seconds before and of the measurement
 //   SERAI_BENCH_PROGRAM  names the launcher of another installation of Serai
 //   SERAI_BENCH_KEEP=1  keeps the clusters running until SIGINT or SIGTERM, for profiling
 
@@ -24,7 +24,8 @@ import { swarmStack } from './rest/swarm.ts';
 
 const stacks = { serai: seraiStack, nomad: nomadStack, swarm: swarmStack };
 const selected = (process.env['SERAI_BENCH_STACKS'] ?? Object.keys(stacks).join()).split(',');
-const settleMs = Number(process.env['SERAI_BENCH_SETTLE'] ?? 90) * 1_000;
+/** A Serai agent collects garbage during its first five idle minutes. */
+const settleMs = Number(process.env['SERAI_BENCH_SETTLE'] ?? 330) * 1_000;
 const windowMs = Number(process.env['SERAI_BENCH_WINDOW'] ?? 120) * 1_000;
 const dayMs = 86_400_000;
 // /tmp may be in memory, where writes are not counted.

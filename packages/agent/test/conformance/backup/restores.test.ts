@@ -308,7 +308,8 @@ test('a job that waits only for its volume to be moved is not reported as unplac
 test("a node's removal names the namespace of a job's volume once", async (t) => {
   const scene = await Scene.start(t);
   const { cluster, machines } = scene;
-  const volume = must(cluster.state.hostVolume(await scene.addVolume()), 'volume');
+  const id = await scene.addVolume();
+  const volume = must(cluster.state.hostVolume(id), 'volume');
   await cluster.server.context.writes.write('rename', (tx) =>
     tx.put('hostVolumes', { ...volume, Name: 'default/queue' }),
   );

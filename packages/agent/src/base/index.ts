@@ -53,5 +53,6 @@ export * from './time/clock.ts';
 export * from './time/clock-jump-detector.ts';
 export * from './time/headroom.ts';
 export * from './time/jump-tolerant-clock.ts';
+export * from './time/stoppable-clock.ts';
 export * from './time/ticker.ts';
 export * from './unpooled-buffer.ts';

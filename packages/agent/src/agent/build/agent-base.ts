@@ -10,6 +10,7 @@ import {
   LogHub,
   MetricsRegistry,
   type Random,
+  StoppableClock,
   systemRandom,
 } from '#base';
 import type { AgentDiagnostics } from '#rpc';
@@ -45,7 +46,7 @@ export function agentBase(
   server: () => Server | undefined,
 ): AgentBase {
   const { options } = config;
-  const clock: Clock = agentClock(() => ({ log, metrics, server: server() }));
+  const clock: StoppableClock = new StoppableClock(agentClock(() => ({ log, metrics, server: server() })));
   const hub = new LogHub(clock, options.log.level);
   hub.addSink((entry) => write(options.log.json ? formatLogJson(entry) : formatLogText(entry)));
   const log = hub.logger('agent');
@@ -60,6 +61,9 @@ export function agentBase(
     profiles: new Profiler({ clock }),
     environment: process.env,
   });
+  const lifecycle = new Lifecycle(log);
+  // Another agent may follow in this process. A timer of this one would take the new one's containers for leftovers.
+  lifecycle.onStop('timers', async () => clock.stop());
   return {
     options,
     config,
@@ -68,7 +72,7 @@ export function agentBase(
     random: systemRandom,
     metrics,
     conditions: new Conditions(clock),
-    lifecycle: new Lifecycle(log),
+    lifecycle,
     diagnostics,
   };
 }

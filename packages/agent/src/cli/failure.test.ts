@@ -63,25 +63,25 @@ test('the hint says what to do next', () => {
   assert.equal(hint('text'), '');
 });
 
-test('a connection error gives the one hint that applies to the address and the machine', () => {
+test('a connection error gives only the hints that apply to the address and the machine', () => {
   const plainHttp = new ApiError(400, 'Client sent an HTTP request to an HTTPS server.');
   const refused = new AppError('unavailable', 'x', { context: { code: 'ECONNREFUSED' } });
   const remedies = ['sudo', 'https://', 'context invite', '"serai up" starts', '"serai up" saves', '-dev'];
-  for (const [error, target, remedy] of [
+  for (const [error, target, ...expected] of [
     [plainHttp, 'given', 'https://'],
     [plainHttp, 'none', 'https://'],
     [plainHttp, 'root', 'sudo'],
     [plainHttp, 'server', '"serai up" saves'],
     [plainHttp, 'client', 'context invite'],
     [refused, 'given', '"serai up" starts'],
-    [refused, 'none', '"serai up" starts'],
+    [refused, 'none', 'context invite', '"serai up" starts'],
     [refused, 'root', 'sudo'],
     [refused, 'server', '"serai up" starts'],
   ] as const) {
     const { hint } = describeFailure(new CommandFailure('Error querying jobs', error), target);
     assert.deepEqual(
       remedies.filter((each) => hint.includes(each)),
-      [remedy],
+      expected,
       hint,
     );
   }

@@ -4,8 +4,9 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { readdir, readlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { test } from 'node:test';
 import { LogConfig, make } from '@serai/api';
@@ -115,3 +116,21 @@ for (const when of ['while it is collected', 'while no agent runs'])
     else await collector.resume();
     assert.match((await collector.finish()) ?? '', /logs/);
   });
+
+test('no file stays open when the container fails to start while its log files are being opened', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'serai-output-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const paths = { logDir: directory, stateDir: directory } as TaskPaths;
+  const logs = make(LogConfig, { MaxFiles: 1, MaxFileSizeMB: 1 });
+  const collector = new LogCollector(
+    { containerId: 'c', tty: false, task: { taskName: 'web', paths, logs } },
+    { engine: {} as EngineClient, clock: new VirtualClock(), log: nullLogger },
+  );
+  await Promise.all([collector.prepare(), collector.abandon()]);
+  const descriptors = await readdir('/proc/self/fd');
+  const open = await Promise.all(descriptors.map((fd) => readlink(`/proc/self/fd/${fd}`).catch(() => '')));
+  assert.deepEqual(
+    open.filter((path) => path.includes(basename(directory))),
+    [],
+  );
+});

@@ -83,6 +83,7 @@ export class LogCollector {
   #checkpointNow: () => void = () => {};
   /** Resolved when reading has started, or never will. */
   readonly #begun = Promise.withResolvers<void>();
+  #opening: Promise<void> | undefined;
   #running: Promise<void> | undefined;
   /** Resolved when the container has exited. */
   readonly #last = Promise.withResolvers<void>();
@@ -114,6 +115,11 @@ export class LogCollector {
 
   /** Opens the log files and loads the last checkpoint. */
   async prepare(): Promise<void> {
+    this.#opening = this.#open();
+    await this.#opening;
+  }
+
+  async #open(): Promise<void> {
     for (const file of Object.values(this.#files)) await file.open();
     const checkpoint = await this.#readCheckpoint();
     this.#done = checkpoint ?? this.#progress;
@@ -160,6 +166,8 @@ export class LogCollector {
   }
 
   async #close(): Promise<void> {
+    // A container can fail to start while its files are being opened. The caller of `prepare` handles the error.
+    await this.#opening?.catch(() => {});
     this.#checkpointNow();
     await this.#checkpointing;
     for (const file of Object.values(this.#files))

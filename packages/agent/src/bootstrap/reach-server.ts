@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The path to a server to join: this machine's address on it, and early advice if a firewall blocks it.
+// The path to a server to join: this machine's address on it, and early advice if it can't be reached.
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -9,17 +9,17 @@ import { type Clock, splitHostPort } from '#base';
 /** Time in milliseconds after which a connection attempt counts as unanswered. */
 const connectTimeoutMs = 5_000;
 
-/** Returns advice if a connection to `host:port` gets no response at all. The agent itself reports other failures. */
+/** Returns advice if no connection to `host:port` can be made. The agent keeps trying for minutes before it reports that. */
 export async function unansweredServerAdvice(server: string, clock: Clock): Promise<string | undefined> {
   const { host = '', port = 0 } = splitHostPort(server) ?? {};
   const socket = connect({ host, port });
   const late = new AbortController();
   const timer = clock.after(connectTimeoutMs, () => late.abort());
-  await once(socket, 'connect', { signal: late.signal }).catch(() => {});
+  const connected = await once(socket, 'connect', { signal: late.signal }).catch(() => undefined);
   timer.cancel();
   socket.destroy();
-  if (!late.signal.aborted) return undefined;
-  return `${server} does not respond. If it has a firewall, "sudo serai up" there prints the rule to add. Still trying...`;
+  if (connected) return undefined;
+  return `${server} does not respond. Check that a server runs at that address. If it has a firewall, "sudo serai up" there prints the rule to add. Still trying...`;
 }
 
 /** Returns the address from which this machine connects to `host:port`, or '' if it has no route. It sends nothing. */

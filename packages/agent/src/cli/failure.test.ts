@@ -91,3 +91,12 @@ test('a missing file is reported without the name of the system call', () => {
   const error = new Error("ENOENT: no such file or directory, stat '/a/b.snap'");
   assert.equal(describeFailure(error).message, '/a/b.snap: no such file or directory');
 });
+
+test('"serai up" is advised only for a saved address on this machine', () => {
+  const hintFor = (isRemote: boolean): string => {
+    const context = { code: 'ECONNREFUSED', source: 'context.json', isRemote };
+    return describeFailure(new AppError('unavailable', 'refused', { context })).hint;
+  };
+  assert.match(hintFor(false), /"serai up" starts that agent again/);
+  assert.doesNotMatch(hintFor(true), /serai up/);
+});

@@ -172,7 +172,11 @@ export function isUnknownToken(error: unknown): boolean {
 }
 
 function savedAddressHint(error: unknown): string | undefined {
-  const source = error instanceof AppError ? error.context['source'] : undefined;
+  if (!(error instanceof AppError)) return undefined;
+  const source = error.context['source'];
   if (typeof source !== 'string') return undefined;
-  return `The address is from ${source}. "serai up" starts that agent again; -address or NOMAD_ADDR names another.`;
+  const fix = error.context['isRemote']
+    ? 'Check that the agent on that machine is running'
+    : '"serai up" starts that agent again';
+  return `The address is from ${source}. ${fix}; -address or NOMAD_ADDR names another.`;
 }

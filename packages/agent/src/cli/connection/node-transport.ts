@@ -3,6 +3,7 @@
 
 import type { ApiRequest, ApiResponse, ApiTransport } from '@serai/api';
 import { AppError, HttpPool, type HttpStream, type HttpTls, openHttp, readBody } from '#base';
+import { isLocalUrl } from './local-endpoint.ts';
 import { explainTlsError } from './tls-error.ts';
 
 /**
@@ -132,10 +133,11 @@ export class NodeTransport {
     if (error.name === 'AbortError') return new AppError('canceled', 'request canceled', { cause: error });
     const reason =
       reasons[error.code ?? ''] ?? explainTlsError(error, this.#target.secure, this.#caFile) ?? error.message;
+    const saved = this.#source !== undefined && { source: this.#source, isRemote: !isLocalUrl(this.#address) };
     return new AppError(
       'unavailable',
       `cannot reach the agent at ${this.#address} for ${request.method} ${request.path.split('?', 1)[0]}: ${reason}`,
-      { cause: error, context: { code: error.code, source: this.#source } },
+      { cause: error, context: { code: error.code, ...saved } },
     );
   }
 }

@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AppError } from '#base';
-import { asInvitationError, parseInvitation } from './join.ts';
+import { FakeTerminal, VirtualClock } from '#testing';
+import { asInvitationError, parseInvitation, waitForRestart } from './join.ts';
 
 const invitation = `serai-1-cli-${'a'.repeat(52)}-${'b'.repeat(13)}-${'c'.repeat(26)}`;
 
@@ -18,4 +19,18 @@ test('only the refusal of the invitation itself is reworded', () => {
   assert.match(String(asInvitationError(used)), /already used.*context invite/);
   const other = new AppError('denied', 'another CA');
   assert.equal(asInvitationError(other), other);
+});
+
+test('a restarting server is waited for, but not forever', async () => {
+  const [clock, ui] = [new VirtualClock(), new FakeTerminal()];
+  const wait = (code: string, failures: number): Promise<void> => {
+    let left = failures;
+    return waitForRestart({ clock, ui, signal: new AbortController().signal }, 'https://m1', async () => {
+      if (left-- > 0) throw new AppError('unavailable', code, { context: { code } });
+    });
+  };
+  await Promise.all([wait('ECONNREFUSED', 3), clock.advance(3_000)]);
+  assert.equal(ui.err, '==> https://m1 may be restarting: waiting up to 60 seconds\n');
+  await Promise.all([assert.rejects(wait('ECONNREFUSED', 1_000), /ECONNREFUSED/), clock.advance(60_000)]);
+  await assert.rejects(wait('ETIMEDOUT', 1), /ETIMEDOUT/);
 });

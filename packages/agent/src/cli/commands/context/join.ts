@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { routes } from '@serai/api';
+import { ApiError, routes } from '@serai/api';
 import {
   AppError,
   joinHostPort,
@@ -26,6 +26,11 @@ import { command as uiCommand } from '../ui.ts';
 const [rpcPort, httpPort] = [4647, 4646];
 /** Maximum size in bytes of the invitation that `context join` reads from standard input. */
 const maxInvitationBytes = 1_024;
+/** Timeout in milliseconds for a restarting server to respond to `context join`. After it, the command fails. */
+const serverRestartTimeoutMs = 60_000;
+const retryMs = 1_000;
+/** Error codes of a connection to a machine whose server is stopping or starting. */
+const restartCodes = new Set(['ECONNREFUSED', 'ECONNRESET', 'EPIPE']);
 
 /** The `serai context join` command. */
 export const command = defineCommand({
@@ -53,9 +58,13 @@ certificate for as long as the token is valid. Pass "-" to read the argument fro
     // The new context is what is reported, whatever address and token the environment names.
     const own = { ...context, env: { ...withoutNomad(context.env), SERAI_CONTEXT: directory } };
     const uiFlags = parseFlags({ ...uiCommand.flags, ...apiFlags }, ['-authenticate']).flags;
+    const anyServer = connect(own, uiFlags).client;
+    const thisServer = connect({ ...own, env: { ...own.env, NOMAD_ADDR: address } }, uiFlags).client;
     await attempting(
       `The context is saved, but ${address} does not respond`,
-      connect(own, uiFlags).client.value(routes.status.leader, {}),
+      anyServer
+        .value(routes.status.leader, {})
+        .catch(() => waitForRestart(context, address, () => thisServer.value(routes.status.leader, {}))),
     );
     context.ui.output(
       formatKeyValue([
@@ -70,6 +79,31 @@ certificate for as long as the token is valid. Pass "-" to read the argument fro
     return flags.bool('ui') ? await uiCommand.run(own, uiFlags, []) : 0;
   },
 });
+
+/** Repeats a request while its server restarts, as the first server of a cluster does when the second joins. */
+export async function waitForRestart(
+  { clock, signal, ui }: Pick<CommandContext, 'clock' | 'signal' | 'ui'>,
+  address: string,
+  request: () => Promise<unknown>,
+): Promise<void> {
+  const deadlineMs = clock.monotonicMs() + serverRestartTimeoutMs;
+  for (let isFirst = true; ; isFirst = false) {
+    try {
+      await request();
+      return;
+    } catch (error) {
+      if (!mayBeRestarting(error) || clock.monotonicMs() >= deadlineMs) throw error;
+    }
+    if (isFirst)
+      ui.warn(`==> ${address} may be restarting: waiting up to ${serverRestartTimeoutMs / 1000} seconds`);
+    await clock.sleep(retryMs, signal);
+  }
+}
+
+function mayBeRestarting(error: unknown): boolean {
+  if (error instanceof ApiError) return error.status >= 500;
+  return error instanceof AppError && restartCodes.has(String(error.context['code']));
+}
 
 const withoutNomad = (env: CommandContext['env']): CommandContext['env'] =>
   Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith('NOMAD_')));

@@ -58,14 +58,16 @@ test('a command discovers the other servers, and a later command fails over to t
   const send = command();
   assert.equal(await (await send(get)).text(), third);
   assert.equal(await (await send(get)).text(), third, 'and stays there');
-  assert.equal(asked.splice(0).length, 4);
+  assert.equal(asked.splice(0).length, 5);
   assert.match(ui.err, /10\.0\.0\.1:4646 is unreachable: trying https:\/\/10\.0\.0\.2:4646/);
 
   // A body that can be read only once is not consumed by an unreachable server.
+  failures.clear();
+  failures.set(second, 'ECONNREFUSED').set(third, 'ECONNREFUSED');
   const body = (async function* () {
     yield Buffer.from('x');
   })();
-  assert.equal(await (await command()({ ...get, method: 'PUT', body })).text(), third);
+  assert.equal(await (await command()({ ...get, method: 'PUT', body })).text(), first);
   asked.splice(0);
 
   // Later, the CLI refreshes its list of servers.
@@ -73,6 +75,21 @@ test('a command discovers the other servers, and a later command fails over to t
   failures.clear();
   await command()(get);
   assert.deepEqual(asked, [`${first}/v1/jobs`, `${first}/v1/status/peers`]);
+});
+
+test('later commands start with the server that worked, and keep the first as a last resort', async (t) => {
+  const { directory, clock, ui, failures, asked, command } = await cluster(t);
+  await command()(get);
+  failures.set(first, 'EHOSTUNREACH');
+  await command()(get);
+  const warned = ui.err;
+  asked.splice(0);
+  await command()(get);
+  await clock.advance(600_000);
+  await command()(get);
+  assert.deepEqual(asked, [`${second}/v1/jobs`, `${second}/v1/jobs`, `${second}/v1/status/peers`]);
+  assert.equal(ui.err, warned);
+  assert.deepEqual(readKnownServers(directory).others, [second, third, first]);
 });
 
 test('a request that may have been delivered is not resent to another server', async (t) => {

@@ -14,7 +14,7 @@ import {
   writeKnownServers,
 } from '../context/known-servers.ts';
 import type { SavedContext } from '../context/saved-context.ts';
-import { isLoopbackUrl } from './local-endpoint.ts';
+import { isLocalUrl, isLoopbackUrl } from './local-endpoint.ts';
 
 /** Error codes that mean that no part of the request reached the server. */
 const unreached = new Set(['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT']);
@@ -23,7 +23,7 @@ const wrongAgent = new Set(['ERR_TLS_CERT_ALTNAME_INVALID']);
 
 /**
  * Wraps the CLI's HTTP transport so that it fails over to the cluster's other known servers, and refreshes their cached
- * list when it is stale.
+ * list when it is stale. Later commands start with the server that worked, unless the context's own is on this machine.
  */
 export function withServerFailover(
   saved: Pick<SavedContext, 'address' | 'directory'> & { readonly dataDir?: string },
@@ -31,7 +31,8 @@ export function withServerFailover(
   { clock, ui }: Pick<CommandContext, 'clock' | 'ui'>,
 ): ApiTransport {
   const known = readKnownServers(saved.directory);
-  let addresses = isCopy(saved) ? [...known.others, saved.address] : [saved.address, ...known.others];
+  const isLast = isCopy(saved) || (known.others.includes(saved.address) && !isLocalUrl(saved.address));
+  let addresses = [...new Set(isLast ? [...known.others, saved.address] : [saved.address, ...known.others])];
   let send = to(addresses[0] ?? saved.address);
   let refreshed = !isServerListStale(known, clock.nowMs());
   const refreshServers = async (): Promise<void> => {
@@ -40,7 +41,7 @@ export function withServerFailover(
       const live = await peers(send);
       // A server that is cut off lists only itself.
       const kept = live.length === 1 ? known.others : [];
-      const others = [...new Set([...otherServerUrls(saved.address, live), ...kept])];
+      const others = listToCache(saved.address, addresses[0], [...otherServerUrls(saved.address, live), ...kept]);
       await writeKnownServers(saved.directory, { others, atMs: clock.nowMs() });
     } catch {
       // Best effort: the next command tries again.
@@ -78,6 +79,7 @@ export function withServerFailover(
         if (next === undefined || !(isOtherAgent || unreached.has(codeOf(error)))) throw error;
         addresses = addresses.slice(1);
         if (!isOtherAgent) ui.warn(`==> ${failed} is unreachable: trying ${next}`);
+        if (!isLocalUrl(saved.address)) refreshed = false;
         send = to(next);
       }
     }
@@ -87,6 +89,13 @@ export function withServerFailover(
     if (!isRepeatable(request)) (await sendWithFailover(leaderRequest)).close();
     return await sendWithFailover(request);
   };
+}
+
+/** Returns the servers to cache. If one has taken the place of the context's remote server, it is first and that one last. */
+function listToCache(own: string, current: string | undefined, servers: readonly string[]): readonly string[] {
+  const others = [...new Set(servers)].filter((each) => each !== own);
+  if (current === undefined || current === own || isLocalUrl(own)) return others;
+  return [...new Set([current, ...others, own])];
 }
 
 /** A request for the member list also refreshes the cached servers. */

@@ -15,7 +15,7 @@ const freshMs = { some: 300_000, none: 10_000 } as const;
 
 /** The cluster's servers that the CLI can fail over to, cached with its saved address and credentials. */
 export interface KnownServers {
-  /** URLs of their HTTP APIs */
+  /** URLs of their HTTP APIs, in the order to try. After a failover, they end with the context's own address. */
   readonly others: readonly string[];
   /** When the list was fetched, in Unix milliseconds. */
   readonly atMs: number;

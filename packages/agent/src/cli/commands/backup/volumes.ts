@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `volume restore` and `volume move` commands, and the moves of a drain.
 
-import { type BackupSource, routes } from '@serai/api';
+import { type BackupOperation, type BackupSource, routes } from '@serai/api';
 import { UsageError } from '#base';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
@@ -54,12 +54,22 @@ ID undoes the restore. If a lost node returns, its copy is set aside and never u
       if (!found && !context.ask && !flags.bool('yes'))
         throw new UsageError('nothing was changed: confirm with -yes');
     }
-    const operation = await api.client.value(routes.backup.restore, {
-      body: { VolumeID: source.ID, Node: flags.text('node'), Backup: wanted || (found?.ID ?? '') },
-    });
-    return (await followOperation(context, api, { operation, detach: flags.bool('detach') })) ? 0 : 1;
+    const body = { VolumeID: source.ID, Node: flags.text('node'), Backup: wanted || (found?.ID ?? '') };
+    const start = (): Promise<BackupOperation> => api.client.value(routes.backup.restore, { body });
+    const operation = await start();
+    if (await followOperation(context, api, { operation, detach: flags.bool('detach') })) return 0;
+    // A machine that has just failed still counts as ready, so the servers may have chosen it.
+    if (body.Node !== '' || !(await isNodeLost(api, operation.NodeID))) return 1;
+    context.ui.output(`==> Node ${operation.NodeName} is lost: repeating the restore on another node`);
+    return (await followOperation(context, api, { operation: await start() })) ? 0 : 1;
   },
 });
+
+/** Whether a node is down or disconnected. False if it can't be read. */
+async function isNodeLost({ client }: Api, id: string): Promise<boolean> {
+  const node = await client.value(routes.nodes.get, { params: { id } }).catch(() => undefined);
+  return node?.Status === 'down' || node?.Status === 'disconnected';
+}
 
 /** Says what a restore replaces. `contents` is undefined if the volume starts empty. */
 function lossLines(source: BackupSource, contents: string | undefined): string[] {

@@ -54,3 +54,15 @@ test('a node is removed when its last connection closes', () => {
   unbind();
   assert.deepEqual(nodes.nodeIds(), ['n2']);
 });
+
+test('a connection that the node has given up is no path to it, though its last calls keep it open', async () => {
+  const { nodes } = registry();
+  let isUsable = true;
+  const leaving = new FakeRpc();
+  nodes.bind('n1', leaving, () => isUsable);
+  assert.ok(nodes.established('n1'));
+  isUsable = false;
+  assert.equal(nodes.established('n1'), undefined);
+  await assert.rejects(nodes.callNode('n1', FileSystem_List, list), { message: 'No path to node' });
+  assert.equal(leaving.calls.length, 0);
+});

@@ -9,6 +9,7 @@ import type { CallOptions, RpcCaller, RpcStream } from './caller.ts';
 interface Path {
   readonly caller: RpcCaller;
   readonly established: string;
+  readonly isUsable: () => boolean;
 }
 
 /** A server's registry of connected nodes, through which it makes RPCs to clients. */
@@ -23,9 +24,12 @@ export class NodeConnections {
     this.#log = dependencies.log;
   }
 
-  /** Routes calls to a node through this caller. Returns a function that unbinds it. */
-  bind(nodeId: string, caller: RpcCaller): () => void {
-    const path: Path = { caller, established: this.#clock.nowIso() };
+  /**
+   * Routes calls to a node through this caller. Returns a function that unbinds it.
+   * @param isUsable false once the connection only finishes its calls, as when the node has moved to another server
+   */
+  bind(nodeId: string, caller: RpcCaller, isUsable = (): boolean => true): () => void {
+    const path: Path = { caller, established: this.#clock.nowIso(), isUsable };
     this.#paths.set(nodeId, [...(this.#paths.get(nodeId) ?? []), path]);
     this.#log.debug('node connection bound', { node_id: nodeId });
     return () => this.#remove(nodeId, path);
@@ -33,7 +37,7 @@ export class NodeConnections {
 
   /** When the newest connection of the node was made (RFC 3339); undefined when there is none. */
   established(nodeId: string): string | undefined {
-    return this.#paths.get(nodeId)?.at(-1)?.established;
+    return this.#usable(nodeId)?.established;
   }
 
   /** Nodes with at least one connection. */
@@ -59,8 +63,12 @@ export class NodeConnections {
     return await this.#newest(nodeId).stream(method, args, options);
   }
 
+  #usable(nodeId: string): Path | undefined {
+    return this.#paths.get(nodeId)?.findLast(({ isUsable }) => isUsable());
+  }
+
   #newest(nodeId: string): RpcCaller {
-    const path = this.#paths.get(nodeId)?.at(-1);
+    const path = this.#usable(nodeId);
     if (!path) throw new AppError('not-found', 'No path to node', { context: { nodeId } });
     return path.caller;
   }

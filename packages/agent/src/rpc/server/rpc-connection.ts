@@ -199,7 +199,7 @@ export class RpcConnection {
       { maxIdleStreams: 0, limits: this.#options.messages, hop: false },
       { session, clock, numbers },
     );
-    this.#unbind = nodes.bind(nodeId, caller);
+    this.#unbind = nodes.bind(nodeId, caller, () => session.usable);
   }
 
   #reject(reason: string): void {

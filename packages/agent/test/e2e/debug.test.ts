@@ -144,7 +144,8 @@ test('logs, profiles and a debug bundle are collected from a server and a client
     const found = /canary-[\w-]+|cg8StVXbQJ0gPvMd9o7yrg/.exec(read(name));
     assert.equal(found, null, `${found?.[0]} is in ${name}`);
   }
-  await server.ok('job stop -purge -yes secretive');
+  await server.ok('job stop secretive');
+  await server.alloc('secretive', 'complete');
 });
 
 test('a debug bundle is written as a directory for the selected agents, and invalid flags are rejected', async (t) => {

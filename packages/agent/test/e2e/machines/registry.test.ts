@@ -148,7 +148,7 @@ async function invitations({ server, client, red, blue }: Cluster): Promise<void
     return line;
   };
   const [used] = await Promise.all([invite(red), invite(blue)]);
-  await new Tenant(client, 'thief').fails(used, /unknown, expired or used up/);
+  await new Tenant(client, 'thief').fails(used, /already used, has expired or is unknown/);
   const { Type, Policies, Name } = JSON.parse(await red.ok('acl token self -json'));
   assert.deepEqual([Type, Policies], ['client', ['red']]);
   await red.fails('context invite -management wider', /Permission denied/);

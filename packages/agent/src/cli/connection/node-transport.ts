@@ -133,7 +133,10 @@ export class NodeTransport {
     if (error.name === 'AbortError') return new AppError('canceled', 'request canceled', { cause: error });
     const reason =
       reasons[error.code ?? ''] ?? explainTlsError(error, this.#target.secure, this.#caFile) ?? error.message;
-    const saved = this.#source !== undefined && { source: this.#source, isRemote: !isLocalUrl(this.#address) };
+    const saved = this.#source !== undefined && {
+      source: this.#source,
+      isRemote: !isLocalUrl(this.#address),
+    };
     return new AppError(
       'unavailable',
       `cannot reach the agent at ${this.#address} for ${request.method} ${request.path.split('?', 1)[0]}: ${reason}`,

@@ -41,7 +41,10 @@ export function withServerFailover(
       const live = await peers(send);
       // A server that is cut off lists only itself.
       const kept = live.length === 1 ? known.others : [];
-      const others = listToCache(saved.address, addresses[0], [...otherServerUrls(saved.address, live), ...kept]);
+      const others = listToCache(saved.address, addresses[0], [
+        ...otherServerUrls(saved.address, live),
+        ...kept,
+      ]);
       await writeKnownServers(saved.directory, { others, atMs: clock.nowMs() });
     } catch {
       // Best effort: the next command tries again.
@@ -92,7 +95,11 @@ export function withServerFailover(
 }
 
 /** Returns the servers to cache. If one has taken the place of the context's remote server, it is first and that one last. */
-function listToCache(own: string, current: string | undefined, servers: readonly string[]): readonly string[] {
+function listToCache(
+  own: string,
+  current: string | undefined,
+  servers: readonly string[],
+): readonly string[] {
   const others = [...new Set(servers)].filter((each) => each !== own);
   if (current === undefined || current === own || isLocalUrl(own)) return others;
   return [...new Set([current, ...others, own])];

@@ -56,4 +56,5 @@ test('exec runs a command in a task on another node, and the command is killed w
   await looking.stop('SIGKILL');
   await eventually('the command is gone', waitTimeoutMs, async () => !sleeping() || undefined);
   await server.ok('job stop web');
+  await server.alloc('web', 'complete');
 });

@@ -117,4 +117,5 @@ test("exec commands and checks get the task's token, even when a previous agent 
   await agent.alloc('token', 'running');
   await holds();
   await agent.ok('job stop token');
+  await agent.alloc('token', 'complete');
 });

@@ -7,7 +7,7 @@ import { existsSync, globSync, readFileSync, statSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { IngressStatus } from '@serai/api';
-import { curlOn, publishedGroup, startOn, writeCertificate } from './stage/ingress.ts';
+import { curlOn, publishedGroup, renewUntilChallenged, startOn, writeCertificate } from './stage/ingress.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
 import { holds, meshNetwork, meshTenant } from './stage/mesh.ts';
 import type { Newcomer } from './stage/newcomer.ts';
@@ -186,9 +186,15 @@ test('sites get trusted certificates through a DNS provider, a wildcard and port
   await step('an order survives a crash of the server', async () => {
     const serial = async (): Promise<string | undefined> =>
       (JSON.parse(await red.ok('ingress', 'status', '-json')) as IngressStatus).Certificates?.[0]?.Serial;
-    const [before, first] = [orders(), await serial()];
-    await server.ok(['ingress', 'certificate', 'renew', 'photos.example.com']);
-    await holds('the record is published', () => records('photos.example.com') !== '');
+    let [before, first] = [orders(), await serial()];
+    await renewUntilChallenged({
+      renew: async () => {
+        [before, first] = [orders(), await serial()];
+        await server.ok(['ingress', 'certificate', 'renew', 'photos.example.com']);
+      },
+      serial,
+      isChallenged: () => records('photos.example.com') !== '',
+    });
     server.killAgent();
     await up();
     await holds('the certificate is renewed', async () => (await serial()) !== first);

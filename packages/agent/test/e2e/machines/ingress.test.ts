@@ -6,7 +6,14 @@ import { existsSync, globSync, readFileSync, statSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { IngressStatus } from '@serai/api';
-import { curlOn, publishedGroup, startLoad, startPebble, writeCertificate } from './stage/ingress.ts';
+import {
+  curlOn,
+  publishedGroup,
+  renewUntilChallenged,
+  startLoad,
+  startPebble,
+  writeCertificate,
+} from './stage/ingress.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
 import { apiGroup, holds, meshNetwork, meshTenant, onNode } from './stage/mesh.ts';
 
@@ -56,6 +63,10 @@ test('published services on two machines get certificates and lose no request', 
           expected,
         );
     });
+  const status = async (): Promise<IngressStatus> =>
+    JSON.parse(await server.ok(['ingress', 'status', '-namespace=red', '-json']));
+  const serialNow = async (): Promise<string | undefined> =>
+    (await status()).Certificates?.find(({ Name }) => Name === shop)?.Serial;
 
   await t.test(
     'one tag publishes a service on every node, with a certificate from the local CA',
@@ -65,9 +76,9 @@ test('published services on two machines get certificates and lose no request', 
       await serves('blue.internal', localRoot, /^blue-v1$/m);
       await serves('mesh.internal', localRoot, /^over-mtls$/m);
       await serves('other.example.com', localRoot, /^404 Not Found: no service is published/);
-      const status = await red.ok('ingress', 'status', '-namespace=*', '-verbose');
-      assert.match(status, /shop.example.com +red +app +web +\d of 2 healthy.*shop.example.com +local/s);
-      assert.doesNotMatch(status, /blue|Nodes/);
+      const printed = await red.ok('ingress', 'status', '-namespace=*', '-verbose');
+      assert.match(printed, /shop.example.com +red +app +web +\d of 2 healthy.*shop.example.com +local/s);
+      assert.doesNotMatch(printed, /blue|Nodes/);
     },
   );
 
@@ -135,10 +146,6 @@ test('published services on two machines get certificates and lose no request', 
         const from = results().length;
         return holds('requests finish', () => results().length >= from + count);
       };
-      const status = async (): Promise<IngressStatus> =>
-        JSON.parse(await server.ok(['ingress', 'status', '-namespace=red', '-json']));
-      const serialNow = async (): Promise<string | undefined> =>
-        (await status()).Certificates?.find(({ Name }) => Name === shop)?.Serial;
       const before = await serialNow();
       await moreResults(2);
       await Promise.all([red.run(redJob('v2')), server.ok(['ingress', 'certificate', 'renew', shop])]);
@@ -183,17 +190,20 @@ test('published services on two machines get certificates and lose no request', 
   await t.test('a failed order is explained, and the valid certificate is still served', async () => {
     const record = JSON.stringify({ host: `${shop}.`, addresses: [visitor.address] });
     await curlOn(server, ['-d', record, 'http://127.0.0.1:8055/add-a']);
+    let printed = '';
+    await renewUntilChallenged({
+      renew: async () => {
+        printed = await server.ok(['ingress', 'certificate', 'renew', shop]);
+      },
+      serial: serialNow,
+      isChallenged: async () =>
+        assert.match(
+          await red.ok('ingress', 'status', shop),
+          /Certificate for shop.example.com: http-01: the CA reports: .*\(connection\)/,
+        ),
+    });
     // The suggested command must find a host outside the operator's current namespace.
-    assert.match(
-      await server.ok(['ingress', 'certificate', 'renew', shop]),
-      /"serai ingress status -namespace='\*' shop.example.com" shows the result/,
-    );
-    await holds('the failure is reported', async () =>
-      assert.match(
-        await red.ok('ingress', 'status', shop),
-        /Certificate for shop.example.com: http-01: the CA reports: .*\(connection\)/,
-      ),
-    );
+    assert.match(printed, /"serai ingress status -namespace='\*' shop.example.com" shows the result/);
     assert.match(
       (await red.serai('attention')).stdout,
       /The certificate of shop.example.com was not renewed/,

@@ -117,6 +117,25 @@ export async function startPebble(
   };
 }
 
+/**
+ * Runs `renew` and waits until `isChallenged` holds. Even with PEBBLE_AUTHZREUSE=0, Pebble reuses a valid authorization
+ * for one order in a hundred and issues without a challenge. Then the serial changes, and the renewal is repeated.
+ */
+export async function renewUntilChallenged(steps: {
+  readonly renew: () => Promise<unknown>;
+  readonly serial: () => Promise<string | undefined>;
+  readonly isChallenged: () => unknown;
+}): Promise<void> {
+  let renewed: string | undefined;
+  await holds('the CA asks for a challenge', async () => {
+    const current = await steps.serial();
+    if (current === renewed) return await steps.isChallenged();
+    await steps.renew();
+    renewed = current;
+    return false;
+  });
+}
+
 /** Sends requests to each address, on new connections, and logs each response's body or error. */
 const load = `const [log, ca, servername, path, pauseMs, ...hosts] = process.argv.slice(1);
 const fs = require('fs');

@@ -110,6 +110,13 @@ async function scenario(): Promise<void> {
   await machine.ok('job revert web 0', shop);
   await runs('first with green');
   await machine.ok('job stop -purge web', shop);
+  // A purged job's version, and so its image, stays until its allocation has ended.
+  const hasEnded = ({ ClientStatus }: AllocListStub): boolean => ClientStatus === 'complete';
+  await eventually(
+    'the allocations have ended',
+    waitTimeoutMs,
+    async () => (await json<AllocListStub[]>('alloc status -json')).every(hasEnded) || undefined,
+  );
   await machine.ok('system gc');
   const left = await json<PushedImage[]>('image list -json');
   assert.deepEqual(

@@ -63,6 +63,20 @@ test('tasks are sampled only for a read, and their counter covers the time betwe
   assert.equal(ticks?.sum, 20 * 100);
 });
 
+test('reads within one collection interval reuse the gauges, without a timer', async (t) => {
+  const { clock, metrics, runner, read } = await setUp(t);
+  const runningAfter = async (ms: number): Promise<number | undefined> => {
+    await clock.advance(ms);
+    await read();
+    return metrics.totals().gauges.find(({ name }) => name === 'nomad.client.allocations.running')?.value;
+  };
+  assert.equal(await runningAfter(0), 1);
+  assert.equal(clock.pendingTimers, 0);
+  runner.isOver = true;
+  assert.equal(await runningAfter(999), 1);
+  assert.equal(await runningAfter(1), 0);
+});
+
 test('a hung driver delays only the first read', async (t) => {
   const { clock, task, read } = await setUp(t);
   task.stats.mock.mockImplementation(() => new Promise<never>(() => {}));

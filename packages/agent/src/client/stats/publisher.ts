@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Publishes a client's gauges when the metrics are read, from samples no older than the collection interval.
+// Publishes a client's gauges when the metrics are read, at most once per collection interval.
 
 import type { HostStats, Node, TaskResourceUsage } from '@serai/api';
 import { AppError, type Clock, type Labels, type Logger, type Metrics, TaskSet } from '#base';
@@ -41,6 +41,8 @@ export class StatsPublisher {
   /** The tasks that are being sampled. */
   readonly #sampling = new WeakMap<object, { readonly done: Promise<void>; readonly sinceMs: number }>();
   #startedMs = 0;
+  /** Until this time, reads get the gauges that an earlier read has published. */
+  #freshUntilMs = Number.NEGATIVE_INFINITY;
   #unregister: (() => void) | undefined;
 
   constructor(options: ClientOptions, dependencies: PublisherDependencies) {
@@ -50,9 +52,13 @@ export class StatsPublisher {
   }
 
   async start(): Promise<void> {
-    this.#startedMs = this.#deps.clock.monotonicMs();
-    this.#unregister = this.#deps.metrics.onRead(async () => {
+    const { clock, metrics } = this.#deps;
+    this.#startedMs = clock.monotonicMs();
+    this.#unregister = metrics.onRead(async () => {
+      if (clock.monotonicMs() < this.#freshUntilMs) return;
       await Promise.all([this.#publishNode(), this.#publishTasks()]);
+      // Counted from the end, so that the samples just taken have expired by then too.
+      this.#freshUntilMs = clock.monotonicMs() + this.#options.collectionIntervalMs;
     });
     this.refreshNode();
   }

@@ -108,8 +108,7 @@ export class HostHealthMonitor {
     this.#tasks.run('check the host', async (signal) => {
       while (!signal.aborted) {
         const pauseMs = this.#report(await freeSpace(this.#of.directory));
-        const timer = this.#with.clock.after(pauseMs, () => due.notify());
-        await due.next(signal).finally(() => timer.cancel());
+        await Notifier.anyWithin([due], pauseMs, { clock: this.#with.clock, signal });
       }
     });
   }

@@ -1,12 +1,26 @@
 // SPDX-License-Identifier: MPL-2.0
 // A change notification that wakes all current waiters and keeps no state.
 
+import type { Clock } from '../time/clock.ts';
+
 /**
  * An in-process change signal: callers wait on it asynchronously, and each notification wakes all current waiters. It
  * keeps no state, so later waiters don't see earlier notifications.
  */
 export class Notifier {
   #waiters = new Set<() => void>();
+
+  /** Resolves when one of the notifiers notifies, or after the timeout; rejects with the signal's reason when aborted. */
+  static anyWithin(
+    notifiers: readonly Notifier[],
+    timeoutMs: number,
+    { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
+  ): Promise<void> {
+    const done = new AbortController();
+    const either = AbortSignal.any([signal, done.signal]);
+    const waits = [clock.sleep(timeoutMs, either), ...notifiers.map((notifier) => notifier.next(either))];
+    return Promise.race(waits).finally(() => done.abort());
+  }
 
   notify(): void {
     const waiters = this.#waiters;

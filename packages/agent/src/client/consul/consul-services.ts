@@ -163,13 +163,7 @@ export class ConsulServices implements ConsulRegistry {
   /** Waits until there is a change to send, or for `ms`. */
   async #rest(ms: number, signal: AbortSignal): Promise<void> {
     if (this.#removals.size > 0 || this.#news().length > 0) return;
-    const end = new AbortController();
-    const either = AbortSignal.any([signal, end.signal]);
-    try {
-      await Promise.race([this.#wake.next(either), this.#clock.sleep(ms, either)]);
-    } finally {
-      end.abort();
-    }
+    await Notifier.anyWithin([this.#wake], ms, { clock: this.#clock, signal });
   }
 
   #news(): ConsulRegistration[] {

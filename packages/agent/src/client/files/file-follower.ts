@@ -70,13 +70,7 @@ export class FileFollower {
       return;
     }
     if (this.#dirty) return;
-    const end = new AbortController();
-    const either = AbortSignal.any([signal, end.signal]);
-    try {
-      await Promise.race([this.#clock.sleep(pollMs, either), this.#changed.next(either)]);
-    } finally {
-      end.abort();
-    }
+    await Notifier.anyWithin([this.#changed], pollMs, { clock: this.#clock, signal });
   }
 
   async close(): Promise<void> {

@@ -356,8 +356,7 @@ export class NodeIngress {
         });
       }
       if (revision !== this.#revision) continue;
-      const timer = clock.after(waitMs, () => this.#changed.notify());
-      await this.#changed.next(signal).finally(() => timer.cancel());
+      await Notifier.anyWithin([this.#changed], waitMs, { clock, signal });
     }
   }
 }

@@ -374,7 +374,7 @@ export class NodeMesh {
       }
       signal.throwIfAborted();
       const waitMs = Math.min(maxCertificateWaitMs, ...local.values().map(dueInMs));
-      if (revision === this.#revision) await this.#waitFor(this.#changed, waitMs, signal);
+      if (revision === this.#revision) await Notifier.anyWithin([this.#changed], waitMs, { clock, signal });
     }
   }
 
@@ -399,17 +399,13 @@ export class NodeMesh {
     this.#update();
   }
 
-  async #waitFor(event: Notifier, timeoutMs: number, signal: AbortSignal): Promise<void> {
-    const timer = this.#deps.clock.after(timeoutMs, () => event.notify());
-    await event.next(signal).finally(() => timer.cancel());
-  }
-
   async #report(signal: AbortSignal): Promise<void> {
     const { rpc, clock } = this.#deps;
     for (let sent = { text: '', atMs: -viewWaitMs, allocs: 0 }; ; await clock.sleep(tickMs, signal)) {
       while (isMeshUnused(this.#state) && sent.allocs === 0) await this.#changed.next(signal);
+      const dueInMs = sent.atMs + viewWaitMs - clock.monotonicMs();
       if (clock.monotonicMs() - this.#activeMs > quietMs)
-        await this.#waitFor(this.#activity, sent.atMs + viewWaitMs - clock.monotonicMs(), signal);
+        await Notifier.anyWithin([this.#activity], dueInMs, { clock, signal });
       const { credentials } = this.#state;
       const nowMs = clock.monotonicMs();
       const content = {

@@ -316,13 +316,8 @@ export class NodeClusterNetwork implements ClusterLink {
     const { isActive, hasPeers, isFailing } = this.#member;
     const isIdle = isActive && !(hasPeers || isFailing || this.#isUnsettled || this.#repairGate.isOpen);
     const busyMs = isActive ? roundMs : roundMs * roundsPerCheck;
-    const done = new AbortController();
-    const either = AbortSignal.any([signal, done.signal]);
-    await Promise.race([
-      clock.sleep(isIdle ? idleRoundMs : busyMs, either),
-      this.#roundWanted.next(either),
-      ...(isIdle ? [changes.changed.next(either)] : []),
-    ]).finally(() => done.abort());
+    const events = isIdle ? [this.#roundWanted, changes.changed] : [this.#roundWanted];
+    await Notifier.anyWithin(events, isIdle ? idleRoundMs : busyMs, { clock, signal });
   }
 
   #telling = false;

@@ -108,16 +108,8 @@ export class AllocSync {
   async #collect(signal: AbortSignal): Promise<void> {
     const { clock } = this.#deps;
     const tickEndMs = clock.monotonicMs() + syncTickMs;
-    while (!this.#urgent && clock.monotonicMs() < tickEndMs) {
-      const end = new AbortController();
-      const either = AbortSignal.any([signal, end.signal]);
-      try {
-        const left = tickEndMs - clock.monotonicMs();
-        await Promise.race([clock.sleep(left, either), this.#added.next(either)]);
-      } finally {
-        end.abort();
-      }
-    }
+    while (!this.#urgent && clock.monotonicMs() < tickEndMs)
+      await Notifier.anyWithin([this.#added], tickEndMs - clock.monotonicMs(), { clock, signal });
     if (this.#urgent) await clock.sleep(urgentTickMs, signal);
     this.#urgent = false;
   }

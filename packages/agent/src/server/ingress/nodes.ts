@@ -108,8 +108,7 @@ export class IngressNodes {
         return !report || !isMet(report.inUse);
       });
       if (behind.length === 0 || this.#clock.monotonicMs() >= endMs) return behind;
-      const timer = this.#clock.after(recheckMs, () => this.#changed.notify());
-      await this.#changed.next(how.signal).finally(() => timer.cancel());
+      await Notifier.anyWithin([this.#changed], recheckMs, { clock: this.#clock, signal: how.signal });
     }
   }
 }

@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { nullLogger, nullMetrics, seededRandom } from '#base';
-import { VirtualClock } from '#testing';
-import { AuditLog, type AuditLogOptions } from './audit-log.ts';
+import { until, VirtualClock } from '#testing';
+import { AuditLog, type AuditLogOptions, sealIntervalMs } from './audit-log.ts';
 import type { AuditedCall } from './call.ts';
 import { readPublicKey } from './chain.ts';
 import { loadHead, publicKeyFile } from './chain-files.ts';
@@ -104,6 +104,28 @@ test('a request is logged before and after it runs, in a file that only its owne
   assert.equal(after?.operation, 'job.register');
   assert.equal(statSync(files.path).mode & 0o777, 0o600);
   assert.equal(statSync(join(files.directory, 'signing-key.pem')).mode & 0o777, 0o600);
+});
+
+test('each new line is sealed after the interval, and an idle log has no timer', async (t) => {
+  const files = new TestLog(t);
+  const { clock } = files;
+  const log = await files.start();
+  const seals = (): number => files.lines().filter((line) => line.includes('"event_type":"seal"')).length;
+  const expectSeal = async (count: number): Promise<void> => {
+    await clock.advance(sealIntervalMs - 1);
+    assert.deepEqual([seals(), clock.pendingTimers], [count - 1, 1]);
+    await clock.advance(1);
+    assert.equal(clock.pendingTimers, 0);
+    await until(() => seals() === count);
+  };
+  await expectSeal(1);
+  const recorded = log.begin(call);
+  await recorded.ready;
+  await expectSeal(2);
+  recorded.end({ status: 200 });
+  await expectSeal(3);
+  await log.stop();
+  assert.deepEqual([seals(), clock.pendingTimers], [3, 0]);
 });
 
 test('the hash chain continues across restarts and file rotations', async (t) => {

@@ -2,15 +2,7 @@
 // An agent's audit log: formats calls as lines, hash-chains them and writes them to the sinks.
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
-import {
-  AppError,
-  type Clock,
-  type Logger,
-  type Metrics,
-  type Random,
-  type Startable,
-  type Timer,
-} from '#base';
+import { AppError, type Clock, type Logger, type Metrics, type Random, type Startable, Ticker } from '#base';
 import type { Auditor, AuditRecord } from './auditor.ts';
 import { type AuditedCall, type AuditedOutcome, type AuditedSubject, type Stage, stages } from './call.ts';
 import { type ChainHead, emptyChain, HashChain, keyId, signHead } from './chain.ts';
@@ -61,9 +53,8 @@ export class AuditLog implements Auditor, Startable {
   #chain = new HashChain(emptyChain);
   #key: KeyObject | undefined;
   #sealed = 0;
-  /** Set while a seal is due. */
-  #timer: Timer | undefined;
-  #isRunning = false;
+  /** Woken by each unsigned line, once the log has started. */
+  #seals: Ticker | undefined;
   readonly #failureListeners: (() => void)[] = [];
   #sealing: Promise<void> = Promise.resolve();
 
@@ -92,13 +83,15 @@ export class AuditLog implements Auditor, Startable {
       });
     }
     await this.#begin(await loadHead(directory), tails);
-    this.#isRunning = true;
-    this.#sealSoon();
+    this.#seals = new Ticker(this.#dependencies.clock, sealIntervalMs, () => {
+      this.#seal();
+      return false;
+    });
+    this.#seals.wake();
   }
 
   async stop(): Promise<void> {
-    this.#isRunning = false;
-    this.#timer?.cancel();
+    this.#seals?.cancel();
     this.#seal();
     await this.#sealing;
     for (const queue of this.#queues) await queue.close();
@@ -157,6 +150,7 @@ export class AuditLog implements Auditor, Startable {
       this.#add(line);
       return undefined;
     }
+    this.#seals?.wake();
     return this.#record(line, call.weight === 'critical');
   }
 
@@ -170,13 +164,12 @@ export class AuditLog implements Auditor, Startable {
   }
 
   #add(line: string): void {
-    this.#sealSoon();
+    this.#seals?.wake();
     for (const queue of this.#queues) queue.add(line);
   }
 
   /** Writes a line and waits for the enforced sinks. */
   #record(line: string, durable: boolean): Promise<void> | undefined {
-    this.#sealSoon();
     const waits: Promise<void>[] = [];
     for (const queue of this.#queues) {
       if (queue.enforced) waits.push(queue.record(line, durable));
@@ -211,15 +204,6 @@ export class AuditLog implements Auditor, Startable {
         },
       );
     });
-  }
-
-  #sealSoon(): void {
-    if (this.#timer || !this.#isRunning) return;
-    const seal = (): void => {
-      this.#seal();
-      this.#timer = undefined;
-    };
-    this.#timer = this.#dependencies.clock.after(sealIntervalMs, seal, { unref: true });
   }
 
   #seal(): void {

@@ -10,7 +10,7 @@ import type { Clock } from '../time/clock.ts';
 export class Notifier {
   #waiters = new Set<() => void>();
 
-  /** Resolves when one of the notifiers notifies, or after the timeout; rejects with the signal's reason when aborted. */
+  /** Resolves when any of the notifiers notifies, or after the timeout; rejects when aborted. */
   static anyWithin(
     notifiers: readonly Notifier[],
     timeoutMs: number,

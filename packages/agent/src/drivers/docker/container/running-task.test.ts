@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tests stopping a container, with a fake daemon.
+// Tests stopping and measuring a container, with a fake daemon.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -28,4 +28,21 @@ test('both signals of a stop are delivered once the daemon is reachable again', 
   await advanceUntil(clock, () => task.hasEnded);
   await stopped;
   assert.deepEqual(signals, ['SIGINT', 'SIGKILL']);
+});
+
+test("a recovered container's samples omit the CPU time from before the recovery", async () => {
+  const clock = new VirtualClock();
+  let usedMs = 3_600_000;
+  const call = async () => ({ cpu_stats: { cpu_usage: { total_usage: usedMs * 1e6 } } });
+  const watch = { add: () => new Promise(() => {}), inspect() {} };
+  const deps = { clock, engine: { call }, watch, coreMhz: 2_000 } as unknown as DockerTaskDependencies;
+  const task = new DockerTask({ containerId: 'c', collectsLogs: false } as DockerTaskOptions, deps);
+  await task.attach();
+  const percentAfterOneSecond = async (): Promise<number | undefined> => {
+    await clock.advance(1_000);
+    usedMs += 250;
+    return (await task.stats()).ResourceUsage?.CpuStats?.Percent;
+  };
+  assert.equal(await percentAfterOneSecond(), 0);
+  assert.equal(await percentAfterOneSecond(), 25);
 });

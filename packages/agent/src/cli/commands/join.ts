@@ -26,6 +26,7 @@ import { systemNetwork } from '#config';
 import { parseJoinToken } from '#pki';
 import { runInForeground } from '../agent/foreground.ts';
 import { printHostReport, warnOfBlockedTunnel } from '../agent/host-report.ts';
+import { fetchClusterHasIngress, missingIngressNotice } from '../agent/ingress-notice.ts';
 import { saveAgentContext } from '../agent/save-context.ts';
 import {
   canEnableCatalog,
@@ -38,8 +39,10 @@ import {
   uiPortFlag,
 } from '../agent/setup-flags.ts';
 import { formatAgentSummary } from '../agent/summary.ts';
+import { apiFlags } from '../api-flags.ts';
 import { type CommandContext, defineCommand } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
+import { connect } from '../connection/api.ts';
 import { readContextIfValid } from '../context/saved-context.ts';
 import type { Flags } from '../flags.ts';
 
@@ -164,7 +167,7 @@ interface StartAttempt {
 
 async function start(
   context: CommandContext,
-  flags: Flags<'systemd' | 'foreground'>,
+  flags: Flags<'systemd' | 'foreground' | 'ingress'>,
   { layout, server, forget }: StartAttempt,
 ): Promise<number> {
   const { ui } = context;
@@ -195,5 +198,10 @@ async function start(
   ui.output(formatAgentSummary({ agent, layout, running, context: saved }));
   await printHostReport(ui, agent.config);
   await warnOfBlockedTunnel(context, agent.config, server);
+  if (agent.config.client.enabled && !agent.config.ingress.enabled && !flags.has('ingress')) {
+    const api = saved === undefined ? undefined : connect(context, flags.withDefaults(apiFlags));
+    const notice = missingIngressNotice(layout, api && (await fetchClusterHasIngress(api)));
+    if (notice !== '') ui.output(`\n${notice}`);
+  }
   return 0;
 }

@@ -46,10 +46,30 @@ def web():
         server.shutdown()
 
 
+def servers_are_up():
+    try:
+        run("pg_isready")
+        redis("PING")
+    except subprocess.SubprocessError:
+        return False
+    return True
+
+
 def worker():
+    order = None
     while not stopping.is_set():
-        if redis("BLPOP", "orders", "2"):
-            sql("INSERT INTO orders DEFAULT VALUES")
+        try:
+            order = order or redis("BLPOP", "orders", "2")
+            if order:
+                sql("INSERT INTO orders DEFAULT VALUES")
+                order = None
+        except subprocess.SubprocessError as error:
+            # Keep the order and wait out an outage. Crash on any other error, such as a wrong password.
+            if isinstance(error, subprocess.CalledProcessError) and servers_are_up():
+                raise
+            print("Waiting for PostgreSQL and Redis", file=sys.stderr)
+            while not servers_are_up() and not stopping.wait(1):
+                pass
 
 
 # On SIGTERM, finish the open requests or the current order, and then exit.

@@ -117,17 +117,27 @@ async function loseDatabase(machines: TutorialMachines): Promise<Newcomer> {
     const page = await onLaptop(machines, `curl -sS --max-time 10 https://${host}`);
     assert.ok(Number(/Orders: (\d+)/.exec(page)?.[1]) >= orders, page);
   });
+  const reports = machines.alerts + (await onLaptop(machines, 'serai attention || true'));
+  assert.doesNotMatch(reports, /Task worker of shop (crashed|keeps crashing)/);
   return survivor;
 }
 
-/** Joins the spare machine through `survivor`, since the lost machine may have been `m1`. */
+/**
+ * Joins the spare machine through `survivor`, since the lost machine may have been `m1`. It leaves out `-ingress`, and
+ * runs the fix that `join` prints.
+ */
 async function replaceMachine(
   machines: TutorialMachines,
   survivor: Newcomer,
   spare: Newcomer,
 ): Promise<void> {
-  for (const step of steps.slice(replacesAt))
-    await machines.follow({ ...step, command: step.command.replace('203.0.113.1', survivor.address) });
+  let printed = '';
+  for (const step of steps.slice(replacesAt)) {
+    const command = step.command.replace('203.0.113.1', survivor.address).replace(' -ingress', '');
+    printed = await machines.follow({ ...step, command });
+  }
+  const fix = /WARNING: other nodes run the ingress.*\n(.+)/.exec(printed)?.[1] ?? assert.fail(printed);
+  await machines.shell(fix, spare.name);
   await holds('the cluster tolerates another loss', async () =>
     assert.match(await onLaptop(machines, 'serai operator autopilot health'), /FailureTolerance\W+1/),
   );

@@ -55,7 +55,7 @@ function images(): Image[] {
   return [
     {
       name: 'python:3.13-alpine',
-      programs: ['/usr/bin/python3', `${home}/bin/psql`, '/usr/bin/redis-cli'],
+      programs: ['/usr/bin/python3', `${home}/bin/psql`, `${home}/bin/pg_isready`, '/usr/bin/redis-cli'],
       files: ['*.py', packages, 'lib-dynload/*.so'].map((name) => `${python}/${name}`),
       changes: [],
     },

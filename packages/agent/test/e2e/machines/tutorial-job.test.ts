@@ -38,15 +38,24 @@ async function rotateAndRestore(machines: TutorialMachines): Promise<void> {
     holds('the site serves', async () =>
       assert.match(await machines.shell(`curl -sS --max-time 10 https://${host}`), /^Release 1, visit \d+/),
     );
+  const passwordHash = (): Promise<string> =>
+    sql(machines, "SELECT rolpassword FROM pg_authid WHERE rolname = 'shop'");
+  const processes = async (): Promise<string[]> => [
+    await sql(machines, 'SELECT pg_postmaster_start_time()'),
+    ...(await machines.running('web')).map(({ ID }) => ID).toSorted(),
+  ];
   const rotating = async (rotate: () => Promise<unknown>): Promise<void> => {
-    const old = new Set((await machines.running('web')).map(({ ID }) => ID));
+    const [oldHash, before] = [await passwordHash(), await processes()];
     await rotate();
-    await holds('both instances are replaced', async () => {
-      const instances = await machines.running('web');
-      return instances.length === 2 && instances.every(({ ID }) => !old.has(ID));
-    });
+    await holds('the database has the new password', async () => (await passwordHash()) !== oldHash);
     await untilServing();
+    assert.deepEqual(await processes(), before, 'the rotation restarted a task');
   };
+  // The rollback must have ended, since it replaces instances too.
+  await holds('only the promoted release runs', async () => {
+    const latest = JSON.parse(await machines.shell('serai job deployments -latest -json shop'));
+    return latest.Status === 'successful' && (await machines.running('web')).length === 2;
+  });
   await machines.shell('serai backup run');
   await sql(machines, 'CREATE TABLE after_backup ()');
   await rotating(async () => {
@@ -83,7 +92,11 @@ async function operateUnderLoad(t: TestContext, machines: TutorialMachines): Pro
   const [db] = await machines.running('db');
   // A drain of the database's machine would stop the database.
   const elsewhere = `constraint {\nattribute = "\${node.unique.id}"\noperator = "!="\nvalue = "${db?.NodeID}"\n}`;
-  const job = jobTutorial.file.replace('count = 2', elsewhere).replace(/canary += 1/, '');
+  const job = jobTutorial.file
+    .replace('count = 2', elsewhere)
+    .replace(/canary += 1/, '')
+    // As for an app that reads its credentials only at startup.
+    .replace('"noop"', '"rolling_restart"');
   writeFileSync(join(nodes[0]?.home ?? '', 'shop.nomad.hcl'), job);
   await machines.shell('serai job run shop.nomad.hcl');
   const results = startLoad(visitor, { host, root: pebble.root, nodes, path: '/', pauseMs: 300 });

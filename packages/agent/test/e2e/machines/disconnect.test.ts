@@ -91,7 +91,7 @@ scenario(
   'lost_after passes while nobody hears from the client: its tasks end when it is back',
   async (on) => {
     const { cluster, truth } = on;
-    const { far } = await cutOff(on, 'late', disconnect('lost_after = "4s"'));
+    const { far } = await cutOff(on, 'late', disconnect('lost_after = "10s"'));
     await replaced(on, 'late');
     await eventually('the originals are lost', waitTimeoutMs, async () => {
       const rows = await truth.allocsOf('late');

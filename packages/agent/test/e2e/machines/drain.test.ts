@@ -29,7 +29,10 @@ scenario('allocations leave one after another, each moves once, system jobs go l
   let fewest = 3;
   let systemWaited = true;
   await eventually('the drain is over', 60_000, async () => {
-    const [web, agents] = [await truth.running('web1'), await truth.running('agents1')];
+    // One read, because the last service allocation and the system job could both stop between two.
+    const running = (await truth.allocs()).filter(({ ClientStatus }) => ClientStatus === 'running');
+    const web = running.filter(({ JobID }) => JobID === 'web1');
+    const agents = running.filter(({ JobID }) => JobID === 'agents1');
     fewest = Math.min(fewest, web.filter(({ DesiredStatus }) => DesiredStatus === 'run').length);
     const webLeft = web.some(({ NodeName }) => NodeName === 'c1');
     if (webLeft && !agents.some(({ NodeName }) => NodeName === 'c1')) systemWaited = false;
@@ -96,6 +99,11 @@ scenario('a drain that is ended leaves what has not moved', async (on) => {
   const never = 'migrate {\n max_parallel = 1\n min_healthy_time = "50s"\n healthy_deadline = "60s"\n }';
   await cluster.run('web4', jobText('web4', { count: 4, job: preferFirst, group: never }));
   await truth.settled({ web4: 4 });
+  // A replacement that joins the deployment is healthy by the update block, and the next allocation would move.
+  await eventually('the deployment is successful', waitTimeoutMs, async () => {
+    const { Status } = await cluster.api.get<{ readonly Status: string }>('/v1/job/web4/deployment');
+    return Status === 'successful' ? true : undefined;
+  });
   const before = (await onFirst(on, 'web4')).length;
   const node = await cluster.node(cluster.client(1));
   await cluster.server.ok(`node drain -enable -yes -detach -deadline 1h ${node.ID}`);

@@ -54,6 +54,12 @@ test('two clusters are federated, run jobs for each other, and keep a common roo
   await west.ok(['down']);
   const restarted = await west.serai(['up'], { NOMAD_TOKEN: admin });
   assert.equal(restarted.code, 0, restarted.stderr);
+  // As the guide says, `up` must be repeated if it saved west's old token before replication deleted it.
+  await holds('west has a token that east accepts', async () => {
+    if ((await west.serai(['node', 'status', '-region=east'])).code === 0) return true;
+    await west.serai(['up'], { NOMAD_TOKEN: admin });
+    return false;
+  });
   assert.match(await west.ok(['node', 'status', '-region=east']), /east/);
 
   writeFileSync(inHome('deploy.hcl'), 'namespace "default" { policy = "write" }');

@@ -76,6 +76,9 @@ test('published services on two machines get certificates and lose no request', 
       await serves('blue.internal', localRoot, /^blue-v1$/m);
       await serves('mesh.internal', localRoot, /^over-mtls$/m);
       await serves('other.example.com', localRoot, /^404 Not Found: no service is published/);
+      await holds('both instances are registered', async () =>
+        / of 2 healthy/.test(await red.ok('ingress', 'status')),
+      );
       const printed = await red.ok('ingress', 'status', '-namespace=*', '-verbose');
       assert.match(printed, /shop.example.com +red +app +web +\d of 2 healthy.*shop.example.com +local/s);
       assert.doesNotMatch(printed, /blue|Nodes/);

@@ -12,6 +12,7 @@ import { promisify } from 'node:util';
 import { endProcessesOf } from '../stage/processes.ts';
 import { eventually, type Result, Running, waitTimeoutMs } from '../stage/program.ts';
 import { Machine, Switch, skipWithoutMachines } from './stage/machine.ts';
+import { holds } from './stage/mesh.ts';
 import { Newcomer } from './stage/newcomer.ts';
 
 async function bootMachines(t: TestContext): Promise<readonly [Newcomer, Newcomer]> {
@@ -241,8 +242,11 @@ async function atTheAgent({ server, client, red, blue }: Cluster): Promise<void>
     'service info -verbose web',
     /Health += maintenance\nCheck "alive" += passing.*\n.*critical repair/,
   );
-  assert.equal((await api('agent/health/service/name/web', red.token))[0], 503);
-  assert.equal((await api('agent/health/service/name/web', blue.token))[0], 200);
+  // The servers may still show the results from before the restart, while the agent has not run the checks again.
+  await holds('the agent knows the health of both instances', async () => {
+    assert.equal((await api('agent/health/service/name/web', blue.token))[0], 200);
+    assert.equal((await api('agent/health/service/name/web', red.token))[0], 503);
+  });
   assert.deepEqual(await api('health/service/web?passing', red.token), [200, '[]']);
   await api(`${maintenance}false`, red.token, 'PUT');
   await red.shows('service info web', /passing$/m);

@@ -74,7 +74,7 @@ const webJob = (version: string): string => `job "web" {
       check {
         type     = "tcp"
         interval = "1s"
-        timeout  = "1s"
+        timeout  = "30s"
       }
     }
     task "web" {

@@ -368,6 +368,11 @@ export interface TaskDriver {
    * called for it yet.
    */
   sweep?(isKnown: (allocId: string) => boolean, isRecorded?: IsRecorded): Promise<number>;
+  /**
+   * Ends the driver's background work and connections, and leaves its tasks running. It is called after the client has
+   * stopped. Another instance in the same process may then recover the tasks, so this one must never change them again.
+   */
+  close?(): Promise<void>;
 }
 
 /**

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { AppError, nullLogger } from '#base';
 import { Supervisor } from '#supervisor';
 import { VirtualClock } from '#testing';
-import type { DriverFingerprint } from './contract.ts';
+import type { DriverFingerprint, TaskPaths } from './contract.ts';
 import { DriverRegistry, type DriverRegistryOptions, reloadedPluginConfig } from './driver-registry.ts';
 
 function registry(
@@ -128,4 +128,25 @@ test('a reload withdraws the networks, log drivers and sysctls that containers m
   const running = { allow_networks: ['*'], allow_log_drivers: ['*'], allow_sysctls: ['*'] };
   for (const name of ['docker', 'podman'])
     assert.deepEqual(reloadedPluginConfig<Record<string, unknown>>(name, running, {}), {});
+});
+
+test('closing releases the processes of a driver that a reload has replaced, and does not kill them', async () => {
+  const calls: string[] = [];
+  const record = { pid: 1, startTicks: 1 };
+  const running = {
+    identity: { record },
+    isLost: async () => false,
+    isRunning: () => true,
+    usage: async () => ({ processes: [], rssBytes: 0, userMs: 0, systemMs: 0 }),
+    kill: () => calls.push('kill'),
+    release: () => calls.push('release'),
+  };
+  const supervisor = { attach: async () => running } as unknown as Supervisor;
+  const deps = { supervisor, clock: new VirtualClock(), log: nullLogger, coreMhz: 1000 };
+  const drivers = new DriverRegistry({ plugins: { raw_exec: { enabled: true } } }, deps);
+  const task = { id: 'web', paths: { stateDir: '/nonexistent' } as TaskPaths };
+  await drivers.get('raw_exec').recover(task, { version: 1, stateDir: '/nonexistent', ...record });
+  drivers.prepare({})();
+  await drivers.close();
+  assert.deepEqual(calls, ['release']);
 });

@@ -97,6 +97,8 @@ export function pluginCredentialFiles(plugins: DriverRegistryOptions['plugins'])
 /** A client's task drivers by name, created from its `plugin` blocks. */
 export class DriverRegistry {
   readonly #drivers = new Map<string, TaskDriver>();
+  /** The instances that reloads have replaced, which may still have tasks. */
+  readonly #replaced: TaskDriver[] = [];
   readonly #deps: DriverDependencies;
   #plugins: DriverRegistryOptions['plugins'];
 
@@ -122,12 +124,21 @@ export class DriverRegistry {
       const running = this.get(name);
       if (running.prepareConfig) return [running.prepareConfig(config)];
       const next = make(config, this.#depsOf(name));
-      return [() => void this.#drivers.set(name, next)];
+      const replace = (): void => {
+        this.#replaced.push(running);
+        this.#drivers.set(name, next);
+      };
+      return [replace];
     });
     return () => {
       for (const commit of commits) commit();
       this.#plugins = plugins;
     };
+  }
+
+  /** Ends the background work and connections of all drivers. Their tasks keep running. */
+  async close(): Promise<void> {
+    await Promise.all([...this.#replaced, ...this.#drivers.values()].map((driver) => driver.close?.()));
   }
 
   #depsOf(name: string): DriverDependencies {

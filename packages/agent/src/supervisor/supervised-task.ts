@@ -229,7 +229,8 @@ export class SupervisedTask {
 
   async #goneWithin(timeoutMs: number): Promise<boolean> {
     const timeout = new AbortController();
-    const timer = this.#deps.clock.after(timeoutMs, () => timeout.abort());
+    // The pipe keeps the process alive, until the task is released.
+    const timer = this.#deps.clock.after(timeoutMs, () => timeout.abort(), { unref: true });
     try {
       await this.#untilGone(timeout.signal);
       return true;

@@ -67,6 +67,7 @@ export async function startClient(
   const { dataDir } = options;
   const parts = createTaskServices(options, { dataDir, nodeId, pushedImages, clock, log, random });
   late.drivers = parts.drivers;
+  lifecycle.onStop('task drivers', () => parts.drivers.close());
   const catalogToken = (): string => late.catalog?.defaultToken() ?? '';
   late.resolvers = await startNodeResolvers(
     { options, hub, clock, random, lifecycle },

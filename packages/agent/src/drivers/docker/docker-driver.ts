@@ -3,7 +3,7 @@
 // while the agent is down.
 
 import type { TaskResourceUsage } from '@serai/api';
-import { AppError, signalName, signalNumber } from '#base';
+import { AppError, StoppableClock, signalName, signalNumber } from '#base';
 import { type DockerTaskConfig, parseDockerTaskConfig } from '#model';
 import { readBootId } from '#supervisor';
 import type {
@@ -99,6 +99,8 @@ export class DockerDriver implements TaskDriver {
   };
   #plugin: DockerPluginConfig;
   readonly #deps: DriverDependencies;
+  /** For the timers that end with the driver. */
+  readonly #clock: StoppableClock;
   readonly #variant: EngineVariant;
   readonly #engine: EngineClient;
   readonly #watch: ContainerWatcher;
@@ -115,10 +117,11 @@ export class DockerDriver implements TaskDriver {
     this.name = plugin.driver;
     this.#plugin = plugin;
     this.#deps = deps;
+    this.#clock = new StoppableClock(deps.clock);
     this.#variant = variant;
     this.#engine = variant.engine;
     this.volumes = dockerVolumes(variant.engine);
-    const parts = { engine: this.#engine, clock: deps.clock, log: deps.log };
+    const parts = { engine: this.#engine, clock: this.#clock, log: deps.log };
     this.#watch = new ContainerWatcher(parts);
     this.#images = new ImageProvider(plugin, {
       ...parts,
@@ -155,7 +158,8 @@ export class DockerDriver implements TaskDriver {
 
   /** Applies a reloaded plugin configuration to the tasks that start from now on. */
   configure(plugin: DockerPluginConfig): void {
-    const { coreMhz, clock, log } = this.#deps;
+    const { coreMhz, log } = this.#deps;
+    const clock = this.#clock;
     this.#plugin = plugin;
     this.#containers = this.#variant.containers({ plugin, coreMhz }, { engine: this.#engine, clock, log });
     this.#fingerprint = new DockerFingerprint(plugin, this.#engine);
@@ -320,6 +324,15 @@ export class DockerDriver implements TaskDriver {
     return await this.#sweeper.start({ isKnown, isRecorded });
   }
 
+  async close(): Promise<void> {
+    this.#clock.stop();
+    // The collectors are stopped before their streams fail, so they report no lost output.
+    const released = [...this.#tasks.values()].map((task) => task.release());
+    this.#tasks.clear();
+    this.#engine.close();
+    await Promise.all(released);
+  }
+
   async #launch(task: TaskStart, image: UsedImage, context: StartContext): Promise<DockerTask> {
     const config = task.config as DockerTaskConfig;
     const shown = usesLauncher(task)
@@ -339,7 +352,7 @@ export class DockerDriver implements TaskDriver {
       { ...of, task, collectsLogs: !this.#plugin.disable_log_collection && !task.logs.Disabled },
       {
         engine: this.#engine,
-        clock: this.#deps.clock,
+        clock: this.#clock,
         log: this.#deps.log,
         watch: this.#watch,
         containers: this.#containers,

@@ -200,6 +200,10 @@ class PodmanDriver implements TaskDriver {
     return count;
   }
 
+  async close(): Promise<void> {
+    await Promise.all([...this.#services.values()].map(({ driver }) => driver.close()));
+  }
+
   #prepare(task: TaskStart): { socket: string; service: PodmanService; translated: TaskStart } {
     const translated = translatePodmanTask(task, {
       plugin: this.#plugin,

@@ -304,6 +304,11 @@ export abstract class SupervisedDriver implements TaskDriver {
     this.#tasks.delete(taskId);
   }
 
+  async close(): Promise<void> {
+    for (const { process } of this.#tasks.values()) process.release();
+    this.#tasks.clear();
+  }
+
   #add(taskId: string, process: SupervisedTask, workDir: string | undefined): void {
     const lastCpu = { atMs: this.deps.clock.monotonicMs(), userMs: 0, systemMs: 0, byPid: new Map() };
     this.#tasks.set(taskId, { process, sessions: new ExecSessions(process), workDir, lastCpu });

@@ -157,10 +157,11 @@ export class ContainerWatcher {
         await this.#follow();
       } catch (error) {
         this.#log.debug('Docker event stream closed', { reason: AppError.from(error).message });
+        // Only a start waits for the connection, and a recovery does not.
+        this.#connected.promise.catch(() => {});
         this.#connected.reject(error);
       }
       this.#connected = Promise.withResolvers<void>();
-      this.#connected.promise.catch(() => {});
       if (this.#watched.size > 0) await this.#pause();
     } while (this.#watched.size > 0);
     this.#running = undefined;

@@ -205,6 +205,8 @@ class ExecProcess implements ExecSession {
   async #inspect(): Promise<ExecInspect> {
     return await this.#deps.engine.call<ExecInspect>('GET', `/exec/${this.#of.id}/json`, {
       what: 'inspecting the exec process',
+      // A command that is killed when the agent stops must still be found.
+      survivesClose: true,
     });
   }
 }

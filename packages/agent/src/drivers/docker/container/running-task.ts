@@ -155,13 +155,17 @@ export class DockerTask {
   }
 
   async destroy({ keepContainer }: { readonly keepContainer: boolean }): Promise<void> {
-    const { containers, watch } = this.#deps;
     if (keepContainer && !this.#hasEnded) {
       await this.#signalIfRunning('SIGKILL');
       await this.wait();
     }
-    if (!keepContainer) await containers.remove(this.containerId);
-    watch.remove(this.containerId);
+    if (!keepContainer) await this.#deps.containers.remove(this.containerId);
+    await this.release();
+  }
+
+  /** Stops watching the container and copying its output. Resolves when nothing more is written to its log files. */
+  async release(): Promise<void> {
+    this.#deps.watch.remove(this.containerId);
     await this.#logs?.abandon();
   }
 
@@ -185,7 +189,8 @@ export class DockerTask {
 
   async #endsWithin(timeoutMs: number): Promise<boolean> {
     const late = new AbortController();
-    const timer = this.#deps.clock.after(timeoutMs, () => late.abort());
+    // The wait keeps the process alive, until the driver is closed.
+    const timer = this.#deps.clock.after(timeoutMs, () => late.abort(), { unref: true });
     try {
       await this.wait(late.signal);
       return true;

@@ -50,6 +50,8 @@ export interface EngineRequest {
   readonly signal?: AbortSignal;
   /** If set, the request does not keep the process alive. */
   readonly isBackground?: boolean;
+  /** If set, `close` neither aborts nor rejects the request. Only for requests that change nothing. */
+  readonly survivesClose?: boolean;
   /** Timeout for the response, or 0 for none. */
   readonly responseTimeoutMs?: number;
 }
@@ -70,6 +72,7 @@ export class EngineClient {
   readonly #tls: TlsFiles;
   readonly #responseTimeoutMs: number;
   readonly #pool = new HttpPool({ maxSockets: maxRequests, maxFreeSockets: 8 });
+  readonly #closed = new AbortController();
   #info: Promise<EngineInfo & { readonly api: string }> | undefined;
 
   constructor(
@@ -94,6 +97,12 @@ export class EngineClient {
   /** Drops the cached version, since the daemon may have been replaced. */
   forget(): void {
     this.#info = undefined;
+  }
+
+  /** Aborts all requests and streams, and rejects later ones. */
+  close(): void {
+    this.#closed.abort(new AppError('unavailable', 'the agent is shutting down'));
+    this.#pool.close();
   }
 
   /** Sends a request and returns the JSON response, or undefined if it is empty. @throws AppError */
@@ -165,7 +174,7 @@ export class EngineClient {
     const request: HttpRequest = {
       ...(await this.#request(method, path, call)),
       // A stream gets its own connection, so that it does not occupy the pool.
-      connection: isStream ? 'new' : this.#pool,
+      connection: isStream || call.survivesClose ? 'new' : this.#pool,
       retryStale: true,
       unref: call.isBackground,
       timeout: ms > 0 ? { clock: this.#clock, ms, error: late } : undefined,
@@ -175,7 +184,7 @@ export class EngineClient {
       if ((response.statusCode ?? 0) < 400) return response;
       throw await this.#errorOf(response, call);
     } catch (error) {
-      call.signal?.throwIfAborted();
+      request.signal?.throwIfAborted();
       // The client passes on the error of a streamed body without mapping it.
       throw call.stream ? connectionError(error, this.endpoint) : error;
     }
@@ -189,6 +198,8 @@ export class EngineClient {
   async #request(method: string, route: string, call: EngineRequest): Promise<HttpRequest> {
     const { at } = this.endpoint;
     const path = route + queryOf(call.query);
+    const closed = call.survivesClose ? undefined : this.#closed.signal;
+    closed?.throwIfAborted();
     return {
       target:
         at.kind === 'socket'
@@ -203,7 +214,7 @@ export class EngineClient {
         ...call.headers,
       },
       body: call.stream ?? (call.body === undefined ? undefined : JSON.stringify(call.body)),
-      signal: call.signal,
+      signal: call.signal && closed ? AbortSignal.any([call.signal, closed]) : (call.signal ?? closed),
       mapError: (error) => connectionError(error, this.endpoint),
     };
   }

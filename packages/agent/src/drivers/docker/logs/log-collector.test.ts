@@ -134,3 +134,19 @@ test('no file stays open when the container fails to start while its log files a
     [],
   );
 });
+
+test('a collector stops without waiting for its next attempt to reach the daemon', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'serai-output-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const paths = { logDir: directory, stateDir: directory } as TaskPaths;
+  const logs = make(LogConfig, { MaxFiles: 1, MaxFileSizeMB: 1 });
+  const engine = { info: () => Promise.reject(new Error('down')) } as unknown as EngineClient;
+  const clock = new VirtualClock();
+  const collector = new LogCollector(
+    { containerId: 'c', tty: false, task: { taskName: 'web', paths, logs } },
+    { engine, clock, log: nullLogger },
+  );
+  await collector.resume();
+  await clock.waitForTimers();
+  await collector.abandon();
+});

@@ -81,6 +81,8 @@ export class LogCollector {
   #checkpointing: Promise<void> | undefined;
   /** Triggers the pending checkpoint immediately. */
   #checkpointNow: () => void = () => {};
+  /** Ends the wait before the next read. */
+  #endPause: () => void = () => {};
   /** Resolved when reading has started, or never will. */
   readonly #begun = Promise.withResolvers<void>();
   #opening: Promise<void> | undefined;
@@ -157,9 +159,10 @@ export class LogCollector {
     return this.#failure;
   }
 
-  /** Stops copying and drops the remaining output. */
+  /** Stops copying and saves the position. The remaining output stays with the daemon. */
   async abandon(): Promise<void> {
     this.#stop.abort();
+    this.#endPause();
     this.#begun.resolve();
     await this.#running;
     await this.#close();
@@ -323,7 +326,9 @@ export class LogCollector {
   }
 
   async #pause(): Promise<void> {
+    if (this.#stop.signal.aborted) return;
     const paused = Promise.withResolvers<void>();
+    this.#endPause = paused.resolve;
     this.#clock.after(reconnectMs, paused.resolve, { unref: true });
     await paused.promise;
   }

@@ -39,6 +39,26 @@ test('tasks keep running when the agent stops, and the next agent recovers them'
   await bench.until(() => bench.events(alloc.ID, 'web').includes('Terminated'));
 });
 
+test('a stopping client finishes the removal of dead allocations, and leaves the others to the next one', async (t) => {
+  const bench = await ClientHarness.create(t);
+  const done = fakeAlloc([fakeTask('done')], { job: { Type: 'batch' } });
+  const slow = fakeAlloc([fakeTask('slow')]);
+  for (const alloc of [done, slow]) {
+    bench.server.put(alloc);
+    await bench.untilStatus(alloc.ID, 'running');
+  }
+  bench.tasks.exit('done', 0);
+  await bench.untilStatus(done.ID, 'complete');
+  bench.driver.stopsAtOnce = false;
+  for (const { ID } of [done, slow]) bench.server.forget(ID);
+  await bench.until(() => bench.tasks.of('slow').stopped !== undefined);
+  await bench.restart(async () => {
+    assert.equal(bench.client.allocationCount, 1);
+    assert.deepEqual(await readdir(join(bench.dir, 'client', 'allocs')), [`${slow.ID}.json`]);
+  });
+  await bench.until(() => bench.client.allocationCount === 0);
+});
+
 test('a task that replaced a shared directory keeps running after an agent restart', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);

@@ -242,11 +242,14 @@ export class AllocRunner {
     await Promise.all([this.#work.stop(), this.#services.stop()]);
   }
 
-  /** Kills all tasks, including poststop ones, and removes the allocation's directories and state. */
+  /**
+   * Kills all tasks, including poststop ones, and removes the allocation's directories and state.
+   * @throws if the runner is detached before its tasks are dead
+   */
   async destroy(): Promise<void> {
     this.#tasks.killAll();
     this.stop();
-    await this.untilFinished();
+    await this.untilFinished(this.#work.signal);
     this.#services.evaluate();
     await this.detach();
     await this.dir.dropSecrets([...this.tasks.keys()]);

@@ -152,7 +152,7 @@ export class Allocs implements LocalAllocs {
   /** Garbage collects a finished allocation, and remembers it so that it is not started again. */
   async collect(allocId: string): Promise<void> {
     const runner = this.#runners.get(allocId);
-    if (!runner) return;
+    if (!runner || this.#stopped) return;
     this.#collected.set(allocId, runner.alloc.AllocModifyIndex);
     await this.#destroy(allocId);
   }
@@ -170,6 +170,8 @@ export class Allocs implements LocalAllocs {
         this.#deps.sync.forget(allocId, { afterSending: this.#collected.has(allocId) });
       })
       .catch((error: unknown) => {
+        // The next agent stops its tasks and removes it.
+        if (this.#stopped && !runner.isOver) return;
         this.#deps.log.error('allocation could not be removed', { alloc_id: allocId, error });
       })
       .finally(() => {
@@ -186,6 +188,8 @@ export class Allocs implements LocalAllocs {
   async detach(): Promise<void> {
     this.#stopped = true;
     await Promise.all(this.runners().map((runner) => runner.detach()));
+    // The next agent may start in this process, and must not load records that are being removed.
+    await Promise.all(this.#destroying.values());
     await this.#deps.store.settled();
   }
 

@@ -227,3 +227,12 @@ test('all allocations of a large job are saved, and share one copy of it when lo
   assert.equal(loaded.records.length, 10);
   assert.equal(new Set(loaded.records.map(({ alloc }) => alloc.Job)).size, 1);
 });
+
+test('nothing is written after the store has settled, even for a save that nobody waited for', async (t) => {
+  const { store, allocs } = await open(t);
+  const one = record();
+  const saved = store.save(one);
+  await store.settled();
+  assert.deepEqual(readdirSync(allocs), [`${one.alloc.ID}.json`]);
+  await saved;
+});

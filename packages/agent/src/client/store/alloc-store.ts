@@ -154,8 +154,9 @@ export class AllocStore {
     this.#settle(id, note, text);
   }
 
-  /** Resolves once all saved records would also survive a power failure. */
+  /** Resolves once all saved records, and those being saved, would also survive a power failure. */
   async settled(): Promise<void> {
+    await Promise.allSettled([...this.#writers.values()].map(({ running }) => running));
     await Promise.all([...this.#settling.values()].map(({ running }) => running));
   }
 

@@ -18,6 +18,7 @@ export class MovableListener<T extends Startable> implements Startable {
   readonly #draining = new Set<Promise<void>>();
   #addresses: readonly Address[];
   #server: T;
+  #isStopped = false;
 
   constructor(addresses: readonly Address[], make: (addresses: readonly Address[]) => T) {
     this.#make = make;
@@ -34,12 +35,14 @@ export class MovableListener<T extends Startable> implements Startable {
   }
 
   async stop(): Promise<void> {
+    this.#isStopped = true;
     await Promise.all([this.#server.stop(), ...this.#draining]);
   }
 
   /** Replaces the server. After a failure it listens nowhere until the caller moves it back. */
   async moveTo(addresses: readonly Address[]): Promise<void> {
-    if (isDeepStrictEqual(addresses, this.#addresses)) return;
+    // A reload during the shutdown would take the ports of the next agent in this process.
+    if (this.#isStopped || isDeepStrictEqual(addresses, this.#addresses)) return;
     this.#replace(addresses);
     try {
       await this.#server.start();

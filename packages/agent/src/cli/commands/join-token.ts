@@ -3,6 +3,7 @@
 
 import { type ContextGrant, routes } from '@serai/api';
 import { UsageError } from '#base';
+import { clusterHasIngress } from '../agent/ingress-notice.ts';
 import { defineCommand } from '../command.ts';
 import { exactArgs, jsonFlag } from '../common-flags.ts';
 import { connect } from '../connection/api.ts';
@@ -73,6 +74,9 @@ the cluster's CA key, so that the joining machine cannot be misled into another 
         ...(body.NodePool === ''
           ? []
           : [['Node Pool', `${body.NodePool} (pass -node-pool=${body.NodePool} to "serai join")`] as const]),
+        ...((await clusterHasIngress({ client }))
+          ? [['Ingress', 'in use (pass -ingress to "serai join" if the machine is to serve sites)'] as const]
+          : []),
         ['Uses', String(stub?.UsesLeft ?? body.Uses)],
         ['Expires', formatUntil(Date.parse(stub?.Expires ?? ''), context.clock.nowMs())],
       ]),

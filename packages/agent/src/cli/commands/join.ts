@@ -26,7 +26,7 @@ import { systemNetwork } from '#config';
 import { parseJoinToken } from '#pki';
 import { runInForeground } from '../agent/foreground.ts';
 import { printHostReport, warnOfBlockedTunnel } from '../agent/host-report.ts';
-import { fetchClusterHasIngress, missingIngressNotice } from '../agent/ingress-notice.ts';
+import { clusterHasIngress, missingIngressWarning } from '../agent/ingress-notice.ts';
 import { saveAgentContext } from '../agent/save-context.ts';
 import {
   canEnableCatalog,
@@ -198,10 +198,9 @@ async function start(
   ui.output(formatAgentSummary({ agent, layout, running, context: saved }));
   await printHostReport(ui, agent.config);
   await warnOfBlockedTunnel(context, agent.config, server);
-  if (agent.config.client.enabled && !agent.config.ingress.enabled && !flags.has('ingress')) {
-    const api = saved === undefined ? undefined : connect(context, flags.withDefaults(apiFlags));
-    const notice = missingIngressNotice(layout, api && (await fetchClusterHasIngress(api)));
-    if (notice !== '') ui.output(`\n${notice}`);
-  }
+  // A client has no token to ask with. Its operator was told when the join token was created.
+  const lacksIngress = agent.config.client.enabled && !agent.config.ingress.enabled && !flags.has('ingress');
+  const api = lacksIngress && saved !== undefined && connect(context, flags.withDefaults(apiFlags));
+  if (api && (await clusterHasIngress(api))) ui.output(`\n${missingIngressWarning(layout)}`);
   return 0;
 }

@@ -38,7 +38,9 @@ test('published services on two machines get certificates and lose no request', 
   const visitor = await boot('visitor', '10.77.0.50');
   const nodes = [server, client];
   await server.ok(['up', '-ingress', ...server.place()]);
-  const joinToken = /serai-1-client-\S+/.exec(await server.ok(['join-token', 'create', '-role=client']))?.[0];
+  const created = await server.serai(['join-token', 'create', '-role=client']);
+  assert.match(created.stderr, /^Ingress += in use \(pass -ingress to "serai join"/m);
+  const joinToken = created.stdout.trim();
   const [red, blue, pebble] = await Promise.all([
     meshTenant(server, 'red'),
     meshTenant(server, 'blue'),

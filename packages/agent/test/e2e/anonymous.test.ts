@@ -38,11 +38,13 @@ class Cluster {
 
   async start(): Promise<void> {
     mkdirSync(join(this.stage.directory, 'home'));
-    await this.ok(['up', `-data-dir=${this.data}`, `-bind=${this.address}`]);
+    // Another HTTP port leaves the catalog off, whose ports on 127.0.0.1 only one test file at a time can have.
+    const ports = ['-http-port=5646', '-ui-port=4649'];
+    await this.ok(['up', `-data-dir=${this.data}`, `-bind=${this.address}`, ...ports]);
     await this.ok(['down', `-data-dir=${this.data}`]);
     const path = join(this.data, 'serai.hcl');
     const addresses = ['http', 'https', 'dns'].map((name) => `${name} = "${this.address}"`).join('\n');
-    const others = readFileSync(path, 'utf8').replace(/^catalog \{.*?^\}/ms, '');
+    const others = readFileSync(path, 'utf8');
     writeFileSync(path, `${others}\ncatalog {\nenabled = true\naddresses {\n${addresses}\n}\n}\n`);
     await this.ok(['up', `-data-dir=${this.data}`]);
     this.root = readFileSync(join(this.data, 'operator-token'), 'utf8').trim();

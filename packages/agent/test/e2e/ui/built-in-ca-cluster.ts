@@ -24,7 +24,8 @@ export async function startBuiltInCaCluster(stage: Stage): Promise<BuiltInCaClus
   };
   const end = async (): Promise<void> => void (await run('down', data, '-stop-tasks'));
   try {
-    await run('up', data, `-bind=${stage.address()}`);
+    // Another HTTP port leaves the catalog off, whose ports on 127.0.0.1 only one test file at a time can have.
+    await run('up', data, `-bind=${stage.address()}`, '-http-port=5646', '-ui-port=4649');
     const said = await run('ui', '-authenticate', '-show-url');
     const link = /https:\S+/.exec(said)?.[0];
     if (link === undefined) throw new Error(`no address in: ${said}`);

@@ -72,7 +72,7 @@ test('servers recover automatically when all their certificates expired while th
   await Promise.all([off(first, one), off(second, two)]);
   await Promise.all([one, two].map(expire));
   // The servers wait for each other, and then for the previous leader's lease to expire.
-  const again = await Promise.all(setups.map((setup) => stage.agent({ ...setup, startMs: 60_000 })));
+  const again = await Promise.all(setups.map((setup) => stage.agent(setup)));
   for (const [at, files] of [one, two].entries()) {
     const agent = again[at] as TestAgent;
     assert.match(await serai(agent, files, 'namespace list'), /proof/);

@@ -232,7 +232,11 @@ test('a container is placed and reachable, supports logs and exec, survives an a
     daemon.docker('ps', '-aq') === '' && readdirSync('/run/netns').length === 0 ? true : undefined,
   );
   assert.deepEqual(leases(), []);
-  assert.doesNotMatch(execFileSync('iptables-save', { encoding: 'utf8' }), /SERAI/);
+  // The firewall rules are removed after the network namespace.
+  await eventually('no firewall rule is left', waitTimeoutMs, () => {
+    assert.doesNotMatch(execFileSync('iptables-save', { encoding: 'utf8' }), /SERAI/);
+    return true;
+  });
 
   stage.file('web.nomad.hcl', job('privileged = true').replace('job "web"', 'job "wide"'));
   const refused = await agent.serai(`job run -detach ${file}`);
@@ -281,8 +285,13 @@ test('variables rendered into secrets/ reach the container, its health check and
   await agent.running.stop('SIGKILL');
   agent = await stage.agent(setup);
   await agent.ready();
-  assert.equal(await agent.ok(`alloc logs ${id}`), 'correct-horse rendered-to-local\n');
-  assert.equal(await agent.ok([...`alloc exec ${id} sh -c`.split(' '), 'echo $PASSWORD']), 'correct-horse\n');
+  // The agent reattaches to the container, and resumes its logs, after it has started.
+  await eventually('the container is recovered', waitTimeoutMs, async () => {
+    assert.equal(await agent.ok(`alloc logs ${id}`), 'correct-horse rendered-to-local\n');
+    const exec = [...`alloc exec ${id} sh -c`.split(' '), 'echo $PASSWORD'];
+    assert.equal(await agent.ok(exec), 'correct-horse\n');
+    return true;
+  });
   const isStored = (value: string): boolean =>
     spawnSync('grep', ['-rqF', '--exclude=*.log', '--exclude-dir=overlay2', value, daemon.directory('data')])
       .status === 0;

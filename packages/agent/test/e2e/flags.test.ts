@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { type Result, runProgram } from './stage/program.ts';
+import { eventually, type Result, runProgram, waitTimeoutMs } from './stage/program.ts';
 import { Stage } from './stage/stage.ts';
 
 test('flags override files in any argument order, and JSON is detected by content', async (t) => {
@@ -32,7 +32,10 @@ test('flags override files in any argument order, and JSON is detected by conten
   };
   assert.equal(self.config.Datacenter, 'file2');
   assert.equal(self.config.Region, 'north');
-  const nodes = await runProgram(['node', 'status', '-self', '-verbose'], { env });
+  const nodes = await eventually('the node is registered', waitTimeoutMs, async () => {
+    const result = await runProgram(['node', 'status', '-self', '-verbose'], { env });
+    return result.code === 0 ? result : undefined;
+  });
   assert.match(nodes.stdout, /^Name +=.here$/m);
   assert.match(nodes.stdout, /^rack += r1$/m);
   assert.match(nodes.stdout, /^zone += z1$/m);

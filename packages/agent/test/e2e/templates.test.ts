@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { processesOf } from './stage/processes.ts';
 import { eventually, waitTimeoutMs } from './stage/program.ts';
-import { Stage } from './stage/stage.ts';
+import { type AllocFacts, Stage } from './stage/stage.ts';
 
 /** Logs each start with the values that it received, and each signal with the file's current content. */
 const script = [
@@ -128,4 +128,8 @@ test('templates update when variables change, even after the agent is killed', a
     [],
   );
   await ok('job stop app');
+  await eventually('the task has ended', waitTimeoutMs, async () => {
+    const { ClientStatus } = JSON.parse(await ok(`alloc status -json ${id}`)) as AllocFacts;
+    return ClientStatus === 'complete' || undefined;
+  });
 });

@@ -42,7 +42,7 @@ test("variables survive a key rotation, and a task's workload identities are hid
     return first?.ClientStatus === 'running' ? first : undefined;
   });
   await eventually('the task has said who it is', waitTimeoutMs, async () =>
-    /I am teller/.test(await agent.ok(`alloc logs ${alloc.ID} read`)),
+    /I am teller/.test(await agent.ok(`alloc logs ${alloc.ID} read`)) ? true : undefined,
   );
   let token = '';
   for (const name of ['nomad_token', 'nomad_bank.jwt']) {
@@ -56,7 +56,7 @@ test("variables survive a key rotation, and a task's workload identities are hid
   }
   await agent.ok('job stop -detach teller');
   await eventually('no secret is left', waitTimeoutMs, () =>
-    Promise.resolve(globSync(`**/${alloc.ID}/read/secrets/*`, { cwd: stage.directory }).length === 0),
+    globSync(`**/${alloc.ID}/read/secrets/*`, { cwd: stage.directory }).length === 0 ? true : undefined,
   );
   const keys = JSON.parse(await agent.ok('operator api /.well-known/jwks.json')) as { keys: object[] };
   // Two keys for each root key, including the prepublished one, which identity verifiers must know before it is used.

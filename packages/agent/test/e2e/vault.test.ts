@@ -149,6 +149,7 @@ test(
     await seen('canary-one', 'canary-two', 'canary-three');
     await nobodyElse(stage, { server, agents: [server, client, next], id });
     await server.ok('job stop webapp');
+    await server.alloc('webapp', 'complete');
   },
 );
 

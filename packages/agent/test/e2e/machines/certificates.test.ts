@@ -186,13 +186,16 @@ test('sites get trusted certificates through a DNS provider, a wildcard and port
   await step('an order survives a crash of the server', async () => {
     const serial = async (): Promise<string | undefined> =>
       (JSON.parse(await red.ok('ingress', 'status', '-json')) as IngressStatus).Certificates?.[0]?.Serial;
-    let [before, first] = [orders(), await serial()];
+    const issued = (): number =>
+      readFileSync(join(server.data, 'log/serai.log'), 'utf8').split('certificate: host=photos').length;
+    let before = 0;
+    let first: string | undefined;
     await renewUntilChallenged({
       renew: async () => {
         [before, first] = [orders(), await serial()];
         await server.ok(['ingress', 'certificate', 'renew', 'photos.example.com']);
       },
-      serial,
+      issued,
       isChallenged: () => records('photos.example.com') !== '',
     });
     server.killAgent();

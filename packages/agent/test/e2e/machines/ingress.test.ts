@@ -200,7 +200,7 @@ test('published services on two machines get certificates and lose no request', 
       renew: async () => {
         printed = await server.ok(['ingress', 'certificate', 'renew', shop]);
       },
-      serial: serialNow,
+      issued: serialNow,
       isChallenged: async () =>
         assert.match(
           await red.ok('ingress', 'status', shop),

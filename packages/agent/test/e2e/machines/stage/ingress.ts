@@ -119,19 +119,21 @@ export async function startPebble(
 
 /**
  * Runs `renew` and waits until `isChallenged` holds. Even with PEBBLE_AUTHZREUSE=0, Pebble reuses a valid authorization
- * for one order in a hundred and issues without a challenge. Then the serial changes, and the renewal is repeated.
+ * for one order in a hundred and issues without a challenge. Then `issued` changes, and the renewal is repeated.
  */
 export async function renewUntilChallenged(steps: {
   readonly renew: () => Promise<unknown>;
-  readonly serial: () => Promise<string | undefined>;
+  /** Returns a value that changes with each certificate. It must be quick if the challenge is visible only briefly. */
+  readonly issued: () => unknown;
   readonly isChallenged: () => unknown;
 }): Promise<void> {
-  let renewed: string | undefined;
+  let last = await steps.issued();
+  await steps.renew();
   await holds('the CA asks for a challenge', async () => {
-    const current = await steps.serial();
-    if (current === renewed) return await steps.isChallenged();
+    const current = await steps.issued();
+    if (current === last) return await steps.isChallenged();
     await steps.renew();
-    renewed = current;
+    last = current;
     return false;
   });
 }

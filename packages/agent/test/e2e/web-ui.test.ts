@@ -74,11 +74,12 @@ test('the web UI', {
       await t.test(check.name, (one) => check.run({ agent, browser, admin, reader, context }, one));
   };
   const context = await newContext();
-  // The first check counts the sample jobs, so it runs alone.
-  await runAll(checks.slice(0, 1), context);
-  const { main = [], beside = [] } = Object.groupBy(checks.slice(1), (check) =>
-    check.beside ? 'beside' : 'main',
-  );
+  const {
+    alone = [],
+    main = [],
+    beside = [],
+  } = Object.groupBy(checks, (check) => (check.alone && 'alone') ?? (check.beside ? 'beside' : 'main'));
+  await runAll(alone, context);
   await Promise.all([runAll(main, context), runAll(beside, await newContext())]);
   assert.deepEqual(browser.errors, []);
 });

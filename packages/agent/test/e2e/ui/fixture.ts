@@ -29,6 +29,8 @@ export interface UiCheck {
    * others.
    */
   readonly beside?: true;
+  /** Runs first, while no other check changes the cluster. */
+  readonly alone?: true;
   readonly run: (stage: UiFixture, t: TestContext) => Promise<void>;
 }
 

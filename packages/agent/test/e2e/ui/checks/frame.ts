@@ -71,6 +71,7 @@ export const frameChecks: readonly UiCheck[] = [
   },
   {
     name: 'the first page needs little script, none of other pages, and asks nothing twice',
+    alone: true,
     run: async (stage) => {
       const context = await signedInContext(stage, stage.admin);
       const page = await context.newPage();

@@ -83,6 +83,7 @@ async function assertActionRunsOnce(page: Page): Promise<void> {
 export const jobChecks: readonly UiCheck[] = [
   {
     name: 'pages of jobs show what is there, and can be read by everybody',
+    alone: true,
     run: async (stage) => {
       await using opened = await open(stage, '');
       await visitPages(opened.page, stops);

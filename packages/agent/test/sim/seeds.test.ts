@@ -28,7 +28,7 @@ async function holds(seed: number, overrides: SimOverrides): Promise<void> {
   assert.equal(violations, 0, `seed ${seed}\n${report}`);
 }
 
-const lastSeed = 100 + repetitions({ quick: 4, full: 20 });
+const lastSeed = 100 + repetitions({ quick: 2, full: 20 });
 for (let seed = 101; seed <= lastSeed; seed++) {
   // Every tenth seed has hundreds of clients. One such run is enough here.
   const overrides = seed === 110 ? { ...short, nodes: 30, jobs: 8 } : short;
@@ -49,7 +49,7 @@ const found: readonly (readonly [number, SimOverrides, string])[] = [
   [5003, {}, 'a job that was purged and registered again did not count the children it had'],
   [68, {}, 'clients that were taken for disconnected reported again and again, thousands of times'],
 ];
-for (const [seed, overrides, what] of found.slice(0, repetitions({ quick: 4, full: found.length }))) {
+for (const [seed, overrides, what] of found.slice(0, repetitions({ quick: 2, full: found.length }))) {
   test(`regression seed ${seed}: ${what}`, () => holds(seed, overrides));
 }
 

@@ -17,12 +17,14 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, type TestContext, test } from 'node:test';
+import { skipUnlessNightly } from '#testing';
 import { root } from '../stage/program.ts';
 import { CleanRoot } from './stage/clean-root.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
 
 const all = process.env['SERAI_ALL_PACKAGES'] === '1';
-const skip = skipWithoutMachines() || (spawnSync('dpkg-deb', ['--version']).error ? 'needs dpkg-deb' : false);
+// In CI, hosts/systemd.test.ts installs the Debian package and the archive.
+const skip = (!all && skipUnlessNightly()) || skipWithoutMachines() || (spawnSync('dpkg-deb', ['--version']).error ? 'needs dpkg-deb' : false);
 const skipUnlessAll = skip || (!all && 'needs all package formats: set SERAI_ALL_PACKAGES=1');
 const directory = mkdtempSync(join(tmpdir(), 'serai-packages-'));
 const made = join(directory, 'made');

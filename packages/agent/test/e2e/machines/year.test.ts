@@ -3,11 +3,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { skipUnlessNightly } from '#testing';
 import { skipWithoutMachines } from './stage/machine.ts';
 import { passYear, shortYear } from './year.ts';
 
 test('a cluster runs without faults in a shortened simulation of years of operation', {
-  skip: skipWithoutMachines(),
+  skip: skipUnlessNightly() || skipWithoutMachines(),
   timeout: 900_000,
 }, async (t) => {
   const said: string[] = [];

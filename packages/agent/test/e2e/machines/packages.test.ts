@@ -24,7 +24,10 @@ import { skipWithoutMachines } from './stage/machine.ts';
 
 const all = process.env['SERAI_ALL_PACKAGES'] === '1';
 // In CI, hosts/systemd.test.ts installs the Debian package and the archive.
-const skip = (!all && skipUnlessNightly()) || skipWithoutMachines() || (spawnSync('dpkg-deb', ['--version']).error ? 'needs dpkg-deb' : false);
+const skip =
+  (!all && skipUnlessNightly()) ||
+  skipWithoutMachines() ||
+  (spawnSync('dpkg-deb', ['--version']).error ? 'needs dpkg-deb' : false);
 const skipUnlessAll = skip || (!all && 'needs all package formats: set SERAI_ALL_PACKAGES=1');
 const directory = mkdtempSync(join(tmpdir(), 'serai-packages-'));
 const made = join(directory, 'made');

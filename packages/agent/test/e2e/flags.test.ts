@@ -88,7 +88,7 @@ test('version, init and fmt work without an agent', async (t) => {
   const version = await run('version');
   assert.match(
     version.stdout,
-    /^Serai v\d+\.\d+\.\d+\nSpeaks Nomad v1\.\d+\.\d+\n(Commit [0-9a-f]{40}\n)?Installed as .+\n$/,
+    /^Serai v\d+\.\d+\.\d+\nSpeaks Nomad v1\.\d+\.\d+\n(Commit [0-9a-f]{40}( with changes)?\n)?Installed as .+\n$/,
   );
   assert.equal((await run('-version')).stdout, version.stdout);
 

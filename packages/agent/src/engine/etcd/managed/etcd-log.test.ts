@@ -85,3 +85,24 @@ test('a repeated warning is logged once in ten seconds, and every error is logge
   await write('warn', 'dropped');
   assert.deepEqual(messages, ['dropped', 'slow', 'failed', 'failed', 'dropped']);
 });
+
+test('the normal steps of a start, a join and a shutdown are neither errors nor warnings', () => {
+  const levelOf = (level: string, msg: string, error?: string): string =>
+    parseEtcdLine(JSON.stringify({ level, msg, error })).level;
+  const serving = 'setting up serving from embedded etcd failed.';
+  const closed = 'accept unix client:0: use of closed network connection';
+  const noTerm = 'cannot detect storage schema version: missing term information';
+  const normal: [string, string, string?][] = [
+    ['warn', 'Running http and grpc server on single port. This is not recommended for production.'],
+    ['error', 'rejecting promote learner: learner is not ready'],
+    ['error', 'failed to update storage version', noTerm],
+    ['error', serving, 'http: Server closed'],
+    ['error', serving, 'mux: server closed'],
+    ['error', serving, closed],
+    ['warn', 'stopping insecure grpc server due to error', closed],
+    ['warn', 'failed to process Raft message', 'raft: stopped'],
+  ];
+  for (const [level, msg, error] of normal) assert.equal(levelOf(level, msg, error), 'debug', msg);
+  assert.equal(levelOf('error', serving, 'accept tcp 10.0.0.1:4650: too many open files'), 'error');
+  assert.equal(levelOf('fatal', 'failed to start', noTerm), 'error');
+});

@@ -151,9 +151,13 @@ const removal = /the member has been permanently removed from the cluster/;
 const unreadableLog = /^wal(pb)?: /;
 /** etcd's log fields that are not forwarded. */
 const dropped = new Set(['level', 'ts', 'caller', 'msg', 'stacktrace']);
-/** Expected warnings at startup and on membership changes. */
+/** Expected messages at startup and on membership changes. */
 const harmless =
-  /strongly discouraged|TCP streaming connection|find remote peer|exceeded recommended request limit|simple token is not/;
+  /strongly discouraged|TCP streaming connection|find remote peer|exceeded recommended request limit|simple token is not|grpc server on single port|learner is not ready/;
+/** Errors that etcd logs for its own listeners and Raft node when it is stopped. */
+const shutdownErrors = /^(http: Server closed|mux: server closed|raft: stopped|accept .*: use of closed network connection)$/;
+/** The error that a new member logs until it has received its first entries. */
+const newMemberError = /missing term information$/;
 
 /** Parses one line of etcd's JSON log. Other lines are passed on as they are. */
 export function parseEtcdLine(text: string): {
@@ -165,12 +169,15 @@ export function parseEtcdLine(text: string): {
   if (!line) return { level: 'info', message: text, fields: {} };
   const message = String(line['msg'] ?? '');
   const fields = Object.fromEntries(Object.entries(line).filter(([name]) => !dropped.has(name)));
-  return { level: levelOf(String(line['level']), message), message, fields };
+  const level = levelOf(String(line['level']), message, String(line['error'] ?? ''));
+  return { level, message, fields };
 }
 
 /** Maps etcd's log level to ours. Its verbose info level becomes debug. */
-function levelOf(level: string, message: string): LogLevel {
+function levelOf(level: string, message: string, error: string): LogLevel {
   if (harmless.test(message) || level === 'info' || level === 'debug') return 'debug';
+  const isExpected = shutdownErrors.test(error) || newMemberError.test(error);
+  if (isExpected && (level === 'warn' || level === 'error')) return 'debug';
   return level === 'warn' ? 'warn' : 'error';
 }
 

@@ -63,7 +63,7 @@ export class AlertSources {
     const active = this.#issues.all(state).filter((issue) => isIssueActive(issue, nowMs));
     const issues = oneIssuePerMachine(state, active);
     const distinct = [...Map.groupBy(issues, alertKey)].flatMap(([key, same]) => {
-      const issue = same.find(({ severity }) => severity === 'high') ?? same[0];
+      const issue = leadingIssue(same, nowMs);
       return issue ? [this.#alertOf(state, key, issue)] : [];
     });
     const alerts = withOverflow([...distinct, ...this.#findings, ...this.#denied]);
@@ -85,7 +85,8 @@ export class AlertSources {
     // While older allocations still serve, the outcome of the deployment is the news.
     const deployment =
       isStaged && issue.severity !== 'high' && state.latestDeployment(item.Namespace, issue.id);
-    const isHeld = deployment ? !isTerminalDeployment(deployment) : false;
+    const isDeploying = deployment ? !isTerminalDeployment(deployment) : false;
+    const isHeld = isDeploying || !hasLasted(issue, this.#context.clock.nowMs());
     return { key, item, explain: issue.detail && explain, isStaged, isHeld };
   }
 
@@ -156,6 +157,14 @@ export function isDeploymentAlertUnresolved(state: StateSnapshot, alert: Announc
   // A new version has no deployment while it waits for a dependency.
   const isBlocked = state.evalsByJob(job.Namespace, job.ID).some(({ Status }) => Status === 'blocked');
   return !job.Stop && !job.Stable && (isCurrent ? latest.Status !== 'successful' : isBlocked);
+}
+
+const hasLasted = ({ notifyFromMs = 0 }: Issue, nowMs: number): boolean => notifyFromMs <= nowMs;
+
+/** Returns the issue that stands for all those of one alert. One that is too new to be sent must not hide the others. */
+export function leadingIssue(same: readonly Issue[], nowMs: number): Issue | undefined {
+  const lasting = same.filter((issue) => hasLasted(issue, nowMs));
+  return lasting.find(({ severity }) => severity === 'high') ?? lasting[0] ?? same[0];
 }
 
 /** Returns the key under which an issue is announced. It stays the same for as long as the problem lasts. */

@@ -32,3 +32,14 @@ test('a deployment that leaves a service without a passing instance is reported 
 test('an allocation that is still starting is not reported while another one passes', () => {
   assert.equal(issueDuringDeployment('passing', 'critical'), undefined);
 });
+
+test('a failing check is listed at once, but notified only after 30 seconds', () => {
+  const live = [{ ...mockAlloc(), ClientStatus: 'running' }];
+  const Checks = [{ ID: 'c', Name: 'alive', Status: 'critical', Output: 'refused', Since }];
+  const state = {
+    servicesByAlloc: (ID: string) => [{ ID, ServiceName: 'web' }],
+    get: (table: string) => (table === 'deployments' ? undefined : { Checks }),
+  } as unknown as StateReader;
+  const issue = failingCheckIssue({ state, job: mockJob(), allocs: live, live });
+  assert.deepEqual([issue?.fromMs, issue?.notifyFromMs], [undefined, Date.parse(Since) + 30_000]);
+});

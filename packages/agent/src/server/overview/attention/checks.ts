@@ -8,6 +8,8 @@ import { type JobView, jobIssueSubject } from './job-view.ts';
 
 /** How long a deployment may leave a service without a passing instance before that is reported, in milliseconds. */
 const startGraceMs = 30_000;
+/** How long a check must fail before a notification is sent, in milliseconds. Restarts and reloads cause shorter gaps. */
+const checkAlertDelayMs = 30_000;
 
 /**
  * Reports a job's running allocations that fail a health check, with the check that has failed for longest. Those that
@@ -46,6 +48,7 @@ export function failingCheckIssue({ state, job, live }: JobView): Issue | undefi
     command: `serai alloc checks ${alloc.ID.slice(0, 8)}`,
     sinceMs,
     ...(isStarting ? { fromMs: sinceMs + startGraceMs } : {}),
+    notifyFromMs: sinceMs + checkAlertDelayMs,
     count,
   };
 }

@@ -18,6 +18,8 @@ export function deploymentIssues(view: JobView): readonly Issue[] {
 
 /** How long an automatic rollback is reported, in milliseconds. */
 const rolledBackMs = 3_600_000;
+/** How long healthy canaries wait for promotion before a notification is sent, in milliseconds. */
+const promotionAlertDelayMs = 300_000;
 
 /** Reports the failed deployment whose automatic rollback created the job's current version. */
 function rolledBack(view: JobView): readonly Issue[] {
@@ -53,8 +55,7 @@ function currentDeploymentIssues(view: JobView): readonly Issue[] {
     case 'paused':
       return [waiting(view, latest, { kind: 'deployment-paused', verb: 'resume' })];
     case 'running':
-      if (groups.some(waitsForPromotion))
-        return [waiting(view, latest, { kind: 'deployment-promote', verb: 'promote' })];
+      if (groups.some(waitsForPromotion)) return [unpromoted(view, latest)];
       return groups.some(({ UnhealthyAllocs }) => UnhealthyAllocs > 0)
         ? [unhealthy(view, latest, groups)]
         : [];
@@ -118,6 +119,15 @@ function waiting(
     command: `serai deployment ${verb} ${shellQuote(ID.slice(0, 8))}`,
     sinceMs: job.SubmitTime / 1e6,
   };
+}
+
+/** Whoever deployed the job gets time to try its canaries before others are notified. */
+function unpromoted(view: JobView, latest: Deployment): Issue {
+  const issue = waiting(view, latest, { kind: 'deployment-promote', verb: 'promote' });
+  const healthyMs = view.allocs
+    .filter(({ DeploymentID, DeploymentStatus }) => DeploymentID === latest.ID && DeploymentStatus?.Canary)
+    .map(({ DeploymentStatus }) => Date.parse(DeploymentStatus?.Timestamp ?? '') || 0);
+  return { ...issue, notifyFromMs: Math.max(issue.sinceMs, ...healthyMs) + promotionAlertDelayMs };
 }
 
 function unhealthy(view: JobView, latest: Deployment, groups: readonly DeploymentState[]): Issue {

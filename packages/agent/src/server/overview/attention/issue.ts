@@ -43,6 +43,8 @@ export interface Issue {
   /** The period in which the issue is reported, so that it can be cached as time passes. */
   readonly fromMs?: number;
   readonly goneMs?: number;
+  /** No notification is sent before this time, because the problem often ends by itself or is being handled. */
+  readonly notifyFromMs?: number;
   /** Computes expensive details, only for issues that are displayed. */
   readonly detail?: (state: DetailSource) => Partial<Pick<Issue, 'why' | 'next' | 'command'>>;
 }

@@ -108,16 +108,21 @@ async function sizeOf(path: string | undefined): Promise<number> {
   return file?.size ?? 0;
 }
 
+/** The mesh's denied connections, etcd's slow requests and its warnings without an error never delay readiness. */
+function isUnrelatedToReadiness(line: string): boolean {
+  if (/ client\.mesh: |etcd: .*took too long/.test(line)) return true;
+  return / \[WARN\] +\S+\.etcd: /.test(line) && !line.includes(' error=');
+}
+
 /** Returns the last error, or else warning, that the agent logged since it started, without the timestamp. */
 async function lastLoggedProblem(path: string | undefined, from: number): Promise<string> {
   if (path === undefined) return '';
   const log = await readFile(path).catch(() => Buffer.alloc(0));
-  // The mesh's denied connections and etcd's slow requests never keep an agent from being ready.
   const lines = log
     .subarray(from)
     .toString('utf8')
     .split('\n')
-    .filter((line) => !/ client\.mesh: |etcd: .*took too long/.test(line));
+    .filter((line) => !isUnrelatedToReadiness(line));
   const latest = (level: string): string | undefined =>
     lines.findLast((line) => line.includes(` [${level}] `));
   const last = latest('ERROR') ?? latest('WARN') ?? '';

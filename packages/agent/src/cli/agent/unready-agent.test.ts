@@ -54,3 +54,9 @@ test('a server that has left waits for the others, and is told to reset only if 
   assert.ok(!failed);
   assert.match(describe('rpc error: EOF', false, 'former-server').text, /serai reset/);
 });
+
+test('a server that does not respond yet may only be slow to start', () => {
+  const { text, failed } = describe('connection refused', false, 'server');
+  assert.match(text, /still starting or waiting for the other servers.*run this command again/s);
+  assert.ok(!failed);
+});

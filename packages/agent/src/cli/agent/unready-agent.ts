@@ -28,7 +28,7 @@ Run "serai reset -data-dir=${dataDir}", and join it again. Its host volumes are 
   }
   if (isStarting) return { text: `${running} but is not ready: ${waitsFor}\nSee ${logFile}`, failed: true };
   if (role === 'server') {
-    const text = `${running} and waiting for the other servers of its region\nStart any that are down. If all are running, see ${logFile}, or the latest reason:\n  ${waitsFor}`;
+    const text = `${running}, and is still starting or waiting for the other servers of its region\nStart any that are down, and run this command again to keep waiting. If it stays unready, see ${logFile}, or the latest reason:\n  ${waitsFor}`;
     return { text, failed: false };
   }
   // A server closes the connection of a client that it does not trust without an explanation.

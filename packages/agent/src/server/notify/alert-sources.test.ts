@@ -27,7 +27,6 @@ test('an alert for a promotion is held until the canaries have been healthy for 
     const { context } = cluster.server;
     // A new leader has new sources, and must not start counting again.
     const sources = new AlertSources(context);
-    await sources.catchUp();
     return [...sources.current(context.store.snapshot()).values()]
       .filter(({ item }) => item.Kind === 'deployment-promote')
       .map(({ isHeld }) => isHeld);

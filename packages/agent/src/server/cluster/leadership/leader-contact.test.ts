@@ -99,6 +99,43 @@ test('an unresponsive leader is replaced after one second', async (t) => {
   assert.ok(afterMs >= 1_000 && afterMs <= 1_500, `${afterMs} ms`);
 });
 
+/** Lets `other` lead until it is replaced after `silentMs` of silence. Afterward it responds only if it is alive. */
+async function replaceOther(stage: Stage, { silentMs, isAlive }: { silentMs: number; isAlive: boolean }) {
+  const lead = (id: string): unknown =>
+    stage.state.write((tx) => recordLeader(tx, { ServerID: id, Name: id, Address: id }));
+  lead('other');
+  await stage.clock.advance(30_000);
+  stage.otherSays = () => undefined;
+  await stage.clock.advance(silentMs);
+  lead('leader');
+  if (isAlive) stage.otherSays = () => 0;
+  await stage.clock.advance(30_000);
+  stage.otherSays = () => 0;
+}
+
+const [slow, dead, resigned] = [
+  { silentMs: 1_200, isAlive: true },
+  { silentMs: 1_200, isAlive: false },
+  { silentMs: 0, isAlive: true },
+];
+for (const [what, earlier, restMs, timeoutMs] of [
+  ['a slow leader', [slow], 0, 2_000],
+  ['two slow leaders', [slow, slow], 0, 4_000],
+  ['two slow leaders ten minutes ago', [slow, slow], 600_000, 1_000],
+  ['a dead leader', [dead], 0, 1_000],
+  ['a leader that resigned', [resigned], 0, 1_000],
+] as const)
+  test(`after ${what}, an unresponsive leader is replaced in ${timeoutMs} ms`, async (t) => {
+    const stage = new Stage(t);
+    await stage.start();
+    for (const each of earlier) await replaceOther(stage, each);
+    await stage.clock.advance(restMs);
+    stage.leaderSays = () => undefined;
+    stage.otherSays = since(stage);
+    const afterMs = (await stage.replacedWithin(10_000)) ?? Infinity;
+    assert.ok(afterMs >= timeoutMs - 250 && afterMs <= timeoutMs + 600, `${afterMs} ms`);
+  });
+
 test('an overloaded server still replaces an unresponsive leader', async (t) => {
   const stage = new Stage(t);
   await stage.start();

@@ -9,7 +9,13 @@ import { deadline, hasReason } from '#rpc';
 import { lastLeader, type StateStore } from '#state';
 import type { Peer } from '../peers.ts';
 import type { ServerCalls } from '../server-calls.ts';
-import { leaderTimeoutMs, mayReplaceLeader, recentChangeWindowMs } from './take-over.ts';
+import {
+  leaderTimeoutMs,
+  mayReplaceLeader,
+  minLeaderTimeoutMs,
+  recentChangeWindowMs,
+  slowLeaderWindowMs,
+} from './take-over.ts';
 
 /** Interval between leader probes, in milliseconds. */
 const probeIntervalMs = 250;
@@ -58,12 +64,13 @@ export class LeaderContact {
   #lastContactMs: number | undefined;
   #unanswered = 0;
   #steadySinceMs: number | undefined;
-  #leaderId: string | undefined;
+  #leader: { readonly ServerID: string; readonly Address: string } | undefined;
   /** The leader as other servers report it, while etcd is unreachable and the tables are stale. */
   #reportedLeader: KnownLeader | undefined;
   /** Aborted some time after the leader is replaced. */
   #term = new AbortController();
   #changesMs: readonly number[] = [];
+  #slowLeadersMs: readonly number[] = [];
   #unsubscribe = (): void => {};
   #wake = (): void => {};
 
@@ -78,7 +85,7 @@ export class LeaderContact {
 
   async start(): Promise<void> {
     this.#startMs = this.#deps.clock.monotonicMs();
-    this.#leaderId = lastLeader(this.#deps.store.snapshot())?.ServerID;
+    this.#leader = lastLeader(this.#deps.store.snapshot());
     this.#unsubscribe = this.#deps.store.onCommit(() => this.#onCommit());
     this.#tasks.run('leader contact', (signal) => this.#watch(signal));
   }
@@ -132,8 +139,12 @@ export class LeaderContact {
 
   /** How often the leader has changed lately. */
   get recentChanges(): number {
+    return this.#within(recentChangeWindowMs, this.#changesMs).length;
+  }
+
+  #within(windowMs: number, timesMs: readonly number[]): number[] {
     const nowMs = this.#deps.clock.monotonicMs();
-    return this.#changesMs.filter((atMs) => nowMs - atMs < recentChangeWindowMs).length;
+    return timesMs.filter((atMs) => nowMs - atMs < windowMs);
   }
 
   #recordContact(atMs: number): void {
@@ -143,21 +154,36 @@ export class LeaderContact {
   #onCommit(): void {
     const { clock, store } = this.#deps;
     const nowMs = clock.monotonicMs();
+    const wasSilent = (this.silenceMs ?? 0) >= minLeaderTimeoutMs;
     this.#recordContact(nowMs);
     this.#reportedLeader = undefined;
-    const id = lastLeader(store.snapshot())?.ServerID;
-    if (id === this.#leaderId) return;
-    const isFirst = this.#leaderId === undefined;
-    this.#leaderId = id;
+    const former = this.#leader;
+    this.#leader = lastLeader(store.snapshot());
+    if (this.#leader?.ServerID === former?.ServerID) return;
     this.#unanswered = 0;
     this.#steadySinceMs = undefined;
-    if (isFirst) return;
-    this.#changesMs = [...this.#changesMs.filter((atMs) => nowMs - atMs < recentChangeWindowMs), nowMs];
+    if (!former) return;
+    this.#changesMs = [...this.#within(recentChangeWindowMs, this.#changesMs), nowMs];
     const before = this.#term;
     this.#term = new AbortController();
     this.#tasks.run('calls of the last leader', async (signal) => {
       await clock.sleep(replacedLeaderGraceMs, signal);
       before.abort();
+      if (wasSilent && former.ServerID !== this.#self.serverId)
+        await this.#countIfAlive(former.Address, signal);
+    });
+  }
+
+  /** Counts a replaced leader as slow if it responds now. */
+  async #countIfAlive(address: string, signal: AbortSignal): Promise<void> {
+    const { clock, log } = this.#deps;
+    const answer = this.#withTimeout(signal, this.#silenceAt(address, signal), lateMs);
+    if ((await answer.catch(() => undefined)) === undefined) return;
+    this.#slowLeadersMs = [...this.#within(slowLeaderWindowMs, this.#slowLeadersMs), clock.monotonicMs()];
+    const timeoutMs = leaderTimeoutMs(0, this.#slowLeadersMs.length);
+    log.warn('the replaced leader was only slow, so the next gets more time', {
+      address,
+      timeout_ms: timeoutMs,
     });
   }
 
@@ -196,15 +222,16 @@ export class LeaderContact {
     }
     const nowMs = clock.monotonicMs();
     const changes = this.recentChanges;
+    const slowLeaders = this.#within(slowLeaderWindowMs, this.#slowLeadersMs).length;
     const silentMs = nowMs - (this.#lastContactMs ?? this.#startMs);
     // Check the shared state early, so that it is known to be stable by the time the leader timeout expires.
-    if (silentMs < leaderTimeoutMs(changes) / 2) {
+    if (silentMs < leaderTimeoutMs(changes, slowLeaders) / 2) {
       this.#steadySinceMs = undefined;
       return;
     }
     const [others, steadyMs] = await Promise.all([this.#othersSilence(leader, signal), this.#steadyMs()]);
     if (steadyMs === 0) await this.#discoverLeader(signal);
-    const signs = { silentMs, others, steadyMs, unanswered: this.#unanswered, changes };
+    const signs = { silentMs, others, steadyMs, unanswered: this.#unanswered, changes, slowLeaders };
     if (mayReplaceLeader(signs) && leader.id === this.last?.id) await this.#deps.onGone(leader);
   }
 
@@ -252,9 +279,8 @@ export class LeaderContact {
     }
   }
 
-  async #withTimeout<T>(signal: AbortSignal, answer: Promise<T>): Promise<T> {
-    const options = { signal, timeoutMs: probeTimeoutMs };
-    const limit = deadline(this.#deps.clock, options, 'server probe');
+  async #withTimeout<T>(signal: AbortSignal, answer: Promise<T>, timeoutMs = probeTimeoutMs): Promise<T> {
+    const limit = deadline(this.#deps.clock, { signal, timeoutMs }, 'server probe');
     try {
       return await limit.race(answer);
     } finally {

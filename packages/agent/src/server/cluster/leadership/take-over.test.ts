@@ -3,7 +3,14 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { type LeaderObservations, leaderTimeoutMs, mayReplaceLeader } from './take-over.ts';
 
-const off: LeaderObservations = { silentMs: 1_100, others: [900], unanswered: 2, steadyMs: 0, changes: 0 };
+const off: LeaderObservations = {
+  silentMs: 1_100,
+  others: [900],
+  unanswered: 2,
+  steadyMs: 0,
+  changes: 0,
+  slowLeaders: 0,
+};
 
 test('a leader that no server can reach is replaced after one second', () => {
   assert.equal(mayReplaceLeader(off), true);
@@ -29,7 +36,7 @@ test('a leader that responds but cannot reach its state is tolerated only during
 
 test('frequent leader changes increase the leader timeout', () => {
   assert.deepEqual(
-    [0, 1, 2, 3, 4, 5, 50].map(leaderTimeoutMs),
+    [0, 1, 2, 3, 4, 5, 50].map((changes) => leaderTimeoutMs(changes)),
     [1_000, 1_000, 2_000, 4_000, 8_000, 8_000, 8_000],
   );
   assert.equal(mayReplaceLeader({ ...off, changes: 2 }), false);

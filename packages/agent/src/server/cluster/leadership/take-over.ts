@@ -5,11 +5,13 @@
 import { backoffMs } from '#base';
 
 /** Time without contact after which a leader may be replaced, in milliseconds. Lower values make busy clusters flap. */
-const minLeaderTimeoutMs = 1_000;
+export const minLeaderTimeoutMs = 1_000;
 /** Maximum leader timeout after repeated leader changes, in milliseconds. By then the lease has expired. */
 const maxLeaderTimeoutMs = 8_000;
 /** Window in which leader changes count as recent, in milliseconds. */
 export const recentChangeWindowMs = 10_000;
+/** Window in which the replacement of a leader that was only slow lengthens the leader timeout, in milliseconds. */
+export const slowLeaderWindowMs = 600_000;
 /** Time that a responsive leader gets to reach etcd once this server can, in milliseconds. */
 const graceMs = 500;
 
@@ -31,11 +33,17 @@ export interface LeaderObservations {
   readonly steadyMs: number;
   /** Number of recent leader changes. */
   readonly changes: number;
+  /** Number of leaders that were replaced for their silence lately, but turned out to be alive. */
+  readonly slowLeaders: number;
 }
 
-/** Returns how long a leader may be silent before it is replaced. It doubles with each recent leader change after the first. */
-export function leaderTimeoutMs(changes: number): number {
-  return backoffMs({ minMs: minLeaderTimeoutMs, maxMs: maxLeaderTimeoutMs }, Math.max(0, changes - 1));
+/**
+ * Returns how long a leader may be silent before it is replaced. It doubles with each recent leader change after the
+ * first, or with each leader that was only slow: on busy machines, the next one is just as slow.
+ */
+export function leaderTimeoutMs(changes: number, slowLeaders = 0): number {
+  const doublings = Math.max(slowLeaders, changes - 1);
+  return backoffMs({ minMs: minLeaderTimeoutMs, maxMs: maxLeaderTimeoutMs }, doublings);
 }
 
 /**
@@ -48,8 +56,9 @@ export function mayReplaceLeader({
   unanswered,
   steadyMs,
   changes,
+  slowLeaders,
 }: LeaderObservations): boolean {
-  const least = leaderTimeoutMs(changes);
+  const least = leaderTimeoutMs(changes, slowLeaders);
   if (silentMs < least || others.length === 0) return false;
   // The others probe at different moments.
   if (others.some((ms) => ms < least / 2)) return false;

@@ -45,6 +45,7 @@ import { agentTransport } from '../connection/agent-transport.ts';
 import { connect } from '../connection/api.ts';
 import { readContextIfValid } from '../context/saved-context.ts';
 import type { Flags } from '../flags.ts';
+import { fetchNodeCapabilitiesText } from '../sections/node-capabilities.ts';
 
 const rpcPort = 4647;
 const form = 'serai-1-…@host[:port]';
@@ -198,9 +199,12 @@ async function start(
   ui.output(formatAgentSummary({ agent, layout, running, context: saved }));
   await printHostReport(ui, agent.config);
   await warnOfBlockedTunnel(context, agent.config, server);
-  // A client has no token to ask with. Its operator was told when the join token was created.
+  // A client has no token to ask with. Its operator was told of the ingress when the join token was created.
+  if (saved === undefined) return 0;
+  const api = connect(context, flags.withDefaults(apiFlags));
+  const capabilities = await fetchNodeCapabilitiesText(api, running.readiness.nodeId);
+  if (capabilities !== '') ui.output(`\n${capabilities}`);
   const lacksIngress = agent.config.client.enabled && !agent.config.ingress.enabled && !flags.has('ingress');
-  const api = lacksIngress && saved !== undefined && connect(context, flags.withDefaults(apiFlags));
-  if (api && (await clusterHasIngress(api))) ui.output(`\n${missingIngressWarning(layout)}`);
+  if (lacksIngress && (await clusterHasIngress(api))) ui.output(`\n${missingIngressWarning(layout)}`);
   return 0;
 }

@@ -43,6 +43,7 @@ const reasonTexts = {
   'consul-acl-not-found': /ACL not found/,
   'consul-token-denied': /Permission denied: .{0,200}token.{0,200} lacks permission '/,
   'node-not-found': /node not found/i,
+  'unknown-node': /Unknown node "/,
   'node-secret-mismatch': /node secret ID does not match/i,
   'node-identity-in-use': new RegExp(heldByOther),
   'ingress-node-excluded': /the node is not among those that "serai ingress configure -nodes" allows/,

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
+import { FakeTerminal } from '#testing';
 import { printJobLogs } from './job-logs.ts';
 
 test('a log that the token may not read fails the command, and one that is gone does not', async () => {
@@ -23,4 +24,13 @@ test('a broken log stream is an error unless the user interrupted it', async () 
     printJobLogs({ ui: {} as never, signal }, Readable.from([]).destroy(new Error('cut')), { json: true });
   assert.equal(await print(AbortSignal.abort()), 0);
   await assert.rejects(print(new AbortController().signal), /cut/);
+});
+
+test('a task on a removed node is reported once, with the name of the node', async () => {
+  const ui = new FakeTerminal();
+  const lines = ['stdout', 'stderr'].map(
+    (Stream) => `${JSON.stringify({ Alloc: 'aa', Task: 'db', Node: 'm1', Stream, Error: 'Unknown node "c6"' })}\n`,
+  );
+  await printJobLogs({ ui, signal: new AbortController().signal }, Readable.from(lines), { json: false });
+  assert.equal(ui.out, 'aa db | (log ended: its node m1 is no longer in the cluster)\n');
 });

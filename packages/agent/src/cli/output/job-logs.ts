@@ -43,24 +43,38 @@ export async function printJobLogs(
   let rest = '';
   let printed = 0;
   const toSkip = new Map(skip);
+  const reported = new Set<string>();
   for await (const text of untilInterrupted(chunks, signal)) {
     const lines = (rest + text).split('\n');
     rest = lines.pop() ?? '';
     for (const line of lines) {
       const found = JSON.parse(line) as Partial<JobLogLine>;
       if (found.Alloc === undefined || (tasks.length > 0 && !tasks.includes(found.Task ?? ''))) continue;
-      if (found.Error && (await import('#rpc')).hasReason(found.Error, 'permission-denied'))
-        throw new AppError('denied', `Error reading the logs of task ${found.Task}: ${found.Error}`);
-      const left = found.Error ? 0 : (toSkip.get(logOf(found)) ?? 0);
+      if (found.Error) {
+        const notice = formatJobLogLine(ui, { ...found, Error: await explainEnd(found) });
+        // A task's stdout and stderr usually end for the same reason.
+        if (json || !reported.has(notice)) ui.output(json ? line : notice);
+        reported.add(notice);
+        continue;
+      }
+      const left = toSkip.get(logOf(found)) ?? 0;
       if (left > 0) {
         toSkip.set(logOf(found), left - 1);
         continue;
       }
       ui.output(json ? line : formatJobLogLine(ui, found));
-      if (!found.Error) printed += 1;
+      printed += 1;
     }
   }
   return printed;
+}
+
+/** Returns why a task's log ended. @throws AppError `denied` if the token may not read it */
+async function explainEnd({ Task, Node, Error: failure = '' }: Partial<JobLogLine>): Promise<string> {
+  const { hasReason } = await import('#rpc');
+  if (hasReason(failure, 'permission-denied'))
+    throw new AppError('denied', `Error reading the logs of task ${Task}: ${failure}`);
+  return hasReason(failure, 'unknown-node') ? `its node ${Node} is no longer in the cluster` : failure;
 }
 
 const logOf = ({ Alloc, Task, Stream }: Partial<JobLogLine>): string => `${Alloc} ${Task} ${Stream}`;

@@ -94,19 +94,19 @@ async function relay(
   });
   let renewal: Promise<SavedContext> | undefined;
   const proxy = await startBrowserProxy({
-    address,
+    address: of.api.reachableAddress,
     tls: async () => {
       const { saved, tls } = apiSettings(flags, context.env);
       // A browser opens several connections at once, which share one renewal.
       if (saved) {
-        renewal ??= renewIfDue(saved, context, address).finally(() => {
+        renewal ??= renewIfDue(saved, context, of.api.address()).finally(() => {
           renewal = undefined;
         });
         await renewal;
       }
       return await transportTls(tls);
     },
-    onError: ({ message }) => ui.warn(`==> The connection to ${address} failed: ${message}`),
+    onError: ({ message }) => ui.warn(`==> The connection to ${of.api.address()} failed: ${message}`),
   });
   try {
     // Without a program that opens browsers, the user opens the printed URL.

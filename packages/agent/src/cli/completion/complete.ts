@@ -5,6 +5,7 @@
 import { ApiClient, type ApiTransport, routes } from '@serai/api';
 import { apiFlags } from '../api-flags.ts';
 import { nodeTransport } from '../connection/api.ts';
+import { serversToTry } from '../connection/server-failover.ts';
 import { apiSettings, type Environment } from '../connection/settings.ts';
 import { parseFlags } from '../flags.ts';
 import { typedLine } from './line.ts';
@@ -106,8 +107,10 @@ async function fromAgent(
   if (plan.objects === undefined) return [];
   try {
     const settings = apiSettings(parseFlags(apiFlags, plan.settings).flags, of.env);
-    const { region, namespace, token } = settings;
-    const own = of.transport ? undefined : nodeTransport(settings);
+    const { region, namespace, token, saved, anyServer } = settings;
+    // There is no time to fail over, so it asks only the server that commands try first.
+    const [address = settings.address] = saved && anyServer ? serversToTry(saved) : [];
+    const own = of.transport ? undefined : nodeTransport({ ...settings, address });
     const transport = of.transport ?? own?.send;
     if (!transport) return [];
     const names = await objectNames(new ApiClient({ region, namespace, token }, { transport }), plan.objects);

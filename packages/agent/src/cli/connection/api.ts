@@ -8,7 +8,7 @@ import { readContextIfValid, type SavedContext } from '../context/saved-context.
 import type { Flags } from '../flags.ts';
 import { NodeTransport } from './node-transport.ts';
 import { withRateLimitRetries } from './rate-limit-retry.ts';
-import { withServerFailover } from './server-failover.ts';
+import { leaderRequest, withServerFailover } from './server-failover.ts';
 import { type ApiSettings, apiSettings } from './settings.ts';
 import { transportTls } from './tls-files.ts';
 
@@ -26,6 +26,11 @@ export interface Api {
   readonly namespaceGiven: boolean;
   /** Returns the address of the agent in use, which changes when a request fails over to another server. */
   readonly address: () => string;
+  /**
+   * Returns the address for a connection that does not go through `client`, such as a WebSocket. It first fails over to
+   * another server if a request would.
+   */
+  readonly reachableAddress: () => Promise<string>;
 }
 
 /**
@@ -40,8 +45,8 @@ export function connect(context: CommandContext, flags: Flags<ApiFlag>): Api {
     return nodeTransport({ ...settings, address }, context).send;
   };
   const { saved, anyServer } = settings;
-  const direct =
-    context.transport ?? (saved && anyServer ? withServerFailover(saved, to, context) : to(current));
+  const failover = saved && anyServer && !context.transport ? withServerFailover(saved, to, context) : undefined;
+  const direct = context.transport ?? failover ?? to(current);
   const transport = withRateLimitRetries(interruptible(direct, context.signal), context);
   return {
     client: new ApiClient(
@@ -52,6 +57,15 @@ export function connect(context: CommandContext, flags: Flags<ApiFlag>): Api {
     namespace: settings.namespace === '' ? 'default' : settings.namespace,
     namespaceGiven: settings.namespace !== '',
     address: () => current,
+    reachableAddress: async () => {
+      try {
+        if (failover) await (await transport(leaderRequest)).text();
+      } catch (error) {
+        // Any other failure is left to the caller's connection, which may still succeed.
+        if (context.signal.aborted) throw error;
+      }
+      return current;
+    },
   };
 }
 

@@ -17,7 +17,8 @@ export interface BrowserProxy {
 
 /** Where a proxy for the web UI connects, and with which certificate. */
 export interface BrowserProxyTarget {
-  readonly address: string;
+  /** Called for each connection, so that it goes to a server that is reachable then. */
+  readonly address: () => Promise<string>;
   /** Called for each connection, so that a renewed certificate is used. */
   readonly tls: () => Promise<ConnectionOptions>;
   readonly onError: (error: Error) => void;
@@ -29,9 +30,9 @@ export async function startBrowserProxy({
   tls,
   onError,
 }: BrowserProxyTarget): Promise<BrowserProxy> {
-  const { hostname, port } = new URL(address);
   const sockets = new Set<Socket>();
   const relay = async (browser: Socket): Promise<void> => {
+    const { hostname, port } = new URL(await address());
     const options = await tls();
     if (browser.destroyed) return;
     const agent = connect({ ...options, host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || 443) });

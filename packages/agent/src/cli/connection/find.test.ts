@@ -13,6 +13,7 @@ function api(transport: FakeTransport, namespaceGiven = false): Api {
   return {
     client: new ApiClient({}, { transport: transport.send }),
     address: () => '',
+    reachableAddress: async () => '',
     region: '',
     namespace: 'default',
     namespaceGiven,

@@ -22,6 +22,7 @@ async function cluster(t: TestContext) {
   const failures = new Map<string, string>();
   const cutOff = new Set<string>();
   const asked: string[] = [];
+  const peers = ['10.0.0.1:4647', '10.0.0.2:4647', '10.0.0.3:4647'];
   const to =
     (address: string): ApiTransport =>
     async ({ path }) => {
@@ -29,7 +30,7 @@ async function cluster(t: TestContext) {
       const code = failures.get(address);
       if (code !== undefined) throw new AppError('unavailable', code, { context: { code } });
       const isCutOff = cutOff.has(address);
-      const all = isCutOff ? ['10.0.0.1:4647'] : ['10.0.0.1:4647', '10.0.0.2:4647', '10.0.0.3:4647'];
+      const all = isCutOff ? ['10.0.0.1:4647'] : peers;
       const statuses: Record<string, string> = {
         '/v1/status/peers': JSON.stringify(all),
         '/v1/status/leader': isCutOff ? '""' : '"10.0.0.3:4647"',
@@ -45,7 +46,7 @@ async function cluster(t: TestContext) {
       };
     };
   const command = () => withServerFailover({ address: first, directory }, to, { clock, ui });
-  return { directory, clock, ui, failures, cutOff, asked, command };
+  return { directory, clock, ui, failures, cutOff, asked, peers, to, command };
 }
 
 test('a command discovers the other servers, and a later command fails over to them', async (t) => {
@@ -115,4 +116,37 @@ test('a server without a leader is left for one that has a leader, if there is o
   await clock.advance(600_000);
   await command()({ ...get, path: '/v1/status/leader' });
   assert.deepEqual(readKnownServers(directory).others, [second, third], 'it lists only itself');
+});
+
+test('the CLI follows a cluster whose servers are all replaced, one at a time', async (t) => {
+  const { directory, failures, peers, command } = await cluster(t);
+  await command()(get);
+  for (const lost of [1, 2, 3, 4]) {
+    failures.set(`https://10.0.0.${lost}:4646`, 'EHOSTUNREACH');
+    peers.shift();
+    peers.push(`10.0.0.${lost + 3}:4647`);
+    assert.equal(await (await command()(get)).text(), `https://10.0.0.${lost + 1}:4646`);
+  }
+  const last = [5, 6, 7].map((host) => `https://10.0.0.${host}:4646`);
+  assert.deepEqual(readKnownServers(directory).others, [...last, first]);
+});
+
+test('concurrent requests that fail on one server skip only that server', async (t) => {
+  const { failures, command } = await cluster(t);
+  await command()(get);
+  failures.set(first, 'EHOSTUNREACH');
+  const send = command();
+  const answers = await Promise.all([get, get, get].map(async (each) => await (await send(each)).text()));
+  assert.deepEqual(answers, [second, second, second]);
+});
+
+test('only a read is resent after an open connection times out', async (t) => {
+  const { directory, clock, ui, to, command } = await cluster(t);
+  await command()(get);
+  const options = { context: { code: 'ETIMEDOUT' }, cause: { syscall: 'read' } };
+  const dead: ApiTransport = () => Promise.reject(new AppError('unavailable', 'timed out', options));
+  const pick = (address: string): ApiTransport => (address === first ? dead : to(address));
+  const send = withServerFailover({ address: first, directory }, pick, { clock, ui });
+  await assert.rejects(send({ ...get, method: 'PUT' }), /timed out/);
+  assert.equal(await (await send(get)).text(), second);
 });

@@ -9,6 +9,7 @@ import { AppError } from '#base';
 import type { CommandContext } from '../command.ts';
 import {
   isServerListStale,
+  type KnownServers,
   otherServerUrls,
   readKnownServers,
   writeKnownServers,
@@ -16,23 +17,33 @@ import {
 import type { SavedContext } from '../context/saved-context.ts';
 import { isLocalUrl, isLoopbackUrl } from './local-endpoint.ts';
 
-/** Error codes that mean that no part of the request reached the server. */
+/** Error codes of a server that cannot be reached. */
 const unreached = new Set(['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT']);
 /** The TLS error of a copied context whose loopback address leads to a client agent. Nothing was sent to it. */
 const wrongAgent = new Set(['ERR_TLS_CERT_ALTNAME_INVALID']);
+
+type SavedServer = Pick<SavedContext, 'address' | 'directory'> & { readonly dataDir?: string };
+
+/** Returns the addresses of the saved cluster's servers, in the order in which a CLI command tries them. */
+export function serversToTry(
+  saved: SavedServer,
+  { others }: KnownServers = readKnownServers(saved.directory),
+): readonly string[] {
+  const isLast = isCopy(saved) || (others.includes(saved.address) && !isLocalUrl(saved.address));
+  return [...new Set(isLast ? [...others, saved.address] : [saved.address, ...others])];
+}
 
 /**
  * Wraps the CLI's HTTP transport so that it fails over to the cluster's other known servers, and refreshes their cached
  * list when it is stale. Later commands start with the server that worked, unless the context's own is on this machine.
  */
 export function withServerFailover(
-  saved: Pick<SavedContext, 'address' | 'directory'> & { readonly dataDir?: string },
+  saved: SavedServer,
   to: (address: string) => ApiTransport,
   { clock, ui }: Pick<CommandContext, 'clock' | 'ui'>,
 ): ApiTransport {
   const known = readKnownServers(saved.directory);
-  const isLast = isCopy(saved) || (known.others.includes(saved.address) && !isLocalUrl(saved.address));
-  let addresses = [...new Set(isLast ? [...known.others, saved.address] : [saved.address, ...known.others])];
+  let addresses = serversToTry(saved, known);
   let send = to(addresses[0] ?? saved.address);
   let refreshed = !isServerListStale(known, clock.nowMs());
   const refreshServers = async (): Promise<void> => {
@@ -65,6 +76,7 @@ export function withServerFailover(
   };
   const sendWithFailover: ApiTransport = async (request) => {
     for (;;) {
+      const [tried] = addresses;
       try {
         const response = await send(request);
         if (response.status >= 500 && addresses.length > 1 && isRepeatable(request)) {
@@ -76,10 +88,12 @@ export function withServerFailover(
         if (!refreshed || request.path.startsWith(membersPath)) await refreshServers();
         return response;
       } catch (error) {
+        const isOtherAgent = tried === saved.address && isLoopbackUrl(tried) && wrongAgent.has(codeOf(error));
+        if (!isOtherAgent && !canResend(request, error)) throw error;
         const [failed, next] = addresses;
-        const isOtherAgent =
-          failed === saved.address && isLoopbackUrl(failed) && wrongAgent.has(codeOf(error));
-        if (next === undefined || !(isOtherAgent || unreached.has(codeOf(error)))) throw error;
+        // A concurrent request has failed over already.
+        if (failed !== tried) continue;
+        if (next === undefined) throw error;
         addresses = addresses.slice(1);
         if (!isOtherAgent) ui.warn(`==> ${failed} is unreachable: trying ${next}`);
         if (!isLocalUrl(saved.address)) refreshed = false;
@@ -108,7 +122,8 @@ function listToCache(
 /** A request for the member list also refreshes the cached servers. */
 const membersPath = '/v1/agent/members';
 
-const leaderRequest: ApiRequest = { method: 'GET', path: '/v1/status/leader', headers: {} };
+/** An HTTP request without effect that any agent answers, with which the CLI finds a reachable server. */
+export const leaderRequest: ApiRequest = { method: 'GET', path: '/v1/status/leader', headers: {} };
 
 async function hasLeader(send: ApiTransport, { signal }: ApiRequest): Promise<boolean> {
   try {
@@ -142,6 +157,14 @@ async function peers(send: ApiTransport): Promise<readonly string[]> {
 }
 
 const codeOf = (error: unknown): string => String(AppError.from(error).context?.['code']);
+
+/** Whether the server is unreachable and the request had no effect there. */
+function canResend({ method }: ApiRequest, error: unknown): boolean {
+  // An open connection to a machine that dies fails with the same codes, after the request may have arrived.
+  const { syscall } = (AppError.from(error).cause ?? {}) as { readonly syscall?: string };
+  const wasConnected = syscall === 'read' || syscall === 'write';
+  return unreached.has(codeOf(error)) && (method === 'GET' || !wasConnected);
+}
 
 /** Whether a context was copied from its server's machine, so that its loopback address leads nowhere. */
 function isCopy({ address, dataDir }: { readonly address: string; readonly dataDir?: string }): boolean {

@@ -12,7 +12,8 @@ const heartbeatMs = 10_000;
 
 /** The local port to listen on, and the session to open for each connection. */
 export interface PortForward {
-  readonly target: SocketTarget;
+  /** Called for each connection, so that it goes to a server that is reachable then. */
+  readonly target: () => Promise<SocketTarget>;
   readonly local: number;
   /** Names the remote port for the user. */
   readonly what: string;
@@ -46,7 +47,9 @@ export async function forwardPort(
   return 0;
 }
 
-async function relay({ clock }: CommandContext, socket: Socket, target: SocketTarget): Promise<void> {
+async function relay({ clock }: CommandContext, socket: Socket, find: PortForward['target']): Promise<void> {
+  const target = await find();
+  if (socket.destroyed) return;
   const session = dialWebSocket(target);
   const closed = Promise.withResolvers<string>();
   socket.on('close', () => session.terminate()).on('drain', () => session.resume());

@@ -117,6 +117,7 @@ async function loseDatabase(machines: TutorialMachines): Promise<Newcomer> {
     const page = await onLaptop(machines, `curl -sS --max-time 10 https://${host}`);
     assert.ok(Number(/Orders: (\d+)/.exec(page)?.[1]) >= orders, page);
   });
+  assert.ok(Number(await sql(machines, 'SELECT count(*) FROM orders')) >= orders, 'exec works after the loss');
   const reports = machines.alerts + (await onLaptop(machines, 'serai attention || true'));
   assert.doesNotMatch(reports, /Task worker of shop (crashed|keeps crashing)/);
   return survivor;
@@ -136,6 +137,7 @@ async function replaceMachine(
     const command = step.command.replace('203.0.113.1', survivor.address).replace(' -ingress', '');
     printed = await machines.follow({ ...step, command });
   }
+  assert.match(printed, /^Task drivers +=/m);
   const fix = /WARNING: other nodes run the ingress.*\n(.+)/.exec(printed)?.[1] ?? assert.fail(printed);
   await machines.shell(fix, spare.name);
   await holds('the cluster tolerates another loss', async () =>

@@ -2,6 +2,9 @@
 // Tests `alloc exec` against a real listener, with a terminal that the test controls.
 
 import assert from 'node:assert/strict';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import {
@@ -119,7 +122,7 @@ async function setUp(t: TestContext, serve: Serve, tasks = ['web']) {
     terminal,
   };
   const run = (...argv: readonly string[]): Promise<number> => dispatch(argv, context);
-  return { run, ui, terminal, abort, calls, alloc };
+  return { run, ui, terminal, abort, calls, alloc, context };
 }
 
 const send = (stream: RpcStream, value: unknown) =>
@@ -246,6 +249,26 @@ test('the error names an unreachable agent', async (t) => {
   const { run, ui } = await setUp(t, async () => {});
   assert.equal(await run('alloc', 'exec', '-address', 'http://127.0.0.1:1', 'a1b2', 'ls'), 1);
   assert.match(ui.err, /127\.0\.0\.1:1/);
+});
+
+test('a session goes to another server if that of the saved context is unreachable', async (t) => {
+  const { context, terminal, calls } = await setUp(t, async (stream) => {
+    await send(stream, { exited: true, result: { exit_code: 42 } });
+  });
+  const directory = await mkdtemp(join(tmpdir(), 'serai-exec-'));
+  t.after(() => rm(directory, { recursive: true, force: true }));
+  const save = (name: string, value: object): Promise<void> =>
+    writeFile(join(directory, name), JSON.stringify(value), { mode: 0o600 });
+  const later = '2999-01-01T00:00:00Z';
+  await save('servers.json', { others: [context.env['NOMAD_ADDR']], at: later });
+  await save('context.json', {
+    ...{ address: 'http://127.0.0.1:1', region: 'global', server_name: '', data_dir: '' },
+    ...{ ca_cert: '', client_cert: '', client_key: '', renew_after: later, expires: later },
+  });
+  terminal.input.end();
+  const env = { SERAI_CONTEXT: directory, NOMAD_TOKEN: 'secret' };
+  assert.equal(await dispatch(['alloc', 'exec', 'a1b2', 'ls'], { ...context, env }), 42);
+  assert.equal(calls.length, 1);
 });
 
 test('an action runs in the newest allocation, in the task that defines it', async (t) => {

@@ -45,6 +45,6 @@ exit code, or with 1 if the command could not be started.`,
       ...(flags.text('task') === '' ? {} : { task: flags.text('task') }),
     };
     const path = routes.jobs.action.path.replace(':id', encodeURIComponent(params.id));
-    return await openExecSession(context, flags, { path, query, namespace: options.namespace });
+    return await openExecSession(context, flags, { api, path, query, namespace: options.namespace });
   },
 });

@@ -4,7 +4,7 @@ import { routes } from '@serai/api';
 import { UsageError } from '#base';
 import type { ApiFlag } from '../../api-flags.ts';
 import { type CommandContext, defineCommand } from '../../command.ts';
-import { connect } from '../../connection/api.ts';
+import { type Api, connect } from '../../connection/api.ts';
 import { apiSettings } from '../../connection/settings.ts';
 import { transportTls } from '../../connection/tls-files.ts';
 import type { SocketTarget } from '../../exec/socket.ts';
@@ -48,11 +48,12 @@ not be started.`,
       command: JSON.stringify(words),
     };
     const path = routes.client.allocExec.path.replace(':id', alloc.ID);
-    return await openExecSession(context, flags, { path, query, namespace: alloc.Namespace });
+    return await openExecSession(context, flags, { api, path, query, namespace: alloc.Namespace });
   },
 });
 
 interface SessionRequest {
+  readonly api: Api;
   readonly path: string;
   readonly query: Readonly<Record<string, string>>;
   readonly namespace: string;
@@ -88,7 +89,7 @@ export async function openExecSession(
 export async function sessionTarget(
   context: CommandContext,
   flags: Flags<ApiFlag>,
-  { path, query, namespace }: SessionRequest,
+  { api, path, query, namespace }: SessionRequest,
 ): Promise<SocketTarget> {
   const settings = apiSettings(flags, context.env);
   const parameters = new URLSearchParams({
@@ -96,6 +97,7 @@ export async function sessionTarget(
     namespace,
     ...(settings.region === '' ? {} : { region: settings.region }),
   });
-  const tls = settings.address.startsWith('https://') ? await transportTls(settings.tls) : undefined;
-  return { ...settings, tls, path: `${path}?${parameters}` };
+  const address = await api.reachableAddress();
+  const tls = address.startsWith('https://') ? await transportTls(settings.tls) : undefined;
+  return { ...settings, address, tls, path: `${path}?${parameters}` };
 }

@@ -28,17 +28,14 @@ Each connection needs the permissions of "alloc exec", and is audited like it.`,
       );
     const local = Number(given ?? (/^\d+$/.test(port) ? port : 0));
     if (local > 65_535) throw new UsageError('a port is at most 65535');
-    const alloc = await targetAlloc(connect(context, flags), flags, input);
+    const api = connect(context, flags);
+    const alloc = await targetAlloc(api, flags, input);
     const task = alloc.Job?.TaskGroups?.find(({ Name }) => Name === alloc.TaskGroup)?.Tasks?.[0]?.Name ?? '';
     const path = routes.client.allocPortForward.path.replace(':id', alloc.ID);
-    const target = await sessionTarget(context, flags, {
-      path,
-      query: { task, port },
-      namespace: alloc.Namespace,
-    });
+    const request = { api, path, query: { task, port }, namespace: alloc.Namespace };
     const { forwardPort } = await import('../../exec/port-forward.ts');
     return await forwardPort(context, {
-      target,
+      target: () => sessionTarget(context, flags, request),
       local,
       what: `port ${port} of allocation ${alloc.ID.slice(0, 8)}`,
     });

@@ -49,7 +49,7 @@ export const command = defineCommand({
       task: service,
       command: JSON.stringify(pairs.length > 0 ? ['env', ...pairs, ...words] : words),
     };
-    const request = { path, query, namespace: job.Namespace, withoutTty: flags.bool('no-tty') };
+    const request = { api, path, query, namespace: job.Namespace, withoutTty: flags.bool('no-tty') };
     return await openExecSession(context, flags.withDefaults({ e: escapeFlag }), request);
   },
 });

@@ -69,7 +69,7 @@ export * from './log-search.ts';
 export * from './meta.ts';
 export * from './node-class.ts';
 export * from './node-usage.ts';
-export { oneOffJob } from './one-off.ts';
+export { isOneOffJob, oneOffJob } from './one-off.ts';
 export {
   accessorToken,
   createIndexToken,

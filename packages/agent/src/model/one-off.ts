@@ -74,6 +74,10 @@ export function oneOffJob(
   return { job, task: task.Name, warnings };
 }
 
+/** Whether a job is a one-off run of another, rather than a periodic or dispatched launch. */
+export const isOneOffJob = ({ ID, ParentID, Dispatched }: Job): boolean =>
+  ParentID !== '' && !Dispatched && /\/run-\d+-\w+$/.test(ID);
+
 function findTask(job: Job, { Group, Task: name }: OneOffRequest): { group: TaskGroup; task: Task } {
   const all = (job.TaskGroups ?? []).flatMap((group) =>
     (group.Tasks ?? []).filter(({ Lifecycle }) => !Lifecycle).map((task) => ({ group, task })),

@@ -95,8 +95,13 @@ export async function runOneOff(
     return 0;
   }
   const job = { ...parent, params: { id: run.JobID } };
+  const stop = (): Promise<unknown> =>
+    attempting(`Error stopping job ${run.JobID}`, api.client.value(routes.jobs.deregister, job));
   try {
-    return await followOneOffRun(api, context, { job, task: run.Task, evalId: run.EvalID });
+    const code = await followOneOffRun(api, context, { job, task: run.Task, evalId: run.EvalID });
+    // The user has seen the failure, and a stopped job causes no alert. The exit code stays that of the task.
+    if (code !== 0) await stop().catch((error: unknown) => context.ui.warn(describeFailure(error).message));
+    return code;
   } catch (error) {
     // Stopping a command halfway, or running it twice, may do more harm than a lost result.
     if (!context.signal.aborted && !(error instanceof NotStartedError)) {
@@ -108,7 +113,7 @@ export async function runOneOff(
       return exit.notRun;
     }
     // Otherwise it would run later, or go on, with nobody to see its result.
-    await attempting(`Error stopping job ${run.JobID}`, api.client.value(routes.jobs.deregister, job));
+    await stop();
     if (context.signal.aborted) return exit.interrupted;
     throw error;
   }

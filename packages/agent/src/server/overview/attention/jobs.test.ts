@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { make, TaskEvent, TaskState } from '@serai/api';
+import { type Job, make, TaskEvent, TaskState } from '@serai/api';
 import type { StateReader } from '#state';
 import { mockAlloc, mockJob } from '#testing';
 import { jobIssues } from './jobs.ts';
@@ -158,4 +158,23 @@ test('tasks that each restarted once, as after a restart of Docker, are not repo
   };
   assert.doesNotMatch(reported(1), /keeps crashing/);
   assert.match(reported(2), /keeps crashing/);
+});
+
+test('the alert for a failed one-off run waits for the CLI to stop it, but not that of another launch', () => {
+  const delays = (ID: string, more: Partial<Job> = {}): unknown[] => {
+    const job = mockJob({ ID, ParentID: 'shop', Type: 'batch', ...more });
+    const TaskGroup = job.TaskGroups?.[0]?.Name;
+    const failed = { ...mockAlloc(), Job: job, TaskGroup, ClientStatus: 'failed', ModifyTime: 0 };
+    const state = {
+      allocsByJob: () => [failed],
+      evalsByJob: () => [],
+      latestDeployment: () => undefined,
+      deploymentsByJob: () => [],
+    };
+    return jobIssues(state as unknown as StateReader, job).map(({ notifyFromMs = 0 }) => notifyFromMs);
+  };
+  assert.deepEqual(delays('shop/run-1798712550-6a2b0424'), [30_000]);
+  assert.deepEqual(delays('shop/run-1798712550-6a2b0424', { Stop: true }), []);
+  assert.deepEqual(delays('shop/periodic-1798712550'), [0]);
+  assert.deepEqual(delays('shop/dispatch-a/run-1798712550-6a2b0424', { Dispatched: true }), [0]);
 });

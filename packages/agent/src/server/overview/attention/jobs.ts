@@ -3,7 +3,7 @@
 
 import { type Allocation, crashRestarts, isRequestedRestart, type Job } from '@serai/api';
 import { shellQuote } from '#base';
-import { isAllocRestartPending, isAllocRestartRetried, isSystemLike } from '#model';
+import { isAllocRestartPending, isAllocRestartRetried, isOneOffJob, isSystemLike } from '#model';
 import { dependencyWaitMessage, isOrdinaryWait, isVolumeHeld } from '#scheduler';
 import type { StateReader } from '#state';
 import { failingCheckIssue } from './checks.ts';
@@ -22,6 +22,8 @@ const singleCrashMs = 2 * minuteMs;
 const slowStartMs = 2 * minuteMs;
 /** How long a failed batch job is reported, in milliseconds. */
 const batchMs = 24 * hourMs;
+/** Time that the CLI has to print a failed one-off run and stop its job before an alert is sent, in milliseconds. */
+const oneOffAlertDelayMs = 30_000;
 /** Number of restarts from which a task counts as crashing. */
 const manyRestarts = 2;
 
@@ -251,6 +253,7 @@ function failedAllocIssue(view: JobView): Issue | undefined {
     sinceMs,
     count: missing.length,
     ...(isBatch ? { goneMs: sinceMs + batchMs } : {}),
+    ...(isOneOffJob(job) ? { notifyFromMs: sinceMs + oneOffAlertDelayMs } : {}),
   };
 }
 

@@ -23,6 +23,7 @@ const tables = [
   'services',
   'serviceChecks',
   'nodes',
+  'networkMembers',
   'aclTokens',
   'pkiAuthorities',
   'pkiHolders',

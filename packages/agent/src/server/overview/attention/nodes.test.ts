@@ -3,9 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { conditionAttributes, DriverInfo, make, serverAttribute } from '@serai/api';
+import type { StateReader } from '#state';
 import { mockNode } from '#testing';
 import { nodeDescriptions } from '../../nodes/node-status.ts';
-import { nodeIssues } from './nodes.ts';
+import { brokenLinkIssues, nodeIssues } from './nodes.ts';
 
 test("a ready node's host conditions need attention, except for open ports", () => {
   const Attributes = conditionAttributes([
@@ -55,4 +56,20 @@ test('a revoked node is to be removed, not restarted', () => {
   assert.deepEqual([client?.kind, client?.command], ['node-revoked', 'serai node remove m3']);
   assert.doesNotMatch(client?.next ?? '', /restart/);
   assert.deepEqual([client?.severity, server?.severity], ['low', 'high']);
+});
+
+test('a broken link is an issue only if its peer is ready and sends heartbeats', () => {
+  const Attributes = conditionAttributes([
+    { kind: 'operation', id: 'cluster-link', what: 'm1 does not respond', fix: 'allow UDP port 4651' },
+  ]);
+  const node = mockNode({ Name: 'm2', Attributes });
+  const found = (Status: string, State: string, silent = new Map<string, number>()): string[] => {
+    const state = { get: () => ({ Paths: [{ NodeID: 'm1', State }] }), node: () => ({ Status }) };
+    const links = brokenLinkIssues(state as unknown as StateReader, node, silent);
+    return [...nodeIssues([node]), ...links].map(({ what }) => what);
+  };
+  assert.deepEqual(found('ready', 'broken'), ['Node m2 fails the host check (cluster-link)']);
+  assert.deepEqual(found('down', 'broken'), []);
+  assert.deepEqual(found('ready', 'broken', new Map([['m1', 1]])), []);
+  assert.deepEqual(found('ready', 'connecting'), [], 'the peer has just returned');
 });

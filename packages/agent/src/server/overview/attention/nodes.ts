@@ -3,6 +3,7 @@
 
 import { type Node, type NodeCondition, nodeConditions, serverAttribute } from '@serai/api';
 import { shellQuote } from '#base';
+import type { StateReader } from '#state';
 import { nodeDescriptions } from '../../nodes/node-status.ts';
 import { conditionIssue } from './conditions.ts';
 import { truncateMessage } from './failures.ts';
@@ -12,6 +13,8 @@ import { downMachineAdvice, type Issue } from './issue.ts';
 const maxSingle = 3;
 /** Maximum number of node names in a combined issue. */
 const maxNames = 5;
+/** The condition of a node that gets no response from a peer in the cluster network. */
+const linkCondition = 'cluster-link';
 
 /**
  * Returns problems for the operator's attention list: nodes that are down, disconnected, draining, ineligible, or have
@@ -49,6 +52,26 @@ export function silentNodeIssue(node: Node, sinceMs: number): Issue {
     ...downMachineAdvice(node.Name),
     sinceMs,
   };
+}
+
+/**
+ * Returns a node's broken link, if it leads to a node that is ready and not among the `silent` ones. The condition alone
+ * does not say so: a node notices a dead peer before the servers do, and updates its conditions only periodically.
+ */
+export function brokenLinkIssues(
+  state: StateReader,
+  node: Node,
+  silent: ReadonlyMap<string, number>,
+): Issue[] {
+  const link = nodeConditions(node.Attributes).find(({ id }) => id === linkCondition);
+  if (!link || node.Status !== 'ready') return [];
+  const isPeerUp = state
+    .get('networkMembers', node.ID)
+    ?.Paths.some(
+      ({ NodeID, State }) =>
+        State === 'broken' && state.node(NodeID)?.Status === 'ready' && !silent.has(NodeID),
+    );
+  return isPeerUp ? [conditionIssue({ ...ofNode(node), kind: 'node-condition' }, link)] : [];
 }
 
 function issuesOf(node: Node): Issue[] {
@@ -154,11 +177,11 @@ const effects: Readonly<Partial<Record<NodeCondition['kind'], string>>> = {
   pressure: 'it gets only the allocations that fit nowhere else',
 };
 
-/** Open ports are left to the security audit, since they may be meant to be open. */
+/** Open ports are left to the security audit, since they may be meant to be open, and links to `brokenLinkIssues`. */
 function conditions(node: Node): Issue[] {
   if (node.Status !== 'ready') return [];
   return nodeConditions(node.Attributes)
-    .filter(({ kind }) => kind !== 'exposure')
+    .filter(({ kind, id }) => kind !== 'exposure' && id !== linkCondition)
     .map((each) => conditionIssue({ ...ofNode(node), kind: 'node-condition' }, each, effects[each.kind]));
 }
 

@@ -18,7 +18,7 @@ import type { DetailSource, Issue } from './issue.ts';
 import { jobView } from './job-view.ts';
 import { jobIssues } from './jobs.ts';
 import { heldVolumes } from './machines.ts';
-import { silentNodeIssue } from './nodes.ts';
+import { brokenLinkIssues, silentNodeIssue } from './nodes.ts';
 import { PlacementExplainer } from './placement-explainer.ts';
 import { replicationIssues, serverIssues, unreplicatingServerIssues } from './servers.ts';
 import {
@@ -161,6 +161,7 @@ function otherParts(context: OverviewContext, nodeIssues: FindNodeIssues): reado
         return [
           ...ofNodes(state),
           ...nodeIssues(nodes, (node) => [silentNodeIssue(node, silent.get(node.ID) ?? 0)]),
+          ...nodeIssues(state.nodes(), (node) => brokenLinkIssues(state, node, silent)),
           ...ingressNodeIssues(state, context.ingressNodes),
         ];
       },

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Attention issues for deployments.
 
-import type { Deployment, DeploymentState } from '@serai/api';
+import type { Deployment, DeploymentState, Job } from '@serai/api';
 import { shellQuote } from '#base';
-import { restoredVersion } from '#model';
+import { findTaskGroup, jobSpecChanged, restoredVersion } from '#model';
 import { lastFailure } from './failures.ts';
 import type { Issue } from './issue.ts';
 import { type JobView, jobCommand, jobIssueSubject } from './job-view.ts';
@@ -21,20 +21,41 @@ const rolledBackMs = 3_600_000;
 /** How long healthy canaries wait for promotion before a notification is sent, in milliseconds. */
 const promotionAlertDelayMs = 300_000;
 
-/** Reports the failed deployment whose automatic rollback created the job's current version. */
+/** Whether a version of a job differs from the one before it in its counts, and in nothing else. */
+function isScaled(job: Job, before: Job): boolean {
+  const TaskGroups = (before.TaskGroups ?? []).map((group) => ({
+    ...group,
+    Count: findTaskGroup(job, group.Name)?.Count ?? 0,
+  }));
+  return jobSpecChanged(before, job) && !jobSpecChanged({ ...before, TaskGroups }, job);
+}
+
+/** Returns the automatic rollback that created the job's current version. Scaling since then has not fixed its cause. */
+function lastRollback({ state, job }: JobView): { previous: Deployment; restored: Job } | undefined {
+  const failures = state.deploymentsByJob(job.Namespace, job.ID).filter(({ Status }) => Status === 'failed');
+  const versions = failures.length > 0 ? state.jobVersions(job.Namespace, job.ID) : [];
+  for (const [at, restored] of versions.entries()) {
+    const previous = failures.find((deployment) => restoredVersion(restored, deployment) !== undefined);
+    if (previous) return { previous, restored };
+    const before = versions[at + 1];
+    if (!before || !isScaled(restored, before)) break;
+  }
+  return undefined;
+}
+
+/** Reports the failed deployment whose automatic rollback is still in effect. */
 function rolledBack(view: JobView): readonly Issue[] {
-  const { state, job } = view;
-  const previous = state
-    .deploymentsByJob(job.Namespace, job.ID)
-    .find((deployment) => restoredVersion(job, deployment) !== undefined);
-  if (!previous) return [];
-  const sinceMs = job.SubmitTime / 1e6;
+  const rollback = lastRollback(view);
+  if (!rollback) return [];
+  const { job } = view;
+  const { previous, restored } = rollback;
+  const sinceMs = restored.SubmitTime / 1e6;
   return [
     {
       ...jobIssueSubject(job),
       kind: 'deployment-rolled-back',
       severity: 'medium',
-      what: `Version ${previous.JobVersion} of ${job.ID} failed and was rolled back to version ${restoredVersion(job, previous)}`,
+      what: `Version ${previous.JobVersion} of ${job.ID} failed and was rolled back to version ${restoredVersion(restored, previous)}`,
       why: reason(view, previous),
       next: 'fix the error, then deploy again',
       command: jobCommand('job deployments', job),

@@ -178,3 +178,33 @@ test('the alert for a failed one-off run waits for the CLI to stop it, but not t
   assert.deepEqual(delays('shop/periodic-1798712550'), [0]);
   assert.deepEqual(delays('shop/dispatch-a/run-1798712550-6a2b0424', { Dispatched: true }), [0]);
 });
+
+test('a rollback stays an issue when the job is scaled, and ends with its next release', () => {
+  const base = mockJob();
+  const version = (Version: number, Count: number, release: string): Job => ({
+    ...base,
+    ...{ Version, Meta: { release } },
+    TaskGroups: (base.TaskGroups ?? []).map((group) => ({ ...group, Count })),
+  });
+  const failed = {
+    ...{ Status: 'failed', JobCreateIndex: base.CreateIndex, JobVersion: 1 },
+    StatusDescription: 'Failed due to unhealthy allocations - rolling back to job version 0',
+  };
+  const versions = [version(1, 1, 'bad'), version(0, 1, 'good')];
+  const after = (job: Job): string[] => {
+    versions.unshift(job);
+    const state = {
+      allocsByJob: () => [],
+      jobVersions: () => versions,
+      evalsByJob: () => [],
+      latestDeployment: () => undefined,
+      deploymentsByJob: () => [failed],
+    };
+    return jobIssues(state as unknown as StateReader, job).map(({ what }) => what);
+  };
+  const rollback = [`Version 1 of ${base.ID} failed and was rolled back to version 0`];
+  assert.deepEqual(after(version(2, 1, 'good')), rollback);
+  assert.deepEqual(after(version(3, 3, 'good')), rollback);
+  assert.deepEqual(after(version(4, 2, 'good')), rollback);
+  assert.deepEqual(after(version(5, 3, 'fixed')), []);
+});

@@ -47,6 +47,30 @@ test('a release that was interrupted has not failed, and one that failed says wh
   assert.deepEqual(await outcome('failed', 'failed'), { kind: 'failed', allocs: [], isRolledBack: false });
 });
 
+test('a release names the services that stop first, and after a failure those that it had restarted', async () => {
+  const DesiredTGUpdates = {
+    db: { DestructiveUpdate: 1 },
+    queue: { DestructiveUpdate: 1 },
+    redis: { DestructiveUpdate: 0 },
+    web: { DestructiveUpdate: 1, Surge: 1 },
+  };
+  const allocs = Object.entries({ db: 7, queue: 2, web: 7 }).map(([TaskGroup, CreateIndex]) => ({
+    TaskGroup,
+    CreateIndex,
+  }));
+  const replies = [
+    [routes.jobs.plan, { Warnings: '', Annotations: { DesiredTGUpdates } }],
+    [routes.jobs.register, { EvalID: 'e', Warnings: '', JobModifyIndex: 5 }],
+    [routes.jobs.deployment, { Status: 'successful', JobSpecModifyIndex: 9 }],
+    [routes.jobs.allocations, allocs],
+  ] as const;
+  const steps: string[] = [];
+  const session = sessionWith(replies, { follow: async () => 'failed', step: (text: string) => steps.push(text) });
+  const outcome = await applyRelease(session, { request: {} } as never, plan);
+  assert.deepEqual(steps, ['Restarting, with the old instance stopped first: db, queue']);
+  assert.deepEqual(outcome, { kind: 'failed', allocs: [], isRolledBack: true, restarted: ['db'] });
+});
+
 test('nodes are not requested with a token that may not read them', async () => {
   const session = sessionWith([[routes.aclExplain.may, { Answers: [{ Allowed: false }] }]]);
   assert.equal(await readableNodes(session), undefined);

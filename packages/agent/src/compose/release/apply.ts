@@ -12,7 +12,7 @@ import {
   Variable,
 } from '@serai/api';
 import { AppError, counted } from '#base';
-import { noIngressNodeWarning } from '#model';
+import { findTaskGroup, noIngressNodeWarning, runsOnce } from '#model';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
 import { tasksOf } from './converted-job.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
@@ -41,7 +41,13 @@ export interface ApplySession extends ComposeSession {
 export type ReleaseOutcome =
   | { readonly kind: 'released' | 'blocked' | 'interrupted' }
   | { readonly kind: 'registered'; readonly evalId: string }
-  | { readonly kind: 'failed'; readonly allocs: readonly AllocListStub[]; readonly isRolledBack: boolean }
+  | {
+      readonly kind: 'failed';
+      readonly allocs: readonly AllocListStub[];
+      readonly isRolledBack: boolean;
+      /** The services that were down for a time, because the release had replaced them before it failed. */
+      readonly restarted?: readonly string[];
+    }
   | { readonly kind: 'unplaced'; readonly groups: Readonly<Record<string, AllocMetric>> };
 
 /** Applies the plan of a release. */
@@ -57,7 +63,7 @@ export async function applyRelease(
     await stopComposeJob(session, id);
     await session.client.value(routes.jobs.deregister, { params: { id }, query: { purge: true } });
   }
-  const groups = await unplacedGroups(session, seen, plan);
+  const { unplaced: groups, stopping } = await dryRun(session, seen, plan);
   if (Object.keys(groups).length > 0) return { kind: 'unplaced', groups };
   await storeVariable(session, seen, plan);
   const running = previous && !previous.Stop && previous.Type !== 'batch' ? previous : undefined;
@@ -67,10 +73,11 @@ export async function applyRelease(
       'Services move to other groups, so the project stops first. If this command ends early, run it again.',
     );
     await stopComposeJob(session, id);
-  }
+  } else if (stopping.length > 0)
+    session.step(`Restarting, with the old instance stopped first: ${stopping.join(', ')}`);
   if (seen.isMigration && local) return await migrate(session, { seen, plan, local });
   if (local && plan.stack.usesLocalData) await keepStopped(session, local);
-  const outcome = await register(session, seen, plan);
+  const outcome = await register(session, seen, plan, stopping);
   if (running && plan.stopsFirst && outcome.kind === 'failed') {
     session.step(`Going back to version ${running.Version}`);
     await stopComposeJob(session, id);
@@ -125,14 +132,15 @@ function explainDenial({ warn }: ComposeSession, { job, requirements }: ReleaseP
     warn('With -volumes=host, named volumes need no node setting, but start empty.');
 }
 
-async function unplacedGroups(
+/** Returns the groups that can't be placed, and those whose running instance stops before its replacement starts. */
+async function dryRun(
   session: ComposeSession,
   { request }: Inspection,
   plan: ReleasePlan,
-): Promise<Readonly<Record<string, AllocMetric>>> {
+): Promise<{ unplaced: Readonly<Record<string, AllocMetric>>; stopping: readonly string[] }> {
   const input = { params: { id: plan.job.ID }, body: { Job: plan.spec, Diff: false } };
   const planning = session.client.value(routes.jobs.plan, input);
-  const { FailedTGAllocs, Warnings } = await planning.catch((error: unknown) => {
+  const { Annotations, FailedTGAllocs, Warnings } = await planning.catch((error: unknown) => {
     explainDenial(session, plan, error);
     throw error;
   });
@@ -141,7 +149,11 @@ async function unplacedGroups(
       'conflict',
       `the containers keep running, because their sites would be unreachable: ${noIngressNodeWarning}. To keep Traefik instead, pass -ingress=false`,
     );
-  return FailedTGAllocs ?? {};
+  const stopping = Object.entries(Annotations?.DesiredTGUpdates ?? {})
+    .filter(([, { DestructiveUpdate, Surge }]) => DestructiveUpdate > (Surge ?? 0))
+    .map(([name]) => name)
+    .filter((name) => !runsOnce(findTaskGroup(plan.job, name)));
+  return { unplaced: FailedTGAllocs ?? {}, stopping };
 }
 
 async function storeVariable(
@@ -169,6 +181,7 @@ async function register(
   session: ApplySession,
   seen: Inspection,
   { job, spec, hcl, stack, pulled }: ReleasePlan,
+  stopping: readonly string[] = [],
 ): Promise<ReleaseOutcome> {
   // A secret or an image may have been fixed since a failure, although the job is unchanged.
   const body = {
@@ -193,7 +206,12 @@ async function register(
   if (kind === 'failed') {
     const latest = await session.client.value(routes.jobs.deployment, { params: { id: job.ID } });
     const isRolledBack = latest?.Status === 'successful' && latest.JobSpecModifyIndex > JobModifyIndex;
-    return { kind, allocs: [], isRolledBack };
+    if (stopping.length === 0) return { kind, allocs: [], isRolledBack };
+    const all = await session.client.value(routes.jobs.allocations, { params: { id: job.ID } });
+    const restarted = stopping.filter((name) =>
+      all?.some(({ TaskGroup, CreateIndex }) => TaskGroup === name && CreateIndex > JobModifyIndex),
+    );
+    return { kind, allocs: [], isRolledBack, restarted };
   }
   if (kind !== 'released') return { kind };
   const allocs = await awaitComposeStart(session, job.ID);

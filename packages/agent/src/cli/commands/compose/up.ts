@@ -25,7 +25,7 @@ export const command = defineCommand({
   help: `
 Runs or updates the Compose project in the working directory as a job, with one group for each service. It builds and
 pushes the images and mounted files, replaces the services that have changed, waits until they are healthy, and prints
-the project's URLs. If the release fails, the previous one keeps serving. -verbose shows all notes.
+the project's URLs. If the release fails, the previous one is restored. -verbose shows all notes.
 
 -migrate takes over a project that Docker Compose runs on this machine, with the data in its volumes. It stops the
 containers only after the cluster has accepted the job's plan, and starts them again if the job fails.
@@ -113,7 +113,8 @@ async function release(context: CommandContext, flags: FlagsOf<typeof command>):
       ui.error(`==> The release of "${id}" continues in the cluster: see "serai compose ps"`);
       return monitorExit.error;
     case 'failed': {
-      const serving = outcome.isRolledBack ? '. The previous release is serving' : '';
+      const again = outcome.restarted?.length ? ` again, after a restart of ${outcome.restarted.join(', ')}` : '';
+      const serving = outcome.isRolledBack ? `. The previous release is serving${again}` : '';
       ui.error([`==> Failed to release "${id}"${serving}`, ...taskProblems(outcome.allocs)].join('\n    '));
       return monitorExit.error;
     }

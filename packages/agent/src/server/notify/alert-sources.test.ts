@@ -7,7 +7,7 @@ import { mockJob, mockTask, mockTaskGroup, mockUpdate, TestCluster } from '#test
 import type { Issue } from '../overview/attention/issue.ts';
 import { AlertSources, leadingIssue } from './alert-sources.ts';
 
-test('an alert for a promotion is held until the canaries have been healthy for five minutes', async (t) => {
+test('an alert for a promotion is held until the canaries have been healthy for a minute', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNodes(2);
   const web = (CPU: number) =>
@@ -34,8 +34,8 @@ test('an alert for a promotion is held until the canaries have been healthy for 
   await cluster.run(web(100));
   await cluster.advance(30_000);
   await cluster.run(web(110));
-  assert.deepEqual(await heldAfter(240_000), [true]);
-  assert.deepEqual(await heldAfter(100_000), [false]);
+  assert.deepEqual(await heldAfter(40_000), [true]);
+  assert.deepEqual(await heldAfter(50_000), [false]);
 });
 
 test('a check that has only just begun to fail does not hold back the alert for a crash', () => {

@@ -19,7 +19,7 @@ export function deploymentIssues(view: JobView): readonly Issue[] {
 /** How long an automatic rollback is reported, in milliseconds. */
 const rolledBackMs = 3_600_000;
 /** How long healthy canaries wait for promotion before a notification is sent, in milliseconds. */
-const promotionAlertDelayMs = 300_000;
+const promotionAlertDelayMs = 60_000;
 
 /** Whether a version of a job differs from the one before it in its counts, and in nothing else. */
 function isScaled(job: Job, before: Job): boolean {

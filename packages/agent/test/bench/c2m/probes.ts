@@ -7,6 +7,8 @@ import { challengeJob } from './world.ts';
 
 /** Interval between probe jobs, in milliseconds. */
 const everyMs = 250;
+/** Maximum number of probes that wait. More would slow a busy program further, and fill the cluster's spare capacity. */
+const maxPending = 100;
 
 /** Returns a job with one task. */
 export function probeJob(id: string): Job {
@@ -52,6 +54,7 @@ export class Probes {
   }
 
   #send(): void {
+    if (this.#pending.size >= maxPending) return;
     const id = `probe-${this.#registrations.length}`;
     this.#pending.set(id, performance.now());
     this.#registrations.push(this.#cluster.register(probeJob(id)));

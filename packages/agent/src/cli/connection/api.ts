@@ -45,7 +45,8 @@ export function connect(context: CommandContext, flags: Flags<ApiFlag>): Api {
     return nodeTransport({ ...settings, address }, context).send;
   };
   const { saved, anyServer } = settings;
-  const failover = saved && anyServer && !context.transport ? withServerFailover(saved, to, context) : undefined;
+  const failover =
+    saved && anyServer && !context.transport ? withServerFailover(saved, to, context) : undefined;
   const direct = context.transport ?? failover ?? to(current);
   const transport = withRateLimitRetries(interruptible(direct, context.signal), context);
   return {

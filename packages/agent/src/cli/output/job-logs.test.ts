@@ -29,7 +29,8 @@ test('a broken log stream is an error unless the user interrupted it', async () 
 test('a task on a removed node is reported once, with the name of the node', async () => {
   const ui = new FakeTerminal();
   const lines = ['stdout', 'stderr'].map(
-    (Stream) => `${JSON.stringify({ Alloc: 'aa', Task: 'db', Node: 'm1', Stream, Error: 'Unknown node "c6"' })}\n`,
+    (Stream) =>
+      `${JSON.stringify({ Alloc: 'aa', Task: 'db', Node: 'm1', Stream, Error: 'Unknown node "c6"' })}\n`,
   );
   await printJobLogs({ ui, signal: new AbortController().signal }, Readable.from(lines), { json: false });
   assert.equal(ui.out, 'aa db | (log ended: its node m1 is no longer in the cluster)\n');

@@ -65,7 +65,10 @@ test('a release names the services that stop first, and after a failure those th
     [routes.jobs.allocations, allocs],
   ] as const;
   const steps: string[] = [];
-  const session = sessionWith(replies, { follow: async () => 'failed', step: (text: string) => steps.push(text) });
+  const session = sessionWith(replies, {
+    follow: async () => 'failed',
+    step: (text: string) => steps.push(text),
+  });
   const outcome = await applyRelease(session, { request: {} } as never, plan);
   assert.deepEqual(steps, ['Restarting, with the old instance stopped first: db, queue']);
   assert.deepEqual(outcome, { kind: 'failed', allocs: [], isRolledBack: true, restarted: ['db'] });

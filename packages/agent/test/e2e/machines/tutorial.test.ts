@@ -117,7 +117,10 @@ async function loseDatabase(machines: TutorialMachines): Promise<Newcomer> {
     const page = await onLaptop(machines, `curl -sS --max-time 10 https://${host}`);
     assert.ok(Number(/Orders: (\d+)/.exec(page)?.[1]) >= orders, page);
   });
-  assert.ok(Number(await sql(machines, 'SELECT count(*) FROM orders')) >= orders, 'exec works after the loss');
+  assert.ok(
+    Number(await sql(machines, 'SELECT count(*) FROM orders')) >= orders,
+    'exec works after the loss',
+  );
   const reports = machines.alerts + (await onLaptop(machines, 'serai attention || true'));
   assert.doesNotMatch(reports, /Task worker of shop (crashed|keeps crashing)/);
   return survivor;

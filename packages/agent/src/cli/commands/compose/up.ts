@@ -113,7 +113,9 @@ async function release(context: CommandContext, flags: FlagsOf<typeof command>):
       ui.error(`==> The release of "${id}" continues in the cluster: see "serai compose ps"`);
       return monitorExit.error;
     case 'failed': {
-      const again = outcome.restarted?.length ? ` again, after a restart of ${outcome.restarted.join(', ')}` : '';
+      const again = outcome.restarted?.length
+        ? ` again, after a restart of ${outcome.restarted.join(', ')}`
+        : '';
       const serving = outcome.isRolledBack ? `. The previous release is serving${again}` : '';
       ui.error([`==> Failed to release "${id}"${serving}`, ...taskProblems(outcome.allocs)].join('\n    '));
       return monitorExit.error;

@@ -11,7 +11,8 @@ async function run(ExitCode: number, stop: () => void = () => {}): Promise<unkno
   const web = { StartedAt: '2026-01-01T00:00:00Z', Events: [{ Type: 'Terminated', ExitCode }] };
   const client = {
     value: async (route: unknown, { params }: { params: { id: string } }) => {
-      if (route === routes.jobs.runTask) return { JobID: 'shop/run-1', Task: 'web', EvalID: 'e', Warnings: '' };
+      if (route === routes.jobs.runTask)
+        return { JobID: 'shop/run-1', Task: 'web', EvalID: 'e', Warnings: '' };
       assert.equal(route, routes.jobs.deregister);
       stop();
       stopped.push(params.id);

@@ -155,7 +155,8 @@ const dropped = new Set(['level', 'ts', 'caller', 'msg', 'stacktrace']);
 const harmless =
   /strongly discouraged|TCP streaming connection|find remote peer|exceeded recommended request limit|simple token is not|grpc server on single port|learner is not ready/;
 /** Errors that etcd logs for its own listeners and Raft node when it is stopped. */
-const shutdownErrors = /^(http: Server closed|mux: server closed|raft: stopped|accept .*: use of closed network connection)$/;
+const shutdownErrors =
+  /^(http: Server closed|mux: server closed|raft: stopped|accept .*: use of closed network connection)$/;
 /** The error that a new member logs until it has received its first entries. */
 const newMemberError = /missing term information$/;
 

@@ -22,7 +22,7 @@ import {
 } from '@serai/api';
 import { AppError, nullLogger, systemClock } from '#base';
 import { LocalCaller, Router, type RpcStream } from '#rpc';
-import { FakeTerminal, mockAlloc, mockJob, mockTask, mockTaskGroup, testHttp } from '#testing';
+import { FakeTerminal, freePort, mockAlloc, mockJob, mockTask, mockTaskGroup, testHttp } from '#testing';
 import type { CommandContext } from '../../../src/cli/command.ts';
 import { dispatch } from '../../../src/cli/run.ts';
 import type { LocalTerminal } from '../../../src/cli/terminal.ts';
@@ -262,7 +262,7 @@ test('a session goes to another server if that of the saved context is unreachab
   const later = '2999-01-01T00:00:00Z';
   await save('servers.json', { others: [context.env['NOMAD_ADDR']], at: later });
   await save('context.json', {
-    ...{ address: 'http://127.0.0.1:1', region: 'global', server_name: '', data_dir: '' },
+    ...{ address: `http://127.0.0.1:${await freePort()}`, region: 'global', server_name: '', data_dir: '' },
     ...{ ca_cert: '', client_cert: '', client_key: '', renew_after: later, expires: later },
   });
   terminal.input.end();

@@ -11,7 +11,7 @@ import { PassThrough, Readable } from 'node:stream';
 import { test } from 'node:test';
 import { LogConfig, make } from '@serai/api';
 import { type Clock, nullLogger } from '#base';
-import { VirtualClock } from '#testing';
+import { until, VirtualClock } from '#testing';
 import type { TaskPaths } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { LogCollector } from './log-collector.ts';
@@ -148,5 +148,10 @@ test('a collector stops without waiting for its next attempt to reach the daemon
   );
   await collector.resume();
   await clock.waitForTimers();
-  await collector.abandon();
+  let hasStopped = false;
+  void collector.abandon().then(() => {
+    hasStopped = true;
+  });
+  // The virtual clock stands still, so the pause before the next attempt never ends.
+  await until(() => hasStopped);
 });

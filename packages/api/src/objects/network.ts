@@ -41,6 +41,10 @@ export const NetworkEndpoint = struct('NetworkEndpoint', {
   Names: list(str),
   /** The names for which it is ready to get connections. */
   Ready: list(str),
+  /** Set while its node's agent is silent. Nobody checks it then, so it counts as gone once its machine stops responding. */
+  Stale: opt(bool),
+  /** The names that another instance has taken over, as a new primary does. Its connections through them are ended. */
+  Superseded: opt(list(str)),
   /** Its index within its group. */
   Index: int,
   /** Of several allocations with one index, the one with the highest rank gets the instance name. */

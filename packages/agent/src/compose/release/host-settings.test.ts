@@ -17,7 +17,9 @@ const hostSettingNotes = (
 ): string[] => notesOf(groups, settings, new Map());
 
 const open = groupsOf({ ports: ['8080:80'] });
-const stock = '-A DOCKER-USER -j SERAI-FORWARD-0463a06a\n-A DOCKER-USER -j RETURN\n';
+const stock = ['SERAI-CLUSTER-0463a06a', 'SERAI-FORWARD-0463a06a', 'RETURN']
+  .map((target) => `-A DOCKER-USER -j ${target}\n`)
+  .join('');
 const closed = `-A DOCKER-USER -i eth0 -p tcp -m tcp --dport 80 -j DROP\n${stock}`;
 const none = { proxyFile: undefined, dns: {}, firewall: stock };
 

@@ -19,9 +19,9 @@ const portsOf = (groups: readonly Group[]) =>
 const publishesPorts = (groups: readonly Group[]): boolean =>
   portsOf(groups).some(({ HostNetwork }) => HostNetwork !== 'loopback');
 
-/** Returns the rules of `DOCKER-USER` that may block a packet. */
+/** Returns the rules of `DOCKER-USER` that may block a packet, other than the jumps to Serai's own chains. */
 function blockingRules(firewall: string): string[] {
-  const harmless = / -j (ACCEPT|RETURN|LOG|SERAI-FORWARD-\w+)( |$)/;
+  const harmless = / -j (ACCEPT|RETURN|LOG|SERAI-[\w-]+)( |$)/;
   return firewall.split('\n').filter((line) => line.startsWith('-A DOCKER-USER ') && !harmless.test(line));
 }
 

@@ -86,6 +86,7 @@ export * from './paging/sorted-page.ts';
 export * from './plan.ts';
 export * from './pushed-images.ts';
 export * from './quota.ts';
+export * from './readiness.ts';
 export { unqualifiedVolumeName, withCreatedVolumes } from './release/created-volumes.ts';
 export { excludeEachOther } from './release/exclusive.ts';
 export {
@@ -115,7 +116,6 @@ export * from './rollback.ts';
 export * from './rollout.ts';
 export * from './secret-plugins.ts';
 export { secretReferences } from './secret-references.ts';
-export * from './service-health.ts';
 export { hasTaskEnded } from './task-ended.ts';
 export * from './tasks-updated.ts';
 export * from './validate/acl.ts';

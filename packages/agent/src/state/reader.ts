@@ -24,8 +24,8 @@ import type {
 import {
   type CsiClaimRow,
   type CsiVolumeRow,
+  checkReadiness,
   hasCsiController,
-  isFailingServiceCheck,
   noQuotaUsage,
   type QuotaUsage,
 } from '#model';
@@ -253,7 +253,7 @@ export abstract class StateReader {
   }
   hasFailingChecks(allocId: string): boolean {
     return this.servicesByAlloc(allocId).some(({ ID }) =>
-      this.get('serviceChecks', ID)?.Checks?.some(isFailingServiceCheck),
+      this.get('serviceChecks', ID)?.Checks?.some((check) => checkReadiness(check) === 'failing'),
     );
   }
   nodeAllocs(nodeId: string): NodeAllocSummary {

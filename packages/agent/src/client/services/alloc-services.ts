@@ -7,7 +7,7 @@ import type { KeyedSemaphore } from '#base';
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import type { CheckOutcome } from '#checks';
 import type { DriverNetwork } from '#drivers';
-import { findTaskGroup, groupSurge, isAllocRestarting } from '#model';
+import { findTaskGroup, isAllocRestarting } from '#model';
 import { type CheckHealth, CheckRunner, type CheckRunnerDependencies } from '../checks/check-runner.ts';
 import { isAwaited } from '../checks/check-state.ts';
 import type { PlannedCheck } from '../checks/planned-check.ts';
@@ -27,19 +27,7 @@ import {
   type ServicePlanInput,
 } from './service-plan.ts';
 import { isServiceReady, isServiceRegistered, type ReadinessInput } from './service-readiness.ts';
-
-/**
- * Timeout in milliseconds for the servers to confirm that a stopping task's services are deregistered. After it, the
- * task stops anyway.
- */
-const maxWithdrawMs = 1_000;
-/**
- * Timeout in milliseconds for the servers to confirm the deregistration of services that must drop no request (surge,
- * rolling restarts). It outlasts a leader election. After it, the task stops anyway.
- */
-const maxGracefulWithdrawMs = 15_000;
-/** Time in milliseconds for a confirmed deregistration of such services to reach the proxies and templates of all nodes. */
-const propagationMs = 2_000;
+import { type DrainCallers, untilWithdrawn } from './withdrawal.ts';
 
 /**
  * What all allocations on a node share for service discovery: the sync to the servers, the limit on concurrent health
@@ -48,8 +36,7 @@ const propagationMs = 2_000;
 export interface ServiceRegistry {
   readonly sync: Pick<RegistrationSync, 'set' | 'untilRemoved'>;
   readonly slots: KeyedSemaphore;
-  /** Waits until the ingress has finished its requests to these deregistered services. */
-  readonly drain?: (services: readonly ServiceRegistration[], signal: AbortSignal) => Promise<void>;
+  readonly drain?: DrainCallers;
   /** Whether the region has the built-in catalog, for services with the provider `consul`. */
   readonly catalog?: boolean | undefined;
   /** An external Consul for services with the provider `consul`. Without it, they go to the built-in catalog. */
@@ -204,7 +191,7 @@ export class AllocServices {
 
   /**
    * Takes the services of a task that has begun to drain out of traffic, or without a task those of the allocation. It
-   * waits briefly for the servers to confirm, and then for the ingress's requests in flight.
+   * waits briefly for the servers to confirm, and then for the requests in flight.
    */
   async withdraw(task: string | undefined, signal: AbortSignal): Promise<void> {
     // Requests to another task's published service may pass through this task.
@@ -214,7 +201,12 @@ export class AllocServices {
       return;
     const before = this.#registered;
     this.evaluate();
-    await this.#untilRemoved(before, signal);
+    const leaving = (): ServiceRegistration[] => this.#leaving(before);
+    await untilWithdrawn(
+      { alloc: this.#served.alloc(), wasRegistered: this.#offered, leaving },
+      this.#deps,
+      signal,
+    );
   }
 
   /** Stops the checks but keeps the registrations, since the tasks may outlive this client. */
@@ -438,42 +430,15 @@ export class AllocServices {
     return { onOutcome: (outcome) => consul.report(check, outcome) };
   }
 
-  /** Whether callers on other nodes must learn of the deregistration before the tasks stop. */
-  #dropsNoRequest(): boolean {
-    const alloc = this.#served.alloc();
-    if (alloc.DesiredTransition.NoShutdownDelay) return false;
-    return isAllocRestarting(alloc) || groupSurge(findTaskGroup(alloc.Job, alloc.TaskGroup)) > 0;
-  }
-
-  async #untilRemoved(before: readonly HandedOverService[], signal: AbortSignal): Promise<void> {
-    if (!this.#offered) return;
-    const { registry, clock } = this.#deps;
-    const { ID } = this.#served.alloc();
-    const isGraceful = this.#dropsNoRequest();
-    const end = new AbortController();
-    const either = AbortSignal.any([signal, end.signal]);
-    try {
-      await Promise.race([
-        Promise.all([registry.sync.untilRemoved(ID, either), registry.consul?.untilRemoved(ID, either)]),
-        clock.sleep(isGraceful ? maxGracefulWithdrawMs : maxWithdrawMs, either),
-      ]);
-      const isServing = ({ registration: { ID } }: PlannedService): boolean =>
-        !this.#draining.has(ID) && this.#registered.some(({ registration }) => registration.ID === ID);
-      const leaving = [...this.#planned, ...before.filter(({ successor }) => successor)].filter(
-        (each) => !isServing(each),
+  /** Returns the services that are out of traffic, with the sidecars at whose ports mesh services are reached. */
+  #leaving(before: readonly HandedOverService[]): ServiceRegistration[] {
+    const isInTraffic = ({ registration: { ID } }: PlannedService): boolean =>
+      !this.#draining.has(ID) && this.#registered.some(({ registration }) => registration.ID === ID);
+    return [...this.#planned, ...before.filter(({ successor }) => successor)]
+      .filter((each) => !isInTraffic(each))
+      .flatMap(({ registration, service }) =>
+        withMeshRegistrations(registration, service, this.#served.alloc()),
       );
-      // The ingress reaches a mesh service at its sidecar's port.
-      const alloc = this.#served.alloc();
-      await registry.drain?.(
-        leaving.flatMap(({ registration, service }) => withMeshRegistrations(registration, service, alloc)),
-        signal,
-      );
-      if (isGraceful) await clock.sleep(propagationMs, either);
-    } catch (error) {
-      if (!signal.aborted) throw error;
-    } finally {
-      end.abort();
-    }
   }
 }
 

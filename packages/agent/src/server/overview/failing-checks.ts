@@ -2,7 +2,7 @@
 // Finds the health checks that make an allocation, and so its job, unhealthy.
 
 import type { Allocation, ServiceCheckState } from '@serai/api';
-import { isFailingServiceCheck } from '#model';
+import { checkReadiness } from '#model';
 import { isTerminalDeployment, type StateReader } from '#state';
 
 /** A failing health check of an allocation, with the name of its service. */
@@ -28,7 +28,7 @@ export function currentlyFailingChecksOf(state: StateReader, alloc: Allocation):
     .servicesByAlloc(alloc.ID)
     .flatMap(({ ID, ServiceName: service }) =>
       (state.get('serviceChecks', ID)?.Checks ?? [])
-        .filter(isFailingServiceCheck)
+        .filter((check) => checkReadiness(check) === 'failing')
         .map((check) => ({ service, check })),
     );
 }

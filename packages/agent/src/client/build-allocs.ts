@@ -4,6 +4,7 @@
 import type { Node } from '@serai/api';
 import { KeyedSemaphore } from '#base';
 import { restartsPublishedGroup } from '#ingress';
+import { countAcceptedConnections } from '#network';
 import type { RpcCaller } from '#rpc';
 import type { ClientVaultConfig } from '#vault';
 import { allocHooks } from './alloc-runner/hooks/list.ts';
@@ -22,7 +23,9 @@ import type { ClientNetworks } from './networks/build-networks.ts';
 import type { Registration } from './node/registration.ts';
 import type { ClientDependencies, ClientOptions } from './options.ts';
 import type { SecretPlugins } from './secrets/secret-plugins.ts';
+import { awaitCallerDrain } from './services/caller-drain.ts';
 import type { RegistrationSync } from './services/registration-sync.ts';
+import type { DrainCallers } from './services/withdrawal.ts';
 import { AllocStore } from './store/alloc-store.ts';
 import { SetupsInMemory } from './store/setups-in-memory.ts';
 import { diskReader } from './task/disk-reader.ts';
@@ -69,7 +72,6 @@ export function buildAllocs(
   const { region, allocDir, maxKillTimeoutMs, stateDir, catalog } = options;
   const { node, registration, csi, mesh, stopping, taskStateDir } = parts;
   const secretId = (): string => node().SecretID;
-  const readsTraefikTags = (): boolean => registration.ingressSettings?.TraefikTags === true;
   const identities = new IdentitySigner({ region, secretId }, deps);
   const log = deps.log.child('alloc_runner');
   const vault = buildVaults(options, deps, { known: parts.vaults, identities, stopping });
@@ -113,15 +115,33 @@ export function buildAllocs(
         slots: new KeyedSemaphore({ total: maxChecksAtOnce, perKey: maxChecksPerNamespace }),
         catalog,
         consul: deps.consul?.services,
-        drain: (leaving, signal) =>
-          awaitIngressDrain(
-            leaving,
-            { region, secretId: secretId(), signal, readsTraefikTags: readsTraefikTags() },
-            deps,
-          ),
+        drain: callerDrain(options, deps, parts),
       },
     },
   );
+}
+
+/** Returns the function that drains a stopping task from the ingress, its names and the mesh. */
+function callerDrain(
+  { region }: ClientOptions,
+  deps: ClientDependencies,
+  { node, registration, networks }: AllocsParts,
+): DrainCallers {
+  return async (services, signal, alloc) => {
+    const caller = { region, secretId: node().SecretID, signal };
+    const readsTraefikTags = registration.ingressSettings?.TraefikTags === true;
+    const countConnections = async (withLoopback: boolean): Promise<number> => {
+      const path = [...(networks?.records() ?? [])].find(({ allocId }) => allocId === alloc.ID)?.namespace
+        ?.path;
+      return path && deps.networkHost
+        ? await countAcceptedConnections(deps.networkHost.run, { path, withLoopback })
+        : 0;
+    };
+    await Promise.all([
+      awaitIngressDrain(services, { ...caller, readsTraefikTags }, deps),
+      awaitCallerDrain({ ...caller, alloc, services }, { ...deps, countConnections }),
+    ]);
+  };
 }
 
 /**

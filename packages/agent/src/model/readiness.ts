@@ -2,7 +2,7 @@
 // The one definition of whether a service instance is serving. Its node owns the facts: it runs the checks, applies
 // their thresholds and says when the instance drains. Routing, updates, drains, alerts and the web UI all read this.
 
-import type { ServiceCheckState, ServiceRegistration } from '@serai/api';
+import type { Node, ServiceCheckState, ServiceRegistration } from '@serai/api';
 
 /**
  * The values of an instance's readiness. The first that applies to it, or to any of its checks, wins.
@@ -48,6 +48,24 @@ export function readinessOf({
 
 /** Whether an instance with this readiness may get new connections. */
 export const isServing = (readiness: Readiness): boolean => readiness === 'ready' || readiness === 'degraded';
+
+/** Describes why an instance with these checks is not simply ready. */
+export function readinessReason(readiness: Readiness, checks: readonly ServiceCheckState[]): string {
+  const check = checks.find((each) => checkReadiness(each) === readiness);
+  if (!check) return 'it is restarting';
+  return `check "${check.Name.slice(0, 100)}" is ${check.Pending ? 'pending' : serviceStatusOf([check])}`;
+}
+
+/** Whether a check selects among healthy instances, as one for a database's primary does. */
+export const hasRoleCheck = (checks: readonly ServiceCheckState[]): boolean =>
+  checks.some(({ Readiness }) => Readiness);
+
+/** The `StatusDescription` of a node whose agent has announced its stop. The node stays ready for a while. */
+export const agentRestarting = 'its agent is restarting';
+
+/** Whether nobody refreshes the check results of a node's instances. */
+export const isAgentSilent = (node: Node | undefined): boolean =>
+  !node || ['down', 'disconnected'].includes(node.Status) || node.StatusDescription === agentRestarting;
 
 /** The health of a service instance in Consul's terms. */
 export type ServiceStatus = 'passing' | 'warning' | 'critical' | 'maintenance';

@@ -2,6 +2,7 @@
 // Allocation networking: network namespaces, CNI plugins, published ports, host names and DNS resolvers. Runs host
 // binaries (ip, iptables or nft, and the plugins). Must not know about jobs, tasks or servers.
 
+export { countAcceptedConnections } from './accepted-connections.ts';
 export * from './alloc-networks.ts';
 export type { BridgeOptions } from './bridge-network.ts';
 export { clusterHostProblems } from './cluster/cluster-host.ts';

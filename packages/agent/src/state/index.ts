@@ -63,6 +63,7 @@ export {
   type ScalingEventInput,
   syncScalingPolicies,
 } from './operations/job/scaling.ts';
+export { serviceTarget } from './operations/last-instances.ts';
 export * from './operations/leader.ts';
 export * from './operations/mesh/intention.ts';
 export * from './operations/network.ts';
@@ -83,6 +84,7 @@ export * from './operations/secrets/variable.ts';
 export * from './operations/secrets/vault-accessor.ts';
 export * from './operations/sentinel.ts';
 export * from './operations/service.ts';
+export { rememberedFailures } from './operations/service-history.ts';
 export * from './operations/setup.ts';
 export * from './operations/silent-nodes.ts';
 export * from './operations/volumes/csi-volume.ts';

@@ -19,6 +19,8 @@ export const IngressBackend = struct('IngressBackend', {
   Mesh: opt(struct('IngressBackendMesh', { Service: str, Sidecar: bool })),
   /** The path prefix that is removed from its requests, if that differs from the route's policy. `/` removes nothing. */
   StripPrefix: opt(str),
+  /** Set if it gets traffic only while no backend is healthy: `stale` if nobody checks it, `degraded` if a check warns. */
+  Fallback: opt(str),
   /** Why it gets no traffic, or ''. */
   Problem: str,
 });

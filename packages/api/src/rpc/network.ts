@@ -9,8 +9,15 @@ import {
   NetworkSettingsChange,
   NetworkStatus,
 } from '../objects/network.ts';
-import { clientOnly, readsObject, readsShared, repeatable, writes } from '../permissions/access.ts';
-import { list, str, struct } from '../schema.ts';
+import {
+  betweenServers,
+  clientOnly,
+  readsObject,
+  readsShared,
+  repeatable,
+  writes,
+} from '../permissions/access.ts';
+import { bool, list, str, struct } from '../schema.ts';
 import {
   GenericRequest,
   GenericResponse,
@@ -79,6 +86,27 @@ export const Network_GetChanges = method('Network.GetChanges', clientOnly('read'
   reply: struct('NetworkChangesResponse', { Delta: NetworkDelta, ...queryMeta }),
   actsFor: ownNode,
 });
+/** RPC with which a client waits until no node opens new connections to the names of a stopping allocation. */
+export const Network_AwaitDrained = method('Network.AwaitDrained', clientOnly('read'), {
+  request: struct('NetworkDrainRequest', { NodeID: str, AllocID: str, ...queryOptions }),
+  reply: struct('NetworkDrainResponse', {
+    /** Whether no other instance could take its callers. The reply then comes at once. */
+    IsLast: bool,
+    /** Whether every server has heard from its nodes. */
+    Confirmed: bool,
+    ...queryMeta,
+  }),
+  actsFor: ownNode,
+});
+/** RPC with which a server waits until the nodes that follow another one have applied a namespace's changes. */
+export const Network_AwaitApplied = method(
+  'Network.AwaitApplied',
+  { ...betweenServers, audit: 'none' },
+  {
+    request: struct('NetworkAppliedRequest', { Topic: str, ...queryOptions }),
+    reply: struct('NetworkAppliedResponse', { ...queryMeta }),
+  },
+);
 /** RPC with which a node reports how it reaches its peers. */
 export const Network_Report = method('Network.Report', nodeWrite, {
   request: struct('NetworkReportRequest', { NodeID: str, Paths: list(NetworkPath), ...writeRequest }),

@@ -2,6 +2,7 @@
 // Reports the failing health checks of a job's services.
 
 import type { ServiceRegistration } from '@serai/api';
+import { checkReadiness } from '#model';
 import { shortId } from '../output/format.ts';
 import { formatList, heading } from '../output/ui.ts';
 import type { DisplayOptions } from './job.ts';
@@ -23,7 +24,7 @@ export function failingChecksText(
 ): string {
   const rows = services.flatMap(({ ServiceName, AllocID, Checks }) =>
     (Checks ?? [])
-      .filter(({ Status, Pending, Readiness }) => Status === 'critical' && !Pending && !Readiness)
+      .filter((check) => checkReadiness(check) === 'failing')
       .map(({ Name, Output }) => [ServiceName, shortId(AllocID, verbose), Name, checkOutputLine(Output)]),
   );
   if (rows.length === 0) return '';

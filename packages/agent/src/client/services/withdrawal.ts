@@ -15,8 +15,8 @@ const maxWithdrawMs = 1_000;
  * rolling restarts). It outlasts a leader election. After it, the task stops anyway.
  */
 const maxGracefulWithdrawMs = 15_000;
-/** Time in milliseconds for a confirmed deregistration of such services to reach the proxies and templates of all nodes. */
-const propagationMs = 2_000;
+/** Time in milliseconds for a confirmed deregistration to reach the proxies and templates of all nodes. */
+export const propagationMs = 2_000;
 
 interface Deregistration {
   untilRemoved(allocId: string, signal: AbortSignal): Promise<void>;

@@ -29,7 +29,6 @@ import { ingressPurpose } from '../keyring/sealed-fields.ts';
 import { issueMeshLeaf, meshTrust } from '../mesh/authority.ts';
 import { secureHosts, servedCertificate, withStoppedHosts } from './certificates.ts';
 import type { IngressContext } from './context.ts';
-import { withLastBackends } from './last-backends.ts';
 import { nodeAddresses } from './node-addresses.ts';
 import { ingressNodeDenial } from './nodes.ts';
 import { withVariableUsers } from './passwords.ts';
@@ -101,7 +100,7 @@ function nodeView(
   // A node outside the cluster network would send requests for its addresses to its default gateway, in plaintext.
   watch.row('networkMembers', NodeID);
   const isMember = state.get('networkMembers', NodeID) !== undefined;
-  const complete = withLastBackends(state, ingressRoutes(state, watch), watch)
+  const complete = ingressRoutes(state, watch)
     .filter(({ Problem }) => Problem === '')
     .map(withVariableUsers(context, state));
   const Routes = complete.map((route) =>

@@ -7,9 +7,9 @@ import { AppError } from '#base';
 import { allIngressBackends } from '#ingress';
 import { isTerminal } from '#model';
 import { holdAllocPort, type IngressPortRow, ingressPortKey, type StateReader } from '#state';
+import { lostCandidates } from '../services/backends.ts';
 import { ingressCanaries } from './canaries.ts';
 import type { IngressContext } from './context.ts';
-import { lastInstances } from './last-backends.ts';
 import { ingressNodeDenial } from './nodes.ts';
 import { ingressRoutes } from './routes.ts';
 
@@ -66,7 +66,6 @@ export async function releaseIngressPorts(context: IngressContext, signal: Abort
       ...{ minIndex: state.index, maxWaitMs: idleMs, signal },
       run: (snapshot, watch) => {
         ingressRoutes(snapshot, watch);
-        lastInstances(snapshot, watch);
         for (const { service } of ingressCanaries(snapshot, watch))
           watch.index('services', 'alloc', service.AllocID);
         return { index: snapshot.index, value: undefined };
@@ -94,7 +93,7 @@ function backendsByPort(state: StateReader): Map<string, IngressBackend> {
 function unusedPorts(state: StateReader): IngressPortRow[] {
   const used = new Set(state.byIndex('services', 'ingress', 'yes').map(ingressPortKey));
   for (const { service } of ingressCanaries(state)) used.add(ingressPortKey(service));
-  for (const service of lastInstances(state)) used.add(ingressPortKey(service));
+  for (const { service } of lostCandidates(state)) used.add(ingressPortKey(service));
   return [...state.list('ingressPorts')]
     .filter((row) => !used.has(ingressPortKey(row)))
     .sort((a, b) => a.CreateIndex - b.CreateIndex);

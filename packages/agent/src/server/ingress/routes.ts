@@ -2,20 +2,12 @@
 // Derives the ingress's host owners and routes from the cluster state. Jobs declare the routes, so that one without
 // instances responds with 503 instead of falling through to a shorter path. Registrations supply the backends.
 
-import type {
-  Allocation,
-  IngressBackend,
-  IngressPolicy,
-  IngressRoute,
-  Job,
-  ServiceRegistration,
-} from '@serai/api';
+import type { IngressBackend, IngressPolicy, IngressRoute, Job, ServiceRegistration } from '@serai/api';
 import {
   type DeclaredIngressRoute,
   guardMiddlewaresOf,
   type IngressPublication,
   type IngressScope,
-  ingressAddressProblem,
   ingressBackendKey,
   ingressDefinitions,
   ingressHostProblem,
@@ -34,18 +26,17 @@ import {
   webUiRoutes,
   wildcardOfHost,
 } from '#ingress';
-import { isTerminal } from '#model';
 import {
   hasIngressTag,
   type IngressHostRow,
-  ingressPortKey,
   ingressSettingsRow,
   type StateReader,
   serviceKey,
   variableKey,
   WatchSet,
 } from '#state';
-import { withServiceHealth } from '../services/service-instances.ts';
+import { candidateOf } from '../services/backends.ts';
+import { backendOf, excludedBackend, withFallbackBackends } from './backends.ts';
 import { ingressCanaries } from './canaries.ts';
 import { awaitsFirstInstance, promotedIngressRoutes, withLimitsOf } from './rollouts.ts';
 
@@ -195,7 +186,7 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
     const job = state.alloc(AllocID)?.Job;
     running.add(job);
     const JobID = job?.ParentID || service.JobID;
-    const backend = backendOf(state, service, { publication, watch });
+    const backend = backendOf(state, candidateOf(state, service, watch), { publication, watch });
     registered.add(instanceKey(backend, Service));
     for (const declared of routesOfPublication(publication, { Namespace, JobID, Service })) {
       const isKnown = routes.has(`${Namespace} ${ingressRouteKey(declared)} ${JobID}`);
@@ -206,7 +197,7 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
       own.Backends.push(
         fits(Namespace, entryBytes)
           ? movedBackend(backend, declared, own)
-          : { ...backend, Problem: tooLarge },
+          : excludedBackend(backend, tooLarge),
       );
     }
   }
@@ -214,7 +205,7 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
     if (!served.has(ingressRouteKey(route))) routeOf(route);
   const inForce = [...routes.values()].map((route) => routeInForce(route, earlier.get(route)));
   serveNewRoutes(state, inForce, { registered, fits });
-  return withOperatorRoutes(state, inForce, watch);
+  return withFallbackBackends(state, withOperatorRoutes(state, inForce, watch), watch);
 }
 
 /** Adds the operator's routes to those of the jobs, and completes the middlewares of both. */
@@ -244,7 +235,7 @@ function ingressScope(state: StateReader, routes: readonly IngressRoute[], watch
               .servicesInNamespace(namespace)
               .filter(({ Address, Port }) => Address === of.address && Port === of.port);
       return services.map((service) =>
-        backendOf(state, service, { publication: { protocol: 'http' }, watch }),
+        backendOf(state, candidateOf(state, service, watch), { publication: { protocol: 'http' }, watch }),
       );
     },
     routes: (host) => {
@@ -412,42 +403,4 @@ function withRestrictionsOf(instance: IngressPolicy, route: IngressPolicy): Ingr
   return (policy.BasicAuth?.length || dropped.length > 0) && policy.TLS === 'off'
     ? { ...policy, TLS: instance.TLS }
     : policy;
-}
-
-/** Returns a published instance as a backend, with the reason if it must not be used. */
-export function backendOf(
-  state: StateReader,
-  service: ServiceRegistration,
-  how: {
-    readonly publication: Pick<IngressPublication, 'protocol'>;
-    readonly watch: WatchSet;
-    readonly ignoresHealth?: true;
-  },
-): IngressBackend {
-  const { publication, watch, ignoresHealth } = how;
-  const { AllocID, NodeID, Namespace, ID } = service;
-  watch.index('services', 'alloc', AllocID);
-  const target = state.servicesByAlloc(AllocID).find(({ Mesh }) => Mesh?.ServiceID === ID) ?? service;
-  const { Address, Port, Mesh } = target;
-  const alloc = state.alloc(AllocID);
-  const sick = [...new Set([service, target])]
-    .map((each) => withServiceHealth(state, each, watch))
-    .find(({ Status }) => Status !== 'passing' && !ignoresHealth);
-  const check = sick?.Checks.find(({ Status }) => Status !== 'passing');
-  // An address of the cluster network goes to another namespace only after every node has seen it released.
-  const isLeased = state.get('networkAddresses', Address)?.AllocID === AllocID;
-  const addressProblem = (of: Allocation): string | undefined =>
-    isLeased ? undefined : ingressAddressProblem(target, of, ingressSettingsRow(state).Settings);
-  const isHeld =
-    isLeased || Mesh !== undefined || state.get('ingressPorts', ingressPortKey(target)) !== undefined;
-  const Problem =
-    (alloc && (isHeld || !isTerminal(alloc)) ? addressProblem(alloc) : 'its allocation has stopped') ??
-    (service.Draining ? 'it is restarting' : undefined) ??
-    (sick ? `check "${check?.Name.slice(0, 100)}" is ${check?.Pending ? 'pending' : sick.Status}` : '');
-  return {
-    ...{ AllocID, NodeID, Address, Port, Problem },
-    Weight: service.Weights?.Passing ?? 1,
-    Protocol: publication.protocol,
-    ...(Mesh && { Mesh: { Service: `${Namespace}/${Mesh.Service}`, Sidecar: !Mesh.Native } }),
-  };
 }

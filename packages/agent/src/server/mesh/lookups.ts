@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds the intentions and instances of mesh services in the cluster state.
 
-import type { MeshEndpoint, MeshIntention, Service } from '@serai/api';
+import type { MeshEndpoint, MeshIntention, Service, ServiceRegistration } from '@serai/api';
 import { byPrecedence, decideConnection, type MeshDecision, type MeshIdentity, meshKey } from '#mesh';
+import { readinessOf } from '#model';
 import type { StateReader, WatchSet } from '#state';
 import { instancesInMesh } from '../consul/instances.ts';
-import { withServiceHealth } from '../services/service-instances.ts';
+import { type Candidate, candidateOf, chooseBackends, lostCandidates } from '../services/backends.ts';
 import {
   declaredCallers,
   declaredIntentions,
@@ -57,6 +58,10 @@ export function decideForVersions(
   return decisive ?? decisions[0] ?? { allowed: false, intention: undefined };
 }
 
+type MeshCandidate = Omit<MeshEndpoint, 'Weight'> &
+  Pick<ServiceRegistration, 'Weights'> &
+  Pick<Candidate, 'readiness' | 'isStale'>;
+
 /**
  * Returns where a mesh service's instances accept connections, and how many there are including unhealthy ones. Services
  * that are registered outside jobs belong to `default`, and count only if no job there has an instance.
@@ -68,22 +73,29 @@ export function meshInstances(
 ): { readonly healthy: MeshEndpoint[]; readonly total: number } {
   const key = meshKey(identity);
   watch?.index('services', 'mesh', key);
-  const ofJobs = state.byIndex('services', 'mesh', key).map((each) => withServiceHealth(state, each, watch));
+  const ofJobs = [
+    ...state.byIndex('services', 'mesh', key).map((service) => candidateOf(state, service, watch)),
+    ...lostCandidates(state, { only: ['mesh', key], watch }),
+  ];
   const ruleSetOf = ruleSetNumbers(state, identity.name, watch);
-  const all =
+  const all: readonly MeshCandidate[] =
     ofJobs.length > 0 || identity.namespace !== 'default'
-      ? ofJobs.map((each) => ({
-          ...each,
-          Confirms: each.Mesh?.Native === false,
-          RuleSet: ruleSetOf(each.AllocID),
+      ? ofJobs.map(({ service, readiness, isStale }) => ({
+          ...service,
+          readiness,
+          isStale,
+          Confirms: service.Mesh?.Native === false,
+          RuleSet: ruleSetOf(service.AllocID),
         }))
       : outsideInstances(state, identity.name, watch);
-  const healthy = all.flatMap(({ Address, Port, Confirms, RuleSet, Weights, Status }) => {
-    const Weight =
-      Status === 'passing' ? (Weights?.Passing ?? 1) : Status === 'warning' ? (Weights?.Warning ?? 1) : 0;
-    return Weight > 0 ? [{ Address, Port, Weight, Confirms, ...(RuleSet > 0 && { RuleSet }) }] : [];
-  });
-  return { healthy, total: all.length };
+  const healthy = chooseBackends(all).flatMap(
+    ({ Address, Port, Confirms, RuleSet = 0, Weights, readiness }) => {
+      const Weight = (readiness === 'ready' ? Weights?.Passing : Weights?.Warning) ?? 1;
+      return Weight > 0 ? [{ Address, Port, Weight, Confirms, ...(RuleSet > 0 && { RuleSet }) }] : [];
+    },
+  );
+  // The instance of a disconnected node is both registered and remembered.
+  return { healthy, total: new Set(ofJobs.map(({ service }) => service.AllocID)).size || all.length };
 }
 
 /** Returns a function that gives the instances of a service equal numbers if their job versions allow the same callers. */
@@ -107,7 +119,7 @@ function ruleSetNumbers(
   };
 }
 
-function outsideInstances(state: StateReader, name: string, watch: WatchSet | undefined) {
+function outsideInstances(state: StateReader, name: string, watch: WatchSet | undefined): MeshCandidate[] {
   watch?.index('catalogServices', 'mesh', name);
   const rows = state.byIndex('catalogServices', 'mesh', name).filter(({ Own }) => !Own);
   for (const { Service } of rows) watch?.row('serviceIndexes', Service.Service.toLowerCase());
@@ -118,9 +130,7 @@ function outsideInstances(state: StateReader, name: string, watch: WatchSet | un
       Port: Service.Port,
       Weights: Service.Weights,
       Confirms: false,
-      RuleSet: 0,
-      Status:
-        ['critical', 'warning'].find((status) => Checks?.some(({ Status }) => Status === status)) ??
-        'passing',
+      readiness: readinessOf({ Checks: (Checks ?? []).map((check) => ({ ...check, ID: check.CheckID })) }),
+      isStale: false,
     }));
 }

@@ -23,6 +23,7 @@ import {
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { maxBlockMs, queryMetaAt } from '../core/query.ts';
 import type { NetworkContext } from './context.ts';
+import { networkDrainEndpoints } from './drain-endpoints.ts';
 import { explainConnection } from './explain.ts';
 import { networkStatus } from './status.ts';
 
@@ -68,6 +69,7 @@ export function networkEndpoints(context: NetworkContext): readonly Endpoint[] {
       return { Index: index };
     }),
     ...nodeEndpoints(context),
+    ...networkDrainEndpoints(context),
   ];
 }
 

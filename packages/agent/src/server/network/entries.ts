@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Derives the items of a node's view of the cluster network from the cluster state. Pure.
 
-import type { NetworkEndpoint, NetworkEntry, NetworkPeer, ServiceRegistration } from '@serai/api';
+import type { NetworkEndpoint, NetworkEntry, NetworkPeer } from '@serai/api';
 import { compileSources } from '#mesh';
 import { allocIndex } from '#model';
 import {
@@ -14,7 +14,7 @@ import {
   type StateReader,
 } from '#state';
 import { intentionsFor } from '../mesh/lookups.ts';
-import { withServiceHealth } from '../services/service-instances.ts';
+import { namesOf, servedNames } from './name-backends.ts';
 
 /** The topic of the peers. The others are namespaces. */
 export const peersTopic = '';
@@ -38,25 +38,17 @@ export function endpointOf(
 ): NetworkEndpoint | undefined {
   const alloc = row && state.alloc(row.AllocID);
   if (!row || !alloc || !isAddressInUse(state, row)) return undefined;
-  const { Address, AllocID, Namespace: namespace, NodeID, Networks, Services, Aliases } = row;
+  const { Address, AllocID, Namespace: namespace, NodeID, Networks, Services } = row;
   const isWanted = alloc.DesiredStatus === 'run' && alloc.ClientStatus !== 'lost';
-  // An unpromoted canary gets no traffic, and no instance name that an older allocation has.
+  // An unpromoted canary gets no instance name that an older allocation has.
   const isCanary = alloc.DeploymentStatus?.Canary === true;
-  const registered = state.servicesByAlloc(AllocID);
-  const isHealthy = (each: ServiceRegistration): boolean =>
-    !each.Draining && ['passing', 'warning'].includes(withServiceHealth(state, each).Status ?? '');
-  const healthy = Services.filter((name) =>
-    registered.some((each) => each.ServiceName.toLowerCase() === name && isHealthy(each)),
-  );
-  const isReady = alloc.ClientStatus === 'running' && healthy.length === Services.length;
-  const ready = [...healthy, ...(isReady ? Aliases : [])];
   // Without names, neither an alias that has no ready instance nor the instance's own name leads to it.
-  const names = alloc.DesiredTransition.AwaitsDump ? [] : [...new Set([...Services, ...Aliases])];
+  const names = alloc.DesiredTransition.AwaitsDump ? [] : namesOf(row);
   const hasIntentions = state.count('meshIntentions') > 0;
   return {
     ...{ Address, AllocID, Namespace: namespace, NodeID, Networks, Services },
     Names: names,
-    Ready: isWanted && !isCanary ? [...new Set(ready)].filter((name) => names.includes(name)) : [],
+    ...servedNames(state, row),
     Index: allocIndex(alloc.Name),
     Rank: isWanted ? (isCanary ? 1 : 1 + row.CreateIndex) : 0,
     Callers: (hasIntentions ? (Services.length > 0 ? Services : ['*']) : []).map((name) =>

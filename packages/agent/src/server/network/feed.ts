@@ -16,6 +16,8 @@ import {
   type TableName,
 } from '#state';
 import { entriesOf, entryOf, peersTopic, topicsOf } from './entries.ts';
+import { Followers } from './followers.ts';
+import { dependsOnOthers, namesOf } from './name-backends.ts';
 
 /** Maximum number of changes that a server remembers for one topic. A node that is further behind gets the whole topic. */
 const maxChangesPerTopic = 2_048;
@@ -60,6 +62,7 @@ function affectedItems(state: StateReader, change: RowChange): Item[] {
     const { Namespace = '', AllocID } = change.after ?? change.before ?? {};
     return [[Namespace, `s${key}`], ...ofAlloc(AllocID)];
   }
+  if (isOf(change, 'ingressLastInstances')) return ofAlloc((change.after ?? change.before)?.AllocID);
   if (isOf(change, 'catalogChecks')) {
     // A node in maintenance.
     const node = state.get('catalogNodes', catalogNodeKey((change.after ?? change.before)?.Node ?? ''));
@@ -88,6 +91,9 @@ export class NetworkFeed {
   readonly #nodes = new Map<string, Notifier>();
   readonly #everyone = new Notifier();
   readonly #used = new Set<string>();
+  /** The addresses whose endpoints depend on the other instances of their names, on their job, or on a revocation. */
+  readonly #dependent = new Map<string, NetworkAddressRow>();
+  readonly #followers: Followers;
   /** Names the history that cursors refer to. Undefined until the first node asks. */
   #epoch: string | undefined;
 
@@ -95,10 +101,21 @@ export class NetworkFeed {
     this.#store = store;
     this.#clock = clock;
     this.#random = random;
+    this.#followers = new Followers(clock);
   }
 
   /** Returns a node's changes since its cursor, once there are any or the wait is over. */
-  async changes({ nodeId, cursor, maxWaitMs, signal }: ChangesQuery): Promise<NetworkDelta> {
+  changes(query: ChangesQuery): Promise<NetworkDelta> {
+    return this.#followers.serve(query.nodeId, query.cursor, () => this.#changes(query));
+  }
+
+  /** Waits until the nodes that follow a topic here have applied all its changes so far. */
+  untilApplied(topic: string, signal: AbortSignal): Promise<void> {
+    const { changes, floor } = this.#log(topic);
+    return this.#followers.untilApplied(topic, changes.at(-1)?.index ?? floor, signal);
+  }
+
+  async #changes({ nodeId, cursor, maxWaitMs, signal }: ChangesQuery): Promise<NetworkDelta> {
     if (this.#epoch === undefined) {
       this.#restart(this.#store.snapshot());
       this.#store.onCommit(({ snapshot, changes, reset }) =>
@@ -154,14 +171,15 @@ export class NetworkFeed {
     this.#logs.clear();
     this.#nodes.clear();
     this.#used.clear();
-    for (const row of state.list('networkAddresses'))
-      if (isAddressInUse(state, row)) this.#used.add(row.Address);
+    this.#dependent.clear();
+    for (const { Address } of state.list('networkAddresses')) this.#classify(state, Address);
     this.#everyone.notify();
   }
 
   #record(state: StateReader, changes: readonly RowChange[]): void {
     if (state.count('networkSettings') === 0) return;
     const wasInUse = this.#used.size > 0;
+    const affected: Item[] = [];
     for (const change of changes) {
       // Intentions rarely change, and can affect any address and any node's topics.
       if (change.table === 'meshIntentions' || change.table === 'namespaces') {
@@ -173,20 +191,53 @@ export class NetworkFeed {
         if (before?.Range !== after?.Range || before?.KeyGeneration !== after?.KeyGeneration)
           this.#everyone.notify();
       }
-      for (const [topic, key] of affectedItems(state, change)) this.#touch(state, topic, key);
+      affected.push(...affectedItems(state, change));
     }
+    for (const [topic, key] of [...affected, ...this.#dependentItems(state, changes, affected)])
+      this.#touch(state, topic, key);
     if (wasInUse !== this.#used.size > 0) this.#everyone.notify();
+  }
+
+  /** Returns the endpoints that a commit affects through other rows than their own. */
+  #dependentItems(state: StateReader, changes: readonly RowChange[], affected: readonly Item[]): Item[] {
+    if (this.#dependent.size === 0) return [];
+    const rows = [...this.#dependent.values()];
+    if (changes.some(({ table }) => table === 'pkiHolders')) return addressItems(rows);
+    // The names of a released address are only in the change.
+    const changed = [
+      ...affected.flatMap(([, key]) => state.get('networkAddresses', key.slice(1)) ?? []),
+      ...changes.flatMap((change) => (isOf(change, 'networkAddresses') && change.before) || []),
+    ];
+    const qualified = (row: NetworkAddressRow): string[] =>
+      namesOf(row).map((name) => `${row.Namespace}/${name}`);
+    const names = new Set(changed.flatMap(qualified));
+    const jobs = changes.flatMap((change) => (isOf(change, 'jobs') && change.before) || []);
+    const namespaces = new Set(jobs.map(({ Namespace }) => Namespace));
+    if (names.size + namespaces.size === 0) return [];
+    return addressItems(
+      rows.filter((row) => namespaces.has(row.Namespace) || qualified(row).some((name) => names.has(name))),
+    );
+  }
+
+  #classify(state: StateReader, address: string): void {
+    const row = state.get('networkAddresses', address);
+    this.#used.delete(address);
+    this.#dependent.delete(address);
+    if (!row || !isAddressInUse(state, row)) return;
+    this.#used.add(address);
+    if (dependsOnOthers(state, row)) this.#dependent.set(address, row);
   }
 
   #touch(state: StateReader, topic: string, key: string): void {
     if (topic === peersTopic) {
       if (state.get('networkMembers', key)) this.#nodes.get(key)?.notify();
-      else if (!state.node(key)) this.#nodes.delete(key);
+      else if (!state.node(key)) {
+        this.#nodes.delete(key);
+        this.#followers.forget(key);
+      }
     } else if (key.startsWith('a')) {
-      const row = state.get('networkAddresses', key.slice(1));
-      if (row && isAddressInUse(state, row)) this.#used.add(row.Address);
-      else this.#used.delete(key.slice(1));
-      this.#nodes.get(row?.NodeID ?? '')?.notify();
+      this.#classify(state, key.slice(1));
+      this.#nodes.get(state.get('networkAddresses', key.slice(1))?.NodeID ?? '')?.notify();
     }
     const log = this.#logs.get(topic);
     if (!log) return;

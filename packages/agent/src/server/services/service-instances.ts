@@ -22,6 +22,18 @@ const nodeUnreachable: ServiceCheckState = {
   Output: 'Agent not live or unreachable',
 };
 
+/** Returns the checks of a node in the catalog that don't pass, such as its maintenance mode, apart from its liveness. */
+export function failingNodeChecks(state: StateReader, nodeId: string, watch?: WatchSet): ServiceCheckState[] {
+  const entry = state.byIndex('catalogNodes', 'id', nodeId.toLowerCase())[0];
+  if (!entry) return [];
+  const key = catalogKey(entry.Node.Node, '');
+  watch?.index('catalogChecks', 'instance', key);
+  return state
+    .byIndex('catalogChecks', 'instance', key)
+    .filter(({ CheckID, Status }) => Status !== 'passing' && CheckID !== serfHealth)
+    .map(({ CheckID: ID, Name, Type, Status, Output }) => ({ ID, Name, Type, Status, Output }));
+}
+
 /** Adds its health to a service registration: its own checks, and those of its node that don't pass. */
 export function withServiceHealth(
   state: StateReader,
@@ -32,13 +44,7 @@ export function withServiceHealth(
   const Checks = [...(state.get('serviceChecks', service.ID)?.Checks ?? [])];
   const node = state.node(service.NodeID);
   if (node && !isNodeAlive(node)) Checks.push(nodeUnreachable);
-  const entry = state.byIndex('catalogNodes', 'id', service.NodeID.toLowerCase())[0];
-  if (entry) {
-    const key = catalogKey(entry.Node.Node, '');
-    watch?.index('catalogChecks', 'instance', key);
-    for (const { CheckID: ID, Name, Type, Status, Output } of state.byIndex('catalogChecks', 'instance', key))
-      if (Status !== 'passing' && ID !== serfHealth) Checks.push({ ID, Name, Type, Status, Output });
-  }
+  Checks.push(...failingNodeChecks(state, service.NodeID, watch));
   return { ...service, Checks, Status: serviceStatusOf(Checks) };
 }
 

@@ -7,7 +7,8 @@ import { AppError } from '#base';
 import { equalObjects, isClientTerminal } from '#model';
 import type { Tx } from '../tx.ts';
 import { holdIngressPort } from './ingress.ts';
-import { supersedeLastInstances } from './last-instances.ts';
+import { forgetLastInstancesOfAlloc, supersedeLastInstances } from './last-instances.ts';
+import { storeServiceChecks } from './service-history.ts';
 
 const indexFields: ReadonlySet<string> = new Set(['CreateIndex', 'ModifyIndex']);
 
@@ -25,7 +26,7 @@ export function upsertServiceRegistrations(tx: Tx, registrations: readonly Servi
         'conflict',
         `service registration "${registration.ID}" belongs to another allocation`,
       );
-    putChecks(tx, registration.ID, checks ?? []);
+    putChecks(tx, registration, checks ?? []);
     if (existing && equalObjects(existing, registration, indexFields)) continue;
     holdIngressPort(tx, registration, alloc);
     tx.put('services', {
@@ -38,13 +39,14 @@ export function upsertServiceRegistrations(tx: Tx, registrations: readonly Servi
 }
 
 /** A restarted agent reports its checks as pending. They keep their last result, so that the instance keeps its traffic. */
-function putChecks(tx: Tx, ID: string, reported: readonly ServiceCheckState[]): void {
+function putChecks(tx: Tx, service: ServiceRegistration, reported: readonly ServiceCheckState[]): void {
+  const { ID } = service;
   const known = tx.get('serviceChecks', ID)?.Checks ?? [];
   const Checks = reported.map(
     (check) => (check.Pending && known.find((each) => each.ID === check.ID)) || check,
   );
   if (equalObjects(known, Checks)) return;
-  if (Checks.length > 0) tx.put('serviceChecks', { ID, Checks });
+  if (Checks.length > 0) storeServiceChecks(tx, service, Checks);
   else tx.delete('serviceChecks', ID);
 }
 
@@ -75,6 +77,7 @@ export function deleteServicesOfNode(tx: Tx, nodeId: string): number {
 /** Deletes all service registrations of an allocation. */
 export function deleteServicesOfAlloc(tx: Tx, allocId: string): void {
   deleteAll(tx, tx.servicesByAlloc(allocId));
+  forgetLastInstancesOfAlloc(tx, allocId);
 }
 
 function deleteAll(tx: Tx, found: readonly ServiceRegistration[]): number {

@@ -24,6 +24,12 @@ export interface ServiceChecksRow {
   /** of the registration */
   readonly ID: string;
   readonly Checks: readonly ServiceCheckState[];
+  /** When its checks last took it out of traffic, in Unix milliseconds. */
+  readonly ServedUntilMs?: number;
+  /** When it last went from serving to failing, oldest first. */
+  readonly FailuresMs?: readonly number[];
+  /** Whether it went from standby to being the only instance that serves, and still is. */
+  readonly TookOver?: boolean;
 }
 
 /**

@@ -302,6 +302,7 @@ const tableDefinitions = {
     indexes: {
       job: ofJob,
       alloc: (service: ServiceRegistration) => service.AllocID,
+      mesh: ({ Namespace, Mesh }: ServiceRegistration) => Mesh && `${Namespace}/${Mesh.Service}`,
       node: (service: ServiceRegistration) => service.NodeID,
     },
   },

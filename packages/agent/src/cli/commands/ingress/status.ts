@@ -24,7 +24,8 @@ function routeState(route: IngressRoute): string {
   if (JobID === '')
     return `${Backends?.length} outside the cluster${down > 0 ? `, ${down} unreachable` : ''}`;
   if (RedirectTo !== '') return `redirects to ${RedirectTo}`;
-  return `${Backends?.filter((backend) => backend.Problem === '').length ?? 0} of ${Backends?.length ?? 0} healthy`;
+  const used = Backends?.filter((backend) => backend.Problem === '') ?? [];
+  return `${used.length} of ${Backends?.length ?? 0} ${used[0]?.Fallback ?? 'healthy'}`;
 }
 
 function* problemsOf({ Routes, Certificates, Nodes, Serving }: IngressStatus): Generator<string> {
@@ -68,7 +69,7 @@ function formatStatus(status: IngressStatus, withBackends: boolean): string {
   const table = (title: string, head: string[], rows: string[][]): string[] =>
     rows.length === 0 ? [] : [`${title}\n${formatList([head, ...rows])}`];
   const backends = (withBackends ? all : []).flatMap((route) =>
-    (route.Backends ?? []).map(({ AllocID, NodeID, Address, Port, Protocol, Mesh, Problem }) => [
+    (route.Backends ?? []).map(({ AllocID, NodeID, Address, Port, Protocol, Mesh, Problem, Fallback }) => [
       ...[
         addressOf(route),
         shortId(AllocID),
@@ -77,7 +78,7 @@ function formatStatus(status: IngressStatus, withBackends: boolean): string {
       ],
       ...[
         `${route.Host.startsWith('tcp:') ? 'tcp' : Protocol}${Mesh ? ' over mTLS' : ''}`,
-        Problem === '' ? 'healthy' : 'no traffic',
+        Problem === '' ? (Fallback ?? 'healthy') : 'no traffic',
       ],
     ]),
   );

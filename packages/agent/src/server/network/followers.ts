@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: MPL-2.0
+// Tracks how far the nodes that follow the cluster network at this server have come. A node asks for more changes only
+// after it has applied the last ones, so each query confirms its cursor.
+
+import type { NetworkCursor, NetworkDelta } from '@serai/api';
+import { type Clock, Notifier } from '#base';
+
+/** Timeout in milliseconds for a node to apply a change of the cluster network. After it, no stopping task waits for it. */
+const applyTimeoutMs = 5_000;
+/** Interval in milliseconds at which a wait looks for nodes that ran out of time. */
+const recheckMs = 250;
+
+interface Follower {
+  readonly cursor: NetworkCursor;
+  /** The topics of its reply, which may be more than it has applied. */
+  topics: readonly string[];
+  /** When its query ended, on the monotonic clock. Undefined while it waits. */
+  answeredMs?: number;
+}
+
+/** The latest query of each node that follows the cluster network at this server. */
+export class Followers {
+  readonly #clock: Clock;
+  readonly #nodes = new Map<string, Follower>();
+  readonly #asked = new Notifier();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Runs a node's query. */
+  async serve(
+    nodeId: string,
+    cursor: NetworkCursor,
+    query: () => Promise<NetworkDelta>,
+  ): Promise<NetworkDelta> {
+    const follower: Follower = { cursor, topics: cursor.Topics ?? [] };
+    this.#nodes.set(nodeId, follower);
+    this.#asked.notify();
+    try {
+      const delta = await query();
+      follower.topics = delta.Cursor.Topics ?? [];
+      return delta;
+    } finally {
+      follower.answeredMs = this.#clock.monotonicMs();
+    }
+  }
+
+  forget(nodeId: string): void {
+    this.#nodes.delete(nodeId);
+  }
+
+  /** Waits until each node with this topic has applied it up to an index, or has died or moved to another server. */
+  async untilApplied(topic: string, index: number, signal: AbortSignal): Promise<void> {
+    const clock = this.#clock;
+    const isBehind = (nodeId: string): boolean => {
+      const { cursor, topics, answeredMs = Number.POSITIVE_INFINITY } = this.#nodes.get(nodeId) ?? {};
+      if (!topics?.includes(topic) || (cursor?.Topics?.includes(topic) && cursor.Index >= index))
+        return false;
+      return clock.monotonicMs() - answeredMs < applyTimeoutMs;
+    };
+    for (const nodeId of [...this.#nodes.keys()])
+      while (isBehind(nodeId)) await Notifier.anyWithin([this.#asked], recheckMs, { clock, signal });
+  }
+}

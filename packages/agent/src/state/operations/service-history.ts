@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: MPL-2.0
+// Stores an instance's check results with what only their changes show: when it stopped serving, and whether it took a
+// role over.
+
+import type { ServiceCheckState, ServiceRegistration } from '@serai/api';
+import { checkReadiness, hasRoleCheck, isAgentSilent, isServing, readinessOf } from '#model';
+import type { Tx } from '../tx.ts';
+
+/** Number of an instance's latest check failures whose times are stored. */
+export const rememberedFailures = 3;
+
+/** Stores the changed check results of a service instance. */
+export function storeServiceChecks(
+  tx: Tx,
+  service: ServiceRegistration,
+  Checks: readonly ServiceCheckState[],
+): void {
+  const before = tx.get('serviceChecks', service.ID);
+  const [was, is] = [before && readinessOf(before), readinessOf({ Checks })];
+  const row = { ...before, ID: service.ID, Checks };
+  if (was && isServing(was) && !isServing(is)) {
+    row.ServedUntilMs = Date.parse(Checks.find((check) => checkReadiness(check) === is)?.Since ?? '') || 0;
+    if (is === 'failing')
+      row.FailuresMs = [...(row.FailuresMs ?? []), row.ServedUntilMs].slice(-rememberedFailures);
+  }
+  if (hasRoleCheck(Checks))
+    row.TookOver = isServing(is) && !sharesRole(tx, service) && (was === 'standby' || row.TookOver === true);
+  tx.put('serviceChecks', row);
+}
+
+/** Whether another instance of the service is known to serve too. That one then no longer counts as the only holder. */
+function sharesRole(tx: Tx, { ID, Namespace, ServiceName }: ServiceRegistration): boolean {
+  for (const other of tx.servicesByName(Namespace, ServiceName)) {
+    const row = other.ID === ID ? undefined : tx.get('serviceChecks', other.ID);
+    if (!row || !isServing(readinessOf(row)) || isAgentSilent(tx.node(other.NodeID))) continue;
+    if (row.TookOver) tx.put('serviceChecks', { ...row, TookOver: false });
+    return true;
+  }
+  return false;
+}

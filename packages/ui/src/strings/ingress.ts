@@ -18,6 +18,7 @@ export const ingressStrings = {
   notServed: 'not served',
   closed: 'closed',
   failing: 'requests fail',
+  fallback: { stale: 'Backends not checked', degraded: 'Checks warn' } as Readonly<Record<string, string>>,
   awaitsCanary: 'only during a canary',
   redirects: (host: string): string => `redirects to ${host}`,
   backends: (ready: number, all: number): string => `${ready} of ${all} ready`,

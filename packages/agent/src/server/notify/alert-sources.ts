@@ -30,6 +30,10 @@ const failingKinds = [
   'alloc-starting',
   'deployment-unhealthy',
   'job-down',
+  'check-flapping',
+  'name-down',
+  'route-down',
+  'route-degraded',
 ];
 
 /** Finds the problems that the leader sends notifications about. */

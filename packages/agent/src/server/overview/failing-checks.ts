@@ -2,7 +2,7 @@
 // Finds the health checks that make an allocation, and so its job, unhealthy.
 
 import type { Allocation, ServiceCheckState } from '@serai/api';
-import { checkReadiness } from '#model';
+import { checkReadiness, readinessOf } from '#model';
 import { isTerminalDeployment, type StateReader } from '#state';
 
 /** A failing health check of an allocation, with the name of its service. */
@@ -31,4 +31,12 @@ export function currentlyFailingChecksOf(state: StateReader, alloc: Allocation):
         .filter((check) => checkReadiness(check) === 'failing')
         .map((check) => ({ service, check })),
     );
+}
+
+/** Whether an allocation gets no traffic yet, because a health check has no verdict and none fails. */
+export function awaitsChecks(state: StateReader, { ID }: Allocation): boolean {
+  const Checks = state
+    .servicesByAlloc(ID)
+    .flatMap((each) => state.get('serviceChecks', each.ID)?.Checks ?? []);
+  return readinessOf({ Checks }) === 'starting';
 }

@@ -105,6 +105,8 @@ function NextStep({ item }: { readonly item: AttentionItem }): JSX.Element | nul
       );
     case 'task-crashing':
     case 'check-failing':
+    case 'check-flapping':
+    case 'route-degraded':
     case 'deployment-unhealthy':
     case 'deployment-rolled-back':
       return <Logs job={job} />;

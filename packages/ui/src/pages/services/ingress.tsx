@@ -55,6 +55,9 @@ function routeState(route: IngressRoute): JSX.Element {
   if (RedirectTo !== '') return <State tone="off" label={strings.redirects(RedirectTo)} problems={[]} />;
   if (route.AwaitsCanary) return <State tone="off" label={strings.awaitsCanary} problems={[]} />;
   const problems = (Backends ?? []).map((backend) => backend.Problem);
+  const fallback = Backends?.find((backend) => backend.Problem === '')?.Fallback;
+  if (fallback)
+    return <State tone="warn" label={strings.fallback[fallback] ?? fallback} problems={problems} />;
   const ready = problems.filter((problem) => problem === '').length;
   return (
     <State

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Attention issues for ingress routes that are closed, or whose requests fail in the proxy.
 
+import type { IngressRoute } from '@serai/api';
 import { shellQuote } from '#base';
 import type { StateReader } from '#state';
 import type { RouteHealth } from '../../ingress/route-health.ts';
@@ -8,6 +9,12 @@ import type { Issue } from './issue.ts';
 
 /** How long a route's server may be down before it is reported, in milliseconds. A quick restart takes less. */
 const routeGraceMs = 10_000;
+
+/** Names a route, and counts the `more` that share its problem. */
+export function routesText({ Host, Path }: IngressRoute, more: number): string {
+  const rest = more > 0 ? ` and ${more} more ${more > 1 ? 'routes' : 'route'}` : '';
+  return `${Host}${Path === '/' ? '' : Path}${rest}`;
+}
 
 /** Returns problems for the attention list: one for each running job or operator's router whose routes fail. */
 export function closedRouteIssues(state: StateReader, routes: readonly RouteHealth[]): readonly Issue[] {
@@ -24,10 +31,9 @@ export function closedRouteIssues(state: StateReader, routes: readonly RouteHeal
     // Routes are in the order of their tags, so the first that doesn't redirect has the main host.
     const main = all.find(({ route }) => route.RedirectTo === '') ?? all[0];
     if (!main) return [];
-    const { Host, Path, Namespace: namespace, JobID, Service, Closed, Failing } = main.route;
+    const { Host, Namespace: namespace, JobID, Service, Closed, Failing } = main.route;
     const { why, isOutage } = main.failure;
-    const more = all.length > 1 ? ` and ${all.length - 1} more ${all.length > 2 ? 'routes' : 'route'}` : '';
-    const address = `${Host}${Path === '/' ? '' : Path}${more}`;
+    const address = routesText(main.route, all.length - 1);
     const sinceMs = Math.min(...all.map(({ failure }) => failure.sinceMs));
     return [
       {

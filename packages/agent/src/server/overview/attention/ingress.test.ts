@@ -16,7 +16,7 @@ test('an ingress node needs attention once its problem has lasted, and until it 
   state.write((tx) => tx.put('nodes', node));
   const reports = new IngressNodes(clock);
   const report = async (Problem: string): Promise<string[]> => {
-    await clock.advance(20_000);
+    await clock.advance(15_000);
     reports.record(make(Ingress_Report.request, { NodeID: node.ID, Problem }));
     return ingressNodeIssues(state.snapshot, reports).flatMap((issue) =>
       isIssueActive(issue, clock.nowMs()) ? issue.why : [],

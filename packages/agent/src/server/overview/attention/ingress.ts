@@ -12,7 +12,7 @@ import type { Issue } from './issue.ts';
 
 const dayMs = 86_400_000;
 /** How long an ingress node may have a problem before it is reported, in milliseconds. A restart of its agent takes less. */
-const ingressGraceMs = 30_000;
+const ingressGraceMs = 20_000;
 
 /** Returns problems for the attention list: ingress nodes that are up but report a failure, such as a port that is in use. */
 export function ingressNodeIssues(state: StateReader, reports: Pick<IngressNodes, 'get'>): readonly Issue[] {

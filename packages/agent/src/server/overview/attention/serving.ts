@@ -22,7 +22,9 @@ export interface RunningGroup {
   readonly nodeIds: readonly string[];
 }
 
-const shouldServe = ({ Type, Stop }: Job): boolean => !Stop && (Type === 'service' || Type === 'system');
+/** Whether a job is meant to keep running. */
+export const shouldServe = ({ Type, Stop }: Job): boolean =>
+  !Stop && (Type === 'service' || Type === 'system');
 
 /** Returns the groups of a service or system job that have running allocations. */
 export function runningGroups({ job, allocs }: JobView): RunningGroup[] {
@@ -104,7 +106,7 @@ function causeOf(
 }
 
 /** Returns since when every version of the job has asked for the group. `versions` starts with the newest. */
-function wantedSinceMs(versions: readonly Job[], group: string): number {
+export function wantedSinceMs(versions: readonly Job[], group: string): number {
   const unwanted = versions.findIndex(
     ({ Stop, TaskGroups }) => Stop || !TaskGroups?.some(({ Name, Count }) => Name === group && Count > 0),
   );
@@ -112,7 +114,7 @@ function wantedSinceMs(versions: readonly Job[], group: string): number {
 }
 
 /** Returns when an allocation that doesn't run now last ran, or 0 if it never did. */
-function servedUntilMs({ ClientStatus, TaskStates, ModifyTime }: Allocation): number {
+export function servedUntilMs({ ClientStatus, TaskStates, ModifyTime }: Allocation): number {
   const started = Object.values(TaskStates ?? {}).filter(({ StartedAt }) => Date.parse(StartedAt) > 0);
   if (started.length === 0) return 0;
   const modifiedMs = ModifyTime / 1e6;

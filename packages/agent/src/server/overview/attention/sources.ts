@@ -5,16 +5,18 @@ import type { Job, Node, Requirement } from '@serai/api';
 import { findCertSubject, isNodeAlive, replicationSource, type StateSnapshot } from '#state';
 import { ingressRouteHealth } from '../../ingress/route-health.ts';
 import { ingressRoutes } from '../../ingress/routes.ts';
+import { serviceHealthTables } from '../../services/service-instances.ts';
 import type { OverviewContext } from '../context.ts';
 import { PerJobCache } from '../per-job-cache.ts';
 import { backupIssues } from './backups.ts';
+import { flappingCheckIssues } from './checks.ts';
 import { closedRouteIssues } from './closed-routes.ts';
 import { ConcentrationFinder } from './concentration.ts';
 import { certificateIssues, tokenIssues } from './expiry.ts';
 import { gitSourceIssues } from './git-sources.ts';
 import { imageIssues } from './images.ts';
 import { ingressHostIssues, ingressNodeIssues, suppliedCertificateIssues } from './ingress.ts';
-import type { DetailSource, Issue } from './issue.ts';
+import { type DetailSource, type Issue, isIssueActive } from './issue.ts';
 import { jobView } from './job-view.ts';
 import { jobIssues } from './jobs.ts';
 import { heldVolumes } from './machines.ts';
@@ -28,6 +30,16 @@ import {
   runningGroups,
   unreachableGroupIssues,
 } from './serving.ts';
+import { ingressOutageIssues, unservedNameIssues, unservedRouteIssues } from './unserved.ts';
+
+/** The tables that decide which instances get traffic. */
+const backendTables = [
+  ...serviceHealthTables,
+  'ingressLastInstances',
+  'allocs',
+  'jobs',
+  'deployments',
+] as const;
 
 /** A kind of object, other than jobs, whose problems a caller sees with one permission. */
 export interface Category {
@@ -61,6 +73,12 @@ export class IssueSources {
     'allocs',
     'variables',
   );
+  readonly #ofNames = cachedByTables(
+    unservedNameIssues,
+    ...backendTables,
+    'networkNames',
+    'networkAddresses',
+  );
   readonly #context: OverviewContext;
   readonly #jobs: PerJobCache<JobFindings>;
   readonly #concentration: ConcentrationFinder;
@@ -79,9 +97,16 @@ export class IssueSources {
       'ingressCertificates',
       ...tables,
     );
-    const routesOf = cachedByTables((state) => ingressRoutes(state), 'services', 'serviceChecks', ...tables);
+    const routesOf = cachedByTables((state) => ingressRoutes(state), ...backendTables, ...tables);
+    const ofRoutes = cachedByTables(
+      (state) => unservedRouteIssues(state, routesOf(state)),
+      ...backendTables,
+      ...tables,
+    );
     this.ofHosts = (state) => [
       ...ofCertificates(state),
+      ...ofRoutes(state),
+      ...ingressOutageIssues(state, routesOf(state), unreachableNodes(context, state)),
       ...closedRouteIssues(state, ingressRouteHealth(context, state, routesOf(state))),
     ];
   }
@@ -95,13 +120,20 @@ export class IssueSources {
   ofJobs(state: StateSnapshot): readonly Issue[] {
     const found = [...this.#jobs.all()];
     const groups = found.flatMap(({ running }) => running);
-    const unreachable = silentNodes(this.#context, state);
     // Their allocations count as running until the scheduler has replaced them.
-    for (const node of state.nodes())
-      if (!isNodeAlive(node)) unreachable.set(node.ID, node.StatusUpdatedAt * 1_000);
-    return [
+    const unreachable = unreachableNodes(this.#context, state);
+    const causes = [
       ...found.flatMap(({ issues }) => issues),
       ...unreachableGroupIssues(state, groups, unreachable),
+    ];
+    const nowMs = this.#context.clock.nowMs();
+    const jobOf = ({ namespace, id }: Issue): string => `${namespace} ${id}`;
+    const isOutage = (issue: Issue): boolean =>
+      issue.severity === 'high' && !issue.kind.startsWith('deployment-') && isIssueActive(issue, nowMs);
+    const explained = new Set(causes.filter(isOutage).map(jobOf));
+    return [
+      ...causes,
+      ...this.#ofNames(state).filter((issue) => !explained.has(jobOf(issue))),
       ...this.#concentration.issues(state, groups),
     ];
   }
@@ -133,7 +165,7 @@ function findingsOf(state: StateSnapshot, job: Job): JobFindings | undefined {
   const view = jobView(state, job);
   const running = runningGroups(view);
   const named = jobIssues(state, job, view);
-  const issues = [...named, ...notServingIssues(view, running, named)];
+  const issues = [...named, ...notServingIssues(view, running, named), ...flappingCheckIssues(view)];
   return issues.length + running.length > 0 ? { issues, running } : undefined;
 }
 
@@ -145,6 +177,14 @@ function silentNodes({ heartbeats, clock }: OverviewContext, state: StateSnapsho
     if (node && isNodeAlive(node) && silentMs >= outageGraceMs) silent.set(id, clock.nowMs() - silentMs);
   }
   return silent;
+}
+
+/** Returns the time of the last sign of life of each node that is silent or down, by ID. */
+function unreachableNodes(context: OverviewContext, state: StateSnapshot): Map<string, number> {
+  const unreachable = silentNodes(context, state);
+  for (const node of state.nodes())
+    if (!isNodeAlive(node)) unreachable.set(node.ID, node.StatusUpdatedAt * 1_000);
+  return unreachable;
 }
 
 function otherParts(context: OverviewContext, nodeIssues: FindNodeIssues): readonly Category[] {

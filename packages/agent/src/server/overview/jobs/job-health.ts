@@ -23,7 +23,7 @@ import {
   runsOnce,
 } from '#model';
 import { isTerminalDeployment, type StateReader } from '#state';
-import { failingChecksOf } from '../failing-checks.ts';
+import { awaitsChecks, failingChecksOf } from '../failing-checks.ts';
 
 /** How long after a repeated restart a running task still counts as crashing, in milliseconds. */
 const crashMs = 5 * 60_000;
@@ -56,7 +56,7 @@ export function jobHealth(state: StateReader, job: Job): JobHealth {
   // An allocation in a crash loop is pending between its restarts. It counts as crashing, not as starting.
   const running = live.filter(
     (alloc) =>
-      alloc.ClientStatus === 'running' ||
+      (alloc.ClientStatus === 'running' && (lastRestartMs(alloc) > 0 || !awaitsChecks(state, alloc))) ||
       (alloc.ClientStatus === 'pending' && (awaitsRestart(alloc) || lastRestartMs(alloc) > 0)),
   );
   const completed = allocs.filter(({ ClientStatus }) => ClientStatus === 'complete').length;

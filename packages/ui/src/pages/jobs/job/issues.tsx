@@ -9,7 +9,17 @@ import { LastLines } from '../../../widgets/logs/index.ts';
 import { jobRouteInput } from './view.ts';
 
 /** The kinds of issues that no other section of the job's page explains. */
-const kinds = ['deployment-failed', 'deployment-rolled-back', 'check-failing'];
+const kinds = [
+  'deployment-failed',
+  'deployment-rolled-back',
+  'check-failing',
+  'check-flapping',
+  'name-down',
+  'route-down',
+  'route-degraded',
+  'ingress-route-closed',
+  'ingress-route-unreachable',
+];
 
 /** Returns the allocations that made the deployment of a job's current version fail, or of the one it rolled back. */
 export function useFailingAllocs(job: Job): readonly AllocListStub[] {
@@ -32,7 +42,7 @@ interface IssuesProps {
   readonly failing: readonly AllocListStub[];
 }
 
-/** Shows a job's failed deployment, with the output of its failing tasks, and its failing health checks. */
+/** Shows a job's failed deployment, with the output of its failing tasks, its failing health checks, and its outages. */
 export function JobIssues({ job, failing }: IssuesProps): JSX.Element {
   const { value } = useLive(
     routes.overview.attention,
@@ -44,8 +54,8 @@ export function JobIssues({ job, failing }: IssuesProps): JSX.Element {
   );
   return (
     <>
-      {issues.map(({ What, Why }) => (
-        <Notice key={What} tone="bad" title={What}>
+      {issues.map(({ What, Why, Severity }) => (
+        <Notice key={What} tone={Severity === 'low' ? 'warn' : 'bad'} title={What}>
           {capitalize(Why)}
         </Notice>
       ))}

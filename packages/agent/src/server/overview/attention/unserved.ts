@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: MPL-2.0
+// Attention issues for ingress routes and names of the cluster network that lead nowhere. They come from the backends
+// that the nodes route by, so they hold whatever the cause is.
+
+import type { Allocation, IngressRoute, Job, TaskGroup } from '@serai/api';
+import { shellQuote } from '#base';
+import { ingressRouteKey, regularIngressRoutes } from '#ingress';
+import { clusterNamesOf, hasFinished, isServing, isTerminal, readinessReason, runsOnce } from '#model';
+import { ingressSettingsRow, isNameDeclared, isTerminalDeployment, type StateReader } from '#state';
+import { ingressNodeDenial } from '../../ingress/nodes.ts';
+import { offersFor } from '../../network/name-backends.ts';
+import { candidateOf } from '../../services/backends.ts';
+import { routesText } from './closed-routes.ts';
+import type { Issue } from './issue.ts';
+import { type JobView, jobCommand, jobIssueSubject, jobView } from './job-view.ts';
+import { servedUntilMs, shouldServe, wantedSinceMs } from './serving.ts';
+
+/** How long a route or name may have no backend before it is listed, in milliseconds. A quick restart takes less. */
+const unservedGraceMs = 10_000;
+/** How long a route or name may have no backend before a notification is sent, in milliseconds. */
+const unservedAlertDelayMs = 30_000;
+
+/** Returns the groups of a job that declare a service name or alias, or all if a node has interpolated it. */
+function groupsNamed({ TaskGroups }: Job, name: string): readonly TaskGroup[] {
+  const found = (TaskGroups ?? []).filter((group) => {
+    const { services, aliases } = clusterNamesOf(group);
+    return [...services, ...aliases].some((each) => each.toLowerCase() === name.toLowerCase());
+  });
+  return found.length > 0 ? found : (TaskGroups ?? []);
+}
+
+/** Returns when an allocation was last ready, or 0 if it never was. */
+function readyUntilMs(state: StateReader, alloc: Allocation): number {
+  const rows = state.servicesByAlloc(alloc.ID).flatMap(({ ID }) => state.get('serviceChecks', ID) ?? []);
+  const checkedMs = Math.max(0, ...rows.map(({ ServedUntilMs = 0 }) => ServedUntilMs));
+  // The attempts of a failing release must not make its outage look new.
+  if (alloc.DeploymentStatus?.Healthy === false) return checkedMs;
+  if (rows.length === 0 || isTerminal(alloc)) return servedUntilMs(alloc);
+  const events = Object.values(alloc.TaskStates ?? {}).flatMap(({ Events }) => Events ?? []);
+  const restarts = events.filter(({ Type }) => Type === 'Restarting' || Type === 'Restart Signaled');
+  return Math.max(checkedMs, ...restarts.map(({ Time }) => Time / 1e6));
+}
+
+/** Returns why none of these allocations is ready. */
+function causeOf(state: StateReader, live: readonly Allocation[]): string {
+  for (const { ID } of live)
+    for (const service of state.servicesByAlloc(ID)) {
+      const { readiness, checks } = candidateOf(state, service);
+      if (!isServing(readiness)) return `allocation ${ID.slice(0, 8)}: ${readinessReason(readiness, checks)}`;
+    }
+  return live.length > 0 ? 'its tasks are starting or restarting' : 'no allocation is running';
+}
+
+/** Describes the outage of a job's service or alias. It is of low severity during the first start, which is no failure. */
+function outageOf({ state, job, allocs }: JobView, name: string): Omit<Issue, 'kind' | 'what'> | undefined {
+  const byGroup = Map.groupBy(allocs, ({ TaskGroup }) => TaskGroup);
+  const groups = groupsNamed(job, name).filter(
+    (group) =>
+      group.Count > 0 && !runsOnce(group) && !(group.Run && byGroup.get(group.Name)?.some(hasFinished)),
+  );
+  if (groups.length === 0) return undefined;
+  const own = groups.flatMap(({ Name }) => byGroup.get(Name) ?? []);
+  const versions = state.jobVersions(job.Namespace, job.ID);
+  const wantedMs = Math.min(...groups.map(({ Name }) => wantedSinceMs(versions, Name)));
+  const sinceMs = own.reduce((ms, alloc) => Math.max(ms, readyUntilMs(state, alloc)), wantedMs);
+  const deployment = state.latestDeployment(job.Namespace, job.ID);
+  const hasWorked = versions.some(({ Stable, SubmitTime }) => Stable && SubmitTime / 1e6 >= wantedMs);
+  const isDeploying = deployment?.JobVersion === job.Version && !isTerminalDeployment(deployment);
+  const isStarting =
+    !hasWorked && (isDeploying || own.every(({ ClientStatus }) => ClientStatus === 'pending'));
+  return {
+    ...jobIssueSubject(job),
+    severity: isStarting ? 'low' : 'high',
+    why: causeOf(
+      state,
+      own.filter((alloc) => !isTerminal(alloc)),
+    ),
+    next: "check the job's allocations and health checks",
+    command: jobCommand('job status', job),
+    sinceMs,
+    fromMs: sinceMs + unservedGraceMs,
+    notifyFromMs: sinceMs + unservedAlertDelayMs,
+  };
+}
+
+/** Describes the outage of a route whose groups are scaled to zero or have finished. Visitors get 503 all the same. */
+const idleOutage = (job: Job): Omit<Issue, 'kind' | 'what'> => ({
+  ...jobIssueSubject(job),
+  severity: job.TaskGroups?.some(({ Count }) => Count === 0) ? 'low' : 'high',
+  why: 'its group is scaled to zero, or its tasks have exited',
+  next: 'start the group again, or stop the job',
+  command: jobCommand('job status', job),
+  sinceMs: job.SubmitTime / 1e6,
+});
+
+/** Whether no backend of a route gets requests, or only those whose checks warn. */
+function lackOf({ Backends }: IngressRoute): 'empty' | 'degraded' | undefined {
+  const used = (Backends ?? []).filter(({ Problem }) => Problem === '');
+  if (used.length === 0) return 'empty';
+  return used.every(({ Fallback }) => Fallback === 'degraded') ? 'degraded' : undefined;
+}
+
+/** Returns one issue for each service whose routes have no ready backend. */
+export function unservedRouteIssues(state: StateReader, routes: readonly IngressRoute[]): Issue[] {
+  // Without an ingress, the tags are meant for another proxy.
+  if (state.countByIndex('nodes', 'ingress', 'yes') === 0) return [];
+  const lacking = routes.filter(
+    (route) => route.Problem === '' && route.RedirectTo === '' && !route.Closed && lackOf(route),
+  );
+  const services = Map.groupBy(
+    lacking,
+    (route) => `${route.Namespace} ${route.JobID} ${route.Service} ${lackOf(route)}`,
+  );
+  return [...services.values()].flatMap((same): Issue[] => {
+    const job = same[0] && state.job(same[0].Namespace, same[0].JobID);
+    if (!job || !shouldServe(job)) return [];
+    // A canary's route is empty between deployments.
+    const regular = regularIngressRoutes(job, ingressSettingsRow(state).Settings);
+    const [main, ...others] = same.filter((route) => regular.has(ingressRouteKey(route)));
+    if (!main) return [];
+    const outage = outageOf(jobView(state, job), main.Service) ?? idleOutage(job);
+    const address = routesText(main, others.length);
+    const [backend] = main.Backends ?? [];
+    if (lackOf(main) === 'degraded')
+      return [
+        degradedIssue(state, main, {
+          ...outage,
+          what: `${address} is served only by instances whose checks warn`,
+        }),
+      ];
+    const cause = backend && {
+      why: `allocation ${backend.AllocID.slice(0, 8)}: ${backend.Problem}`,
+      command: `serai ingress status -namespace=${shellQuote(main.Namespace)} ${shellQuote(main.Host)}`,
+    };
+    return [{ ...outage, ...cause, kind: 'route-down', what: `No ready instance serves ${address}` }];
+  });
+}
+
+function degradedIssue(state: StateReader, { Backends }: IngressRoute, outage: Omit<Issue, 'kind'>): Issue {
+  const AllocID = Backends?.find(({ Problem }) => Problem === '')?.AllocID ?? '';
+  const checks = state.servicesByAlloc(AllocID).flatMap((service) => candidateOf(state, service).checks);
+  const sinceMs =
+    Date.parse(checks.find(({ Status }) => Status === 'warning')?.Since ?? '') || outage.sinceMs;
+  return {
+    ...outage,
+    kind: 'route-degraded',
+    severity: outage.severity === 'low' ? 'low' : 'medium',
+    why: readinessReason('degraded', checks),
+    command: `serai alloc checks ${AllocID.slice(0, 8)}`,
+    sinceMs,
+    fromMs: sinceMs + unservedGraceMs,
+    notifyFromMs: sinceMs + unservedAlertDelayMs,
+  };
+}
+
+/** Returns one issue for each group with a name in the cluster network that has no ready instance. */
+export function unservedNameIssues(state: StateReader): Issue[] {
+  const empty = [...state.list('networkNames')].filter(
+    (name) =>
+      isNameDeclared(state, name) &&
+      !offersFor(state, name.Namespace, name.Name).some(({ row }) => row.Networks.includes(name.Network)),
+  );
+  return [...Map.groupBy(empty, ({ Namespace, JobID }) => `${Namespace} ${JobID}`).values()].flatMap(
+    (rows) => {
+      const job = rows[0] && state.job(rows[0].Namespace, rows[0].JobID);
+      if (!job || !shouldServe(job)) return [];
+      const view = jobView(state, job);
+      // Of a group's names, the shortest is the one that people use.
+      const names = rows.map(({ Name }) => Name).sort((a, b) => a.length - b.length);
+      return [...Map.groupBy(names, (name) => groupsNamed(job, name)[0]).values()].flatMap(
+        ([name = '']): Issue[] => {
+          const outage = outageOf(view, name);
+          if (outage?.severity !== 'high') return [];
+          return [
+            { ...outage, kind: 'name-down', what: `The name ${name} of ${job.ID} has no ready instance` },
+          ];
+        },
+      );
+    },
+  );
+}
+
+/**
+ * Returns one issue for each job with routes while no ingress node sends heartbeats. `unreachable` has the time of each
+ * such node's last sign of life, by ID. A proxy outlives its agent, so the outage is likely but not certain.
+ */
+export function ingressOutageIssues(
+  state: StateReader,
+  routes: readonly IngressRoute[],
+  unreachable: ReadonlyMap<string, number>,
+): Issue[] {
+  const nodes = state.byIndex('nodes', 'ingress', 'yes').filter((node) => !ingressNodeDenial(state, node));
+  if (nodes.length === 0 || !nodes.every(({ ID }) => unreachable.has(ID))) return [];
+  const served = routes.filter(({ Problem, RedirectTo }) => Problem === '' && RedirectTo === '');
+  return [...Map.groupBy(served, ({ Namespace, JobID }) => `${Namespace} ${JobID}`).values()].flatMap(
+    ([main, ...others]): Issue[] => {
+      const job = main && state.job(main.Namespace, main.JobID);
+      if (!main || !job || !shouldServe(job)) return [];
+      return [
+        {
+          ...jobIssueSubject(job),
+          kind: 'route-down',
+          severity: 'high',
+          what: `${routesText(main, others.length)} may be down`,
+          why: 'no node that runs the ingress sends heartbeats',
+          next: 'bring an ingress node back, or enable the ingress on another node',
+          command: 'serai ingress status',
+          sinceMs: Math.max(...nodes.map(({ ID }) => unreachable.get(ID) ?? 0)),
+        },
+      ];
+    },
+  );
+}

@@ -26,7 +26,7 @@ services:
     restart: always
     environment: { POSTGRES_PASSWORD: "${DB_PASSWORD:?}" }
     volumes: ["data:/var/lib/postgresql/data"]
-    healthcheck: { test: pg_isready -h 127.0.0.1, interval: 2s }
+    healthcheck: { test: pg_isready -h 127.0.0.1, interval: 2s, start_period: 1m }
   redis:
     image: redis:7
     restart: always

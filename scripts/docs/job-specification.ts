@@ -39,6 +39,7 @@ const guides: Readonly<Record<string, string>> = {
   disconnect: 'jobs.md#disconnected-nodes-and-network-partitions',
   dispatch_payload: 'jobs.md#parameterized-jobs',
   ephemeral_disk: 'jobs.md#ephemeral-disk',
+  healthcheck: 'compose.md',
   identity: 'variables.md#workload-identity',
   lifecycle: 'jobs.md#task-lifecycle-init-tasks-and-sidecars',
   logs: 'jobs.md#task-logs-and-log-rotation',

@@ -3,6 +3,7 @@
 // Nomad's and Consul's checks are data in `conventions.ts`. Must not know allocations, the catalog or when a check runs.
 
 export * from './conventions.ts';
+export * from './docker-health.ts';
 export * from './grpc-probe.ts';
 export * from './http-probe.ts';
 export * from './probe.ts';

@@ -10,6 +10,7 @@ import type {
   AllocatedTaskResources,
   DNSConfig,
   LogConfig,
+  TaskHealthcheck,
   TaskResourceUsage,
 } from '@serai/api';
 import type { UserIdentity } from '#supervisor';
@@ -178,6 +179,8 @@ export interface TaskStart extends TaskSetup {
   readonly config: unknown;
   /** One of the `references` from `pullImage`, which the task runs whatever its tag means now. */
   readonly pinnedImage?: string;
+  /** Whether the client runs the container's health check, so that its daemon must not. */
+  readonly isCheckedByClient?: boolean;
   readonly paths: TaskPaths;
   readonly resources: AllocatedTaskResources;
   readonly logs: LogConfig;
@@ -221,6 +224,19 @@ export interface PulledImage {
   readonly references: readonly string[];
   /** The paths that it declares with `VOLUME`. */
   readonly volumes: readonly string[];
+}
+
+/** An image's `HEALTHCHECK`. */
+export interface ImageHealthcheck {
+  /** Empty if it has none. */
+  readonly command: readonly string[];
+  readonly timing: Partial<TaskHealthcheck>;
+}
+
+/** The result of a health check that a container's daemon runs. */
+export interface HealthcheckVerdict {
+  readonly status: 'healthy' | 'unhealthy';
+  readonly output: string;
 }
 
 /** The result of starting a task: the handle with which to recover it. */
@@ -352,6 +368,10 @@ export interface TaskDriver {
   diskFootprint?(taskId: string, device: number): Promise<DiskFootprint>;
   /** Returns the cgroup file (`cgroup.freeze` or `freezer.state`) that freezes all of a task's processes, if it has one. */
   freezer?(taskId: string): Promise<string | undefined>;
+  /** Returns the health check of the image that a task runs. */
+  imageHealthcheck?(taskId: string): Promise<ImageHealthcheck>;
+  /** Returns the verdict of a task's daemon, if that runs the image's health check itself. */
+  daemonVerdict?(taskId: string): Promise<HealthcheckVerdict | undefined>;
   /** Returns a running task's address in the driver's network, or a string that says why it has none. */
   network?(taskId: string): Promise<DriverNetwork | string>;
   /**

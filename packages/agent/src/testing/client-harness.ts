@@ -42,6 +42,8 @@ export class ClientHarness {
   readonly tasks = new FakeTasks();
   /** Devices that tasks can be given. */
   readonly devices: Device[] = [];
+  /** Further drivers, which the client has from its next restart on. */
+  readonly otherDrivers: FakeDriver[] = [];
   readonly dir: string;
   readonly metrics = new MetricsRegistry({ nowMs: () => this.clock.nowMs() });
   router = new Router();
@@ -146,7 +148,7 @@ export class ClientHarness {
         log: nullLogger,
         metrics: this.metrics,
         conditions: new Conditions(this.clock),
-        drivers: new FakeDrivers(this.driver),
+        drivers: new FakeDrivers(this.driver, ...this.otherDrivers),
         host: this.host,
         devices: {
           find: async () => this.devices,

@@ -105,6 +105,8 @@ export class FakeDriver implements TaskDriver {
   stopsAtOnce = true;
   /** Unset by default, like a driver whose tasks use the host network. */
   network?: (taskId: string) => Promise<DriverNetwork | string>;
+  imageHealthcheck?: NonNullable<TaskDriver['imageHealthcheck']>;
+  daemonVerdict?: NonNullable<TaskDriver['daemonVerdict']>;
   readonly #known = new Set<string>();
 
   constructor(name = 'fake', tasks: FakeTasks = new FakeTasks()) {

@@ -52,6 +52,17 @@ volumes: { data: }
 networks: { front: , back: }
 `;
 
+const checked = `
+services:
+  site:
+    build: .
+    init: true
+    restart: always
+    command: sleep 999
+    healthcheck: { interval: 1s }
+    deploy: { update_config: { monitor: 1s, order: stop-first } }
+`;
+
 const cwd = join(machine.directory, 'shop');
 mkdirSync(join(cwd, 'app'), { recursive: true });
 machine.file('shop/compose.yaml', compose);
@@ -118,6 +129,62 @@ test('a code change, a broken migration, scaling and a rollback fail no request 
 test('a one-off command overrides a variable, and a purge deletes the volume', async () => {
   assert.match(await machine.ok('compose run -e TOKEN=mine web busybox env', tenant), /^TOKEN=mine$/m);
   assert.match(await machine.ok('compose down -purge', tenant), /Deleted host volume a\/shop--data/);
+});
+
+test("an image's HEALTHCHECK, merged with the file's, turns unhealthy at the same probe as in Docker", async () => {
+  // The check passes until /broken exists. It then counts its runs, and the third hangs, so that the verdict stays.
+  machine.file(
+    'shop/app/check',
+    'test -e /broken || exit 0; echo >>/runs; n=$(busybox wc -l </runs); test $n -lt $1 || sleep 999; echo run $n; exit 1',
+  );
+  const options = '--interval=1h --timeout=1h --retries=2';
+  machine.file(
+    'shop/Dockerfile',
+    `FROM serai/test:1\nCOPY app /app\nHEALTHCHECK ${options} CMD sh /app/check 3\n`,
+  );
+  machine.file('shop/compose.yaml', checked);
+  await machine.ok('compose up', tenant);
+  assert.match(await machine.ok('compose ps', tenant), /running \(healthy\)/);
+  const docker = (...args: string[]): string => machine.daemon.docker(...args).trim();
+  const ours = docker('ps', '-qf', 'name=^site-');
+  const peer = docker(
+    'run',
+    '-d',
+    '--network=none',
+    '--health-interval=1s',
+    docker('inspect', '-f', '{{.Image}}', ours),
+    'sleep',
+    '999',
+  );
+  for (const id of [ours, peer]) docker('exec', id, 'sh', '-c', ': >/broken');
+  const expected = await eventually("Docker's verdict", waitTimeoutMs, async () => {
+    const log = docker(
+      'inspect',
+      '-f',
+      '{{.State.Health.Status}} {{range .State.Health.Log}}{{.Output}}{{end}}',
+      peer,
+    );
+    return /^unhealthy .*(run \d+)$/s.exec(log)?.[1] ?? assert.fail(log);
+  });
+  docker('rm', '-f', peer);
+  await machine.until('compose ps -namespace=a -p shop', /running \(unhealthy\)/);
+  await machine.until('job allocs -namespace=a -json shop', new RegExp(`"Output": "${expected}"`));
+  assert.equal(
+    docker('inspect', '-f', '{{json .State}}', ours).includes('FailingStreak'),
+    false,
+    'probed twice',
+  );
+});
+
+test("the servers roll back a detached release that fails its image's check, and keep the output", async () => {
+  machine.file('shop/app/check', 'echo no such table; exit 1');
+  await machine.ok('compose up -d', tenant);
+  await machine.until(
+    'job deployments -namespace=a shop',
+    /site fails its image's HEALTHCHECK: "no such table"\) - rolling back/,
+  );
+  await machine.until('compose ps -namespace=a -p shop', /running \(healthy\)/);
+  assert.match(await exec('site cat /app/check'), /broken/);
 });
 
 test('a project of 0.3.0 converts with its rows and its secret', { skip: skipUnlessNightly() }, async () => {

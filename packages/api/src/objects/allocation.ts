@@ -19,6 +19,7 @@ import {
 } from '../schema.ts';
 import { AllocMetric } from './evaluation.ts';
 import { DNSConfig, Job, NetworkResource, Resources, TaskLifecycleConfig } from './job.ts';
+import { ServiceCheckState } from './service.ts';
 
 /** The CPU assigned to a task in an allocation: CpuShares in MHz, and any reserved cores. */
 export const AllocatedCpuResources = struct('AllocatedCpuResources', {
@@ -118,6 +119,8 @@ export const TaskState = struct('TaskState', {
   Events: list(TaskEvent),
   TaskHandle: ptr(TaskHandle),
   Paused: opt(str),
+  /** Serai extension: the verdict of a running container's health check with Docker's rules, even if it has no service. */
+  Healthcheck: opt(ServiceCheckState),
 });
 export interface TaskState extends Static<typeof TaskState> {}
 

@@ -507,6 +507,15 @@ export interface TaskBackup extends Static<typeof TaskBackup> {}
 
 /** A task's `pre_stop` block: a command that runs inside the task before it gets its kill signal. */
 export const TaskPreStop = struct('PreStop', { Command: str, Args: list(str), Timeout: duration });
+/** A task's `healthcheck` block: the timing of its container's health check. 0 means the image's value, or Docker's default. */
+export const TaskHealthcheck = struct('Healthcheck', {
+  Interval: duration,
+  Timeout: duration,
+  StartPeriod: duration,
+  StartInterval: duration,
+  Retries: int,
+});
+export interface TaskHealthcheck extends Static<typeof TaskHealthcheck> {}
 /** A task's `action` block: a named command that operators can run in it. */
 export const TaskAction = struct('Action', { Name: str, Command: str, Args: list(str) });
 /** A job's action, with the task and group that define it. */
@@ -569,6 +578,7 @@ export const Task = struct('Task', {
   PreStop: opt(ptr(TaskPreStop)),
   WaitForHealthy: opt(list(str)),
   Backup: opt(ptr(TaskBackup)),
+  Healthcheck: opt(ptr(TaskHealthcheck)),
 });
 export interface Task extends Static<typeof Task> {}
 

@@ -15,6 +15,8 @@ export const ServiceCheckState = struct('ServiceCheckState', {
   Since: opt(time),
   /** Set until the check has its first result. Its status is then `critical`. */
   Pending: opt(bool),
+  /** Set with `Pending` while a container is starting by Docker's rules. An earlier result no longer holds then. */
+  Starting: opt(bool),
   /** Set for a check with `on_update = "ignore"`, which decides about traffic but not about its job's health. */
   Readiness: opt(bool),
 });

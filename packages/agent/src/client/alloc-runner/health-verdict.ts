@@ -2,9 +2,10 @@
 // An allocation is healthy once its long-running tasks have run, and its checks have passed, for min_healthy_time. Pure.
 
 import { type Allocation, formatDuration, type Job, type TaskGroup } from '@serai/api';
-import { isDeployedType } from '#model';
+import { hasDockerHealth, isDeployedType } from '#model';
 import type { CheckHealth } from '../checks/check-runner.ts';
 import type { HookedTask } from './alloc-hook.ts';
+import { comingFailure, type FailurePolicy, failedCheckReason, failurePolicyOf } from './release-failure.ts';
 
 const nsPerMs = 1_000_000;
 /** Interval in milliseconds at which an allocation that waits for a dump is judged again. */
@@ -18,6 +19,8 @@ export interface HealthPolicy {
   readonly useChecks: boolean;
   /** The group's `run`. Its tasks may then finish, after which the servers count the allocation as healthy. */
   readonly run?: string;
+  /** Set in a deployment of containers with Docker's rules, which fails as soon as one of them has. */
+  readonly failure?: FailurePolicy;
 }
 
 /** Returns the rules for judging an allocation's health, or undefined if its health is not needed. */
@@ -26,11 +29,13 @@ export function healthPolicyOf(alloc: Allocation, job: Job, group: TaskGroup): H
   if (!isDeployedType(job.Type) || (known !== null && known !== undefined)) return undefined;
   const strategy = alloc.DeploymentID !== '' ? group.Update : group.Migrate;
   if (!strategy || strategy.HealthCheck === 'manual') return undefined;
+  const failsEarly = alloc.DeploymentID !== '' && group.Tasks?.some((task) => hasDockerHealth(job, task));
   return {
     minHealthyNs: strategy.MinHealthyTime,
     deadlineNs: strategy.HealthyDeadline,
     useChecks: strategy.HealthCheck === 'checks',
     ...(group.Run ? { run: group.Run } : {}),
+    ...(failsEarly && { failure: failurePolicyOf(alloc, job, group) }),
   };
 }
 
@@ -60,7 +65,11 @@ export function healthVerdict({ policy, tasks, checks, nowMs, beganMs }: HealthI
   const ended = lasting.find(({ state }) => state.State === 'dead');
   if (ended) return { kind: 'unhealthy', reason: 'Unhealthy because of dead task' };
   if (tasks.some(({ awaitsDump }) => awaitsDump)) return { kind: 'unknown', againAtMs: nowMs + dumpPollMs };
-  const deadlineMs = beganMs + policy.deadlineNs / nsPerMs;
+  // The job's deadline can't allow for the settings of an image.
+  const startsMs = checks.map(({ container }) =>
+    container ? container.longestStartMs + policy.minHealthyNs / nsPerMs : 0,
+  );
+  const deadlineMs = beganMs + Math.max(policy.deadlineNs / nsPerMs, ...startsMs);
   if (policy.run === 'once' || (policy.run && !lasting.some(({ phase }) => phase === 'main'))) {
     const reason = `Task did not complete by healthy_deadline of ${formatDuration(policy.deadlineNs)}`;
     return nowMs >= deadlineMs ? { kind: 'unhealthy', reason } : { kind: 'unknown', againAtMs: deadlineMs };
@@ -74,8 +83,12 @@ export function healthVerdict({ policy, tasks, checks, nowMs, beganMs }: HealthI
   const healthyAtMs =
     up && passing ? Math.max(0, ...sinceMs) + policy.minHealthyNs / nsPerMs : Number.POSITIVE_INFINITY;
   if (nowMs >= healthyAtMs && healthyAtMs <= deadlineMs) return { kind: 'healthy' };
-  if (nowMs >= deadlineMs) return { kind: 'unhealthy', reason: lateReason(policy, { up, passing }) };
-  return { kind: 'unknown', againAtMs: Math.min(healthyAtMs, deadlineMs) };
+  const failure = policy.failure && comingFailure(policy.failure, lasting, checks);
+  if (failure && nowMs >= failure.atMs) return { kind: 'unhealthy', reason: failure.reason };
+  if (nowMs < deadlineMs)
+    return { kind: 'unknown', againAtMs: Math.min(healthyAtMs, deadlineMs, failure?.atMs ?? Infinity) };
+  const late = checks.find((check) => check.container && check.healthySinceMs === undefined)?.container;
+  return { kind: 'unhealthy', reason: late ? failedCheckReason(late) : lateReason(policy, { up, passing }) };
 }
 
 function lateReason(policy: HealthPolicy, { up, passing }: { up: boolean; passing: boolean }): string {

@@ -5,6 +5,7 @@ import { CheckQueryResult, make } from '@serai/api';
 import type { Clock, Semaphore } from '#base';
 import { type CheckOutcome, failureOutcome, nomadConventions } from '#checks';
 import {
+  type CheckKind,
   type CheckState,
   evaluateCheckRestart,
   initialCheckState,
@@ -25,6 +26,15 @@ const recoveryPollMs = 100;
 export interface CheckHealth {
   /** Since when it has been healthy, in Unix milliseconds. Undefined while it is not. */
   readonly healthySinceMs: number | undefined;
+  /** Set for a container's check with Docker's rules. */
+  readonly container?: {
+    readonly task: string;
+    readonly isOfImage: boolean;
+    readonly output: string;
+    /** Since when it has been unhealthy, if the current job version is to blame. */
+    readonly failedSinceMs: number | undefined;
+    readonly longestStartMs: number;
+  };
 }
 
 /** The clock, concurrency limit and task callbacks that a client needs to run one service health check periodically. */
@@ -69,19 +79,7 @@ export class CheckRunner {
   }
 
   get result(): CheckQueryResult {
-    const { id, group, task, service, check } = this.planned;
-    return make(CheckQueryResult, {
-      ID: id,
-      Mode: isAwaited(check) ? 'healthiness' : 'readiness',
-      Status: statusOf(this.#state),
-      ...(this.#last?.statusCode === undefined ? {} : { StatusCode: this.#last.statusCode }),
-      Output: this.#last?.output ?? 'nomad: waiting to run',
-      Timestamp: Math.floor(this.#atMs / 1000),
-      Group: group,
-      ...(task === '' ? {} : { Task: task }),
-      Service: service,
-      Check: check.Name,
-    });
+    return checkResultOf(this.planned, { kind: this.#state.kind, last: this.#last, atMs: this.#atMs });
   }
 
   /** The time of the latest result, in Unix milliseconds. */
@@ -146,7 +144,30 @@ export class CheckRunner {
   }
 }
 
-function statusOf({ kind }: CheckState): string {
+/** Returns a check's status and latest outcome as Nomad's API reports them. */
+export function checkResultOf(
+  { id, group, task, service, check }: PlannedCheck,
+  {
+    kind,
+    last,
+    atMs,
+  }: { readonly kind: CheckKind; readonly last: CheckOutcome | undefined; readonly atMs: number },
+): CheckQueryResult {
+  return make(CheckQueryResult, {
+    ID: id,
+    Mode: isAwaited(check) ? 'healthiness' : 'readiness',
+    Status: statusOf(kind),
+    ...(last?.statusCode === undefined ? {} : { StatusCode: last.statusCode }),
+    Output: last?.output ?? 'nomad: waiting to run',
+    Timestamp: Math.floor(atMs / 1000),
+    Group: group,
+    ...(task === '' ? {} : { Task: task }),
+    Service: service,
+    Check: check.Name,
+  });
+}
+
+function statusOf(kind: CheckKind): string {
   if (kind === 'pending') return 'pending';
   return kind === 'passing' ? 'success' : 'failure';
 }

@@ -54,6 +54,7 @@ function serve(base: Allocation, tasks: readonly TaskView[], env?: Record<string
       tasks: () => tasks,
       paths: () => ({ allocDir: '/a', taskDir: '/t', secretsDir: '/s' }),
       startedMs: () => 1,
+      container: () => undefined,
       envOf: () => env,
       isRecovering: () => false,
       neverHasNetwork: () => 'none',

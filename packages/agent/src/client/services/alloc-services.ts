@@ -9,14 +9,16 @@ import type { CheckOutcome } from '#checks';
 import type { DriverNetwork } from '#drivers';
 import { findTaskGroup, isAllocRestarting } from '#model';
 import { type CheckHealth, CheckRunner, type CheckRunnerDependencies } from '../checks/check-runner.ts';
-import { isAwaited } from '../checks/check-state.ts';
+import { ContainerChecks } from '../checks/container/container-checks.ts';
+import { imageCheckOf, MirroredCheck } from '../checks/container/mirrored-check.ts';
+import type { CheckedContainer } from '../checks/container/monitor.ts';
 import type { PlannedCheck } from '../checks/planned-check.ts';
 import type { ScriptRunner } from '../checks/probe.ts';
 import { withMeshRegistrations } from '../mesh/registrations.ts';
 import type { TaskEnv, VisiblePaths } from '../task/env-builder.ts';
 import type { Stage, TaskView } from '../task/task-view.ts';
 import { type HandedOverService, publicationOf, withAllChecks, withCheckHandover } from './check-handover.ts';
-import { type CheckReport, withCurrentCheckOutput } from './check-report.ts';
+import { type CheckReport, nextCheckReport } from './check-report.ts';
 import { DriverNetworks } from './driver-networks.ts';
 import type { RegistrationSync } from './registration-sync.ts';
 import {
@@ -25,6 +27,7 @@ import {
   type PlannedService,
   planServices,
   type ServicePlanInput,
+  servingTask,
 } from './service-plan.ts';
 import { isServiceReady, isServiceRegistered, type ReadinessInput } from './service-readiness.ts';
 import { type DrainCallers, untilWithdrawn } from './withdrawal.ts';
@@ -74,6 +77,7 @@ export interface ServedAlloc {
   /** Restarts a task, or for '' all running ones, counting it as a failure under the restart policy. */
   readonly restart: (task: string, reason: string) => void;
   readonly runScript: ScriptRunner;
+  readonly container: (task: string) => CheckedContainer | undefined;
   /** Whether a task outlived the previous agent, and its driver has not attached to it yet. */
   readonly isRecovering: (task: string) => boolean;
   /** Whether a backup has frozen one of its tasks. */
@@ -102,7 +106,8 @@ export class AllocServices {
   readonly #deps: AllocServicesDependencies;
   readonly #work: TaskSet;
   readonly #networks: DriverNetworks;
-  readonly #checks = new Map<string, CheckRunner>();
+  readonly #containers: ContainerChecks;
+  readonly #checks = new Map<string, CheckRunner | MirroredCheck>();
   /** The state that was last sent to the servers, by check ID. */
   readonly #reported = new Map<string, CheckReport>();
   /** The environment of the latest start of each task that has services, and an `env` template or a `secret` block. */
@@ -123,6 +128,15 @@ export class AllocServices {
     this.#deps = dependencies;
     this.#createdMs = dependencies.clock.nowMs();
     this.#work = new TaskSet(dependencies.log);
+    this.#containers = new ContainerChecks({
+      clock: dependencies.clock,
+      work: this.#work,
+      alloc: served.alloc,
+      container: served.container,
+      slots: () => dependencies.registry.slots.for(served.alloc().Namespace),
+      isFrozen: () => served.isFrozen?.() === true,
+      onChange: () => this.#onCheckResult(),
+    });
     this.#networks = new DriverNetworks({
       ...dependencies,
       work: this.#work,
@@ -165,11 +179,13 @@ export class AllocServices {
 
   /** Updates registrations and checks. Call it after each change of a task. */
   evaluate(): void {
-    if (this.#work.signal.aborted || (this.#planned.length === 0 && !this.#offered)) return;
+    if (this.#work.signal.aborted) return;
     if (this.#refreshEnvs()) {
       this.update();
       return;
     }
+    this.#containers.evaluate();
+    if (this.#planned.length === 0 && !this.#offered) return;
     for (const { task } of this.#planned)
       if (task !== undefined) this.#networks.look(task, this.#served.startedMs(task));
     const [stage, tasks] = [this.#served.stage(), this.#served.tasks()];
@@ -227,7 +243,12 @@ export class AllocServices {
 
   /** By check id. */
   get results(): Record<string, CheckQueryResult> {
-    return Object.fromEntries([...this.#checks].map(([id, check]) => [id, check.result]));
+    const ofImages = this.#containers.checkedByImage.map((task) =>
+      this.#mirror(imageCheckOf(this.#served.alloc(), task, '')),
+    );
+    return Object.fromEntries(
+      [...this.#checks.values(), ...ofImages].map(({ result }) => [result.ID, result]),
+    );
   }
 
   /** The health of the checks that the allocation's health depends on, including those that are not running yet. */
@@ -239,7 +260,8 @@ export class AllocServices {
       .filter(({ check }) => check.OnUpdate !== 'ignore')
       .map((check) =>
         isRestarting && this.#isStale(check) ? waiting : (this.#checks.get(check.id)?.health ?? waiting),
-      );
+      )
+      .concat(this.#containers.health);
   }
 
   /** Whether a check has no result for the current process, as after a restart during which its service stayed registered. */
@@ -249,6 +271,7 @@ export class AllocServices {
 
   /** Whether all checks of a task's own services pass. */
   passesChecks(task: string): boolean {
+    if ((this.#containers.of(task)?.status ?? 'healthy') !== 'healthy') return false;
     return this.#planned
       .flatMap(({ checks }) => checks)
       .every((check) => check.task !== task || this.#checks.get(check.id)?.status === 'passing');
@@ -302,34 +325,26 @@ export class AllocServices {
   }
 
   /** Adds check states to a registration. A change of only the output is sent rarely. */
-  #withChecks({ registration, checks }: PlannedService): PlannedService['registration'] {
-    if (checks.length === 0) return registration;
-    const Checks = checks.map(({ id, check }) => {
-      const runner = this.#checks.get(id);
-      const status = runner?.status ?? 'critical';
-      const known = this.#reported.get(id);
-      const isPending = runner?.isPending ?? true;
-      const [Output, nowMs] = [runner?.result.Output ?? '', this.#deps.clock.nowMs()];
-      if (known?.state.Status === status && (known.state.Pending === true) === isPending) {
-        const report = withCurrentCheckOutput(known, Output, nowMs);
-        this.#reported.set(id, report);
-        return report.state;
-      }
-      const ID = `_nomad-check-${id}`;
-      const state = {
-        ID,
-        Name: check.Name,
-        Type: check.Type,
-        Status: status,
-        Output,
-        Since: new Date(nowMs).toISOString(),
-        ...(isPending ? { Pending: true } : {}),
-        ...(isAwaited(check) ? {} : { Readiness: true }),
-      };
-      this.#reported.set(id, { state, atMs: nowMs });
-      return state;
+  #withChecks(service: PlannedService): PlannedService['registration'] {
+    const nowMs = this.#deps.clock.nowMs();
+    const Checks = [...service.checks, ...this.#imageChecks(service)].map((check) => {
+      const running = this.#checks.get(check.id) ?? (check.isOfContainer && this.#mirror(check));
+      const report = nextCheckReport(check, running, { last: this.#reported.get(check.id), nowMs });
+      this.#reported.set(check.id, report);
+      return report.state;
     });
-    return { ...registration, Checks };
+    return Checks.length === 0 ? service.registration : { ...service.registration, Checks };
+  }
+
+  #imageChecks(service: PlannedService): PlannedCheck[] {
+    const names = (): string[] => this.#served.tasks().map(({ name }) => name);
+    return this.#containers.checkedByImage
+      .filter((task) => task === servingTask(service, names()))
+      .map((task) => imageCheckOf(this.#served.alloc(), task, service.registration.ServiceName));
+  }
+
+  #mirror(check: PlannedCheck, consul: Partial<CheckRunnerDependencies> = {}): MirroredCheck {
+    return new MirroredCheck(check, this.#containers, { ...consul, clock: this.#deps.clock });
   }
 
   /** Records the environments of tasks that have started since the last call, and returns whether there were any. */
@@ -347,7 +362,9 @@ export class AllocServices {
 
   #plan(): PlannedService[] {
     const input = this.#planInput();
-    return input ? planServices(input) : [];
+    const planned = input ? planServices(input) : [];
+    this.#containers.plan(planned.flatMap(({ checks }) => checks));
+    return planned;
   }
 
   #planInput(): ServicePlanInput | undefined {
@@ -379,7 +396,8 @@ export class AllocServices {
       services.flatMap((service) => service.checks.map((check) => [check.id, { check, service }])),
     );
     for (const [id, runner] of this.#checks) {
-      if (wanted.has(id)) continue;
+      const check = wanted.get(id)?.check;
+      if (check && Boolean(check.isOfContainer) === runner instanceof MirroredCheck) continue;
       runner.stop();
       this.#checks.delete(id);
       this.#reported.delete(id);
@@ -387,17 +405,19 @@ export class AllocServices {
     for (const [id, { check, service }] of wanted) {
       if (this.#checks.has(id)) continue;
       const { startedMs, restart, runScript, isRecovering, isFrozen } = this.#served;
-      const runner = new CheckRunner(this.#isResumed(check) ? withoutInitialStatus(check) : check, {
-        clock: this.#deps.clock,
-        slots: this.#deps.registry.slots.for(this.#served.alloc().Namespace),
-        runScript,
-        isRecovering,
-        isFrozen,
-        taskStartedMs: startedMs,
-        restart: (task, reason) => void (this.#isOnTrial(id) || restart(task, reason)),
-        onResult: () => this.#onCheckResult(),
-        ...this.#askConsul(check, service),
-      });
+      const runner = check.isOfContainer
+        ? this.#mirror(check, this.#askConsul(check, service))
+        : new CheckRunner(this.#isResumed(check) ? withoutInitialStatus(check) : check, {
+            clock: this.#deps.clock,
+            slots: this.#deps.registry.slots.for(this.#served.alloc().Namespace),
+            runScript,
+            isRecovering,
+            isFrozen,
+            taskStartedMs: startedMs,
+            restart: (task, reason) => void (this.#isOnTrial(id) || restart(task, reason)),
+            onResult: () => this.#onCheckResult(),
+            ...this.#askConsul(check, service),
+          });
       this.#checks.set(id, runner);
       this.#work.run(`check ${check.check.Name}`, (signal) => runner.run(signal));
     }

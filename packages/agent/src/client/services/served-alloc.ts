@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Adapts an allocation runner's tasks to the view that its services need.
 
-import type { TaskState } from '@serai/api';
 import { AppError } from '#base';
-import type { DriverNetwork, ExecSession } from '#drivers';
+import type { DriverNetwork } from '#drivers';
+import type { CheckedContainer } from '../checks/container/monitor.ts';
 import { scriptResult } from '../checks/script-session.ts';
 import type { AllocDir } from '../task/alloc-dir.ts';
 import { type TaskEventDraft, taskEvents } from '../task/task-events.ts';
@@ -15,17 +15,11 @@ import type { ServedAlloc } from './alloc-services.ts';
  * The state and operations (restart, exec, network lookup) of a task that a client needs to register and health-check
  * its services.
  */
-export interface ServedTask {
+export interface ServedTask extends CheckedContainer {
   readonly view: TaskView;
-  readonly state: TaskState;
-  readonly isRunning: boolean;
   readonly isFrozen?: boolean;
   readonly env: Readonly<Record<string, string>> | undefined;
   restart(reason: string, options: { readonly failure: boolean }): void;
-  exec(options: {
-    readonly command: readonly string[];
-    readonly interpolates: boolean;
-  }): Promise<ExecSession>;
   network(): Promise<DriverNetwork | string>;
   readonly neverHasNetwork: string | undefined;
   addEvent(event: TaskEventDraft): void;
@@ -54,6 +48,7 @@ export function servedAlloc({ dir, tasks, ...rest }: ServedAllocDependencies): S
         ? { allocDir: dir.sharedDir, taskDir: '', secretsDir: '' }
         : visiblePaths(dir.taskPaths(task), 'none'),
     startedMs: (name) => startedMs(targets(tasks, name)),
+    container: (name) => tasks.get(name),
     envOf: (name) => tasks.get(name)?.env,
     restart: (name, reason) => {
       for (const task of targets(tasks, name)) if (task.isRunning) task.restart(reason, { failure: true });

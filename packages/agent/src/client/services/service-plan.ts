@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Resolves an allocation's services: interpolates them, and computes their addresses and checks. Pure.
 
-import { createHash } from 'node:crypto';
 import {
   type Allocation,
   type Job,
@@ -15,8 +14,8 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import type { DriverNetwork } from '#drivers';
-import { serviceSizeProblem } from '#model';
-import type { PlannedCheck } from '../checks/planned-check.ts';
+import { hasDockerHealth, isPlainScriptCheck, serviceSizeProblem } from '#model';
+import { checkId, type PlannedCheck } from '../checks/planned-check.ts';
 import { buildTaskEnv, type TaskEnv, taskEnv, type VisiblePaths } from '../task/env-builder.ts';
 import { serviceAddress } from './service-address.ts';
 
@@ -71,7 +70,42 @@ export function planServices(input: ServicePlanInput): PlannedService[] {
   const ofGroup = group.Services ?? [];
   const planned = plan(input, { services: ofGroup, task: undefined });
   for (const task of group.Tasks ?? []) planned.push(...plan(input, { services: task.Services ?? [], task }));
-  return planned;
+  return withContainerChecks(planned, input);
+}
+
+/** Marks the first script check of each task with Docker's rules, and its copies in other services. */
+function withContainerChecks(services: PlannedService[], { job, group }: ServicePlanInput): PlannedService[] {
+  const tasks = (group.Tasks ?? []).filter((task) => hasDockerHealth(job, task));
+  if (tasks.length === 0) return services;
+  // The copies are compared as the job has them, because a task's and a group's variables differ.
+  const written = [group, ...(group.Tasks ?? [])].flatMap(({ Services }) => Services ?? []);
+  const commandOf = ({ service, check }: PlannedCheck): string => {
+    const checks = written.find(({ Name }) => Name === service)?.Checks;
+    const { Command, Args } = (checks?.length === 1 && checks[0]) || check;
+    return JSON.stringify([Command, Args ?? []]);
+  };
+  const scripts = services.flatMap(({ checks }) => checks).filter(({ check }) => isPlainScriptCheck(check));
+  const marked = tasks.flatMap(({ Name }) => {
+    const inTask = scripts.filter(({ target }) => target === Name);
+    const first = inTask.find(({ task }) => task === Name) ?? inTask[0];
+    return inTask.filter((each) => first && commandOf(each) === commandOf(first));
+  });
+  return services.map((service) => ({
+    ...service,
+    checks: service.checks.map((check) =>
+      marked.includes(check) ? { ...check, isOfContainer: true } : check,
+    ),
+  }));
+}
+
+/** Returns the task whose container serves a service. A Compose route belongs to the group, and is named after its task. */
+export function servingTask(
+  { task, registration }: PlannedService,
+  tasks: readonly string[],
+): string | undefined {
+  const stem = registration.ServiceName.replace(/-http\d*(-\d+)?$/, '');
+  const named = tasks.filter((name) => stem.endsWith(`-${name.toLowerCase().replace(/[^a-z0-9-]/g, '-')}`));
+  return task ?? named.sort((a, b) => b.length - a.length)[0] ?? tasks[0];
 }
 
 /** Returns the `service` blocks of an allocation's group with their variables replaced. */
@@ -284,8 +318,4 @@ function planCheck(
 /** The default address mode of a check: the host, or the service's explicit address. */
 function hostUnlessAddress(service: Service): string {
   return service.Address === '' ? 'host' : 'auto';
-}
-
-function checkId(parts: object): string {
-  return createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 32);
 }

@@ -8,6 +8,8 @@ import type {
   DriverNetwork,
   ExecSession,
   ExitResult,
+  HealthcheckVerdict,
+  ImageHealthcheck,
   StartContext,
   TaskDriver,
   TaskExec,
@@ -157,6 +159,16 @@ export class TaskProcess {
     if (!this.#attached) return undefined;
     const { driver, id } = this.#running();
     return await driver.diskFootprint?.(id, device);
+  }
+
+  async imageHealthcheck(): Promise<ImageHealthcheck | undefined> {
+    const { driver, id } = this.#running();
+    return await driver.imageHealthcheck?.(id);
+  }
+
+  async daemonVerdict(): Promise<HealthcheckVerdict | undefined> {
+    const { driver, id } = this.#running();
+    return await driver.daemonVerdict?.(id);
   }
 
   async freezer(): Promise<string | undefined> {

@@ -2,9 +2,15 @@
 // The interface through which an allocation and users observe and control one task. Its loop (task-loop.ts) owns the
 // task: a call here only records a request and wakes the loop, or stops the process.
 
-import type { Allocation, TaskResourceUsage, TaskState } from '@serai/api';
+import type { Allocation, ServiceCheckState, TaskResourceUsage, TaskState } from '@serai/api';
 import { Notifier } from '#base';
-import type { DiskFootprint, DriverNetwork, ExecSession } from '#drivers';
+import type {
+  DiskFootprint,
+  DriverNetwork,
+  ExecSession,
+  HealthcheckVerdict,
+  ImageHealthcheck,
+} from '#drivers';
 import type { TaskRecord } from '../store/alloc-record.ts';
 import { Redactor } from '../task/redactor.ts';
 import { type TaskEventDraft, taskEvents } from '../task/task-events.ts';
@@ -269,6 +275,20 @@ export class TaskRunner {
   /** Returns the task's driver network, or the reason why there is none. */
   async network(): Promise<DriverNetwork | string> {
     return await this.#process.network();
+  }
+
+  async imageHealthcheck(): Promise<ImageHealthcheck | undefined> {
+    return await this.#process.imageHealthcheck();
+  }
+
+  async daemonVerdict(): Promise<HealthcheckVerdict | undefined> {
+    return await this.#process.daemonVerdict();
+  }
+
+  /** Stores and reports the verdict of its container's health check. */
+  setHealthcheck(state: ServiceCheckState | undefined): void {
+    this.#machine.setHealthcheck(state);
+    void this.#machine.changed({ urgent: true });
   }
 
   async stats(): Promise<TaskResourceUsage | undefined> {

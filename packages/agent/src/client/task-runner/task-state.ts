@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A task's state as it is reported to the servers. Each change creates a new object.
 
-import type { TaskState } from '@serai/api';
+import type { ServiceCheckState, TaskState } from '@serai/api';
 import { make, TaskState as TaskStateSchema, zeroTime } from '@serai/api';
 import type { Clock, Logger } from '#base';
 import type { Redactor } from '../task/redactor.ts';
@@ -78,6 +78,11 @@ export class TaskStateMachine {
     });
   }
 
+  setHealthcheck(Healthcheck: ServiceCheckState | undefined): void {
+    const { Healthcheck: _, ...state } = this.#state;
+    this.#state = Healthcheck ? { ...state, Healthcheck } : state;
+  }
+
   newRound(): void {
     this.#startedInRound = false;
   }
@@ -87,6 +92,7 @@ export class TaskStateMachine {
     if (event) {
       this.add(event);
       this.#startedInRound = true;
+      this.setHealthcheck(undefined);
     }
     this.#state = {
       ...this.#state,

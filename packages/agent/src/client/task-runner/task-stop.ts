@@ -9,7 +9,7 @@ import { isAllocRestarting } from '#model';
 import { scriptResult } from '../checks/script-session.ts';
 import type { DrainRequest } from '../task/drain.ts';
 import { taskEvents } from '../task/task-events.ts';
-import { stopParameters } from './kill-options.ts';
+import { longestStopMs, stopParameters } from './kill-options.ts';
 import type { TaskProcess } from './task-process.ts';
 import type { TaskRequests } from './task-requests.ts';
 import { taskDefinition } from './task-runner-options.ts';
@@ -99,7 +99,8 @@ export class TaskStop {
     if (task?.PreStop && !requests.detached && process.attached)
       await this.#preStop(task.PreStop, requests.kill !== undefined || isAllocRestarting(alloc()));
     if (requests.detached || !process.attached) return;
-    const parameters = stopParameters(task, maxKillTimeoutMs);
+    const longestMs = Math.min(maxKillTimeoutMs, longestStopMs(alloc(), task, machine.state));
+    const parameters = stopParameters(task, longestMs);
     if (requests.kill) machine.publish(taskEvents.killing(parameters.timeoutMs));
     await process.stop(parameters);
   }

@@ -3,14 +3,11 @@
 
 import { formatDuration, hour, minute, parseDuration, second } from '@serai/api';
 import { AppError } from '#base';
+import { composeHealthyNs, composeStartNs } from '#model';
 import { mappingOf, scalarString, stringList, type YamlMapping } from '../read/values.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import type { ComposeService, ProjectContext } from './service-context.ts';
 
-/** How long a new instance must run, with passing checks, to count as healthy. `update_config.monitor` overrides it. */
-const defaultHealthyNs = 3 * second;
-/** How long a new instance may take to become healthy, besides the time that its health check allows. */
-const startNs = 5 * minute;
 /** How long a service that others wait for may take to complete. */
 const completionNs = hour;
 
@@ -106,8 +103,8 @@ export function groupUpdate(
     remark('"order: start-first" is left out: two instances would share volumes, devices or published ports');
   if (onFailure === 'continue') remark('"failure_action: continue" is left out: a failed update stops');
   const waitNs = durationNs(scalarString(config['monitor'])) + durationNs(scalarString(config['delay']));
-  const healthyNs = waitNs || defaultHealthyNs;
-  const deadlineNs = (runsOnce ? completionNs : startNs) + waitNs + allowedNs(section);
+  const healthyNs = waitNs || composeHealthyNs;
+  const deadlineNs = (runsOnce ? completionNs : composeStartNs) + waitNs + allowedNs(section);
   const body = [
     ...attribute(surges ? 'surge' : 'max_parallel', parallelism),
     ...attribute('min_healthy_time', formatDuration(healthyNs)),

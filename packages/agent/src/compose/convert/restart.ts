@@ -82,7 +82,7 @@ export function dependencyBlocks(
       remark(`does not wait for ${name} to complete, since that shares the network of ${other.group}`);
     if (how === 'service_healthy' && !healthTestOf(other.raw)?.length)
       remark(
-        `waits only until ${name} has run for a few seconds, since the file has no "healthcheck.test" for it`,
+        `waits only until ${name} has run for a few seconds, unless the HEALTHCHECK of its image applies`,
       );
     const condition =
       how === 'service_healthy' ? 'healthy' : how === completed && !isGuest ? 'completed' : 'started';

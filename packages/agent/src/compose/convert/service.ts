@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts one Compose service to a task.
 
-import { parseDuration } from '@serai/api';
+import { formatDuration } from '@serai/api';
 import { AppError } from '#base';
-import { noMemoryLimit, pushedReference } from '#model';
+import { composeStopNs, noMemoryLimit, pushedReference } from '#model';
 import {
   commandWords,
   isYamlMapping,
@@ -19,6 +19,7 @@ import { traefikAddressLabel } from './docker-proxies.ts';
 import { ServiceEnvironment } from './environment.ts';
 import { mountedFiles } from './files.ts';
 import { attribute, block, type HclNode, type HclValue } from './hcl.ts';
+import { checkOf, healthcheckBlock } from './healthcheck.ts';
 import { extraHostsOf } from './network.ts';
 import { healthTestOf, restartBlock } from './restart.ts';
 import type { ComposeService, ProcessSettings, ServiceContext } from './service-context.ts';
@@ -32,8 +33,6 @@ const defaultCpuMhz = 100;
 const cpuMhz = 1_000;
 /** The Docker driver's default `cpu_cfs_period`, in microseconds. */
 const cpuPeriodUs = 100_000;
-/** A check first runs when its task starts, and usually fails then. It must run again before the healthy deadline. */
-const maxCheckIntervalMinutes = 1;
 
 /** The HCL of a Compose service's task, and the services of its group through which the ingress reaches it. */
 interface ConvertedService {
@@ -50,7 +49,7 @@ export function convertService(service: ComposeService, conversion: ServiceConte
     raw['labels'],
     mappingOf(raw['deploy'])['labels'],
   ]);
-  const check = checkOf(service, environment, conversion);
+  const check = checkOf(service, environment);
   const files = mountedFiles(service, conversion);
   const gpus = gpusOf(section, conversion);
   conversion.data.hasDevices ||= gpus.length > 0 || Boolean(raw['devices']);
@@ -62,12 +61,16 @@ export function convertService(service: ComposeService, conversion: ServiceConte
       ...attribute('user', scalarString(section['user'])),
       ...attribute('kill_signal', scalarString(section['stop_signal'])),
       // Compose's default, twice that of a task.
-      ...attribute('kill_timeout', scalarString(section['stop_grace_period']) ?? '10s'),
+      ...attribute(
+        'kill_timeout',
+        scalarString(section['stop_grace_period']) ?? formatDuration(composeStopNs),
+      ),
       ...lifecycleOf(service),
       block('config', [], [...container, ...attribute('labels', labels), ...files.config]),
       ...environment.toHcl(),
       ...files.task,
       restartBlock(service, conversion.awaited.has(name)),
+      ...healthcheckBlock(service, conversion),
       ...registrationOf(conversion, check),
       block('resources', [], [...resourcesOf(section, conversion), ...gpus]),
     ],
@@ -313,41 +316,6 @@ function gpusOf(service: YamlMapping, { remark }: ServiceContext): HclNode[] {
     remark(`reserves ${count} of the node's GPUs for itself`);
     return [block('device', ['nvidia/gpu'], attribute('count', count))];
   });
-}
-
-/** Returns a health check's interval or timeout. Docker reads 0 as its default, and a check needs at least a second. */
-function checkDuration(value: unknown): string {
-  const text = scalarString(value) ?? '0s';
-  const ns = parseDuration(text);
-  if (ns === 0) return '30s';
-  return ns !== undefined && ns > 0 && ns < 1e9 ? '1s' : text;
-}
-
-/** Returns the body of a service's script check, if it has one. As in Compose, a failing check restarts nothing. */
-function checkOf(
-  { section: service, raw }: ComposeService,
-  environment: ServiceEnvironment,
-  { remark }: ServiceContext,
-): HclNode[] {
-  const [command, ...args] = environment.conceal(healthTestOf(service) ?? [], raw['healthcheck'], {
-    escapes: false,
-  });
-  if (command === undefined) return [];
-  const health = mappingOf(service['healthcheck']);
-  const interval = checkDuration(health['interval']);
-  const isTooLong = (parseDuration(interval) ?? 0) > maxCheckIntervalMinutes * 60e9;
-  if (isTooLong)
-    remark(
-      `its health check runs every ${maxCheckIntervalMinutes}m, not every ${interval}, since a deployment waits for it`,
-      'detail',
-    );
-  return [
-    ...attribute('type', 'script'),
-    ...attribute('command', command),
-    ...attribute('args', args),
-    ...attribute('interval', isTooLong ? `${maxCheckIntervalMinutes}m` : interval),
-    ...attribute('timeout', checkDuration(health['timeout'])),
-  ];
 }
 
 /** Returns a valid name in service discovery that no other service of the project has. */

@@ -7,7 +7,8 @@ import type { Job, Task, TaskGroup } from '@serai/api';
 import fc from 'fast-check';
 import { systemRandom } from '#base';
 import { parseJob } from '#jobspec';
-import { canonicalizeJob, validateJob } from '#model';
+import { canonicalizeJob, tasksUpdated, validateJob } from '#model';
+import { mockJob } from '#testing';
 import { type ComposeProject, convertCompose } from './convert.ts';
 import type { ConvertedStack } from './stack.ts';
 
@@ -393,6 +394,23 @@ test('external volumes, and the anonymous ones that are taken over, must exist i
   assert.deepEqual(requiredVolumes, ['old', 'f00']);
   assert.equal(JSON.stringify(tasks[0]?.Config?.['mount']).match(/"external":true/g)?.length, 2);
   assert.equal(tasks[1]?.Config?.['mount'], undefined);
+});
+
+test('the timing of a health check reaches the node, and replaces no instance that started without it', () => {
+  const healthcheck = { test: 'true', interval: '5m', retries: 10, start_period: '1m', start_interval: '2s' };
+  const { tasks, groups } = convert({ web: { healthcheck } });
+  assert.deepEqual(tasks[0]?.Healthcheck, {
+    Interval: 300e9,
+    Timeout: 0,
+    StartPeriod: 60e9,
+    StartInterval: 2e9,
+    Retries: 10,
+  });
+  const Tasks = tasks.map(({ Healthcheck: _, ...task }) => task);
+  const earlier = mockJob({ TaskGroups: groups.map((group) => ({ ...group, Tasks })) });
+  assert.equal(tasksUpdated(earlier, { ...earlier, TaskGroups: groups }, 'web'), false);
+  assert.equal(convert({ web: { healthcheck: { test: 'true' } } }).tasks[0]?.Healthcheck?.Interval, 0);
+  assert.equal(convert({ web: { healthcheck: { retries: 7 } } }).tasks[0]?.Healthcheck?.Retries, 7);
 });
 
 test("a health check restarts nothing, and its times fit a job and extend the release's deadline", () => {

@@ -21,7 +21,7 @@ import { withVariableRecord } from './lost-variables.ts';
 import type { ReleasePlan } from './plan.ts';
 import { checkSameDaemon } from './same-daemon.ts';
 import { type ComposeSession, findComposeJob } from './session.ts';
-import { awaitComposeStart, failOnCrashLoop } from './start.ts';
+import { awaitComposeStart } from './start.ts';
 import { awaitStopped, checkNoTaskRuns, stopComposeJob } from './stop.ts';
 
 /** A session that can show a deployment. */
@@ -193,16 +193,7 @@ async function register(
   const { EvalID, Warnings, JobModifyIndex } = await session.client.value(routes.jobs.register, { body });
   if (Warnings !== '') session.warn(`Job Warnings:\n${Warnings}\n`);
   if (seen.request.detach) return { kind: 'registered', evalId: EvalID };
-  const over = new AbortController();
-  // At a project's first start, a service may crash until its database has been set up.
-  const watching =
-    seen.job && !seen.job.Stop
-      ? failOnCrashLoop({ ...session, signal: over.signal }, job, JobModifyIndex).catch((error: unknown) => {
-          if (!over.signal.aborted) session.warn(`Error watching the tasks: ${AppError.from(error).message}`);
-        })
-      : undefined;
-  const kind = await session.follow(EvalID, Warnings, session.signal).finally(() => over.abort());
-  await watching;
+  const kind = await session.follow(EvalID, Warnings, session.signal);
   if (kind === 'failed') {
     const latest = await session.client.value(routes.jobs.deployment, { params: { id: job.ID } });
     const isRolledBack = latest?.Status === 'successful' && latest.JobSpecModifyIndex > JobModifyIndex;

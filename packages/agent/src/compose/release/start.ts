@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Follows the tasks of a Compose project's job while a release starts them.
 
-import { type AllocListStub, crashRestarts, type Job, routes, type TaskState } from '@serai/api';
-import { findTaskGroup, runsOnce } from '#model';
+import { type AllocListStub, routes, type TaskState } from '@serai/api';
+import { keepsCrashing } from '#model';
 import type { ComposeSession } from './session.ts';
 
-/** Maximum number of times that a new task may crash while `compose up` waits for it. Then its release fails. */
-const maxStartRestarts = 8;
-
 const isCrashing = ({ TaskStates }: AllocListStub): boolean =>
-  Object.values(TaskStates ?? {}).some((state) => crashRestarts(state) > maxStartRestarts);
+  Object.values(TaskStates ?? {}).some(keepsCrashing);
 
 /** Waits until no current allocation of a job is pending, and returns those that failed. Not every job has deployments. */
 export async function awaitComposeStart(
@@ -35,30 +32,6 @@ export async function awaitComposeStart(
   }
   signal.throwIfAborted();
   return [];
-}
-
-/** Fails a release as soon as one of its tasks keeps crashing, rather than at its deadline. It ends when `signal` aborts. */
-export async function failOnCrashLoop(
-  { client, signal }: ComposeSession,
-  job: Job,
-  sinceIndex: number,
-): Promise<void> {
-  const ofJob = { params: { id: job.ID }, signal };
-  for await (const { value } of client.follow(routes.jobs.allocations, ofJob)) {
-    const crashing = (value ?? [])
-      .filter(({ CreateIndex, DeploymentStatus }) => CreateIndex > sinceIndex && !DeploymentStatus?.Healthy)
-      .filter((alloc) => !runsOnce(findTaskGroup(job, alloc.TaskGroup)) && isCrashing(alloc));
-    const deployment = crashing.length > 0 ? await client.value(routes.jobs.deployment, ofJob) : undefined;
-    if (!deployment) continue;
-    const body = {
-      DeploymentID: deployment.ID,
-      HealthyAllocationIDs: null,
-      UnhealthyAllocationIDs: crashing.map(({ ID }) => ID),
-    };
-    if (deployment.Status === 'running' && deployment.JobSpecModifyIndex === sinceIndex)
-      await client.value(routes.deployments.setHealth, { params: { id: deployment.ID }, body, signal });
-    return;
-  }
 }
 
 /** Returns the exit code of a task that has ended by itself with an error, or else undefined. */

@@ -13,6 +13,8 @@ import type {
   DriverNetwork,
   ExecSession,
   ExitResult,
+  HealthcheckVerdict,
+  ImageHealthcheck,
   ImagePull,
   IsRecorded,
   NamedVolumes,
@@ -32,6 +34,7 @@ import { Containers } from './container/containers.ts';
 import { containerFootprint } from './container/disk-footprint.ts';
 import { addressingOf, containerNetworkOf } from './container/driver-network.ts';
 import { openExec } from './container/exec-process.ts';
+import { daemonVerdictOf, imageHealthcheckOf } from './container/image-healthcheck.ts';
 import { containerFreezer, dockerVolumes } from './container/local-data.ts';
 import { containerMounts } from './container/mounts.ts';
 import { DockerTask } from './container/running-task.ts';
@@ -287,6 +290,14 @@ export class DockerDriver implements TaskDriver {
 
   async freezer(taskId: string): Promise<string | undefined> {
     return await containerFreezer(await this.#containers.inspect(this.#get(taskId).containerId));
+  }
+
+  async imageHealthcheck(taskId: string): Promise<ImageHealthcheck> {
+    return imageHealthcheckOf((await this.#images.store.find(this.#get(taskId).image.id))?.Config);
+  }
+
+  async daemonVerdict(taskId: string): Promise<HealthcheckVerdict | undefined> {
+    return daemonVerdictOf((await this.#containers.inspect(this.#get(taskId).containerId)).State);
   }
 
   async network(taskId: string): Promise<DriverNetwork | string> {

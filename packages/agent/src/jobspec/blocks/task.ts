@@ -5,6 +5,7 @@ import {
   Task,
   TaskAction,
   TaskBackup,
+  TaskHealthcheck,
   TaskLifecycleConfig,
   TaskPreStop,
   TaskSchedule,
@@ -25,6 +26,16 @@ const lifecycleSpec: BlockSpec = blockSpec(TaskLifecycleConfig, {
 
 const preStopSpec: BlockSpec = blockSpec(TaskPreStop, {
   attributes: { command: 'Command', args: 'Args', timeout: 'Timeout' },
+});
+
+const healthcheckSpec: BlockSpec = blockSpec(TaskHealthcheck, {
+  attributes: {
+    interval: 'Interval',
+    timeout: 'Timeout',
+    start_period: 'StartPeriod',
+    start_interval: 'StartInterval',
+    retries: 'Retries',
+  },
 });
 
 const backupSpec: BlockSpec = blockSpec(TaskBackup, {
@@ -78,6 +89,7 @@ export const taskSpec: BlockSpec = blockSpec(Task, {
     consul: one('Consul', () => consulSpec),
     lifecycle: one('Lifecycle', () => lifecycleSpec),
     pre_stop: one('PreStop', () => preStopSpec),
+    healthcheck: one('Healthcheck', () => healthcheckSpec),
     backup: one('Backup', () => backupSpec),
     dispatch_payload: one('DispatchPayload', () => dispatchPayloadSpec),
     csi_plugin: one('CSIPluginConfig', () => csiPluginSpec),

@@ -5,6 +5,7 @@ import type { Allocation, Deployment, DeploymentState, Evaluation, Job } from '@
 import {
   findTaskGroup,
   hasFinished,
+  isComposeJob,
   isServerTerminal,
   isTerminal,
   jobSpecChanged,
@@ -28,6 +29,7 @@ import { withConfinement } from '../admission/confinement.ts';
 import { rerunErrors } from '../admission/rerun.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
+import { withFailureCause } from './failure-cause.ts';
 
 /** Status description of a deployment that missed its progress deadline. */
 export const failedByProgress = 'Failed due to progress deadline';
@@ -64,15 +66,22 @@ export function advanceDeployment(tx: Tx, deploymentId: string, options: Deploym
   const { stamp } = options;
   const run = job.Release ? tx.allocsByDeployment(deploymentId).find(isFailedRun) : undefined;
   if (run) {
-    failDeployment(tx, { deployment, description: failedRunDescription(run) }, options);
+    failDeployment(
+      tx,
+      { deployment, description: withFailureCause(failedRunDescription(run), run) },
+      options,
+    );
     return;
   }
   const unhealthy = unhealthyAllocs(tx, deployment);
   // If an unhealthy allocation can't be replaced, waiting for the deadline would only prolong the outage.
   const isFinal = (alloc: Allocation): boolean =>
-    job.Type === 'system' || (!isServerTerminal(alloc) && !hasRescheduleAttempts(alloc, stamp.nowNs));
-  if (unhealthy.some((alloc) => isFinal(alloc) || deadlineOf(deployment, alloc) === 0)) {
-    failDeployment(tx, { deployment, description: failedByAllocation }, options);
+    job.Type === 'system' ||
+    (isComposeJob(job) && !isTerminal(alloc)) ||
+    (!isServerTerminal(alloc) && !hasRescheduleAttempts(alloc, stamp.nowNs));
+  const fatal = unhealthy.find((alloc) => isFinal(alloc) || deadlineOf(deployment, alloc) === 0);
+  if (fatal) {
+    failDeployment(tx, { deployment, description: withFailureCause(failedByAllocation, fatal) }, options);
     return;
   }
   const evals = [

@@ -153,3 +153,17 @@ describe('deregistering', () => {
     assert.equal([...state.snapshot.services()].length, 1);
   });
 });
+
+test('a pending check keeps its last result, unless its container is starting again', () => {
+  const { state, a } = running();
+  const report = (fields: object): string | undefined => {
+    const Checks = [{ ID: 'c', Name: 'c', Type: 'script', Status: 'critical', Output: '', ...fields }];
+    const registration = mockRegistration(a, { Checks });
+    return state.write((tx) => {
+      upsertServiceRegistrations(tx, [registration]);
+      return tx.get('serviceChecks', registration.ID)?.Checks?.[0]?.Status;
+    });
+  };
+  const reports = [{ Status: 'passing' }, { Pending: true }, { Pending: true, Starting: true }];
+  assert.deepEqual(reports.map(report), ['passing', 'passing', 'critical']);
+});

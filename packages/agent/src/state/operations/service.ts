@@ -43,7 +43,7 @@ function putChecks(tx: Tx, service: ServiceRegistration, reported: readonly Serv
   const { ID } = service;
   const known = tx.get('serviceChecks', ID)?.Checks ?? [];
   const Checks = reported.map(
-    (check) => (check.Pending && known.find((each) => each.ID === check.ID)) || check,
+    (check) => (check.Pending && !check.Starting && known.find((each) => each.ID === check.ID)) || check,
   );
   if (equalObjects(known, Checks)) return;
   if (Checks.length > 0) storeServiceChecks(tx, service, Checks);

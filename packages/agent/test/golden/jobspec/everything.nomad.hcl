@@ -492,6 +492,14 @@ job "everything" {
       kill_timeout   = "8s"
       kill_signal    = "SIGQUIT"
 
+      healthcheck {
+        interval       = "7s"
+        timeout        = "4s"
+        start_period   = "1m"
+        start_interval = "2s"
+        retries        = 5
+      }
+
       pre_stop {
         command = "/bin/drain"
         args    = ["--wait"]

@@ -43,7 +43,8 @@ export function containerCreateRequest(input: CreateInput): Readonly<Record<stri
   const { task, config, plugin } = input;
   const network = containerNetworking(config, task);
   const command = [...(config.command === '' ? [] : [config.command]), ...config.args];
-  const healthcheck = config.healthchecks.disable ? ['NONE'] : config.healthcheckTest;
+  const healthcheck =
+    config.healthchecks.disable || task.isCheckedByClient ? ['NONE'] : config.healthcheckTest;
   return {
     Image: input.image,
     ...(command.length > 0 ? { Cmd: command } : {}),

@@ -9,6 +9,7 @@ import { installPaths, SafeDir } from '#base';
 import { type DockerTaskConfig, parseDockerTaskConfig } from '#model';
 import type { TaskExec, TaskSetup, TaskStart } from '../../contract.ts';
 import type { ImageInspect } from '../engine/objects.ts';
+import { imageHealthcheckOf } from './image-healthcheck.ts';
 
 /** Paths in the container. */
 const launcher = '/.serai/launch';
@@ -38,10 +39,9 @@ export function commandLine({ entrypoint, command, args }: DockerTaskConfig, ima
   return [...(start.length === 1 && start[0] === '' ? [] : start), ...rest];
 }
 
-function launchedHealthcheck({ Healthcheck, Shell }: ImageConfig): readonly string[] | undefined {
-  const [kind, ...command] = Healthcheck?.Test ?? [];
-  if (kind === 'CMD') return ['CMD', launcher, ...command];
-  return kind === 'CMD-SHELL' ? ['CMD', launcher, ...(Shell ?? ['/bin/sh', '-c']), ...command] : undefined;
+function launchedHealthcheck(image: ImageConfig): readonly string[] | undefined {
+  const { command } = imageHealthcheckOf(image);
+  return command.length > 0 ? ['CMD', launcher, ...command] : undefined;
 }
 
 /** Writes the launcher and the secret variables, and returns the task as the engine may see it. */

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // The parts of Docker Engine API responses that the driver reads.
 
+import type { TaskHealthcheck } from '@serai/api';
+
 /** The `State` in Docker's response to inspecting a container: whether it runs, its PID and how it exited. */
 export interface ContainerState {
   readonly Status: string;
@@ -9,6 +11,10 @@ export interface ContainerState {
   readonly Pid: number;
   readonly ExitCode: number;
   readonly Error: string;
+  readonly Health?: {
+    readonly Status: string;
+    readonly Log?: readonly { readonly Output: string }[] | null;
+  } | null;
 }
 
 /** Docker's response to `GET /containers/{id}/json`. */
@@ -60,7 +66,7 @@ export interface ImageInspect {
     readonly Entrypoint?: readonly string[] | null;
     readonly Cmd?: readonly string[] | null;
     readonly Shell?: readonly string[] | null;
-    readonly Healthcheck?: { readonly Test?: readonly string[] | null } | null;
+    readonly Healthcheck?: (Partial<TaskHealthcheck> & { readonly Test?: readonly string[] | null }) | null;
   } | null;
 }
 

@@ -39,6 +39,7 @@ export function validateTask(errors: ErrorList, task: Task, group: TaskGroup): v
   if (task.CSIPluginConfig) validateCsiPlugin(errors, task.CSIPluginConfig);
   validateLifecycle(errors, task);
   validatePreStop(errors, task);
+  validateHealthcheck(errors, task);
   validateBackup(errors, task, group);
   validateSignals(errors, task);
   validateExtras(errors, task);
@@ -73,6 +74,15 @@ function validateTaskName(errors: ErrorList, name: string): void {
 function validateTaskTimes(errors: ErrorList, task: Task): void {
   errors.addIf(task.KillTimeout < 0, 'KillTimeout must be a positive value');
   errors.addIf(task.ShutdownDelay < 0, 'ShutdownDelay must be a positive value');
+}
+
+function validateHealthcheck(errors: ErrorList, { Healthcheck: timing, Driver: driver }: Task): void {
+  if (!timing) return;
+  errors.addIf(driver !== 'docker', 'healthcheck needs the docker driver: use a check in a service block');
+  errors.addIf(
+    Object.values(timing).some((value) => value < 0),
+    'healthcheck must not have negative values',
+  );
 }
 
 function validatePreStop(errors: ErrorList, { PreStop: preStop, Driver: driver }: Task): void {

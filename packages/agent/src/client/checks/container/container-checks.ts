@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: MPL-2.0
+// The health checks of an allocation's containers: one for each, however many services show it. Its verdict is a part of
+// the task's state, so it survives an agent restart and reaches the servers together with the task's start.
+
+import type { Allocation, ServiceCheckState } from '@serai/api';
+import type { TaskSet } from '#base';
+import { equalObjects, findTaskGroup, hasDockerHealth, isPlacedForVersion } from '#model';
+import type { CheckHealth } from '../check-runner.ts';
+import type { PlannedCheck } from '../planned-check.ts';
+import { type CheckedContainer, ContainerMonitor, type MonitorDependencies } from './monitor.ts';
+import { type HealthcheckSettings, healthcheckSettings } from './settings.ts';
+
+/** Number of characters from the end of a check's output that its task's state keeps. */
+const storedOutputLength = 300;
+
+interface Monitored {
+  readonly startedAt: string;
+  /** Whether a release that stored no verdict started the container. It keeps its traffic until it has one. */
+  readonly isAdopted: boolean;
+  current: ContainerMonitor;
+  /** The check of an in-place update. It decides the deployment, but not about traffic until it has passed. */
+  trial?: ContainerMonitor | undefined;
+}
+
+interface ContainerChecksDependencies extends MonitorDependencies {
+  readonly work: TaskSet;
+  readonly alloc: () => Allocation;
+  readonly container: (task: string) => CheckedContainer | undefined;
+}
+
+/** Monitors the running containers of one allocation that follow Docker's rules. */
+export class ContainerChecks {
+  readonly #deps: ContainerChecksDependencies;
+  readonly #createdMs: number;
+  readonly #monitored = new Map<string, Monitored>();
+  readonly #settings = new Map<string, HealthcheckSettings | undefined>();
+
+  constructor(deps: ContainerChecksDependencies) {
+    this.#deps = deps;
+    this.#createdMs = deps.clock.nowMs();
+  }
+
+  /** Reads the settings from the allocation's job and the checks of its services. */
+  plan(checks: readonly PlannedCheck[]): void {
+    const { Job: job, TaskGroup } = this.#deps.alloc();
+    const group = findTaskGroup(job, TaskGroup);
+    if (!job || !group) return;
+    for (const task of (group.Tasks ?? []).filter(({ Driver }) => Driver === 'docker')) {
+      // A task's services come after the group's, and have its variables.
+      const own = checks.findLast(({ isOfContainer, target }) => isOfContainer && target === task.Name);
+      const isChecked = hasDockerHealth(job, task);
+      this.#settings.set(
+        task.Name,
+        isChecked ? healthcheckSettings({ job, group, task }, own?.check) : undefined,
+      );
+    }
+  }
+
+  /** Starts and stops monitors, and stores their verdicts. Call it after each change of a task or a monitor. */
+  evaluate(): void {
+    for (const [task, settings] of this.#settings) {
+      const container = this.#deps.container(task);
+      if (!container) continue;
+      this.#monitor(task, container, container.state.State === 'running' ? settings : undefined);
+      const [stored, monitor] = [container.state.Healthcheck, this.of(task)];
+      const state = monitor && stateOf(task, monitor);
+      if (stored?.Status !== state?.Status || stored?.Pending !== state?.Pending)
+        container.setHealthcheck(state);
+    }
+  }
+
+  /** Returns the monitor that decides about a task's traffic, if it has a status to report. */
+  of(task: string): ContainerMonitor | undefined {
+    const { current, isAdopted } = this.#monitored.get(task) ?? {};
+    return current?.status === 'none' || (isAdopted && current?.status === 'starting') ? undefined : current;
+  }
+
+  /** The tasks whose image's check decides about their traffic. */
+  get checkedByImage(): string[] {
+    return [...this.#monitored.keys()].filter((task) => this.of(task)?.settings.command.length === 0);
+  }
+
+  /** The health of the containers that the allocation's health depends on. */
+  get health(): CheckHealth[] {
+    return [...this.#monitored].flatMap(([task, { current, trial }]) => {
+      const { status, sinceMs, output, settings, longestStartMs } = trial ?? current;
+      const isOfImage = settings.command.length === 0;
+      const isNew =
+        isPlacedForVersion(this.#deps.alloc()) || (trial !== undefined && current.status !== 'unhealthy');
+      // A release is not held up by the image of a service that it leaves alone and that nothing waits for.
+      if (status === 'none' || (isOfImage && !isNew && !this.#isAwaited())) return [];
+      // An unchanged service may be unhealthy because of the very service that the release replaces.
+      const failedSinceMs = status === 'unhealthy' && isNew ? sinceMs : undefined;
+      return {
+        healthySinceMs: status === 'healthy' ? sinceMs : undefined,
+        container: { task, isOfImage, output: endOf(output), failedSinceMs, longestStartMs },
+      };
+    });
+  }
+
+  #isAwaited(): boolean {
+    const { Job, TaskGroup } = this.#deps.alloc();
+    return (Job?.TaskGroups ?? [])
+      .flatMap(({ DependsOn }) => DependsOn ?? [])
+      .some(({ Name, Condition }) => Name === TaskGroup && Condition !== 'started');
+  }
+
+  #monitor(task: string, container: CheckedContainer, settings: HealthcheckSettings | undefined): void {
+    const { StartedAt: startedAt, Healthcheck: stored } = container.state;
+    const known = this.#monitored.get(task);
+    if (settings && known?.startedAt === startedAt) {
+      this.#update(known, container, settings);
+      return;
+    }
+    known?.current.stop();
+    known?.trial?.stop();
+    this.#monitored.delete(task);
+    if (!settings) return;
+    const startedMs = Date.parse(startedAt);
+    const current = this.#run(new ContainerMonitor(container, { settings, startedMs, stored }, this.#deps));
+    this.#monitored.set(task, { startedAt, isAdopted: !stored && startedMs < this.#createdMs, current });
+  }
+
+  #update(known: Monitored, container: CheckedContainer, settings: HealthcheckSettings): void {
+    if (!equalObjects((known.trial ?? known.current).settings, settings)) {
+      known.trial?.stop();
+      const options = { settings, startedMs: this.#deps.clock.nowMs(), stored: undefined };
+      known.trial = equalObjects(known.current.settings, settings)
+        ? undefined
+        : this.#run(new ContainerMonitor(container, options, this.#deps));
+    }
+    if (known.trial?.status !== 'healthy' && known.trial?.status !== 'none') return;
+    known.current.stop();
+    known.current = known.trial;
+    known.trial = undefined;
+  }
+
+  #run(monitor: ContainerMonitor): ContainerMonitor {
+    this.#deps.work.run('container health check', (signal) => monitor.run(signal));
+    return monitor;
+  }
+}
+
+const endOf = (output: string): string => output.trim().slice(-storedOutputLength).toWellFormed();
+
+function stateOf(task: string, { status, output, sinceMs }: ContainerMonitor): ServiceCheckState {
+  return {
+    ID: task,
+    Name: 'healthcheck',
+    Type: 'script',
+    Status: status === 'healthy' ? 'passing' : 'critical',
+    Output: endOf(output),
+    Since: new Date(sinceMs).toISOString(),
+    ...(status === 'starting' && { Pending: true }),
+  };
+}

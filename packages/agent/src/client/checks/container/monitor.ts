@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: MPL-2.0
+// Probes one container with one health check, by Docker's rules.
+
+import { formatDuration, type ServiceCheckState, type TaskState } from '@serai/api';
+import { AppError, type Clock, type Semaphore } from '#base';
+import {
+  type DockerHealthRules,
+  type DockerHealthStatus,
+  initialDockerHealth,
+  longestStartMs,
+  nextDockerHealth,
+  nextProbeMs,
+} from '#checks';
+import type { ExecSession, HealthcheckVerdict, ImageHealthcheck } from '#drivers';
+import { scriptResult } from '../script-session.ts';
+import { type HealthcheckSettings, healthcheckRules } from './settings.ts';
+
+/** Interval in milliseconds at which a monitor looks whether its container can be probed again. */
+const unavailablePollMs = 500;
+
+/** A task, as the health check of its container needs it. */
+export interface CheckedContainer {
+  readonly state: TaskState;
+  readonly isRunning: boolean;
+  exec(options: {
+    readonly command: readonly string[];
+    readonly interpolates: boolean;
+  }): Promise<ExecSession>;
+  imageHealthcheck(): Promise<ImageHealthcheck | undefined>;
+  daemonVerdict(): Promise<HealthcheckVerdict | undefined>;
+  setHealthcheck(state: ServiceCheckState | undefined): void;
+  redact(text: string): string;
+}
+
+/** What a monitor probes, and the status with which it begins. */
+interface MonitorOptions {
+  readonly settings: HealthcheckSettings;
+  /** When the start period began, in Unix milliseconds. */
+  readonly startedMs: number;
+  readonly stored: ServiceCheckState | undefined;
+}
+
+/** The clock, concurrency limit and callbacks with which the containers of an allocation are probed. */
+export interface MonitorDependencies {
+  readonly clock: Clock;
+  readonly slots: () => Pick<Semaphore, 'run'>;
+  /** Whether a backup has frozen the allocation. Its containers then keep their status. */
+  readonly isFrozen: () => boolean;
+  /** Called after each result, unless the container was and stays healthy. */
+  readonly onChange: () => void;
+}
+
+/** Tracks the health of one container. */
+export class ContainerMonitor {
+  readonly settings: HealthcheckSettings;
+  /** `none` once it is known that neither the job nor the image has a check. */
+  status: DockerHealthStatus | 'none';
+  output: string;
+  /** When it got its status and its latest result, in Unix milliseconds. */
+  sinceMs: number;
+  resultMs: number;
+  /** How long the container may be starting, in milliseconds. */
+  longestStartMs = 0;
+  readonly #container: CheckedContainer;
+  readonly #startedMs: number;
+  readonly #deps: MonitorDependencies;
+  readonly #end = new AbortController();
+
+  constructor(
+    container: CheckedContainer,
+    { settings, startedMs, stored }: MonitorOptions,
+    deps: MonitorDependencies,
+  ) {
+    this.#container = container;
+    this.#startedMs = startedMs;
+    this.#deps = deps;
+    this.settings = settings;
+    this.status =
+      !stored || stored.Pending ? 'starting' : stored.Status === 'passing' ? 'healthy' : 'unhealthy';
+    this.output = stored?.Output ?? '';
+    this.sinceMs = stored?.Since ? Date.parse(stored.Since) : startedMs;
+    this.resultMs = this.sinceMs;
+  }
+
+  stop(): void {
+    this.#end.abort();
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const either = AbortSignal.any([signal, this.#end.signal]);
+    try {
+      const image = await this.#readImage(either);
+      const rules = healthcheckRules(this.settings, image?.timing ?? {});
+      const isOwn = this.settings.command.length > 0;
+      const command = isOwn ? this.settings.command : (image?.command ?? []);
+      if (command.length === 0) return this.#take('none', '');
+      this.longestStartMs = longestStartMs(rules);
+      const isTuned = Object.values(this.settings.timing).some(Boolean) || this.settings.allowanceMs > 0;
+      if (!isOwn && !isTuned) await this.#followDaemon(rules, either);
+      await this.#probeForever(command, rules, either);
+    } catch (error) {
+      if (!either.aborted) throw error;
+    }
+  }
+
+  /** Waits until the driver has attached to the container and its daemon responds. */
+  async #readImage(signal: AbortSignal): Promise<ImageHealthcheck | undefined> {
+    for (;;) {
+      try {
+        return await this.#container.imageHealthcheck();
+      } catch (error) {
+        if (this.status === 'starting') this.output = AppError.from(error).message;
+      }
+      await this.#deps.clock.sleep(unavailablePollMs, signal);
+    }
+  }
+
+  /** The daemon runs the image's check in containers of releases up to 0.4.0, which must not be probed twice. */
+  async #followDaemon({ intervalMs }: DockerHealthRules, signal: AbortSignal): Promise<void> {
+    for (;;) {
+      const verdict = await this.#container.daemonVerdict().catch(() => undefined);
+      if (!verdict) return;
+      if (!this.#deps.isFrozen()) this.#take(verdict.status, verdict.output);
+      await this.#deps.clock.sleep(intervalMs, signal);
+    }
+  }
+
+  async #probeForever(
+    command: readonly string[],
+    rules: DockerHealthRules,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { clock, slots, isFrozen } = this.#deps;
+    const originMs = clock.monotonicMs() - Math.max(0, clock.nowMs() - this.#startedMs);
+    const ageMs = (): number => clock.monotonicMs() - originMs;
+    const isAway = (): boolean => isFrozen() || !this.#container.isRunning;
+    let health = initialDockerHealth(rules, this.status === 'none' ? 'starting' : this.status, ageMs());
+    for (let plannedMs = 0; !signal.aborted; ) {
+      while (isAway()) await clock.sleep(unavailablePollMs, signal);
+      const beganMs = Math.max(plannedMs, ageMs());
+      // An early probe that hangs must not delay the regular one.
+      const leftMs = beganMs < health.dueMs ? Math.ceil(health.dueMs - beganMs) : Infinity;
+      const timeoutMs = Math.min(rules.timeoutMs, leftMs);
+      const { passes, output } = await slots().run(signal, () => this.#probe(command, timeoutMs, signal));
+      if (signal.aborted || isAway()) continue;
+      health = nextDockerHealth(health, { passes, beganMs, endedMs: ageMs() }, rules);
+      const late = `Health check exceeded timeout (${formatDuration(rules.timeoutMs * 1e6)})`;
+      this.#take(health.status, output ?? (timeoutMs < rules.timeoutMs ? this.output : late));
+      plannedMs = nextProbeMs(health, ageMs());
+      await clock.sleep(Math.max(0, plannedMs - ageMs()), signal);
+    }
+  }
+
+  /** Runs the command once. There is no output after a timeout, which excludes the time that the daemon takes to start it. */
+  async #probe(
+    command: readonly string[],
+    timeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<{ readonly passes: boolean; readonly output: string | undefined }> {
+    const late = new AbortController();
+    try {
+      const session = await this.#container.exec({ command, interpolates: this.settings.command.length > 0 });
+      const timer = this.#deps.clock.after(timeoutMs, () => late.abort());
+      const result = scriptResult(session, AbortSignal.any([signal, late.signal]));
+      const { exitCode, output } = await result.finally(() => timer.cancel());
+      return { passes: exitCode === 0, output: output || `Health check exited with code ${exitCode}` };
+    } catch (error) {
+      return { passes: false, output: late.signal.aborted ? undefined : AppError.from(error).message };
+    }
+  }
+
+  #take(status: ContainerMonitor['status'], rawOutput: string): void {
+    const output = this.#container.redact(rawOutput);
+    const isNews = status !== this.status || status !== 'healthy';
+    this.resultMs = this.#deps.clock.nowMs();
+    if (status !== this.status) this.sinceMs = this.resultMs;
+    this.status = status;
+    this.output = output;
+    if (isNews) this.#deps.onChange();
+  }
+}

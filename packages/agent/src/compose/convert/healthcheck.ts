@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: MPL-2.0
+// Converts a Compose service's `healthcheck`: its command to a script check, and its timing to a `healthcheck` block. The
+// timing is not in the check, because a changed check would replace the instances that earlier releases started. Pure.
+
+import { parseDuration } from '@serai/api';
+import { mappingOf, scalarString } from '../read/values.ts';
+import type { ServiceEnvironment } from './environment.ts';
+import { attribute, block, type HclNode } from './hcl.ts';
+import { healthTestOf } from './restart.ts';
+import type { ComposeService, ServiceContext } from './service-context.ts';
+
+/** Nodes up to 0.4.0 use the script check's interval, and must run it again before the healthy deadline. */
+const maxCheckIntervalMinutes = 1;
+
+/** Returns a health check's interval or timeout. Docker reads 0 as its default, and a check needs at least a second. */
+function checkDuration(value: unknown): string {
+  const text = scalarString(value) ?? '0s';
+  const ns = parseDuration(text);
+  if (ns === 0) return '30s';
+  return ns !== undefined && ns > 0 && ns < 1e9 ? '1s' : text;
+}
+
+/** Returns the body of a service's script check, if it has one. As in Compose, a failing check restarts nothing. */
+export function checkOf(
+  { section: service, raw }: ComposeService,
+  environment: ServiceEnvironment,
+): HclNode[] {
+  const [command, ...args] = environment.conceal(healthTestOf(service) ?? [], raw['healthcheck'], {
+    escapes: false,
+  });
+  if (command === undefined) return [];
+  const health = mappingOf(service['healthcheck']);
+  const interval = checkDuration(health['interval']);
+  const isTooLong = (parseDuration(interval) ?? 0) > maxCheckIntervalMinutes * 60e9;
+  return [
+    ...attribute('type', 'script'),
+    ...attribute('command', command),
+    ...attribute('args', args),
+    ...attribute('interval', isTooLong ? `${maxCheckIntervalMinutes}m` : interval),
+    ...attribute('timeout', checkDuration(health['timeout'])),
+  ];
+}
+
+/** Returns the `healthcheck` block of a service's task. What the file leaves out comes from the image. */
+export function healthcheckBlock({ section, raw }: ComposeService, { remark }: ServiceContext): HclNode[] {
+  if (!raw['healthcheck'] || healthTestOf(section) === undefined) return [];
+  const health = mappingOf(section['healthcheck']);
+  const times = ['interval', 'timeout', 'start_period', 'start_interval'].flatMap((key) => {
+    const text = scalarString(health[key]) || '0s';
+    const ns = parseDuration(text) ?? -1;
+    if (ns < 0) remark(`"healthcheck.${key}" ${text} is left out: it is not a duration such as 10s`);
+    return attribute(key, ns > 0 ? text : undefined);
+  });
+  const retries = Math.floor(Number(scalarString(health['retries'])));
+  return [block('healthcheck', [], [...times, ...attribute('retries', retries > 0 ? retries : undefined)])];
+}

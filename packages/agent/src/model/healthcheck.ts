@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: MPL-2.0
+// Which tasks have a health check with Docker's rules, and what a job says about it. Pure.
+
+import {
+  type Allocation,
+  crashRestarts,
+  type Job,
+  minute,
+  type ServiceCheck,
+  second,
+  type Task,
+  type TaskGroup,
+  type TaskState,
+} from '@serai/api';
+
+/** How long a new instance of a Compose service must run to count as healthy, unless its file sets a time. */
+export const composeHealthyNs = 3 * second;
+/** How long such an instance may take to become healthy, besides the times that its file allows. */
+export const composeStartNs = 5 * minute;
+/** Compose's default `stop_grace_period`, twice a task's default `kill_timeout`. */
+export const composeStopNs = 10 * second;
+/** Maximum number of times that a new task may crash during an update of a Compose project. Then the release fails. */
+const maxStartRestarts = 8;
+
+/** Whether a task has crashed too often for its Compose release to succeed. */
+export const keepsCrashing = (state: TaskState): boolean => crashRestarts(state) > maxStartRestarts;
+
+/** Whether a job was converted from a Compose file, by any release. */
+export const isComposeJob = (job: Job | null | undefined): boolean =>
+  job?.Meta?.['compose_project'] !== undefined;
+
+/** Whether a task's script check, or else its image's `HEALTHCHECK`, decides its health by Docker's rules. */
+export const hasDockerHealth = (job: Job | null | undefined, task: Task): boolean =>
+  task.Driver === 'docker' && (Boolean(task.Healthcheck) || isComposeJob(job));
+
+/** Whether a check can stand for a container's health check: a script without any setting that only Nomad's rules have. */
+export const isPlainScriptCheck = (check: ServiceCheck): boolean =>
+  check.Type === 'script' &&
+  !check.CheckRestart?.Limit &&
+  !check.InitialStatus &&
+  !check.SuccessBeforePassing &&
+  !check.FailuresBeforeCritical &&
+  !check.OnUpdate.startsWith('ignore');
+
+/**
+ * Returns an upper bound of `start_period + retries * interval` for a Compose task without a `healthcheck` block. Releases
+ * up to 0.4.0 kept only that sum, as a part of the healthy deadline.
+ */
+export function impliedCheckAllowanceNs(job: Job, { Update, Run }: TaskGroup, task: Task): number {
+  if (task.Healthcheck || !Update || Run === 'once') return 0;
+  const waitNs = Update.MinHealthyTime === composeHealthyNs ? 0 : Update.MinHealthyTime;
+  const stopNs = task.KillTimeout === composeStopNs ? 0 : task.KillTimeout;
+  const otherNs = job.Meta?.['compose_layout'] === undefined ? 0 : waitNs + stopNs;
+  return Math.max(0, Update.HealthyDeadline - composeStartNs - otherNs);
+}
+
+/** Whether an allocation was placed for the job version that it runs, rather than updated to it in place. */
+export const isPlacedForVersion = ({ CreateIndex, Job }: Allocation): boolean =>
+  Job !== null && CreateIndex > Job.JobModifyIndex;

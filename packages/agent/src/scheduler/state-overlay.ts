@@ -11,6 +11,7 @@ const lookups: Readonly<Record<keyof Lookups, true>> = {
   ...{ allocsByJob: true, job: true, jobVersion: true, latestDeployment: true, schedulerConfig: true },
   ...{ quotaOf: true, heldPorts: true, hostVolume: true, hostVolumesOf: true, volumeClaims: true },
   volumeRecords: true,
+  readinessOfChecks: true,
   ...{ csiVolume: true, csiClaims: true, hasCsiController: true, hasFailingChecks: true },
 };
 

@@ -28,6 +28,7 @@ import {
   hasCsiController,
   noQuotaUsage,
   type QuotaUsage,
+  type Readiness,
 } from '#model';
 import type { NodeAllocSummary } from './allocs/alloc-table.ts';
 import type { AllocView } from './allocs/alloc-view.ts';
@@ -252,8 +253,12 @@ export abstract class StateReader {
     return this.byIndex('ingressPorts', 'address', address);
   }
   hasFailingChecks(allocId: string): boolean {
-    return this.servicesByAlloc(allocId).some(({ ID }) =>
-      this.get('serviceChecks', ID)?.Checks?.some((check) => checkReadiness(check) === 'failing'),
+    return this.readinessOfChecks(allocId).includes('failing');
+  }
+  /** Returns what each health check of an allocation says about it. */
+  readinessOfChecks(allocId: string): readonly Readiness[] {
+    return this.servicesByAlloc(allocId).flatMap(({ ID }) =>
+      (this.get('serviceChecks', ID)?.Checks ?? []).map(checkReadiness),
     );
   }
   nodeAllocs(nodeId: string): NodeAllocSummary {

@@ -16,6 +16,8 @@ export const ImpactAllocation = struct('ImpactAllocation', {
   /** The node where it would fit now, or '' if the caller may not read nodes. */
   To: str,
   Why: str,
+  /** The number of failing instances of its group, if a drain waits for them before it stops this one. */
+  WaitsForFailing: opt(int),
 });
 /** An allocation that a drain, stop or restart would affect, and what would happen to it. */
 export interface ImpactAllocation extends Static<typeof ImpactAllocation> {}
@@ -24,7 +26,7 @@ export interface ImpactAllocation extends Static<typeof ImpactAllocation> {}
 export const ImpactService = struct('ImpactService', {
   Namespace: str,
   Name: str,
-  /** The numbers of registered instances and of unaffected instances. */
+  /** The numbers of registered instances and of unaffected instances that are serving. */
   Instances: int,
   Left: int,
 });

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Monitors a node drain.
 
-import { type Allocation, routes } from '@serai/api';
+import { type Allocation, type Impact, routes } from '@serai/api';
 import type { CommandContext } from '../command.ts';
 import type { Api } from '../connection/api.ts';
 import { hintIfInterrupted } from './interrupted.ts';
@@ -13,6 +13,23 @@ interface Options {
   readonly ignoreSystem: boolean;
 }
 
+/** Interval at which the monitor asks what a drain is waiting for, in milliseconds. */
+const waitCheckMs = 5_000;
+
+/** Returns the preview of a node's drain, or undefined if the servers don't give one. */
+export const drainImpact = ({ client }: Api, node: string): Promise<Impact | undefined> =>
+  client.value(routes.overview.impact, { query: { action: 'drain', node } }).catch(() => undefined);
+
+/** Describes the groups whose failing instances keep a drain from stopping their healthy ones. */
+export function failingGroups(impact: Impact | undefined): string[] {
+  const lines = (impact?.Allocations ?? []).flatMap(({ Namespace, JobID, Group, WaitsForFailing: count }) =>
+    count
+      ? `job ${JobID} (${Namespace}), group ${Group}: ${count} other ${count === 1 ? 'instance is' : 'instances are'} failing`
+      : [],
+  );
+  return [...new Set(lines)];
+}
+
 /** Prints what happens to each allocation of a draining node until the drain has ended. */
 export class DrainMonitor {
   readonly #api: Api;
@@ -20,6 +37,8 @@ export class DrainMonitor {
   readonly #options: Options;
   readonly #timeline: Timeline;
   #seen = new Map<string, Allocation>();
+  #waits: readonly string[] = [];
+  #nextWaitCheckMs = 0;
 
   constructor(api: Api, context: CommandContext, options: Options) {
     this.#api = api;
@@ -49,6 +68,7 @@ export class DrainMonitor {
         draining = false;
         this.#timeline.headline(`Drain complete for node ${id}`);
       }
+      if (draining) await this.#printWaits();
       // Nothing will stop what a canceled drain, or one that ignores system jobs, has left running.
       return !draining && live.every(({ DesiredStatus }) => DesiredStatus === 'run')
         ? live.length
@@ -60,6 +80,15 @@ export class DrainMonitor {
         : `${staying} allocation(s) keep running on node ${id}`,
     );
     return 0;
+  }
+
+  async #printWaits(): Promise<void> {
+    const nowMs = this.#context.clock.monotonicMs();
+    if (nowMs < this.#nextWaitCheckMs) return;
+    this.#nextWaitCheckMs = nowMs + waitCheckMs;
+    const waits = failingGroups(await drainImpact(this.#api, this.#options.nodeId));
+    for (const wait of waits) if (!this.#waits.includes(wait)) this.#timeline.line(`Waiting for ${wait}`);
+    this.#waits = waits;
   }
 
   #of(): { readonly params: { readonly id: string }; readonly signal: AbortSignal } {

@@ -12,7 +12,7 @@ import type {
   SchedulerConfiguration,
   TaskGroupHostVolumeClaim,
 } from '@serai/api';
-import type { AllocUsage, CsiClaimRow, CsiVolumeRow, NodeUsage, QuotaUsage } from '#model';
+import type { AllocUsage, CsiClaimRow, CsiVolumeRow, NodeUsage, QuotaUsage, Readiness } from '#model';
 import type { HeldPorts } from './port-use.ts';
 
 /**
@@ -55,6 +55,8 @@ export interface StateView extends HeldPorts {
   hasCsiController?(pluginId: string): boolean;
   /** Whether a health check of the allocation is failing. Without this method none is. */
   hasFailingChecks?(allocId: string): boolean;
+  /** What each health check of the allocation says about it. Without this method it has none. */
+  readinessOfChecks?(allocId: string): readonly Readiness[];
   schedulerConfig(): SchedulerConfiguration;
   /**
    * Ids of nodes that changed, or whose allocations changed, after this index; undefined when that is not known any

@@ -5,6 +5,7 @@ import type { Allocation, Deployment, DesiredUpdates, Evaluation, Job, TaskGroup
 import { clientStatus, isTerminal } from '#model';
 import { followUpEvaluation } from '../evaluations.ts';
 import type { DeploymentProgress } from './deployment-progress.ts';
+import type { CheckLookup } from './replacement-order.ts';
 import { DesiredCounts, type Placement, type ReconcileResult, type Stop, stopReason } from './result.ts';
 import { sortByTaint, type TaintedNodes } from './taint.ts';
 
@@ -32,6 +33,7 @@ export interface ReconcileInput {
   readonly updateVerdict: (alloc: Allocation, job: Job, group: TaskGroup) => UpdateVerdict;
   /** Whether new allocations of this version of a group have to wait for a job in `depends_on`. */
   readonly isWaiting?: (job: Job, group: TaskGroup) => boolean;
+  readonly checksOf?: CheckLookup;
 }
 
 /** Follow-ups that fall due this close together (nanoseconds) share one evaluation. */

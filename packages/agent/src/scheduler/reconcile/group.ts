@@ -19,9 +19,10 @@ import {
   stopInGroup,
   withoutDelayed,
 } from './group-allocs.ts';
+import { hasCrashed } from './replacement-order.ts';
 import { DesiredCounts, type Placement, stopReason } from './result.ts';
 import { runsOnlyOnce, withoutOldAllocs } from './standing.ts';
-import { updateLimit, updateOrder } from './update-limit.ts';
+import { relapsedCount, updateLimit, updateOrder } from './update-limit.ts';
 
 /** A group's allocations after the in-place updates. */
 interface Updated extends GroupAllocs {
@@ -173,7 +174,8 @@ function placeAndReplace(context: GroupContext, sets: Updated, missing: readonly
     counts.place++;
     if (placement.stopPrevious !== undefined) counts.stop++;
   }
-  const { outdated, restarting } = updateOrder(group, { allocs, outdated: sets.destructive });
+  const { checksOf = () => [] } = context.input;
+  const { outdated, restarting } = updateOrder(group, { allocs, checksOf, outdated: sets.destructive });
   const changing = sets.destructive.length + sets.migrate.length;
   const of = {
     group,
@@ -185,9 +187,12 @@ function placeAndReplace(context: GroupContext, sets: Updated, missing: readonly
   };
   const limit = ready ? updateLimit(of) - placing.length : 0;
   const surge = updateSurge(group);
+  const healthyLimit = outdated.length > 0 ? limit - relapsedCount(of, checksOf) : 0;
   const replaced: Allocation[] = [];
   for (const alloc of outdated) {
     if (replaced.length >= limit) break;
+    if (replaced.length >= healthyLimit && !hasCrashed(alloc) && !checksOf(alloc.ID).includes('failing'))
+      continue;
     if (surge === 0 || sets.surge?.isExpendable(alloc))
       collected.place({ name: alloc.Name, group, previous: alloc, stopPrevious: stopReason.updating });
     else if (sets.surge?.take(surge)) placeBeside(context, alloc, undefined);

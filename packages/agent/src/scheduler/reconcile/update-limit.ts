@@ -5,6 +5,7 @@ import type { Allocation, TaskGroup } from '@serai/api';
 import { instanceKey, instancesDownForRestart, updateSurge } from '#model';
 import { byIndex } from './alloc-lists.ts';
 import { type DeploymentProgress, hasUpdateStrategy } from './deployment-progress.ts';
+import { type CheckLookup, failingFirst } from './replacement-order.ts';
 
 /**
  * A task group's deployment progress and allocations, from which the scheduler computes how many a rolling update may
@@ -45,17 +46,41 @@ export function updateLimit(input: UpdateLimitInput): number {
 }
 
 /**
+ * Counts the allocations that became healthy in the current deployment, but fail their checks now. Each takes the place
+ * of a healthy one that could be stopped. Outdated ones don't count: they are replaced first, which may fix them.
+ */
+export function relapsedCount(
+  { group, running, progress, restarting }: UpdateLimitInput,
+  checksOf: CheckLookup,
+): number {
+  if (!hasUpdateStrategy(group)) return 0;
+  return running.filter(
+    (alloc) =>
+      alloc.DeploymentID === progress.current?.ID &&
+      alloc.DeploymentStatus?.Healthy === true &&
+      !restarting?.has(instanceKey(alloc)) &&
+      checksOf(alloc.ID).includes('failing'),
+  ).length;
+}
+
+/**
  * Sorts the allocations that a rolling update must replace. Those that a rolling restart has taken down go first, since
- * replacing them costs no availability. Also returns the other restarting instances, which the update must wait for.
+ * replacing them costs no availability, and failing ones next. Also returns the other restarting instances, which the
+ * update must wait for.
  */
 export function updateOrder(
   group: TaskGroup,
-  of: { readonly allocs: readonly Allocation[]; readonly outdated: readonly Allocation[] },
+  of: {
+    readonly allocs: readonly Allocation[];
+    readonly outdated: readonly Allocation[];
+    readonly checksOf: CheckLookup;
+  },
 ): { readonly outdated: Allocation[]; readonly restarting: ReadonlySet<string> } {
   // A surge update takes no instance down.
   const restarting = instancesDownForRestart(updateSurge(group) > 0 ? [] : of.allocs);
   const rank = (alloc: Allocation): number => Number(!restarting.has(instanceKey(alloc)));
-  const outdated = of.outdated.toSorted((a, b) => rank(a) - rank(b) || byIndex(a, b));
+  const byHealth = failingFirst(of.checksOf);
+  const outdated = of.outdated.toSorted((a, b) => rank(a) - rank(b) || byHealth(a, b) || byIndex(a, b));
   for (const alloc of outdated) restarting.delete(instanceKey(alloc));
   return { outdated, restarting };
 }

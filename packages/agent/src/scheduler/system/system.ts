@@ -18,6 +18,7 @@ import { settingsFor } from '../place/settings.ts';
 import { Placer } from '../placer.ts';
 import { PlanBuilder } from '../plan-builder.ts';
 import { KeptAllocs } from '../rank/kept-allocs.ts';
+import { failingFirst } from '../reconcile/replacement-order.ts';
 import { DesiredCounts, stopReason } from '../reconcile/result.ts';
 import { taintedNodes } from '../reconcile/taint.ts';
 import { mergeMetrics, NodePlacer } from './node-placer.ts';
@@ -212,7 +213,10 @@ class SystemAttempt {
     for (const [group, all] of byGroup) {
       if (!deployment.covers(group)) continue;
       // Broken and restarting allocations go first, so that a fix reaches them before it costs a working one.
-      const sorted = all.toSorted((a, b) => Number(isDown(b)) - Number(isDown(a)));
+      const byHealth = failingFirst((id) => this.#input.state.readinessOfChecks?.(id) ?? []);
+      const sorted = all.toSorted(
+        (a, b) => Number(isDown(b)) - Number(isDown(a)) || byHealth(a.alloc, b.alloc),
+      );
       for (const item of sorted.slice(0, deployment.replacementLimit(group, all.length))) now.add(item);
     }
     for (const { alloc, group } of now) {

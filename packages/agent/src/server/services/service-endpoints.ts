@@ -21,11 +21,12 @@ import {
   type StateReader,
   type StateSnapshot,
   serviceKey,
-  upsertServiceRegistrations,
 } from '#state';
 import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf, query, ReplyCache } from '../core/query.ts';
+import { stampFor } from '../core/stamp.ts';
+import { registerAndContinueUpdates } from '../evals/recovered-instances.ts';
 import { serviceHealthTables, serviceInstances, withServiceHealth } from './service-instances.ts';
 import { declaredServices, providerFilter, serviceListStubs } from './service-list.ts';
 
@@ -146,8 +147,9 @@ async function upsert(
   for (const service of services) checkOwner(snapshot, service);
   // A reconnecting client resends everything, and what is unchanged must not cost a write.
   if (services.every((service) => isKnown(snapshot, service))) return { Index: snapshot.index };
+  const stamp = stampFor(context);
   const { index } = await context.writes.write('register services', (tx) =>
-    upsertServiceRegistrations(tx, services),
+    registerAndContinueUpdates(tx, services, stamp()),
   );
   return { Index: index };
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type NodeListStub, routes } from '@serai/api';
+import { type Impact, type NodeListStub, routes } from '@serai/api';
 import { UsageError } from '#base';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
@@ -8,7 +8,7 @@ import { findNode } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 import { confirmLoss } from '../../guard.ts';
-import { DrainMonitor } from '../../monitor/drain-monitor.ts';
+import { DrainMonitor, drainImpact, failingGroups } from '../../monitor/drain-monitor.ts';
 import { localNodeId } from './target.ts';
 
 /** The deadline that forces a drain. As in Nomad, any negative deadline means immediately. */
@@ -58,7 +58,10 @@ The command monitors the drain until it ends. Interrupting it does not cancel th
       await confirm(context, node, flags.bool('enable') ? 'enable' : 'disable');
     if (flags.bool('move-volumes'))
       await (await import('../backup/volumes.ts')).moveVolumesOff(context, api, node.ID);
-    if (flags.bool('enable')) await confirmLoss(context, await stranded(api, node), flags.bool('yes'));
+    if (flags.bool('enable')) {
+      const impact = await drainImpact(api, node.ID);
+      await confirmLoss(context, [...stranded(impact), ...weakened(impact, flags)], flags.bool('yes'));
+    }
     if (!flags.bool('monitor') || flags.bool('enable') || flags.bool('disable')) {
       await change(api, node, flags);
       const what = flags.bool('enable') ? 'set' : 'unset';
@@ -87,10 +90,7 @@ function check(flags: FlagsOf<typeof command>, args: readonly string[]): void {
 }
 
 /** Names the allocations that a drain would stop although no other node has capacity for them. */
-async function stranded({ client }: Api, { ID }: NodeListStub): Promise<string[]> {
-  const impact = await client
-    .value(routes.overview.impact, { query: { action: 'drain', node: ID } })
-    .catch(() => undefined);
+function stranded(impact: Impact | undefined): string[] {
   const waiting = (impact?.Allocations ?? []).filter(({ Fate }) => Fate === 'waits');
   const lines = waiting.map(
     ({ Namespace, JobID, Group, Why }) => `  job ${JobID} (${Namespace}), group ${Group}: ${Why}`,
@@ -101,6 +101,16 @@ async function stranded({ client }: Api, { ID }: NodeListStub): Promise<string[]
   return lines.length === 0
     ? []
     : ['No other node can run these, so the drain takes them down:', ...new Set(lines), ...hint];
+}
+
+/** Names the groups that have no healthy instance to spare. */
+function weakened(impact: Impact | undefined, flags: Flags<'force' | 'no-deadline'>): string[] {
+  const groups = failingGroups(impact).map((line) => `  ${line}`);
+  const until = flags.bool('no-deadline') ? 'they recover' : 'they recover or its deadline passes';
+  const effect = flags.bool('force')
+    ? 'but the drain stops them at once'
+    : `so the drain waits until ${until}`;
+  return groups.length === 0 ? [] : [`These have no healthy instances to spare, ${effect}:`, ...groups];
 }
 
 async function confirm({ ask }: CommandContext, node: NodeListStub, verb: string): Promise<void> {

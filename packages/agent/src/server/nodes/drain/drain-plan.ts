@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Which allocations leave draining nodes now. Pure.
 //
-//   service        as many at a time as the group's migrate block allows, counted over all nodes; with `surge`, each
-//                  keeps running until its replacement is healthy
+//   service        as many at a time as the group's migrate block allows, counted over all nodes and with those
+//                  that are failing; with `surge`, each keeps running until its replacement is healthy
 //   batch, sysbatch, groups that run once   left to end by themselves until the deadline
 //   system         when everything else is gone; IgnoreSystemJobs leaves these and sysbatch alone
 //   deadline passed (or forced)   everything that is left, at once
@@ -19,6 +19,7 @@ import {
   migrateSurge,
   runsOnce,
 } from '#model';
+import { hasCrashed } from '#scheduler';
 import type { StateReader } from '#state';
 
 /** A node whose drain has finished. */
@@ -125,8 +126,9 @@ class Planner {
     if (!job || job.Stop || !group) return;
     const movable = onNodes.filter(isMovable);
     // Moving an unhealthy allocation doesn't reduce availability.
-    this.#move(movable.filter(isBroken));
-    const working = movable.filter((alloc) => !isBroken(alloc));
+    const isDown = (alloc: Allocation): boolean => isBroken(alloc) || hasRelapsed(this.#state, alloc);
+    this.#move(movable.filter(isDown));
+    const working = movable.filter((alloc) => !isDown(alloc));
     const surge = migrateSurge(group);
     if (surge > 0) {
       const allocs = this.#state.allocsByJob(job.Namespace, job.ID);
@@ -149,6 +151,7 @@ class Planner {
         alloc.Job?.CreateIndex === job.CreateIndex &&
         !isTerminal(alloc) &&
         !this.#isMoving(alloc) &&
+        !isFailing(this.#state, alloc) &&
         isHealthyForMigration(alloc, group),
     ).length;
   }
@@ -168,6 +171,26 @@ function isSurging(alloc: Allocation): boolean {
 
 function isMovable(alloc: Allocation): boolean {
   return !isServerTerminal(alloc) && alloc.DesiredTransition.Migrate !== true;
+}
+
+const isFailing = (state: StateReader, alloc: Allocation): boolean =>
+  hasCrashed(alloc) || state.hasFailingChecks(alloc.ID);
+
+/** Whether an allocation is failing after it was healthy, as opposed to one that is still starting. */
+const hasRelapsed = (state: StateReader, alloc: Allocation): boolean =>
+  alloc.DeploymentStatus?.Healthy === true && isFailing(state, alloc);
+
+/** Returns the failing instances on other nodes, if they keep a drain from stopping a healthy allocation of their group. */
+export function drainObstacles(state: StateReader, alloc: Allocation): Allocation[] {
+  const job = state.job(alloc.Namespace, alloc.JobID);
+  const group = findTaskGroup(job, alloc.TaskGroup);
+  if (job?.Type !== 'service' || !group || runsOnce(group) || migrateSurge(group) > 0) return [];
+  if (!isMovable(alloc) || isBroken(alloc) || hasRelapsed(state, alloc)) return [];
+  const failing = state
+    .allocsByJob(job.Namespace, job.ID)
+    .filter((each) => each.TaskGroup === group.Name && each.NodeID !== alloc.NodeID && !isTerminal(each))
+    .filter((each) => isBroken(each) || isFailing(state, each));
+  return failing.length >= (group.Migrate?.MaxParallel ?? 1) ? failing : [];
 }
 
 function isBroken(alloc: Allocation): boolean {

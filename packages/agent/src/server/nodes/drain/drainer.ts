@@ -60,7 +60,8 @@ export class Drainer {
         if (isDraining) this.#draining.add(change.key);
         else this.#draining.delete(change.key);
         matters ||= isDraining;
-      } else if (change.table === 'allocs' || change.table === 'jobs') matters = true;
+      } else if (change.table === 'allocs' || change.table === 'jobs' || change.table === 'serviceChecks')
+        matters = true;
     }
     if (matters) this.#kick();
   }

@@ -9,7 +9,7 @@ import {
   type ServiceRegistration,
 } from '@serai/api';
 import { AppError, runCooperatively } from '#base';
-import { isSystemLike, isTerminal } from '#model';
+import { isServing, isSystemLike, isTerminal, readinessOf } from '#model';
 import { type Move, simulateMoves } from '#scheduler';
 import type { StateSnapshot } from '#state';
 import { describeRoute, routesClosedBy } from '../../admission/ingress-previews.ts';
@@ -17,6 +17,7 @@ import type { AccessGuard } from '../../authz/guard.ts';
 import type { CoreContext } from '../../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { namespaceOf, queryMetaAt } from '../../core/query.ts';
+import { drainObstacles } from '../../nodes/drain/drain-plan.ts';
 import { explainPlacementFailure } from '../placement/messages.ts';
 
 const actions = ['drain', 'stop', 'restart'] as const;
@@ -114,7 +115,18 @@ function allocationOf(
   { move, showsNodes }: { readonly move: Move | undefined; readonly showsNodes: boolean },
 ): ImpactAllocation {
   const { ID, Namespace, JobID, TaskGroup: Group, NodeID, NodeName } = alloc;
-  const base = { ID, Namespace, JobID, Group, NodeID, NodeName, To: '', Why: '' };
+  const failing = question.action === 'drain' ? drainObstacles(question.state, alloc).length : 0;
+  const base = {
+    ID,
+    Namespace,
+    JobID,
+    Group,
+    NodeID,
+    NodeName,
+    To: '',
+    Why: '',
+    ...(failing > 0 && { WaitsForFailing: failing }),
+  };
   if (question.action === 'restart') return { ...base, Fate: 'restarts' };
   if (!move) {
     const Why = question.isWhole ? '' : 'it runs on every node, so it is not rescheduled';
@@ -140,8 +152,12 @@ function servicesOf(state: StateSnapshot, allocs: readonly Allocation[]): Impact
     }
   return [...hit.values()]
     .map(({ of: { Namespace, ServiceName: Name }, ids }) => {
-      const Instances = state.servicesByName(Namespace, Name).length;
-      return { Namespace, Name, Instances, Left: Instances - ids.size };
+      const all = state.servicesByName(Namespace, Name);
+      const left = all.filter((each) => {
+        const Checks = state.get('serviceChecks', each.ID)?.Checks ?? [];
+        return !ids.has(each.ID) && isServing(readinessOf({ ...each, Checks }));
+      });
+      return { Namespace, Name, Instances: all.length, Left: left.length };
     })
     .sort((a, b) => a.Left - b.Left || (a.Name < b.Name ? -1 : 1));
 }

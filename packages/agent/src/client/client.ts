@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { type HostStats, hasCondition, type Node, type PostureTask } from '@serai/api';
 import { Lifecycle, type Logger, makeDirectory, must, Notifier, TaskSet } from '#base';
 import type { NativeMeshTask } from '#mesh';
+import { wasResumed } from '#model';
 import { noDiagnostics, type Router } from '#rpc';
 import { isMigrateToken } from '#secrets';
 import { ClientVaultConfig } from '#vault';
@@ -293,6 +294,7 @@ export class Client {
         indexes: () => allocs.indexes(),
         apply: (changes) => {
           allocs.apply(changes);
+          if (changes.allocs.values().some(wasResumed)) services.repeat();
           this.#sweepOnce(allocs);
           if (changes.diff.added.length > 0) this.#work.run('make room', () => collector.keepRoom());
         },

@@ -57,6 +57,8 @@ export type Leadership = 'leader' | 'follower';
 export interface RowsAt {
   readonly index: number;
   readonly rows: AsyncIterable<Row>;
+  /** They are this server's own copy, because there is no quorum. `follow` delivers what it has missed. */
+  readonly isStale?: boolean;
 }
 
 /**
@@ -80,8 +82,8 @@ export interface Engine {
   /** Other servers also write to it, so the tables may be stale until they reach `committedIndex`. */
   readonly shared?: boolean;
   readonly limits: BatchLimits;
-  /** Reads all rows at one index. Call it first, and again after a reset. */
-  open(): Promise<RowsAt>;
+  /** Reads all rows at one index. Call it first, and again after a reset. Only the first can be stale. */
+  open(options?: { readonly allowStale: boolean }): Promise<RowsAt>;
   commit(batch: Batch): Promise<CommitOutcome>;
   /** Yields the batches after `from` in order, including its own. Throws `conflict` if they are no longer buffered. */
   follow(from: number, signal?: AbortSignal): AsyncIterable<CommittedBatch>;

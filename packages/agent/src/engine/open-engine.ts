@@ -3,13 +3,15 @@
 
 import { join } from 'node:path';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
-import type { Clock, Logger, Metrics, Random } from '#base';
+import { AppError, type Clock, type Logger, type Metrics, type Random } from '#base';
 import type { Engine } from './contract.ts';
 import { EmbeddedEngine } from './embedded/embedded-engine.ts';
+import { readIdleEtcdState, type StoredState } from './etcd/database/stored-state.ts';
 import { EtcdEngine } from './etcd/etcd-engine.ts';
-import type { PeerCertificate } from './etcd/managed/etcd-arguments.ts';
+import { managedFiles, type PeerCertificate } from './etcd/managed/etcd-arguments.ts';
 import type { EtcdBootstrap } from './etcd/managed/first-member.ts';
 import { ManagedEtcd } from './etcd/managed/managed-etcd.ts';
+import { isOnlyEtcdMember, readEtcdMembership } from './etcd/managed/member-file.ts';
 import type { TunnelPeers } from './etcd/managed/tunneled-peers.ts';
 import { managedRequestLimits, type RequestLimits } from './etcd/request-limits.ts';
 
@@ -130,9 +132,20 @@ async function startManaged(
 ): Promise<OpenedEngine> {
   const managed = makeManagedEtcd(options, location, dependencies);
   await managed.start(options.first);
+  const prefix = `serai/${location.region}/`;
+  const directory = join(location.directory, managedDirectory);
+  const readOwnCopy = async (): Promise<StoredState> => {
+    if (
+      options.first.kind !== 'alone' ||
+      readEtcdMembership(directory) !== 'member' ||
+      isOnlyEtcdMember(directory)
+    )
+      throw new AppError('conflict', 'this server is not returning to other servers');
+    return await readIdleEtcdState(join(directory, managedFiles.data, 'member', 'snap', 'db'), prefix);
+  };
   const engine = new EtcdEngine(
-    { endpoints: [managed.endpoint], prefix: `serai/${location.region}/`, limits: managedRequestLimits },
-    { ...dependencies, fatalError: managed.unreadable, onClosed: () => managed.stop() },
+    { endpoints: [managed.endpoint], prefix, limits: managedRequestLimits },
+    { ...dependencies, readOwnCopy, fatalError: managed.unreadable, onClosed: () => managed.stop() },
   );
   managed.colocateLeaderWith((signal) => engine.leaders(signal));
   return { engine, managed };

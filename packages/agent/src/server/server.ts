@@ -16,7 +16,7 @@ import {
   serverStoppingMessage,
 } from '#rpc';
 import type { NodeIntroduction } from '#secrets';
-import { StateStore, WriteLoop } from '#state';
+import { findCertSubject, StateStore, WriteLoop } from '#state';
 import { VaultClusters, vaultSigner } from '#vault';
 import { type AgentRequest, authorizeAgentRequest } from './authz/authorize.ts';
 import { RegionAuthorizer } from './authz/authorizer.ts';
@@ -137,7 +137,7 @@ export class Server {
     await this.#context.vaults.configure(vaults);
   }
 
-  /** Resolves once this server leads or follows a leader. On failure, it stops everything that it started. */
+  /** Resolves once this server leads, follows a leader, or has found no quorum. On failure, it stops everything that it started. */
   async start(): Promise<void> {
     try {
       await this.#start();
@@ -151,7 +151,8 @@ export class Server {
     const { engine } = this.#deps;
     const { store, writes, servers, selfCheck, serverReports, vaults, images } = this.#context;
     this.#parts.onStop('engine', () => engine.close());
-    await store.load(await engine.open());
+    const stored = await engine.open({ allowStale: true });
+    await store.load(stored);
     this.#deps.checkState?.(store.snapshot().tables, 'stored');
     // With a shared engine, only the leader starts the write loop.
     if (!engine.shared) await this.#parts.start('write loop', writes);
@@ -167,7 +168,7 @@ export class Server {
     await this.#parts.start('direct notifications', new DirectNotifier(this.#context));
     await this.#parts.start('image files', images);
     this.#parts.onStop('leadership', () => this.#leadership.stop());
-    await this.#leadership.start();
+    await this.#leadership.start({ hasQuorum: !stored.isStale });
   }
 
   /** Starts the keyring and the CA. It is called again after a partial failure. */
@@ -275,11 +276,19 @@ export class Server {
     const { engine, clock, imageFiles: files, conditions = new Conditions(clock) } = this.#deps;
     const { serverId: id, name, region } = this.#options;
     const shared = { engine, clock, log: this.#log, conditions };
+    const { stateMembers } = this.#deps;
+    const voters = stateMembers && {
+      list: () => stateMembers.list(),
+      nameOf: (server: string) => findCertSubject(store.snapshot(), 'server', server)?.NodeName || server,
+    };
     return {
       conditions,
       aclReplication: { failure: undefined },
       selfCheck: new SelfCheck(shared),
-      serverReports: new ServerReports({ id, name: `${name}.${region}` }, { ...shared, servers, calls }),
+      serverReports: new ServerReports(
+        { id, name: `${name}.${region}` },
+        { ...shared, servers, calls, voters },
+      ),
       images: new ImageReplica({
         ...shared,
         files,

@@ -37,16 +37,19 @@ export function watchForRecovery(
     const file = await saveDivergedState(directory, server.context.store.snapshot());
     log.warn('saved the state of the superseded cluster', { file });
   });
-  const lineage = async (signal: AbortSignal): Promise<number> => {
+  const untilSuperseded = async (signal: AbortSignal): Promise<void> => {
     for (;;) {
       const found = await managed.lineage().catch(() => undefined);
-      if (found !== undefined) return found;
+      if (found !== undefined) return await gossip.untilSuperseded(found, signal);
+      // A server that has started without a quorum never gets one if the others have gone on without it.
+      const members = await gossip.fetchEtcdMembers(signal);
+      if (members?.every(({ Name }) => Name !== '' && Name !== server.context.options.serverId)) return;
       await clock.sleep(retryMs, signal);
     }
   };
   return () =>
     tasks.run('watch for a recovery', async (signal) => {
-      await gossip.untilSuperseded(await lineage(signal), signal);
+      await untilSuperseded(signal);
       log.error('another server has recovered the state without this one: stopping, and joining it');
       isSuperseded = true;
       managed.abandonOnStop();

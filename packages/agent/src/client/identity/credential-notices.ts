@@ -28,7 +28,12 @@ export class CredentialNotices {
       this.#withdrawals += 1;
       this.#withdrawn.notify();
     }
-    if (recheck > before.recheck) for (const listener of this.#recheckers) listener();
+    if (recheck > before.recheck) this.recheck();
+  }
+
+  /** Has the Vault tokens of running tasks checked, and replaced if they were revoked. */
+  recheck(): void {
+    for (const listener of this.#recheckers) listener();
   }
 
   /** Resolves once there are more `withdrawals` than `known`. */

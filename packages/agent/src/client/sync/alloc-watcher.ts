@@ -3,6 +3,7 @@
 
 import { Alloc_GetAllocs, type Allocation, make, Node_GetClientAllocs } from '@serai/api';
 import { AppError, type Clock, type Logger, MsgpackError, type Random, TaskSet } from '#base';
+import { wasResumed } from '#model';
 import { hasReason, type RpcCaller } from '#rpc';
 import type { CredentialNotices } from '../identity/credential-notices.ts';
 import { devRetryMs, jitteredMs, retryBackoffMs, retryMs } from '../node/retry.ts';
@@ -142,6 +143,8 @@ export class AllocWatcher {
       removed: diff.removed.length,
     });
     this.#index = rewound ? 0 : reply.Index;
+    // The servers revoke the Vault tokens that they created for a node that is down.
+    if (allocs.values().some(wasResumed)) this.#deps.notices?.recheck();
     const isFetched = (id: string): boolean => allocs.has(id);
     const fetched = { ...diff, added: diff.added.filter(isFetched), updated: diff.updated.filter(isFetched) };
     this.#deps.apply({

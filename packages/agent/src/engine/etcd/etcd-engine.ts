@@ -21,6 +21,7 @@ import { damagedSnapshot, decodeRowStream, encodeRowStream } from '../row-stream
 import { EtcdClient } from './client/etcd-client.ts';
 import { isOutOfSpace } from './client/etcd-errors.ts';
 import { Compaction } from './compaction.ts';
+import type { StoredState } from './database/stored-state.ts';
 import { Election } from './election/election.ts';
 import { batchLimits, defaultRequestLimits, type RequestLimits } from './request-limits.ts';
 import { emptyHead, formatHead, parseHead, StateKeys } from './state-keys.ts';
@@ -56,6 +57,8 @@ interface EtcdEngineDependencies {
   readonly log: Logger;
   /** Rejects if this etcd can never start. */
   readonly fatalError?: Promise<never>;
+  /** Reads this member's own copy of the state, which needs no quorum. */
+  readonly readOwnCopy?: (() => Promise<StoredState>) | undefined;
   /** Stops whatever was started for this engine. */
   readonly onClosed?: () => Promise<void>;
 }
@@ -67,6 +70,9 @@ const defaultLeaseSeconds = 5;
 const firstOpenTimeoutMs = 120_000;
 /** Delay in milliseconds before logging that the engine is waiting for etcd. */
 const waitNoticeMs = 3_000;
+
+/** How long a starting server waits for a quorum before it loads its own copy of the state, in milliseconds. */
+const quorumWaitMs = 15_000;
 
 interface Opened {
   readonly feed: BatchFeed;
@@ -112,12 +118,16 @@ export class EtcdEngine implements SharedEngine {
     );
   }
 
-  open(): Promise<RowsAt> {
+  open({ allowStale } = { allowStale: false }): Promise<RowsAt> {
     return this.#serialized(async () => {
       this.#checkNotClosed();
-      const head = this.#opened ? await readHead(this.client, this.#keys) : await this.#firstHead();
+      const found = this.#opened
+        ? await readHead(this.client, this.#keys)
+        : await this.#firstRead(allowStale);
+      const head = 'rows' in found ? found.head : found;
       this.#learn(head);
       this.#opened ??= this.#openFeed(head);
+      if ('rows' in found) return { index: head.index, rows: found.rows, isStale: true };
       return { index: head.index, rows: rowsAt(this.client, this.#keys, head) };
     });
   }
@@ -223,17 +233,33 @@ export class EtcdEngine implements SharedEngine {
   }
 
   /** Reads the head with a long timeout, since peers may still be starting or this member may be catching up. */
-  async #firstHead(): Promise<HeadAt> {
-    const { clock, log, fatalError } = this.#with;
+  async #firstRead(allowStale: boolean): Promise<HeadAt | StoredState> {
+    const { clock, log, fatalError, readOwnCopy } = this.#with;
+    const done = new AbortController();
     const endpoints = this.client.endpoints.join(',');
     const timer = clock.after(waitNoticeMs, () => log.warn('waiting for etcd', { endpoints }), {
       unref: true,
     });
     try {
       const head = readHead(this.client, this.#keys, { timeoutMs: firstOpenTimeoutMs });
-      return await Promise.race([head, ...(fatalError ? [fatalError] : [])]);
+      const copy = allowStale && readOwnCopy ? [this.#ownCopy(readOwnCopy, done.signal)] : [];
+      return await Promise.race([head, ...copy, ...(fatalError ? [fatalError] : [])]);
     } finally {
       timer.cancel();
+      done.abort();
+    }
+  }
+
+  async #ownCopy(read: () => Promise<StoredState>, signal: AbortSignal): Promise<StoredState> {
+    const { clock, log } = this.#with;
+    for (;;) {
+      await clock.sleep(quorumWaitMs, signal);
+      const copy = await read().catch((error: unknown) =>
+        log.debug("cannot read etcd's database", { error }),
+      );
+      if (!copy || signal.aborted) continue;
+      log.warn("etcd has no quorum: starting from this server's copy of the state", { index: copy.index });
+      return copy;
     }
   }
 

@@ -15,6 +15,7 @@ import {
 } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
+import { abandonLostAllocs } from '../nodes/lost-allocs.ts';
 import { markAllocsLost } from '../nodes/node-status.ts';
 import { groupsUsing, usersOn } from './sources.ts';
 
@@ -52,6 +53,7 @@ export function holdVolumes(
   stamp: Stamp,
 ): void {
   for (const row of rows) updateBackupSource(tx, row, () => ({ HeldBy: operationId, Pinned: true }));
+  for (const row of rows) abandonLostAllocs(tx, usersOn(tx, row, volumeNodeId(tx, row)), stamp);
   const users = liveUsers(tx, rows).filter((alloc) => needsStopping(tx, alloc));
   const reachable = users.filter((alloc) => !isCutOff(tx, alloc));
   giveUpAllocs(

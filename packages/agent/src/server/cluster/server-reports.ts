@@ -8,6 +8,8 @@ import { etcdCondition } from './leadership/self-check.ts';
 import type { Peer } from './peers.ts';
 import type { RegionServers } from './region-servers.ts';
 import type { ServerCalls } from './server-calls.ts';
+import type { StateMembers } from './state-members.ts';
+import { UnseenServers } from './unseen-servers.ts';
 
 /** Interval at which a server asks the others for their conditions, in milliseconds. */
 const reportIntervalMs = 2_000;
@@ -37,6 +39,8 @@ interface ServerReportsDependencies {
   };
   readonly calls: Pick<ServerCalls, 'to'>;
   readonly conditions: Conditions;
+  /** The members of the managed etcd, and the name of a server that gossip does not know. */
+  readonly voters?: (Pick<StateMembers, 'list'> & { nameOf(id: string): string }) | undefined;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -53,11 +57,13 @@ export class ServerReports {
   readonly #deps: ServerReportsDependencies;
   readonly #tasks: TaskSet;
   readonly #answers = new Map<string, Answer>();
+  readonly #unseen: UnseenServers | undefined;
 
   constructor(self: Pick<ServerReport, 'id' | 'name'>, dependencies: ServerReportsDependencies) {
     this.#self = self;
     this.#deps = dependencies;
     this.#tasks = new TaskSet(dependencies.log);
+    this.#unseen = dependencies.voters && new UnseenServers(dependencies.voters, dependencies.clock);
   }
 
   async start(): Promise<void> {
@@ -72,7 +78,7 @@ export class ServerReports {
   get all(): readonly ServerReport[] {
     const { conditions, servers } = this.#deps;
     const own = { ...this.#self, conditions: conditions.list, downSinceMs: undefined };
-    return [own, ...servers.members.map((peer) => this.#reportOf(peer))];
+    return [own, ...servers.members.map((peer) => this.#reportOf(peer)), ...this.#unseenReports()];
   }
 
   /** Since when this server has reached neither etcd nor a leader, in Unix milliseconds. Undefined while it does. */
@@ -116,12 +122,26 @@ export class ServerReports {
       : { id, name, conditions: answer?.conditions ?? [], downSinceMs: undefined };
   }
 
+  #unseenReports(): ServerReport[] {
+    const { clock, servers, voters } = this.#deps;
+    return [...(this.#unseen?.sinceMs ?? [])]
+      .filter(([id]) => !servers.members.some((peer) => peer.id === id))
+      .map(([id, sinceMs]) => ({
+        id,
+        name: voters?.nameOf(id) ?? id,
+        conditions: [],
+        downSinceMs: clock.nowMs() - sinceMs >= unresponsiveMs ? sinceMs : undefined,
+      }));
+  }
+
   async #poll(signal: AbortSignal): Promise<void> {
     const { clock, servers } = this.#deps;
     while (!signal.aborted) {
       const { members } = servers;
       for (const id of this.#answers.keys())
         if (!members.some((peer) => peer.id === id)) this.#answers.delete(id);
+      // Without a quorum it takes long, which must delay neither the reports nor a shutdown.
+      void this.#unseen?.refresh([this.#self.id, ...members.map(({ id }) => id)]);
       await Promise.all(members.map((peer) => this.query(peer, signal)));
       await clock.sleep(reportIntervalMs, signal);
     }

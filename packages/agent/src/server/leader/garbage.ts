@@ -28,6 +28,7 @@ import {
   type StateReader,
   stableDependencies,
 } from '#state';
+import { awaitsItsNode } from '../nodes/lost-allocs.ts';
 import { unconfirmedStoppedAllocs } from '../nodes/node-status.ts';
 import type { IndexAtTime } from './time-table.ts';
 
@@ -259,6 +260,8 @@ function isAllocCollectable(state: StateReader, alloc: AllocOutline, cutoff: num
   if (holdsVolumeClaim(state, alloc, job)) return false;
   if (job.Stop) return true;
   if (isDiskAwaited(state, alloc, job)) return false;
+  const lost = alloc.ClientStatus === 'lost' ? state.alloc(alloc.ID) : undefined;
+  if (lost && awaitsItsNode(state, lost)) return false;
   // The ingress may still use it as a last resort.
   if (state.countByIndex('ingressLastInstances', 'alloc', alloc.ID) > 0) return false;
   if (job.Type === 'batch' || job.Type === 'sysbatch') return job.Version !== alloc.Job.Version;
@@ -345,6 +348,10 @@ function* goneNodes(state: StateReader, cutoffs: GcCutoffs, found: Found): Slice
     const isIngress = node.Attributes?.[ingressNodeAttribute] === 'true';
     if (isIngress && node.StatusUpdatedAt * 1_000 >= (cutoffs.ingressNodesMs ?? 0)) continue;
     if (state.allocsByNode(node.ID).some((a) => !isTerminal(a) && !found.gone.has(a.ID))) continue;
+    // A forced collection must not turn a short outage into the restart of a service that can run nowhere else.
+    const isWaiting = (alloc: Allocation): boolean =>
+      alloc.Job?.Type === 'service' && awaitsItsNode(state, alloc);
+    if (!Number.isFinite(cutoffs.nodes) && state.allocsByNode(node.ID).some(isWaiting)) continue;
     ids.push(node.ID);
   }
   return ids;

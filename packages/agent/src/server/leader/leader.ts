@@ -31,9 +31,10 @@ import { PeriodicDispatcher } from '../jobs/launch/periodic.ts';
 import { MachineReconciler } from '../machines/reconciler.ts';
 import { Drainer } from '../nodes/drain/drainer.ts';
 import type { LiveNode, NodeKind } from '../nodes/heartbeats.ts';
+import { nodeDescriptions } from '../nodes/node-descriptions.ts';
 import { acceptsAllocs, changesPlacement, statusAfterMissedHeartbeat } from '../nodes/node-evaluations.ts';
 import { isLegacyNode, serverIdOf } from '../nodes/node-server.ts';
-import { changeNodeStatus, nodeDescriptions } from '../nodes/node-status.ts';
+import { changeNodeStatus } from '../nodes/node-status.ts';
 import { NotificationService } from '../notify/notifier.ts';
 import { replaceGossipKey } from '../stolen/server-keys.ts';
 import { expireVariableLock } from '../variables/variable-endpoints.ts';
@@ -155,9 +156,10 @@ export class Leader {
       Name: `${options.name}.${options.region}`,
       Address: rpcAddress(),
     };
+    const nowMs = this.#context.clock.nowMs();
     await writes.write('initialize state', (tx) => {
       initializeState(tx, options.defaultSchedulerConfig);
-      if (engine.shared) recordLeader(tx, self);
+      if (engine.shared) recordLeader(tx, self, nowMs);
     });
   }
 

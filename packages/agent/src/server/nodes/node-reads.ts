@@ -22,6 +22,7 @@ import { ClientAllocIndex } from './clients/client-alloc-index.ts';
 import { checkClientIndex, claimMigratedNode } from './clients/foreign-node.ts';
 import { AllocUpdateBatcher } from './clients/update-batcher.ts';
 import type { NodeContext } from './context.ts';
+import { isNodeAwaited } from './lost-allocs.ts';
 
 /** Returns the RPC endpoints that read nodes and their allocations. */
 export function nodeReadEndpoints(context: NodeContext): readonly Endpoint[] {
@@ -191,8 +192,16 @@ function clientAllocsEndpoint(context: NodeContext): Endpoint {
         throw new AppError('denied', 'node secret ID does not match', { status: 500 });
       }
       rpc.bindNode(args.NodeID);
+      // The list would stop allocations that the node's next heartbeat resumes. A client ignores one with its own index.
+      const isWithheld = isNodeAwaited(snapshot, node);
+      if (isWithheld && MinQueryIndex === 0)
+        throw new AppError('conflict', `node is ${node.Status}: it must send a heartbeat first`, {
+          status: 500,
+        });
       return {
-        index: Math.max(1, node.CreateIndex, assigned.indexOf(args.NodeID), snapshot.tableIndex('rootKeys')),
+        index: isWithheld
+          ? MinQueryIndex
+          : Math.max(1, node.CreateIndex, assigned.indexOf(args.NodeID), snapshot.tableIndex('rootKeys')),
         get value() {
           return {
             Allocs: recordFor(rpc, assigned.listOf(node.ID)),

@@ -3,7 +3,7 @@
 
 import { type Evaluation, heldByOther, type Node, Node_Register, Node_UpdateStatus } from '@serai/api';
 import { AppError } from '#base';
-import { computeNodeClass, isClientTerminal, isNomadNode } from '#model';
+import { computeNodeClass, isClientTerminal, isNomadNode, wasResumed } from '#model';
 import type { RpcContext } from '#rpc';
 import { looksLikeToken } from '#secrets';
 import { clusterMetadata, type NodeEventInput, type StateReader, type Tx, upsertNode } from '#state';
@@ -12,13 +12,15 @@ import { type Stamp, stampFor } from '../core/stamp.ts';
 import { isDifferentAgent, rejectDuplicateAgent } from './clients/duplicate-agent.ts';
 import { claimMigratedNode, rejectForeignNode, rejectForeignTasks } from './clients/foreign-node.ts';
 import type { NodeContext } from './context.ts';
+import { abandonIfExpelled, isNodeAwaited, resumeLostAllocs } from './lost-allocs.ts';
 import { replaceMovedAllocs } from './moved-allocs.ts';
+import { nodeDescriptions } from './node-descriptions.ts';
 import { changesPlacement, nodeEvaluations, transitionNeedsEvaluation } from './node-evaluations.ts';
 import { renewedNodeIdentity } from './node-identity.ts';
 import { checkIntroduction } from './node-introduction.ts';
 import { nodeResponse } from './node-response.ts';
 import { serverIdOf } from './node-server.ts';
-import { changeNodeStatus, nodeDescriptions } from './node-status.ts';
+import { changeNodeStatus } from './node-status.ts';
 
 /** The `Subsystem` of node events about registration, heartbeats and eligibility. */
 export const clusterSubsystem = 'Cluster';
@@ -97,7 +99,7 @@ async function storeRegistration(
   const [present, { region }] = [new Set(addresses), context.options];
   const { index, result } = await context.writes.write('register node', (tx) => {
     const at = stamp();
-    const evals = registerNode(tx, given, at);
+    const evals = [...resumeAtRegistration(tx, given, region, at), ...registerNode(tx, given, at)];
     const moved = present.size > 0 ? replaceMovedAllocs(tx, given, { present, region, stamp: at }) : 0;
     return { evals, moved };
   });
@@ -107,6 +109,20 @@ async function storeRegistration(
       allocs: result.moved,
     });
   return { index, evals: result.evals };
+}
+
+/**
+ * Brings back a node that allocations await, without waiting for its heartbeat. A restarted agent requests their
+ * addresses and identities, and sends their services, as soon as it is registered.
+ */
+function resumeAtRegistration(tx: Tx, given: Node, region: string, stamp: Stamp): Evaluation[] {
+  const node = tx.node(given.ID);
+  if (node?.SecretID !== given.SecretID) return [];
+  abandonIfExpelled(tx, node, stamp);
+  if (!isNodeAwaited(tx, node)) return [];
+  resumeLostAllocs(tx, node, region, stamp);
+  const event = { message: 'Node re-registered', subsystem: clusterSubsystem, timestamp: stamp.nowIso };
+  return changeNodeStatus(tx, { nodeId: node.ID, status: 'initializing', event }, stamp);
 }
 
 /** An imported client that still runs Nomad gets more time, so that its tasks survive while an operator replaces its agent. */
@@ -214,6 +230,8 @@ async function changeStatus(
     const status = nextNodeStatus(tx, node, wanted);
     if (status === node.Status) return [];
     const at = stamp();
+    if (status === 'ready' || status === 'initializing')
+      resumeLostAllocs(tx, node, context.options.region, at);
     return changeNodeStatus(tx, { nodeId, status, ...eventOf(node, status, at) }, at);
   });
   return { index, evals };
@@ -223,7 +241,9 @@ async function changeStatus(
 export function nextNodeStatus(state: StateReader, node: Node, wanted: string): string {
   if (wanted !== 'ready' || node.Status === 'ready') return wanted;
   if (node.LastAllocUpdateIndex >= node.LastMissedHeartbeatIndex) return 'ready';
-  const mustReport = state.allocsByNode(node.ID).some((alloc) => !isClientTerminal(alloc));
+  const mustReport = state
+    .allocsByNode(node.ID)
+    .some((alloc) => !isClientTerminal(alloc) && !wasResumed(alloc));
   return mustReport ? 'initializing' : 'ready';
 }
 

@@ -14,14 +14,6 @@ import {
 import type { Stamp } from '../core/stamp.ts';
 import { nodeEvaluations, transitionNeedsEvaluation } from './node-evaluations.ts';
 
-/** The values of a node's `StatusDescription` that the servers set and act on. A registration clears them. */
-export const nodeDescriptions = {
-  restarting: 'its agent is restarting',
-  stopped: 'its agent was stopped',
-  reset: 'its machine was reset',
-  revoked: 'it was revoked',
-} as const;
-
 /** A node's new status. Without a description, the current one stays. */
 interface StatusChange {
   readonly nodeId: string;

@@ -304,7 +304,9 @@ export function attachToNetwork(tx: Tx, alloc: Allocation, attachment: NetworkAt
   const { ID: AllocID, Namespace, NodeID, JobID } = alloc;
   const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
   const member = tx.get('networkMembers', NodeID);
-  if (!group || !usesClusterNetwork(group) || isClientTerminal(alloc))
+  if (isClientTerminal(alloc))
+    throw new AppError('invalid', `allocation ${AllocID} is ${alloc.ClientStatus}, so it gets no address`);
+  if (!group || !usesClusterNetwork(group))
     throw new AppError('invalid', `allocation ${AllocID} does not run in cluster mode`);
   if (!member) throw new AppError('conflict', 'the node has not joined the cluster network');
   const known = tx.byIndex('networkAddresses', 'alloc', AllocID)[0];

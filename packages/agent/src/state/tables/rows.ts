@@ -108,6 +108,8 @@ export interface LeaderRow {
   readonly Address: string;
   /** counts leaderships */
   readonly Term: number;
+  /** When the leadership last moved to another server, in Unix milliseconds, oldest first. */
+  readonly ChangesMs?: readonly number[];
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }

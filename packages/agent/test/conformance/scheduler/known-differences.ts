@@ -131,6 +131,15 @@ export const sequenceDifferences: readonly KnownDifference<StepDivergence>[] = [
     facts: ['stable'],
     when: (of) => did(of, 'stop', 'scale') || has(of.serai, 'job', /^v([6-9]|\d\d)/),
   },
+  {
+    row: 'lost allocations that were never replaced',
+    facts: ['runs', 'ended', 'summary'],
+    when: (of) =>
+      did(of, 'node down') &&
+      did(of, 'restore nodes') &&
+      !of.spec.type.endsWith('batch') &&
+      more(of, 'runs') < 0,
+  },
   { row: 'allocations that have ended', facts: ['ended'], when: (of) => more(of, 'ended') === 0 },
   {
     row: 'node drains',
@@ -184,7 +193,7 @@ export const sequenceDifferences: readonly KnownDifference<StepDivergence>[] = [
   {
     row: 'stopped system and sysbatch allocations',
     when: (of) =>
-      more(of, 'runs') > 0 &&
+      more(of, of.step === 'stop alloc' ? 'running' : 'runs') > 0 &&
       (of.step === 'stop alloc'
         ? isPerNode(of)
         : isSysbatch(of) && (of.step === 'restore nodes' || of.before['job'] !== of.serai['job'])),

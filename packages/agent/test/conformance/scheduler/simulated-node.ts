@@ -118,6 +118,7 @@ export class SimulatedNode {
 
   #apply(alloc: Allocation): void {
     this.#allocs.set(alloc.ID, alloc);
+    if (alloc.ClientStatus === 'unknown') this.#reported.delete(alloc.ID);
     const phase = this.#phases.get(alloc.ID);
     if (alloc.DesiredStatus !== 'run') {
       if (phase === undefined || phase === 'running') this.#phases.set(alloc.ID, 'killed');

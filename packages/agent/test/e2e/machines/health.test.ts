@@ -5,11 +5,12 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import type { Attention } from '@serai/api';
+import type { AllocListStub, Attention } from '@serai/api';
 import { curlOn, publishedGroup, startOn } from './stage/ingress.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
 import { holds, meshNetwork, meshTenant, shellTask } from './stage/mesh.ts';
 import type { Newcomer } from './stage/newcomer.ts';
+import { startReceiver } from './stage/receiver.ts';
 
 const pair = `group "pair" {
   count = 2
@@ -20,13 +21,6 @@ const pair = `group "pair" {
   migrate { min_healthy_time = "1s" }
   ${shellTask('pair', 'exec busybox sleep 1000')}
 }`;
-
-/** Logs each request as one line. */
-const receiver = `require('http').createServer(async (request, response) => {
-  const body = await require('stream/consumers').text(request);
-  require('fs').appendFileSync(process.argv[1], request.method + ' ' + request.url + ' ' + body + '\\n');
-  response.end();
-}).listen(8099, '127.0.0.1')`;
 
 const textOf = (path: string): string => (existsSync(path) ? readFileSync(path, 'utf8') : '');
 
@@ -49,10 +43,9 @@ test('a cluster reports its problems, spreads its jobs and outlasts an agent', {
   const [server, client] = [await boot('server', '10.77.0.1'), await boot('client', '10.77.0.11')];
   const step = stepsOf(t, [server, client]);
   const dropIns = join(server.data, 'serai.hcl.d');
-  const requests = join(server.home, 'requests.log');
   mkdirSync(dropIns, { recursive: true });
   writeFileSync(join(dropIns, 'heartbeats.hcl'), 'server { min_heartbeat_ttl = "1s" }\n');
-  startOn(server, [process.execPath, '-e', receiver, requests]);
+  const requests = startReceiver(server);
   await server.ok(['up', '-ingress', ...server.place()]);
   const [red, blue] = await Promise.all([meshTenant(server, 'red'), meshTenant(server, 'blue')]);
   const issues = async (kind: string) => {
@@ -91,10 +84,8 @@ test('a cluster reports its problems, spreads its jobs and outlasts an agent', {
       startOn(server, ['/bin/sh', '-c', 'kill -HUP $(head -n 1 "$0")', join(server.data, 'serai.pid')]);
     writeFileSync(join(dropIns, 'typo.hcl'), 'log_level = "debug\n');
     reload();
-    await holds('the monitor is pinged', () => /^GET \/ping $/m.test(textOf(requests)));
-    await holds('the alert arrives', () =>
-      /^POST \/alerts .*config-reload.*kill -HUP/m.test(textOf(requests)),
-    );
+    await holds('the monitor is pinged', () => /^GET \/ping $/m.test(requests()));
+    await holds('the alert arrives', () => /^POST \/alerts .*config-reload.*kill -HUP/m.test(requests()));
     rmSync(join(dropIns, 'typo.hcl'));
     reload();
     await holds(
@@ -110,5 +101,26 @@ test('a cluster reports its problems, spreads its jobs and outlasts an agent', {
     await holds('the node is down', async () => (await issues('node-down')).length > 0);
     assert.equal((await issues('node-down'))[0]?.Command, 'serai up');
     assert.equal(await page(), 'blue-v1\n');
+  });
+
+  await step('that instance continues, with its service, when the agent returns', async () => {
+    const allocs = async (): Promise<AllocListStub[]> =>
+      JSON.parse(await blue.ok('job', 'allocs', '-json', 'app'));
+    const lost = async () => (await allocs()).find(({ ClientStatus }) => ClientStatus === 'lost');
+    await holds('it is lost', async () => (await lost()) !== undefined);
+    const { ID, TaskStates } = (await lost()) ?? assert.fail();
+    const starts = (states: AllocListStub['TaskStates']) =>
+      Object.values(states ?? {}).map(({ StartedAt }) => StartedAt);
+    await client.ok(['up', ...client.place()]);
+    await holds('it runs', async () => {
+      const wanted = (await allocs()).filter(({ DesiredStatus }) => DesiredStatus === 'run');
+      assert.deepEqual(
+        wanted.map((each) => [each.ID, each.ClientStatus, starts(each.TaskStates)]),
+        [[ID, 'running', starts(TaskStates)]],
+      );
+    });
+    await holds('it is registered', async () =>
+      assert.match(await blue.ok('service', 'list'), /blue\.internal/),
+    );
   });
 });

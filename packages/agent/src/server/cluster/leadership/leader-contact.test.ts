@@ -61,7 +61,7 @@ class Stage {
   }
 
   async start(): Promise<void> {
-    this.state.write((tx) => recordLeader(tx, { ServerID: 'leader', Name: 'leader', Address: 'leader' }));
+    this.state.write((tx) => recordLeader(tx, { ServerID: 'leader', Name: 'leader', Address: 'leader' }, 0));
     await this.contact.start();
     await this.clock.advance(10_000);
     assert.deepEqual(this.replaced, []);
@@ -102,7 +102,7 @@ test('an unresponsive leader is replaced after one second', async (t) => {
 /** Lets `other` lead until it is replaced after `silentMs` of silence. Afterward it responds only if it is alive. */
 async function replaceOther(stage: Stage, { silentMs, isAlive }: { silentMs: number; isAlive: boolean }) {
   const lead = (id: string): unknown =>
-    stage.state.write((tx) => recordLeader(tx, { ServerID: id, Name: id, Address: id }));
+    stage.state.write((tx) => recordLeader(tx, { ServerID: id, Name: id, Address: id }, 0));
   lead('other');
   await stage.clock.advance(30_000);
   stage.otherSays = () => undefined;
@@ -180,7 +180,7 @@ test('pending calls to a replaced leader are aborted', async (t) => {
   const stage = new Stage(t);
   await stage.start();
   const before = stage.contact.responsive;
-  stage.state.write((tx) => recordLeader(tx, { ServerID: 'other', Name: 'other', Address: 'other' }));
+  stage.state.write((tx) => recordLeader(tx, { ServerID: 'other', Name: 'other', Address: 'other' }, 0));
   assert.equal(stage.contact.responsive?.leader.id, 'other');
   await stage.clock.advance(1_000);
   assert.equal(before?.replaced.aborted, false, 'it may be about to answer');

@@ -45,9 +45,10 @@ export class Leadership {
     this.#tasks = new TaskSet(dependencies.log);
   }
 
-  /** Resolves when this server leads, or knows that another one does. */
-  async start(): Promise<void> {
+  /** Resolves when this server leads, or knows that another one does. Without a quorum, once its keys are unsealed. */
+  async start({ hasQuorum }: { readonly hasQuorum: boolean }): Promise<void> {
     this.#first.promise.catch(() => {});
+    if (!hasQuorum) this.#tasks.run('start without a quorum', (signal) => this.#behind(signal));
     this.#tasks.run('leadership', async (signal) => {
       try {
         await this.#run(signal);

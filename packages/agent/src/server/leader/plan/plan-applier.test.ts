@@ -445,3 +445,16 @@ describe('a large plan', () => {
     assert.deepEqual([world.desired('a'), world.desired('b')], [undefined, 'run']);
   });
 });
+
+test('a plan that gives up an allocation is void if its node has returned meanwhile', () => {
+  const world = new World();
+  const alloc = mockAlloc({ Job: job, NodeID: 'n1' });
+  const mark = (status: string) =>
+    world.state.write((tx) => updateNodeStatus(tx, { nodeId: 'n1', status, updatedAt: 1 }));
+  world.apply(world.plan({ place: { n1: [alloc] } }));
+  mark('down');
+  const plan = world.plan({ stop: { n1: [{ ...alloc, DesiredStatus: 'stop', ClientStatus: 'lost' }] } });
+  mark('initializing');
+  assert.equal(world.apply(plan).refresh, true);
+  assert.equal(world.state.snapshot.alloc(alloc.ID)?.DesiredStatus, 'run');
+});

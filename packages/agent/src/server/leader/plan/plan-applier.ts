@@ -16,7 +16,7 @@ import {
   quotaLimitOf,
 } from '#model';
 import { acceptedPart, evaluateNodePlan } from '#scheduler';
-import { isTerminalDeployment, type StateReader, type Tx, upsertPlanResults } from '#state';
+import { isNodeAlive, isTerminalDeployment, type StateReader, type Tx, upsertPlanResults } from '#state';
 import type { CoreContext } from '../../core/context.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { jobEvaluation } from '../../evals/evaluations.ts';
@@ -80,7 +80,7 @@ export interface SlicePosition {
  */
 export function applyPlan(tx: Tx, plan: Plan, place: SlicePosition): AppliedPlan {
   const { stamp, at, count, region } = place;
-  const isVoid = at === 0 ? isStale(tx, plan) : !wasBegun(tx, plan);
+  const isVoid = at === 0 ? isStale(tx, plan) || losesReturnedNode(tx, plan) : !wasBegun(tx, plan);
   const accepted = isVoid ? nothing([]) : checkPlan(tx, plan, region);
   const followups = followupsOf(plan, accepted).filter(({ ID }) => at === 0 || !tx.evaluation(ID));
   // The first of several slices is always written, since the others detect it by the evaluation's index.
@@ -123,6 +123,15 @@ function isStale(state: StateReader, plan: Plan): boolean {
   return state
     .allocOutlinesByJob(evaluation.Namespace, evaluation.JobID)
     .some((alloc) => alloc.AllocModifyIndex > plan.snapshotIndex);
+}
+
+/** Whether a plan gives up the allocations of a node that has returned since the scheduler's snapshot. */
+function losesReturnedNode(state: StateReader, plan: Plan): boolean {
+  return plan.nodeUpdate.entries().some(([nodeId, stopped]) => {
+    const node = state.node(nodeId);
+    if (!node || !isNodeAlive(node) || node.ModifyIndex <= plan.snapshotIndex) return false;
+    return stopped.some(({ ClientStatus }) => ClientStatus === 'lost');
+  });
 }
 
 /** Whether an allocation that the plan updates in place has changed since, which the update would undo. */

@@ -12,9 +12,11 @@ import {
   isClientTerminal,
   isSystemLike,
   mayFinish,
+  wasResumed,
 } from '#model';
 import { hasReason } from '#rpc';
-import { isTerminalDeployment, type StateReader, type Tx, updateAllocsFromClient } from '#state';
+import { stopReason } from '#scheduler';
+import { isTerminalDeployment, type StateReader, stopAllocs, type Tx, updateAllocsFromClient } from '#state';
 import type { CoreContext } from '../../core/context.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { jobEvaluation } from '../../evals/evaluations.ts';
@@ -138,8 +140,14 @@ function applyAllocReports(
   }
   const evals = followUps(tx, taken, { stamp, restoredIndex });
   updateAllocsFromClient(tx, { allocs: taken.map(({ reported }) => reported), evals, nowNs: stamp.nowNs });
+  const ids = taken.filter(hasEndedWhileLost).map(({ stored }) => stored.ID);
+  if (ids.length > 0) stopAllocs(tx, { ids, description: stopReason.lost, nowNs: stamp.nowNs });
   return rejected;
 }
+
+/** Whether there was nothing left to resume. The allocation is then replaced as a lost one, whatever its reschedule policy. */
+const hasEndedWhileLost = ({ stored, reported }: Taken): boolean =>
+  stored.ClientStatus === 'unknown' && isClientTerminal(reported) && wasResumed(stored);
 
 interface Taken {
   readonly reported: Allocation;
@@ -241,6 +249,8 @@ function triggerOf(
   // servers marked the node down. Nothing else would trigger a replacement.
   const shouldRun = job.Type === 'service' && !job.Stop && stored.DesiredStatus === 'run';
   if (status === 'complete' && shouldRun && stopsWhenDisconnected(job, stored)) return 'alloc-failure';
+  // The client saw the stop before it was taken back, for example from a server of an earlier version.
+  if (status === 'complete' && wasResumed(stored)) return 'alloc-failure';
   // It may have been stopped after the restored snapshot was taken. Its replacement is newer, so this can't loop.
   const isRestored = stored.CreateIndex < restoredIndex && stored.DesiredStatus === 'run' && !job.Stop;
   if (status === 'complete' && isRestored && ['service', 'system'].includes(job.Type)) return 'alloc-failure';

@@ -32,6 +32,8 @@ test('crashes of an earlier version are no issue once a later version is healthy
   assert.deepEqual(kinds(2, true), []);
   earlier.unshift({ ...job, Version: 2, Stable: true });
   assert.deepEqual(kinds(3, false), [], 'the next update does not bring them back');
+  crashed.DesiredDescription = 'alloc is lost since its node is down';
+  assert.deepEqual(kinds(1, true), [], 'an allocation that was replaced with its node did not crash');
 });
 
 test('the first crash is an issue only if the group has no other running instance', () => {

@@ -4,7 +4,7 @@
 import { type Allocation, crashRestarts, isRequestedRestart, type Job } from '@serai/api';
 import { shellQuote } from '#base';
 import { isAllocRestartPending, isAllocRestartRetried, isOneOffJob, isSystemLike } from '#model';
-import { dependencyWaitMessage, isOrdinaryWait, isVolumeHeld } from '#scheduler';
+import { dependencyWaitMessage, isOrdinaryWait, isVolumeHeld, stopReason } from '#scheduler';
 import type { StateReader } from '#state';
 import { failingCheckIssue } from './checks.ts';
 import { deploymentIssues } from './deployments.ts';
@@ -142,8 +142,10 @@ function crashIssue(view: JobView): Issue | undefined {
     waits ||= states.some(({ State, Restarts }) => State === 'pending' && Restarts > 0);
   }
   const replaced = allocs.filter(
-    ({ ClientStatus, NextAllocation, FollowupEvalID, Job: ran }) =>
+    ({ ClientStatus, NextAllocation, FollowupEvalID, DesiredDescription, Job: ran }) =>
       ClientStatus === 'failed' &&
+      // It was replaced because its node was down, and failed only when that tried to start it again.
+      DesiredDescription !== stopReason.lost &&
       (NextAllocation !== '' || FollowupEvalID !== '') &&
       !(ran && hasStableSuccessor(state, job, ran.Version)),
   );
@@ -159,6 +161,8 @@ function crashIssue(view: JobView): Issue | undefined {
     restarts > 0 ? `restarted ${restarts} times` : '',
     replaced.length > 0 ? `${allocations(replaced.length)} replaced` : '',
   ].filter(Boolean);
+  // A version that has been healthy is not why a task can't be started.
+  const rollback = last.isStartFailure && job.Stable ? '' : '; if the previous version was stable, roll back';
   const runs = live.filter(({ ClientStatus }) => ClientStatus === 'running').length;
   return {
     ...jobIssueSubject(job),
@@ -166,7 +170,7 @@ function crashIssue(view: JobView): Issue | undefined {
     severity: waits || runs === 0 ? 'high' : 'medium',
     what: `Task ${last.task} of ${job.ID} ${last.isStartFailure ? 'fails to start' : 'keeps crashing'}`,
     why: `${last.text}; ${times.join(', ')}`,
-    next: `${last.isStartFailure ? 'fix the error' : 'check its logs'}; if the previous version was stable, roll back`,
+    next: `${last.isStartFailure ? 'fix the error' : 'check its logs'}${rollback}`,
     command: jobCommand(
       last.isStartFailure ? 'job status' : `alloc logs -stderr -task=${shellQuote(last.task)} -job`,
       job,

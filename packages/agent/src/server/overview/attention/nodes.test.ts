@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { conditionAttributes, DriverInfo, make, serverAttribute } from '@serai/api';
 import type { StateReader } from '#state';
 import { mockNode } from '#testing';
-import { nodeDescriptions } from '../../nodes/node-status.ts';
+import { nodeDescriptions } from '../../nodes/node-descriptions.ts';
 import { brokenLinkIssues, nodeIssues } from './nodes.ts';
 
 test("a ready node's host conditions need attention, except for open ports", () => {

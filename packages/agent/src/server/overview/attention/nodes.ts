@@ -4,7 +4,7 @@
 import { type Node, type NodeCondition, nodeConditions, serverAttribute } from '@serai/api';
 import { shellQuote } from '#base';
 import type { StateReader } from '#state';
-import { nodeDescriptions } from '../../nodes/node-status.ts';
+import { nodeDescriptions } from '../../nodes/node-descriptions.ts';
 import { conditionIssue } from './conditions.ts';
 import { truncateMessage } from './failures.ts';
 import { downMachineAdvice, type Issue } from './issue.ts';

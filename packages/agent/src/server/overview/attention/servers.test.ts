@@ -2,8 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { lastLeader, recordLeader } from '#state';
+import { TestState } from '#testing';
 import type { ServerReport } from '../../cluster/server-reports.ts';
-import { serverIssues, unreplicatingServerIssues } from './servers.ts';
+import { leaderChangeIssues, serverIssues, unreplicatingServerIssues } from './servers.ts';
 
 const reported = (...regions: (string | undefined)[]): string[] =>
   unreplicatingServerIssues(
@@ -79,4 +81,21 @@ test('a lost quorum stands for the unresponsive etcd and for the servers that ar
     found.join(),
     /^high \| Server m1 has no quorum .*\(not responding: m2, m3\).*serai server members$/,
   );
+});
+
+test('five leader changes within 15 minutes are an issue, unless each server may have restarted once', () => {
+  const after = (leaders: string, { everyMs = 60_000, servers = 3 } = {}) => {
+    const state = new TestState();
+    let changesMs: readonly number[] = [];
+    for (const [at, id] of [...leaders].entries())
+      state.write((tx) => {
+        recordLeader(tx, { ServerID: id, Name: id, Address: id }, at * everyMs);
+        changesMs = lastLeader(tx)?.ChangesMs ?? [];
+      });
+    return leaderChangeIssues(changesMs, servers).map(({ severity, goneMs }) => [severity, goneMs]);
+  };
+  assert.deepEqual(after('ababab'), [['high', 20 * 60_000]]);
+  assert.deepEqual(after('aaababa'), []);
+  assert.deepEqual(after('ababab', { everyMs: 300_000 }), []);
+  assert.deepEqual(after('abcdea', { servers: 5 }), []);
 });

@@ -12,6 +12,11 @@ import { downMachineAdvice, type Issue } from './issue.ts';
 /** How long ACL replication may fail before it is reported, in milliseconds. An election in the other region takes less. */
 const replicationGraceMs = 30_000;
 
+/** The period in which leader changes are counted, in milliseconds. */
+const leaderChangeWindowMs = 15 * 60_000;
+/** The number of leader changes in that period from which they are reported. */
+const manyLeaderChanges = 5;
+
 /** The status of the region's servers, as the attention checks inspect it. */
 interface ServersView {
   readonly region: string;
@@ -113,6 +118,28 @@ const twoServersIssue: Issue = {
   command: 'serai join-token create -role=server',
   sinceMs: 0,
 };
+
+/** Returns the problem of a leadership that keeps moving. Restarting each of the `servers` once does not raise it. */
+export function leaderChangeIssues(changesMs: readonly number[], servers: number): readonly Issue[] {
+  const count = Math.max(manyLeaderChanges, servers + 1);
+  const [firstMs, lastMs = 0] = [changesMs.at(-count), changesMs.at(-1)];
+  if (firstMs === undefined || lastMs - firstMs > leaderChangeWindowMs) return [];
+  return [
+    {
+      kind: 'leader-flapping',
+      object: 'server',
+      severity: 'high',
+      id: '',
+      name: '',
+      what: 'The leader keeps changing',
+      why: `it changed ${count} times within ${leaderChangeWindowMs / 60_000} minutes. Writes and scheduling pause at each change`,
+      next: "check the servers' logs for restarts, and their disks, CPU and network for overload",
+      command: 'serai operator autopilot health',
+      sinceMs: firstMs,
+      goneMs: lastMs + leaderChangeWindowMs,
+    },
+  ];
+}
 
 /** Returns the problem of a leader that can't replicate ACLs from the authoritative region, if it has it. */
 export function replicationIssues(

@@ -2,7 +2,7 @@
 // Finds everything that needs an operator's attention, regardless of who asks.
 
 import type { Job, Node, Requirement } from '@serai/api';
-import { findCertSubject, isNodeAlive, replicationSource, type StateSnapshot } from '#state';
+import { findCertSubject, isNodeAlive, lastLeader, replicationSource, type StateSnapshot } from '#state';
 import { ingressRouteHealth } from '../../ingress/route-health.ts';
 import { ingressRoutes } from '../../ingress/routes.ts';
 import { serviceHealthTables } from '../../services/service-instances.ts';
@@ -22,7 +22,7 @@ import { jobIssues } from './jobs.ts';
 import { heldVolumes } from './machines.ts';
 import { brokenLinkIssues, silentNodeIssue } from './nodes.ts';
 import { PlacementExplainer } from './placement-explainer.ts';
-import { replicationIssues, serverIssues, unreplicatingServerIssues } from './servers.ts';
+import { leaderChangeIssues, replicationIssues, serverIssues, unreplicatingServerIssues } from './servers.ts';
 import {
   notServingIssues,
   outageGraceMs,
@@ -241,13 +241,15 @@ export function regionServerIssues(
   { options, serverReports, stateMembers }: OverviewContext,
   state: StateSnapshot,
 ): readonly Issue[] {
-  return serverIssues({
+  const reports = serverReports.all;
+  const issues = serverIssues({
     region: options.region,
     runsEtcd: stateMembers !== undefined,
-    reports: serverReports.all,
+    reports,
     noQuorumSinceMs: serverReports.noQuorumSinceMs,
     isRevoked: (id) => Date.parse(findCertSubject(state, 'server', id)?.Revoked ?? '') > 0,
   });
+  return [...issues, ...leaderChangeIssues(lastLeader(state)?.ChangesMs ?? [], reports.length)];
 }
 
 function cachedByTables<Found>(

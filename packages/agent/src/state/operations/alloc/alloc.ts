@@ -149,6 +149,20 @@ export function stopAllocs(tx: Tx, stop: StopAllocs): void {
   if (stop.evals) upsertEvals(tx, stop.evals);
 }
 
+/** Takes back the stop of a lost allocation. Its status is unknown until its node reports it. */
+export function resumeAlloc(tx: Tx, lost: Allocation, nowNs: number): void {
+  const writer = new AllocWriter(tx, nowNs);
+  const resumed: Allocation = {
+    ...lost,
+    DesiredStatus: desiredStatus.run,
+    DesiredDescription: '',
+    ClientStatus: clientStatus.unknown,
+    ClientDescription: 'alloc continues since its node is back',
+  };
+  writer.put(lost, resumed, { byServer: true });
+  writer.finish();
+}
+
 /**
  * Deletes allocations for garbage collection, along with job versions that are no longer referenced. Job summary counts
  * are unchanged. `trackedVersions` is `job_tracked_versions`.

@@ -133,7 +133,9 @@ export function rewrapRootKey(tx: Tx, id: string, wrapped: Readonly<Record<strin
  */
 export function mayHaveSignedFor(state: StateReader, key: Pick<RootKeyRow, 'RetiredTime'>): boolean {
   for (const alloc of state.allocOutlines.each()) {
-    if (alloc.CreateTime <= key.RetiredTime && !isClientTerminal(alloc)) return true;
+    // A lost allocation may continue when its node returns.
+    if (alloc.CreateTime <= key.RetiredTime && (!isClientTerminal(alloc) || alloc.ClientStatus === 'lost'))
+      return true;
   }
   return false;
 }

@@ -11,6 +11,7 @@ export const releasedCommits = {
   '0.1.0': '3f67de8377972d5f9d3673dfc7630ed5a968e294',
   '0.2.0': '22ae7d283e1e4b9a8c802354b137a3c9c9d053e9',
   '0.3.0': 'e7cedd84fd0d1ec786b1ae5294fcdb5499af3393',
+  '0.4.0': 'c67ffe77052b4e4f8f923183dc98752dab11ad39',
 } as const;
 
 function run(command: string, args: readonly string[], cwd: string = root): void {

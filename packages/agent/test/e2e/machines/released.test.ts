@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The data directory, CLI context and snapshot written by 0.2.0 and 0.3.0 load without data loss. Their agents listen
+// The data directory, CLI context and snapshot written by 0.2.0 to 0.4.0 load without data loss. Their agents listen
 // on the default ports, so each test needs its own machine.
 
 import assert from 'node:assert/strict';
@@ -76,6 +76,28 @@ test('all data from a 0.3.0 machine loads intact, and its snapshot restores', {
     guide.ok('nomad job stop -purge -detach shop');
     guide.ok('nomad operator snapshot restore root/state.snap');
     assertWhole();
+  } finally {
+    guide.shell('nomad down -stop-tasks');
+  }
+});
+
+// The archive has neither the backup repository nor the image's base layer, which are too large.
+test('the Compose project of a 0.4.0 machine loads with its secret, image, volume and backups', {
+  skip: skipWithoutMachines(),
+}, async (t) => {
+  const guide = await GuideMachine.boot(t);
+  unpack(guide, '0.4.0');
+  guide.ok('nomad up -data-dir="$PWD/data"');
+  try {
+    for (const [command, expected] of [
+      ['job inspect shop', /"Mode": "cluster"/],
+      ['var get nomad/jobs/shop', /s3cret-canary/],
+      ['image list', /shop.web/],
+      ['volume status', /598dd5d8 +default\/shop--data/],
+      ['backup list', /shop--data/],
+    ] as const)
+      assert.match(guide.shell(`nomad ${command}`).stdout, expected, command);
+    assert.match(guide.ok('cat data/host_volumes/*/file'), /volume-canary/);
   } finally {
     guide.shell('nomad down -stop-tasks');
   }

@@ -141,6 +141,7 @@ test('an agent restart changes no verdict', async (t) => {
 
 test("a container whose daemon runs the image's check is not probed again", async (t) => {
   const { bench, driver, probes, until, shown } = await run(t, web());
+  await until(() => shown() === 'starting' && probes.count > 0);
   await bench.restart(() => {
     driver.daemonVerdict = async () => ({ status: 'healthy', output: '' });
     probes.count = 0;

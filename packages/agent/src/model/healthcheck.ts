@@ -7,6 +7,7 @@ import {
   type Job,
   minute,
   type ServiceCheck,
+  type ServiceCheckState,
   second,
   type Task,
   type TaskGroup,
@@ -57,3 +58,7 @@ export function impliedCheckAllowanceNs(job: Job, { Update, Run }: TaskGroup, ta
 /** Whether an allocation was placed for the job version that it runs, rather than updated to it in place. */
 export const isPlacedForVersion = ({ CreateIndex, Job }: Allocation): boolean =>
   Job !== null && CreateIndex > Job.JobModifyIndex;
+
+/** Returns the verdicts on an allocation's containers. Its services show them too, but it may have none. */
+export const containerChecksOf = (alloc: Allocation | undefined): ServiceCheckState[] =>
+  Object.values(alloc?.TaskStates ?? {}).flatMap(({ Healthcheck }) => Healthcheck ?? []);

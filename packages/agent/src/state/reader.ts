@@ -18,6 +18,7 @@ import type {
   QuotaSpec,
   ScalingPolicy,
   SchedulerConfiguration,
+  ServiceCheckState,
   ServiceRegistration,
   TaskGroupHostVolumeClaim,
 } from '@serai/api';
@@ -25,6 +26,7 @@ import {
   type CsiClaimRow,
   type CsiVolumeRow,
   checkReadiness,
+  containerChecksOf,
   hasCsiController,
   noQuotaUsage,
   type QuotaUsage,
@@ -257,8 +259,16 @@ export abstract class StateReader {
   }
   /** Returns what each health check of an allocation says about it. */
   readinessOfChecks(allocId: string): readonly Readiness[] {
-    return this.servicesByAlloc(allocId).flatMap(({ ID }) =>
-      (this.get('serviceChecks', ID)?.Checks ?? []).map(checkReadiness),
+    return this.checksOfAlloc(allocId).map(({ check }) => checkReadiness(check));
+  }
+  /** Returns an allocation's health checks with their services. Without a service, a container's goes by its task. */
+  checksOfAlloc(allocId: string): readonly { readonly service: string; readonly check: ServiceCheckState }[] {
+    const services = this.servicesByAlloc(allocId);
+    const alloc = services.length === 0 ? this.alloc(allocId) : undefined;
+    if (alloc?.ClientStatus === 'running' && alloc.DesiredStatus === 'run')
+      return containerChecksOf(alloc).map((check) => ({ service: check.ID, check }));
+    return services.flatMap(({ ID, ServiceName: service }) =>
+      (this.get('serviceChecks', ID)?.Checks ?? []).map((check) => ({ service, check })),
     );
   }
   nodeAllocs(nodeId: string): NodeAllocSummary {

@@ -2,7 +2,14 @@
 // Decides which names of the cluster network lead to an allocation. Pure.
 
 import type { Allocation, NetworkEndpoint } from '@serai/api';
-import { hasRoleCheck, isAgentSilent, isAllocRestarting, isServing } from '#model';
+import {
+  containerChecksOf,
+  hasRoleCheck,
+  isAgentSilent,
+  isAllocRestarting,
+  isServing,
+  readinessOf,
+} from '#model';
 import { isAddressInUse, type NetworkAddressRow, type StateReader } from '#state';
 import {
   type Candidate,
@@ -57,7 +64,8 @@ function offerOf(state: StateReader, row: NetworkAddressRow): Offer {
     const [chosen] = chooseBackends(named(candidates, name));
     if (chosen) names.set(name, chosen);
   }
-  if (row.Services.every((name) => names.has(name)) && isRunning(alloc, row)) {
+  const isChecked = row.Services.length > 0 || isServing(readinessOf({ Checks: containerChecksOf(alloc) }));
+  if (row.Services.every((name) => names.has(name)) && isChecked && isRunning(alloc, row)) {
     const isStale = isAgentSilent(state.node(row.NodeID)) || names.values().some((each) => each.isStale);
     for (const alias of row.Aliases) names.set(alias, { isStale });
   }

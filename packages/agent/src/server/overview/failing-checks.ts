@@ -24,19 +24,11 @@ export function failingChecksOf(state: StateReader, alloc: Allocation): readonly
 
 /** Returns an allocation's failing health checks, even if a deployment still waits for it. */
 export function currentlyFailingChecksOf(state: StateReader, alloc: Allocation): readonly FailingCheck[] {
-  return state
-    .servicesByAlloc(alloc.ID)
-    .flatMap(({ ID, ServiceName: service }) =>
-      (state.get('serviceChecks', ID)?.Checks ?? [])
-        .filter((check) => checkReadiness(check) === 'failing')
-        .map((check) => ({ service, check })),
-    );
+  return state.checksOfAlloc(alloc.ID).filter(({ check }) => checkReadiness(check) === 'failing');
 }
 
 /** Whether an allocation gets no traffic yet, because a health check has no verdict and none fails. */
-export function awaitsChecks(state: StateReader, { ID }: Allocation): boolean {
-  const Checks = state
-    .servicesByAlloc(ID)
-    .flatMap((each) => state.get('serviceChecks', each.ID)?.Checks ?? []);
+export function awaitsChecks(state: StateReader, alloc: Allocation): boolean {
+  const Checks = state.checksOfAlloc(alloc.ID).map(({ check }) => check);
   return readinessOf({ Checks }) === 'starting';
 }

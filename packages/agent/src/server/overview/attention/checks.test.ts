@@ -12,11 +12,13 @@ const Since = '2026-01-01T00:00:00Z';
 function issueDuringDeployment(...statuses: string[]): ReturnType<typeof failingCheckIssue> {
   const live = statuses.map((_, index) => ({ ...mockAlloc(), ID: `${index}`, ClientStatus: 'running' }));
   const state = {
-    servicesByAlloc: (ID: string) => [{ ID, ServiceName: 'web' }],
-    get: (table: string, id: string) =>
-      table === 'deployments'
-        ? { Status: 'running' }
-        : { Checks: [{ ID: 'c', Name: 'alive', Status: statuses[Number(id)], Output: 'refused', Since }] },
+    checksOfAlloc: (id: string) => [
+      {
+        service: 'web',
+        check: { ID: 'c', Name: 'alive', Status: statuses[Number(id)], Output: 'refused', Since },
+      },
+    ],
+    get: () => ({ Status: 'running' }),
   } as unknown as StateReader;
   return failingCheckIssue({ state, job: mockJob(), allocs: live, live });
 }
@@ -37,8 +39,8 @@ test('a failing check is listed at once, but notified only after 30 seconds', ()
   const live = [{ ...mockAlloc(), ClientStatus: 'running' }];
   const Checks = [{ ID: 'c', Name: 'alive', Status: 'critical', Output: 'refused', Since }];
   const state = {
-    servicesByAlloc: (ID: string) => [{ ID, ServiceName: 'web' }],
-    get: (table: string) => (table === 'deployments' ? undefined : { Checks }),
+    checksOfAlloc: () => Checks.map((check) => ({ service: 'web', check })),
+    get: () => undefined,
   } as unknown as StateReader;
   const issue = failingCheckIssue({ state, job: mockJob(), allocs: live, live });
   assert.deepEqual([issue?.fromMs, issue?.notifyFromMs], [undefined, Date.parse(Since) + 30_000]);

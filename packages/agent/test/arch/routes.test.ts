@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Each route declares the RPC method that serves it, which determines the required permissions. Its handler must call
-// that method.
+// that method. A route declared with `forward` has no handler and can call no other.
 
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
@@ -17,7 +17,9 @@ test("the RPC method that a route declares is referenced by the route's handler 
   const wrong: string[] = [];
   for (const [group, routes] of Object.entries(api.routes)) {
     const own = sources.find((text) => text.includes(`HandlersOf<typeof routes.${group}>`)) ?? '';
-    for (const { name, by } of Object.values<api.Route>(routes)) {
+    for (const route of Object.values<api.Route>(routes)) {
+      if (api.isForwarding(route)) continue;
+      const { name, by } = route;
       // All routes that open an exec session share one implementation.
       const source = by === api.Allocations_Exec ? sources.join('\n') : own;
       if (by && !source.includes(constants.get(by) ?? name)) wrong.push(`${name}: ${by.name}`);

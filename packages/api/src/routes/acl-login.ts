@@ -23,18 +23,9 @@ import {
   ACL_UpsertBindingRules,
 } from '../rpc/acl-login.ts';
 import { list, str, struct } from '../schema.ts';
-import {
-  body,
-  emptyResponse,
-  json,
-  noBody,
-  read,
-  remove,
-  route,
-  type Security,
-  smallBodyBytes,
-  write,
-} from './route.ts';
+import { route, routeGroup } from './declare.ts';
+import { forward, found, listed } from './forward.ts';
+import { body, json, remove, type Security, smallBodyBytes } from './route.ts';
 
 /** Request body that exchanges a JWT for an ACL token. */
 export const ACLLoginBody = struct('', { AuthMethodName: str, LoginToken: str });
@@ -52,12 +43,6 @@ export const OIDCCompleteAuthBody = struct('', {
   Iss: str,
 });
 
-const reads: Security = {
-  callers: 'user',
-  bodyLimitBytes: 0,
-  rate: 'read',
-  audit: 'read',
-};
 const manages: Security = {
   callers: 'user',
   bodyLimitBytes: smallBodyBytes,
@@ -66,137 +51,108 @@ const manages: Security = {
 };
 /** Security settings for login routes, whose callers have no token yet. */
 const logsIn: Security = { ...manages, callers: 'anyone', rate: 'expensive' };
-const reading = {
-  methods: read,
-  query: {},
-  request: noBody,
-  blocking: true,
-  paginated: false,
-  security: reads,
-} as const;
-const changing = {
-  methods: write,
-  query: {},
-  blocking: false,
-  paginated: false,
-  security: manages,
-} as const;
-const deleting = {
-  ...changing,
-  methods: remove,
-  request: noBody,
-  response: emptyResponse,
-  security: { ...manages, bodyLimitBytes: 0 },
-} as const;
 
 /** HTTP route declarations for managing ACL auth methods. */
-export const aclAuthMethodRoutes = {
-  list: route({
-    ...reading,
-    name: 'acl-auth-methods.list',
+export const aclAuthMethodRoutes = routeGroup('acl-auth-methods', {
+  list: forward({
     by: ACL_ListAuthMethods,
     path: '/v1/acl/auth-methods',
     response: json(list(ACLAuthMethodStub)),
-    security: { ...reads, callers: 'anyone' },
+    blocking: true,
+    security: { callers: 'anyone', audit: 'read' },
+    result: (reply) => listed(reply.AuthMethods),
   }),
   create: route({
-    ...changing,
-    name: 'acl-auth-methods.create',
     by: ACL_UpsertAuthMethods,
     path: '/v1/acl/auth-method',
     request: body(ACLAuthMethod),
     response: json(ACLAuthMethodResponse),
+    security: { audit: 'critical' },
   }),
   get: route({
-    ...reading,
-    name: 'acl-auth-methods.get',
     by: ACL_GetAuthMethod,
     path: '/v1/acl/auth-method/:name',
     response: json(ACLAuthMethodResponse),
+    blocking: true,
   }),
   put: route({
-    ...changing,
-    name: 'acl-auth-methods.put',
     by: ACL_UpsertAuthMethods,
     path: '/v1/acl/auth-method/:name',
     request: body(ACLAuthMethod),
     response: json(ACLAuthMethodResponse),
+    security: { audit: 'critical' },
   }),
-  delete: route({
-    ...deleting,
-    name: 'acl-auth-methods.delete',
+  delete: forward({
     by: ACL_DeleteAuthMethods,
+    methods: remove,
     path: '/v1/acl/auth-method/:name',
+    security: { audit: 'critical' },
+    args: ({ params }) => ({ Names: [params.name] }),
   }),
-} as const;
+});
 
 /** HTTP route declarations for managing ACL binding rules. */
-export const aclBindingRuleRoutes = {
-  list: route({
-    ...reading,
-    name: 'acl-binding-rules.list',
+export const aclBindingRuleRoutes = routeGroup('acl-binding-rules', {
+  list: forward({
     by: ACL_ListBindingRules,
     path: '/v1/acl/binding-rules',
     response: json(list(ACLBindingRuleListStub)),
+    blocking: true,
+    result: (reply) => listed(reply.ACLBindingRules),
   }),
   create: route({
-    ...changing,
-    name: 'acl-binding-rules.create',
     by: ACL_UpsertBindingRules,
     path: '/v1/acl/binding-rule',
     request: body(ACLBindingRule),
     response: json(ACLBindingRule),
+    security: { audit: 'critical' },
   }),
-  get: route({
-    ...reading,
-    name: 'acl-binding-rules.get',
+  get: forward({
     by: ACL_GetBindingRule,
     path: '/v1/acl/binding-rule/:id',
     response: json(ACLBindingRule),
+    blocking: true,
+    args: ({ params }) => ({ ACLBindingRuleID: params.id }),
+    result: (reply) => found(reply.ACLBindingRule, 'ACL binding rule not found'),
   }),
   put: route({
-    ...changing,
-    name: 'acl-binding-rules.put',
     by: ACL_UpsertBindingRules,
     path: '/v1/acl/binding-rule/:id',
     request: body(ACLBindingRule),
     response: json(ACLBindingRule),
+    security: { audit: 'critical' },
   }),
-  delete: route({
-    ...deleting,
-    name: 'acl-binding-rules.delete',
+  delete: forward({
     by: ACL_DeleteBindingRules,
+    methods: remove,
     path: '/v1/acl/binding-rule/:id',
+    security: { audit: 'critical' },
+    args: ({ params }) => ({ ACLBindingRuleIDs: [params.id] }),
   }),
-} as const;
+});
 
 /** HTTP route declarations for JWT and OIDC login. */
-export const loginRoutes = {
+export const loginRoutes = routeGroup('login', {
   jwt: route({
-    ...changing,
-    name: 'login.jwt',
     by: ACL_Login,
     path: '/v1/acl/login',
     request: body(ACLLoginBody),
     response: json(ACLTokenResponse),
     security: logsIn,
   }),
-  oidcAuthUrl: route({
-    ...changing,
-    name: 'login.oidc-auth-url',
+  oidcAuthUrl: forward({
     by: ACL_OIDCAuthURL,
     path: '/v1/acl/oidc/auth-url',
     request: body(OIDCAuthURLBody),
     response: json(OIDCAuthURLResponse),
     security: logsIn,
+    args: ({ body }) => body,
   }),
   oidcCompleteAuth: route({
-    ...changing,
-    name: 'login.oidc-complete-auth',
     by: ACL_OIDCCompleteAuth,
     path: '/v1/acl/oidc/complete-auth',
     request: body(OIDCCompleteAuthBody),
     response: json(ACLTokenResponse),
     security: logsIn,
   }),
-} as const;
+});

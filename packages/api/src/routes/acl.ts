@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Routes of policies, tokens and roles.
+// Routes of policies, tokens and roles. Callers may read their own, which the endpoints enforce.
 
 import {
   ACLPolicy,
@@ -32,20 +32,10 @@ import {
 } from '../rpc/acl.ts';
 import { ACL_CheckPolicy, ACL_May, ACL_Who, ACLPolicyCheck, ACLWho } from '../rpc/acl-may.ts';
 import { list, ptr, str, struct, uint } from '../schema.ts';
+import { route, routeGroup } from './declare.ts';
+import { forward, found, listed } from './forward.ts';
 import { flag, text } from './query.ts';
-import {
-  body,
-  emptyResponse,
-  json,
-  noBody,
-  optionalBody,
-  read,
-  remove,
-  route,
-  type Security,
-  smallBodyBytes,
-  write,
-} from './route.ts';
+import { body, json, optionalBody, remove, write } from './route.ts';
 
 /**
  * Maximum size in bytes of a request body that holds an ACL policy, with its rules escaped as JSON. Larger requests get
@@ -73,170 +63,123 @@ export const OneTimeExchangeResponse = struct('OneTimeTokenExchangeResponse', {
   Index: uint,
 });
 
-/** Callers may read their own policies, tokens and roles. The endpoints enforce that. */
-const reads: Security = {
-  callers: 'user',
-  bodyLimitBytes: 0,
-  rate: 'read',
-  audit: 'read',
-};
-const manages: Security = {
-  callers: 'user',
-  bodyLimitBytes: smallBodyBytes,
-  rate: 'write',
-  audit: 'critical',
-};
-const deletes: Security = { ...manages, bodyLimitBytes: 0 };
-const reading = {
-  methods: read,
-  query: {},
-  request: noBody,
-  blocking: true,
-  paginated: false,
-  security: reads,
-} as const;
-const changing = {
-  methods: write,
-  query: {},
-  blocking: false,
-  paginated: false,
-  security: manages,
-} as const;
-const deleting = {
-  ...changing,
-  methods: remove,
-  request: noBody,
-  response: emptyResponse,
-  security: deletes,
-} as const;
-
 /** HTTP route declarations for managing ACL policies. */
-export const aclPolicyRoutes = {
-  list: route({
-    ...reading,
-    name: 'acl-policies.list',
+export const aclPolicyRoutes = routeGroup('acl-policies', {
+  list: forward({
     by: ACL_ListPolicies,
     path: '/v1/acl/policies',
     response: json(list(ACLPolicyListStub)),
+    blocking: true,
+    result: (reply) => listed(reply.Policies),
   }),
   self: route({
-    ...reading,
-    name: 'acl-policies.self',
     by: ACL_ListPolicies,
     path: '/v1/acl/policy/self',
     response: json(list(ACLPolicyListStub)),
+    blocking: true,
   }),
-  get: route({
-    ...reading,
-    name: 'acl-policies.get',
+  get: forward({
     by: ACL_GetPolicy,
     path: '/v1/acl/policy/:name',
     response: json(ACLPolicy),
+    blocking: true,
+    args: ({ params }) => ({ Name: params.name }),
+    result: (reply) => found(reply.Policy, 'ACL policy not found'),
   }),
   put: route({
-    ...changing,
-    name: 'acl-policies.put',
     by: ACL_UpsertPolicies,
     path: '/v1/acl/policy/:name',
     request: body(ACLPolicy),
     response: json(PolicyWarnings),
-    security: { ...manages, bodyLimitBytes: policyBodyBytes },
+    security: { bodyLimitBytes: policyBodyBytes, audit: 'critical' },
   }),
-  delete: route({
-    ...deleting,
-    name: 'acl-policies.delete',
+  delete: forward({
     by: ACL_DeletePolicies,
-    query: { cascade: flag },
+    methods: remove,
     path: '/v1/acl/policy/:name',
+    query: { cascade: flag },
+    security: { audit: 'critical' },
+    args: ({ params, query }) => ({ Names: [params.name], Cascade: query.cascade }),
   }),
-} as const;
+});
 
 /** HTTP route declarations for managing ACL tokens. */
-export const aclTokenRoutes = {
+export const aclTokenRoutes = routeGroup('acl-tokens', {
   bootstrap: route({
-    ...changing,
-    name: 'acl-tokens.bootstrap',
     by: ACL_Bootstrap,
     path: '/v1/acl/bootstrap',
     request: optionalBody(ACLBootstrapBody),
     response: json(ACLTokenResponse),
-    security: { ...manages, callers: 'anyone' },
+    security: { callers: 'anyone', audit: 'critical' },
   }),
-  list: route({
-    ...reading,
-    name: 'acl-tokens.list',
+  list: forward({
     by: ACL_ListTokens,
     path: '/v1/acl/tokens',
     query: { global: flag },
     response: json(list(ACLTokenListStub)),
+    blocking: true,
     paginated: true,
-    security: reads,
+    args: ({ query }) => ({ GlobalOnly: query.global }),
+    result: (reply) => listed(reply.Tokens),
   }),
   create: route({
-    ...changing,
-    name: 'acl-tokens.create',
     by: ACL_UpsertTokens,
     path: '/v1/acl/token',
     request: body(ACLToken),
     response: json(ACLTokenResponse),
+    security: { audit: 'critical' },
   }),
   self: route({
-    ...reading,
-    name: 'acl-tokens.self',
     by: ACL_ResolveToken,
     path: '/v1/acl/token/self',
     response: json(ACLTokenResponse),
-    security: reads,
+    blocking: true,
+    security: { audit: 'read' },
   }),
-  oneTime: route({
-    ...changing,
-    name: 'acl-tokens.one-time',
+  oneTime: forward({
     by: ACL_UpsertOneTimeToken,
     path: '/v1/acl/token/onetime',
-    request: noBody,
     response: json(OneTimeTokenResponse),
-    security: deletes,
+    security: { audit: 'critical' },
   }),
   exchange: route({
-    ...changing,
-    name: 'acl-tokens.exchange',
     by: ACL_ExchangeOneTimeToken,
     path: '/v1/acl/token/onetime/exchange',
     request: body(OneTimeExchangeBody),
     response: json(OneTimeExchangeResponse),
-    security: { ...manages, callers: 'anyone' },
+    security: { callers: 'anyone', audit: 'critical' },
   }),
   get: route({
-    ...reading,
-    name: 'acl-tokens.get',
     by: ACL_GetToken,
     path: '/v1/acl/token/:accessor',
     response: json(ACLTokenResponse),
+    blocking: true,
   }),
   put: route({
-    ...changing,
-    name: 'acl-tokens.put',
     by: ACL_UpsertTokens,
     path: '/v1/acl/token/:accessor',
     request: body(ACLToken),
     response: json(ACLTokenResponse),
+    security: { audit: 'critical' },
   }),
-  delete: route({
-    ...deleting,
-    name: 'acl-tokens.delete',
+  delete: forward({
     by: ACL_DeleteTokens,
+    methods: remove,
     path: '/v1/acl/token/:accessor',
     query: { cascade: flag },
+    security: { audit: 'critical' },
+    args: ({ params, query }) => ({ AccessorIDs: [params.accessor], Cascade: query.cascade }),
   }),
   /** Serai extension: deletes the tokens and invitations of a user. */
-  deleteOfUser: route({
-    ...deleting,
-    name: 'acl-tokens.delete-of-user',
+  deleteOfUser: forward({
     by: ACL_DeleteTokens,
+    methods: remove,
     path: '/v1/acl/tokens',
     query: { user: text, cascade: flag },
+    security: { audit: 'critical' },
+    args: ({ query }) => ({ AccessorIDs: null, User: query.user ?? '', Cascade: query.cascade }),
   }),
-} as const;
+});
 
 /**
  * Request body that asks whether the caller's ACL token permits each of several actions, such as `submit-job on
@@ -247,99 +190,103 @@ export const ACLMayBody = struct('', { Actions: list(str) });
 export const ACLPolicyCheckBody = struct('', { Rules: str, Actions: list(str) });
 
 /** HTTP route declarations for checking and explaining ACL permissions. */
-export const aclExplainRoutes = {
+export const aclExplainRoutes = routeGroup('acl', {
   /** Serai extension: reports whether the caller may perform each action, and which rule decides. */
-  may: route({
-    ...changing,
-    name: 'acl.may',
+  may: forward({
     by: ACL_May,
+    methods: write,
     path: '/v1/acl/may',
     request: body(ACLMayBody),
     response: json(ACL_May.reply),
-    security: { callers: 'anyone', bodyLimitBytes: smallBodyBytes, rate: 'read', audit: 'none' },
+    security: { callers: 'anyone' },
+    args: ({ body }) => ({ Actions: body.Actions }),
+    meta: 'none',
   }),
   /** Serai extension: reports what a policy would allow, without storing it. */
-  check: route({
-    ...changing,
-    name: 'acl.check',
+  check: forward({
     by: ACL_CheckPolicy,
+    methods: write,
     path: '/v1/acl/check',
     request: body(ACLPolicyCheckBody),
     response: json(ACLPolicyCheck),
-    security: { ...reads, bodyLimitBytes: policyBodyBytes },
+    security: { bodyLimitBytes: policyBodyBytes },
+    args: ({ body }) => body,
+    result: (reply) => reply.Check,
+    meta: 'none',
   }),
   /** Serai extension: lists who may perform an action. */
-  who: route({
-    ...reading,
-    name: 'acl.who',
+  who: forward({
     by: ACL_Who,
     path: '/v1/acl/who',
     query: { action: text },
     response: json(ACLWho),
-    blocking: false,
-    security: reads,
+    args: ({ query }) => ({ Action: query.action ?? '' }),
+    result: (reply) => found(reply.Who, 'policy not found'),
   }),
   /** Explains whether the token `accessor` (by default the caller's) may perform `action`. */
-  action: route({
-    ...reading,
+  action: forward({
     name: 'acl.explain',
     by: ACL_Explain,
     path: '/v1/acl/explain',
     query: { action: text, accessor: text },
     response: json(ACLExplanation),
-    blocking: false,
-    security: reads,
+    args: ({ query }) => ({ Action: query.action ?? '', AccessorID: query.accessor ?? '' }),
+    result: (reply) => found(reply.Explanation, 'ACL token not found'),
   }),
   /** Explains why a request was denied, given the X-Request-Id of its response. */
-  refusal: route({
-    ...reading,
-    name: 'acl.refusal',
+  refusal: forward({
     by: ACL_GetRefusal,
     path: '/v1/acl/refusal/:id',
     response: json(ACLRefusal),
-    blocking: false,
-    security: reads,
+    args: ({ params }) => ({ RequestID: params.id }),
+    result: (reply) => found(reply.Refusal, 'ACL refusal not found'),
   }),
-} as const;
+});
 
 /** HTTP route declarations for managing ACL roles. */
-export const aclRoleRoutes = {
-  list: route({
-    ...reading,
-    name: 'acl-roles.list',
+export const aclRoleRoutes = routeGroup('acl-roles', {
+  list: forward({
     by: ACL_ListRoles,
     path: '/v1/acl/roles',
     response: json(list(ACLRole)),
+    blocking: true,
+    result: (reply) => listed(reply.ACLRoles),
   }),
   create: route({
-    ...changing,
-    name: 'acl-roles.create',
     by: ACL_UpsertRoles,
     path: '/v1/acl/role',
     request: body(ACLRole),
     response: json(ACLRole),
+    security: { audit: 'critical' },
   }),
-  byName: route({
-    ...reading,
-    name: 'acl-roles.by-name',
+  byName: forward({
     by: ACL_GetRoleByName,
     path: '/v1/acl/role/name/:name',
     response: json(ACLRole),
+    blocking: true,
+    args: ({ params }) => ({ RoleName: params.name }),
+    result: (reply) => found(reply.ACLRole, 'ACL role not found'),
   }),
-  get: route({
-    ...reading,
-    name: 'acl-roles.get',
+  get: forward({
     by: ACL_GetRoleByID,
     path: '/v1/acl/role/:id',
     response: json(ACLRole),
+    blocking: true,
+    args: ({ params }) => ({ RoleID: params.id }),
+    result: (reply) => found(reply.ACLRole, 'ACL role not found'),
   }),
   put: route({
-    ...changing,
-    name: 'acl-roles.put',
     by: ACL_UpsertRoles,
     path: '/v1/acl/role/:id',
     request: body(ACLRole),
     response: json(ACLRole),
+    security: { audit: 'critical' },
   }),
-  delete: route({ ...deleting, name: 'acl-roles.delete', by: ACL_DeleteRolesByID, path: '/v1/acl/role/:id' }),
-} as const;
+  delete: forward({
+    by: ACL_DeleteRolesByID,
+    methods: remove,
+    path: '/v1/acl/role/:id',
+    security: { audit: 'critical' },
+    args: ({ params }) => ({ ACLRoleIDs: [params.id] }),
+  }),
+});

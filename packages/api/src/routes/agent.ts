@@ -9,16 +9,15 @@ import { AgentTls_Status } from '../rpc/agent-tls.ts';
 import { Region_List, Status_Leader, Status_Members, Status_Peers } from '../rpc/status.ts';
 import { System_GarbageCollect, System_ReconcileJobSummaries } from '../rpc/system.ts';
 import { any, bool, float, int, list, map, opt, ptr, type Static, str, struct } from '../schema.ts';
+import { route, routeGroup } from './declare.ts';
+import { forward } from './forward.ts';
 import { flag, text, textOr, texts, whole, wholeOr } from './query.ts';
 import {
   body,
   byteResponse,
-  emptyResponse,
   json,
-  noBody,
   putOnly,
   read,
-  route,
   type Security,
   smallBodyBytes,
   streamResponse,
@@ -113,59 +112,30 @@ const writeAgent: Security = {
   rate: 'write',
   audit: 'critical',
 };
-const reading = { methods: read, request: noBody, blocking: false, paginated: false } as const;
 
 /** Nomad does not look at the method here. */
 const keyring = {
   methods: [...write, ...read],
-  query: {},
   response: json(GossipKeyring),
-  blocking: false,
-  paginated: false,
   security: writeAgent,
 } as const;
 
 /** HTTP route declarations for an agent's own status and operations. */
-export const agentRoutes = {
+export const agentRoutes = routeGroup('agent', {
   self: route({
-    ...reading,
-    name: 'agent.self',
     path: '/v1/agent/self',
-    query: {},
     response: json(AgentSelf),
     security: { ...readAgent, audit: 'rescue' },
   }),
-  members: route({
-    ...reading,
-    name: 'agent.members',
-    by: Status_Members,
-    path: '/v1/agent/members',
-    query: {},
-    response: json(Status_Members.reply),
-    security: { ...open, callers: 'user', audit: 'rescue' },
-  }),
-  servers: route({
-    ...reading,
-    name: 'agent.servers',
-    path: '/v1/agent/servers',
-    query: {},
-    response: json(list(str)),
-    security: readAgent,
-  }),
+  members: forward({ by: Status_Members, path: '/v1/agent/members', response: json(Status_Members.reply) }),
+  servers: route({ path: '/v1/agent/servers', response: json(list(str)), security: readAgent }),
   setServers: route({
-    name: 'agent.set-servers',
     methods: write,
     path: '/v1/agent/servers',
     query: { address: texts },
-    request: noBody,
-    response: emptyResponse,
-    blocking: false,
-    paginated: false,
     security: writeAgent,
   }),
   tls: route({
-    ...reading,
-    name: 'agent.tls',
     path: '/v1/agent/tls',
     // `configured` reports the current configuration files, validated as for a reload.
     query: { configured: flag },
@@ -173,76 +143,41 @@ export const agentRoutes = {
     security: readAgent,
   }),
   reload: route({
-    name: 'agent.reload',
     methods: write,
     path: '/v1/agent/reload',
     // Overrides that a migration needs. They take precedence over the files until the next reload.
     query: { rpc_upgrade_mode: flag, heartbeat_grace: text },
-    request: noBody,
-    response: emptyResponse,
-    blocking: false,
-    paginated: false,
     security: writeAgent,
   }),
   join: route({
-    name: 'agent.join',
     methods: write,
     path: '/v1/agent/join',
     query: { address: texts },
-    request: noBody,
     response: json(struct('JoinResponse', { num_joined: int, error: str })),
-    blocking: false,
-    paginated: false,
     security: writeAgent,
   }),
   forceLeave: route({
-    name: 'agent.force-leave',
     methods: write,
     path: '/v1/agent/force-leave',
     query: { node: text, prune: flag },
-    request: noBody,
-    response: emptyResponse,
-    blocking: false,
-    paginated: false,
     security: writeAgent,
   }),
   keyringList: route({
     ...keyring,
-    name: 'agent.keyring-list',
     path: '/v1/agent/keyring/list',
     /** Serai extension: `ids` returns key IDs instead of the keys. */
     query: { ids: flag },
-    request: noBody,
   }),
-  keyringInstall: route({
-    ...keyring,
-    name: 'agent.keyring-install',
-    path: '/v1/agent/keyring/install',
-    request: body(GossipKeyRequest),
-  }),
-  keyringUse: route({
-    ...keyring,
-    name: 'agent.keyring-use',
-    path: '/v1/agent/keyring/use',
-    request: body(GossipKeyRequest),
-  }),
-  keyringRemove: route({
-    ...keyring,
-    name: 'agent.keyring-remove',
-    path: '/v1/agent/keyring/remove',
-    request: body(GossipKeyRequest),
-  }),
+  keyringInstall: route({ ...keyring, path: '/v1/agent/keyring/install', request: body(GossipKeyRequest) }),
+  keyringUse: route({ ...keyring, path: '/v1/agent/keyring/use', request: body(GossipKeyRequest) }),
+  keyringRemove: route({ ...keyring, path: '/v1/agent/keyring/remove', request: body(GossipKeyRequest) }),
   health: route({
-    ...reading,
-    name: 'agent.health',
     path: '/v1/agent/health',
     query: { type: text },
     response: json(AgentHealth),
     security: open,
   }),
   monitor: route({
-    ...reading,
-    name: 'agent.monitor',
     by: Agent_Monitor,
     path: '/v1/agent/monitor',
     query: {
@@ -254,11 +189,9 @@ export const agentRoutes = {
       plain: flag,
     },
     response: streamResponse,
-    security: { ...readAgent, rate: 'stream', audit: 'rescue' },
+    security: { audit: 'rescue', here: 'agent:read' },
   }),
   monitorExport: route({
-    ...reading,
-    name: 'agent.monitor-export',
     by: Agent_MonitorExport,
     path: '/v1/agent/monitor/export',
     query: {
@@ -271,123 +204,91 @@ export const agentRoutes = {
       plain: flag,
     },
     response: streamResponse,
-    security: { ...readAgent, rate: 'stream', audit: 'rescue' },
+    security: { audit: 'rescue', here: 'agent:read' },
   }),
   /** A look into the running program: needs enable_debug. */
   profile: route({
-    ...reading,
-    name: 'agent.profile',
     by: Agent_Profile,
     path: '/v1/agent/pprof/:profile',
     query: { seconds: wholeOr(1), debug: whole, gc: whole, node_id: text, server_id: text },
     response: byteResponse,
-    security: { ...writeAgent, bodyLimitBytes: 0, rate: 'expensive' },
+    security: { here: 'agent:write', rate: 'expensive', audit: 'critical' },
   }),
   /** Returns the receiving agent's HostData, or with an ID, that agent's AgentID and HostData. Requires enable_debug. */
   host: route({
-    ...reading,
-    name: 'agent.host',
     by: Agent_Host,
     path: '/v1/agent/host',
     query: { node_id: text, server_id: text },
     response: json(any),
-    security: { ...readAgent, rate: 'expensive' },
+    security: { rate: 'expensive', here: 'agent:read' },
   }),
   /** Serai extension: reports the certificates that an agent serves and has on disk. Defaults to the receiving agent. */
   tlsStatus: route({
-    ...reading,
-    name: 'agent.tls-status',
     by: AgentTls_Status,
     path: '/v1/agent/tls/status',
     query: { node_id: text, server_id: text },
     response: json(AgentTlsStatus),
-    security: { ...readAgent, rate: 'expensive' },
+    security: { rate: 'expensive', here: 'agent:read' },
   }),
-  schedulers: route({
-    ...reading,
-    name: 'agent.schedulers',
-    path: '/v1/agent/schedulers',
-    query: {},
-    response: json(SchedulerWorkers),
-    security: readAgent,
-  }),
+  schedulers: route({ path: '/v1/agent/schedulers', response: json(SchedulerWorkers), security: readAgent }),
   schedulersConfig: route({
-    ...reading,
-    name: 'agent.schedulers-config',
     path: '/v1/agent/schedulers/config',
-    query: {},
     response: json(SchedulerWorkersConfig),
     security: readAgent,
   }),
   setSchedulersConfig: route({
-    name: 'agent.set-schedulers-config',
     methods: write,
     path: '/v1/agent/schedulers/config',
-    query: {},
     request: body(SchedulerWorkersConfig),
     response: json(SchedulerWorkersConfig),
-    blocking: false,
-    paginated: false,
     security: writeAgent,
   }),
   metrics: route({
-    ...reading,
-    name: 'agent.metrics',
     path: '/v1/metrics',
     query: { format: text },
     response: json(MetricsSummary),
     security: { ...readAgent, audit: 'none' },
   }),
-} as const;
+});
 
 /** HTTP route declarations for the cluster's leader and peers. */
-export const statusRoutes = {
-  leader: route({
-    ...reading,
-    name: 'status.leader',
+export const statusRoutes = routeGroup('status', {
+  leader: forward({
     by: Status_Leader,
     path: '/v1/status/leader',
-    query: {},
     response: json(str),
-    security: open,
+    security: { callers: 'anyone' },
   }),
-  peers: route({
-    ...reading,
-    name: 'status.peers',
+  peers: forward({
     by: Status_Peers,
     path: '/v1/status/peers',
-    query: {},
     response: json(list(str)),
-    security: open,
+    security: { callers: 'anyone' },
+    result: (reply) => reply ?? [],
   }),
-  regions: route({
-    ...reading,
-    name: 'status.regions',
+  regions: forward({
     by: Region_List,
     path: '/v1/regions',
-    query: {},
     response: json(list(str)),
-    security: open,
+    security: { callers: 'anyone' },
+    result: (reply) => reply ?? [],
   }),
-} as const;
+});
 
-const maintain = {
-  methods: putOnly,
-  query: {},
-  request: noBody,
-  response: emptyResponse,
-  blocking: false,
-  paginated: false,
-  security: { ...writeAgent, rate: 'expensive' },
-} as const;
+const maintain = { methods: putOnly, security: { ...writeAgent, rate: 'expensive' } } as const;
 
 /** HTTP route declarations for cluster maintenance, such as garbage collection. */
-export const systemRoutes = {
-  gc: route({ ...maintain, name: 'system.gc', by: System_GarbageCollect, path: '/v1/system/gc' }),
-  reconcileSummaries: route({
+export const systemRoutes = routeGroup('system', {
+  gc: forward({
     ...maintain,
-    name: 'system.reconcile-summaries',
+    by: System_GarbageCollect,
+    path: '/v1/system/gc',
+    meta: 'none',
+  }),
+  reconcileSummaries: forward({
+    ...maintain,
     by: System_ReconcileJobSummaries,
     path: '/v1/system/reconcile/summaries',
+    meta: 'none',
   }),
-} as const;
+});

@@ -18,19 +18,10 @@ import {
 } from '../rpc/deployment.ts';
 import { Eval_Allocations, Eval_Count, Eval_Delete, Eval_GetEval, Eval_List } from '../rpc/eval.ts';
 import { bool, list, str, struct } from '../schema.ts';
+import { route, routeGroup } from './declare.ts';
+import { forward, found, listed } from './forward.ts';
 import { flag, flagOn, text } from './query.ts';
-import {
-  body,
-  json,
-  noBody,
-  optionalBody,
-  read,
-  remove,
-  route,
-  type Security,
-  smallBodyBytes,
-  write,
-} from './route.ts';
+import { body, json, optionalBody, remove, smallBodyBytes } from './route.ts';
 
 /** Request body that deletes scheduler evaluations, selected by ID or by a filter. */
 export const EvalDeleteBody = struct('', { EvalIDs: list(str), Filter: str });
@@ -48,179 +39,141 @@ export const DeploymentHealthBody = struct('', {
 });
 const DeploymentFailBody = struct('', { DeploymentID: str });
 
-const readJob: Security = {
-  callers: 'user',
-  bodyLimitBytes: 0,
-  rate: 'read',
-  audit: 'read',
-};
-const change: Security = {
-  callers: 'user',
-  bodyLimitBytes: smallBodyBytes,
-  rate: 'write',
-  audit: 'write',
-};
-const reading = {
-  methods: read,
-  request: noBody,
-  blocking: true,
-  paginated: false,
-  security: readJob,
-} as const;
-
 /** HTTP route declarations for allocations. */
-export const allocationRoutes = {
-  list: route({
-    ...reading,
-    name: 'allocations.list',
+export const allocationRoutes = routeGroup('allocations', {
+  list: forward({
     by: Alloc_List,
     path: '/v1/allocations',
     query: { resources: flag, task_states: flagOn, sort: text },
     response: json(list(AllocListStub)),
+    blocking: true,
     paginated: true,
+    args: ({ query }) => ({
+      Fields: { Resources: query.resources, TaskStates: query.task_states },
+      Sort: query.sort ?? '',
+    }),
+    result: (reply) => listed(reply.Allocations),
   }),
   get: route({
-    ...reading,
-    name: 'allocations.get',
     by: Alloc_GetAlloc,
     path: '/v1/allocation/:id',
-    query: {},
     response: json(Allocation),
+    blocking: true,
   }),
-  stop: route({
-    name: 'allocations.stop',
+  stop: forward({
     by: Alloc_Stop,
-    methods: write,
     path: '/v1/allocation/:id/stop',
     query: { no_shutdown_delay: flag, reschedule: flag },
-    request: noBody,
     response: json(Alloc_Stop.reply),
-    blocking: false,
-    paginated: false,
-    security: change,
+    security: { bodyLimitBytes: smallBodyBytes },
+    args: ({ params, query }) => ({
+      AllocID: params.id,
+      NoShutdownDelay: query.no_shutdown_delay,
+      Reschedule: query.reschedule,
+    }),
   }),
-} as const;
+});
 
 /** HTTP route declarations for scheduler evaluations. */
-export const evaluationRoutes = {
+export const evaluationRoutes = routeGroup('evaluations', {
   list: route({
-    ...reading,
-    name: 'evaluations.list',
     by: Eval_List,
     path: '/v1/evaluations',
     query: { status: text, job: text, sort: text },
     response: json(list(Evaluation)),
+    blocking: true,
     paginated: true,
   }),
   delete: route({
-    name: 'evaluations.delete',
     by: Eval_Delete,
     methods: remove,
     path: '/v1/evaluations',
-    query: {},
     request: body(EvalDeleteBody),
     response: json(Eval_Delete.reply),
-    blocking: false,
-    paginated: false,
     // 7,281 ids of 36 characters with their quotes and commas
-    security: { ...change, bodyLimitBytes: 8 * smallBodyBytes },
+    security: { bodyLimitBytes: 8 * smallBodyBytes },
   }),
-  count: route({
-    ...reading,
-    name: 'evaluations.count',
+  count: forward({
     by: Eval_Count,
     path: '/v1/evaluations/count',
-    query: {},
     response: json(Eval_Count.reply),
+    blocking: true,
     paginated: true,
   }),
-  get: route({
-    ...reading,
-    name: 'evaluations.get',
+  get: forward({
     by: Eval_GetEval,
     path: '/v1/evaluation/:id',
     query: { related: flag },
     response: json(Evaluation),
+    blocking: true,
+    args: ({ params, query }) => ({ EvalID: params.id, IncludeRelated: query.related }),
+    result: (reply) => found(reply.Eval, 'eval not found'),
   }),
-  allocations: route({
-    ...reading,
-    name: 'evaluations.allocations',
+  allocations: forward({
     by: Eval_Allocations,
     path: '/v1/evaluation/:id/allocations',
-    query: {},
     response: json(list(AllocListStub)),
+    blocking: true,
+    args: ({ params }) => ({ EvalID: params.id, IncludeRelated: false }),
+    result: (reply) => listed(reply.Allocations),
   }),
-} as const;
-
-const update = {
-  methods: write,
-  query: {},
-  response: json(DeploymentUpdateResponse),
-  blocking: false,
-  paginated: false,
-  security: change,
-} as const;
+});
 
 /** HTTP route declarations for deployments. */
-export const deploymentRoutes = {
-  list: route({
-    ...reading,
-    name: 'deployments.list',
+export const deploymentRoutes = routeGroup('deployments', {
+  list: forward({
     by: Deployment_List,
     path: '/v1/deployments',
-    query: {},
     response: json(list(Deployment)),
+    blocking: true,
     paginated: true,
+    result: (reply) => listed(reply.Deployments),
   }),
-  get: route({
-    ...reading,
-    name: 'deployments.get',
+  get: forward({
     by: Deployment_GetDeployment,
     path: '/v1/deployment/:id',
-    query: {},
     response: json(Deployment),
+    blocking: true,
+    args: ({ params }) => ({ DeploymentID: params.id }),
+    result: (reply) => found(reply.Deployment, 'deployment not found'),
   }),
-  allocations: route({
-    ...reading,
-    name: 'deployments.allocations',
+  allocations: forward({
     by: Deployment_Allocations,
     path: '/v1/deployment/allocations/:id',
-    query: {},
     response: json(list(AllocListStub)),
+    blocking: true,
+    args: ({ params }) => ({ DeploymentID: params.id }),
+    result: (reply) => listed(reply.Allocations),
   }),
-  fail: route({
-    ...update,
-    name: 'deployments.fail',
+  fail: forward({
     by: Deployment_Fail,
     path: '/v1/deployment/fail/:id',
     request: optionalBody(DeploymentFailBody),
+    response: json(DeploymentUpdateResponse),
+    args: ({ params }) => ({ DeploymentID: params.id }),
   }),
   pause: route({
-    ...update,
-    name: 'deployments.pause',
     by: Deployment_Pause,
     path: '/v1/deployment/pause/:id',
     request: body(DeploymentPauseBody),
+    response: json(DeploymentUpdateResponse),
   }),
   promote: route({
-    ...update,
-    name: 'deployments.promote',
     by: Deployment_Promote,
     path: '/v1/deployment/promote/:id',
     request: body(DeploymentPromoteBody),
+    response: json(DeploymentUpdateResponse),
   }),
   unblock: route({
-    ...update,
-    name: 'deployments.unblock',
     by: Deployment_Unblock,
     path: '/v1/deployment/unblock/:id',
     request: body(DeploymentUnblockBody),
+    response: json(DeploymentUpdateResponse),
   }),
   setHealth: route({
-    ...update,
-    name: 'deployments.set-health',
     by: Deployment_SetAllocHealth,
     path: '/v1/deployment/allocation-health/:id',
     request: body(DeploymentHealthBody),
+    response: json(DeploymentUpdateResponse),
   }),
-} as const;
+});

@@ -9,91 +9,59 @@ import {
   GitSource_Sync,
 } from '../rpc/apply.ts';
 import { list } from '../schema.ts';
-import {
-  body,
-  emptyResponse,
-  json,
-  noBody,
-  policyBodyBytes,
-  read,
-  remove,
-  route,
-  type Security,
-  write,
-} from './route.ts';
+import { routeGroup } from './declare.ts';
+import { forward, found } from './forward.ts';
+import { body, json, policyBodyBytes, remove } from './route.ts';
 
 /** Maximum size in bytes of all objects of one `serai apply` or Git source, as JSON with the jobs' source text. */
 export const maxApplyBytes = 16 * 1024 * 1024;
 
-const plain = { query: {}, blocking: false, paginated: false } as const;
-
 /** HTTP route declarations for declarative configuration. */
-export const applyRoutes = {
-  run: route({
-    ...plain,
-    name: 'apply.run',
+export const applyRoutes = routeGroup('apply', {
+  run: forward({
     by: Apply_Run,
-    methods: write,
     path: '/v1/apply',
     request: body(ApplyRequest),
     response: json(ApplyResult),
-    security: { callers: 'user', bodyLimitBytes: maxApplyBytes, rate: 'write', audit: 'write' },
+    security: { bodyLimitBytes: maxApplyBytes },
+    args: ({ body }) => ({ Apply: body, Commit: '' }),
+    result: (reply) => reply.Result,
   }),
-} as const;
-
-const reads: Security = { callers: 'user', bodyLimitBytes: 0, rate: 'read', audit: 'read' };
-const writes: Security = { callers: 'user', bodyLimitBytes: 0, rate: 'write', audit: 'write' };
+});
 
 /** HTTP route declarations for the Git repositories that the cluster follows. */
-export const gitSourceRoutes = {
-  list: route({
-    ...plain,
-    name: 'git-source.list',
+export const gitSourceRoutes = routeGroup('git-source', {
+  list: forward({
     by: GitSource_List,
-    methods: read,
     path: '/v1/git/sources',
-    request: noBody,
     response: json(list(GitSource)),
-    security: reads,
+    result: (reply) => reply.Sources ?? [],
   }),
-  get: route({
-    ...plain,
-    name: 'git-source.get',
+  get: forward({
     by: GitSource_Get,
-    methods: read,
     path: '/v1/git/source/:name',
-    request: noBody,
     response: json(GitSource),
-    security: reads,
+    args: ({ params }) => ({ Name: params.name }),
+    result: (reply) => found(reply.Source, 'Git source not found'),
   }),
-  put: route({
-    ...plain,
-    name: 'git-source.put',
+  put: forward({
     by: GitSource_Put,
-    methods: write,
     path: '/v1/git/source/:name',
     request: body(GitSourceSpec),
-    response: emptyResponse,
-    security: { ...writes, bodyLimitBytes: policyBodyBytes },
+    security: { bodyLimitBytes: policyBodyBytes },
+    args: ({ params, body }) => ({ Name: params.name, Source: body }),
   }),
-  delete: route({
-    ...plain,
-    name: 'git-source.delete',
+  delete: forward({
     by: GitSource_Delete,
     methods: remove,
     path: '/v1/git/source/:name',
-    request: noBody,
-    response: emptyResponse,
-    security: writes,
+    args: ({ params }) => ({ Name: params.name }),
   }),
-  sync: route({
-    ...plain,
-    name: 'git-source.sync',
+  sync: forward({
     by: GitSource_Sync,
-    methods: write,
     path: '/v1/git/sync/:name',
-    request: noBody,
     response: json(GitSource),
-    security: writes,
+    args: ({ params }) => ({ Name: params.name }),
+    result: (reply) => reply.Source,
   }),
-} as const;
+});

@@ -18,81 +18,64 @@ import {
   Backup_Setup,
   Backup_Verify,
 } from '../rpc/backup.ts';
-import {
-  body,
-  json,
-  noBody,
-  policyBodyBytes,
-  read,
-  route,
-  type Security,
-  smallBodyBytes,
-  write,
-} from './route.ts';
-
-const plain = { query: {}, blocking: false, paginated: false } as const;
-const reads: Security = { callers: 'user', bodyLimitBytes: 0, rate: 'read', audit: 'read' };
-const writes: Security = { callers: 'user', bodyLimitBytes: smallBodyBytes, rate: 'write', audit: 'write' };
-const starting = { ...plain, methods: write, response: json(BackupOperation), security: writes } as const;
+import { routeGroup } from './declare.ts';
+import { forward, found } from './forward.ts';
+import { body, json, policyBodyBytes } from './route.ts';
 
 /** HTTP route declarations for backups, and for restoring and moving volumes. */
-export const backupRoutes = {
-  list: route({
-    ...plain,
-    name: 'backup.list',
+export const backupRoutes = routeGroup('backup', {
+  list: forward({
     by: Backup_List,
-    methods: read,
     path: '/v1/backups',
-    request: noBody,
     response: json(BackupOverview),
-    security: reads,
+    result: (reply) => reply.Overview,
   }),
-  operation: route({
-    ...plain,
-    name: 'backup.operation',
+  operation: forward({
     by: Backup_GetOperation,
-    methods: read,
     path: '/v1/backup/operation/:id',
-    request: noBody,
     response: json(BackupOperation),
-    security: reads,
+    args: ({ params }) => ({ ID: params.id }),
+    result: (reply) => found(reply.Operation, 'backup operation not found'),
   }),
-  setup: route({
-    ...plain,
-    name: 'backup.setup',
+  setup: forward({
     by: Backup_Setup,
-    methods: write,
     path: '/v1/backup/setup',
     request: body(BackupSetup),
     response: json(BackupSettings),
-    security: { ...writes, bodyLimitBytes: policyBodyBytes },
+    security: { bodyLimitBytes: policyBodyBytes },
+    args: ({ body }) => ({ Setup: body }),
+    result: (reply) => reply.Settings,
   }),
-  run: route({
-    ...starting,
-    name: 'backup.run',
+  run: forward({
     by: Backup_Run,
     path: '/v1/backup/run',
     request: body(BackupSelection),
+    response: json(BackupOperation),
+    args: ({ body }) => ({ Selection: body }),
+    result: (reply) => reply.Operation,
   }),
-  verify: route({
-    ...starting,
-    name: 'backup.verify',
+  verify: forward({
     by: Backup_Verify,
     path: '/v1/backup/verify',
     request: body(BackupSelection),
+    response: json(BackupOperation),
+    args: ({ body }) => ({ Selection: body }),
+    result: (reply) => reply.Operation,
   }),
-  restore: route({
-    ...starting,
-    name: 'backup.restore',
+  restore: forward({
     by: Backup_RestoreVolume,
     path: '/v1/backup/restore',
     request: body(VolumeRestore),
+    response: json(BackupOperation),
+    args: ({ body }) => ({ Restore: body }),
+    result: (reply) => reply.Operation,
   }),
-  move: route({
-    ...starting,
-    name: 'backup.move',
+  move: forward({
     by: Backup_MoveVolume,
     path: '/v1/backup/move',
     request: body(VolumeMove),
+    response: json(BackupOperation),
+    args: ({ body }) => ({ Move: body }),
+    result: (reply) => reply.Operation,
   }),
-} as const;
+});

@@ -5,8 +5,9 @@
 import { CatalogInstance, KvPair } from '../objects/catalog.ts';
 import { ServiceRegistrationStub } from '../objects/service.ts';
 import { bool, list, str } from '../schema.ts';
+import { route, routeGroup } from './declare.ts';
 import { whole } from './query.ts';
-import { body, json, noBody, putOnly, read, remove, route, type Security, smallBodyBytes } from './route.ts';
+import { body, json, putOnly, remove, type Security, smallBodyBytes } from './route.ts';
 
 const reads: Security = {
   callers: 'user',
@@ -22,40 +23,46 @@ const writes: Security = {
   rate: 'write',
   audit: 'write',
 };
-const plain = { query: {}, request: noBody, blocking: false, paginated: false } as const;
-const reading = { ...plain, methods: read, security: reads, blocking: true } as const;
 
 /**
  * HTTP route declarations of Serai's main (Nomad-style) API for the built-in Consul KV store and the Consul services
  * that are registered outside jobs.
  */
-export const catalogRoutes = {
+export const catalogRoutes = routeGroup('kv', {
   /** Serai extension: lists the services that are registered outside jobs, with their health. */
   services: route({
-    ...reading,
     name: 'catalog.outside-services',
     path: '/v1/operator/catalog/services',
     response: json(list(ServiceRegistrationStub)),
+    blocking: true,
+    security: reads,
   }),
   /** Serai extension: lists the instances of a catalog service, with their checks. */
   service: route({
-    ...reading,
     name: 'catalog.instances',
     path: '/v1/operator/catalog/service/:name',
     response: json(list(CatalogInstance)),
+    blocking: true,
+    security: reads,
   }),
   /** Serai extension: lists the keys and directories directly under `prefix`. */
-  keys: route({ ...reading, name: 'kv.list', path: '/v1/operator/catalog/keys', response: json(list(str)) }),
+  keys: route({
+    name: 'kv.list',
+    path: '/v1/operator/catalog/keys',
+    response: json(list(str)),
+    blocking: true,
+    security: reads,
+  }),
   /** Serai extension: reads one key. */
   getKey: route({
-    ...reading,
     name: 'kv.get',
     path: '/v1/operator/catalog/key/:key',
     response: json(KvPair),
+    blocking: true,
+    security: reads,
   }),
   /** Serai extension: writes a key if it is still at the body's `ModifyIndex`, which is 0 for a new key; else 409. */
   putKey: route({
-    ...plain,
     name: 'kv.put',
     methods: putOnly,
     path: '/v1/operator/catalog/key/:key',
@@ -65,7 +72,6 @@ export const catalogRoutes = {
   }),
   /** Serai extension: deletes a key if it is still at the modify index `cas`; else 409. */
   deleteKey: route({
-    ...plain,
     name: 'kv.delete',
     methods: remove,
     path: '/v1/operator/catalog/key/:key',
@@ -73,4 +79,4 @@ export const catalogRoutes = {
     response: json(bool),
     security: writes,
   }),
-} as const;
+});

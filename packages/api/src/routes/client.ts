@@ -22,17 +22,15 @@ import { GenericResponse } from '../rpc/method.ts';
 import { NodeIdentity_Get, NodeIdentity_Renew } from '../rpc/node-identity.ts';
 import { NodeMeta_Apply, NodeMeta_Read, NodeMetaResponse } from '../rpc/node-meta.ts';
 import { bool, list, map, ptr, str, struct } from '../schema.ts';
+import { route, routeGroup } from './declare.ts';
+import { forward } from './forward.ts';
 import { flag, flagOn, signedWhole, text, textOr } from './query.ts';
 import {
   body,
   byteResponse,
-  emptyResponse,
   type HttpMethod,
   json,
-  noBody,
   optionalBody,
-  read,
-  route,
   type Security,
   smallBodyBytes,
   streamResponse,
@@ -52,19 +50,6 @@ export const AllocRestartBody = struct('', { TaskName: str, AllTasks: bool });
 /** Request body that sends a signal to the tasks of an allocation, or to one of them. */
 export const AllocSignalBody = struct('', { Task: str, Signal: str });
 
-const readFs: Security = {
-  callers: 'user',
-  bodyLimitBytes: 0,
-  rate: 'read',
-  audit: 'read',
-};
-const readFsStream: Security = { ...readFs, rate: 'stream' };
-const lifecycle: Security = {
-  callers: 'user',
-  bodyLimitBytes: smallBodyBytes,
-  rate: 'write',
-  audit: 'write',
-};
 /** `command`: JSON list of texts. `ws_handshake`: the first message brings the token. */
 const execQuery = { task: text, command: text, tty: flag, ws_handshake: flag } as const;
 /** The authentication, rate limit and audit settings of routes that run commands in tasks. */
@@ -74,201 +59,159 @@ export const execSecurity: Security = {
   rate: 'stream',
   audit: 'critical',
 };
-const plain = { request: noBody, blocking: false, paginated: false, cors: true } as const;
-const files = { ...plain, methods: read, security: readFs } as const;
 
 /** HTTP route declarations for node statistics and operations on running allocations. */
-export const clientRoutes = {
+export const clientRoutes = routeGroup('client', {
   stats: route({
-    ...plain,
-    name: 'client.stats',
     by: ClientStats_Stats,
     methods: anyMethod,
     path: '/v1/client/stats',
     query: { node_id: text },
     response: json(HostStats),
-    security: readFs,
+    cors: true,
   }),
   readMeta: route({
-    ...plain,
-    name: 'client.read-meta',
     by: NodeMeta_Read,
-    methods: read,
     path: '/v1/client/metadata',
     query: { node_id: text },
     response: json(NodeMetaResponse),
-    security: readFs,
+    cors: true,
   }),
   applyMeta: route({
-    name: 'client.apply-meta',
     by: NodeMeta_Apply,
     methods: ['POST'],
     path: '/v1/client/metadata',
     query: { node_id: text },
     request: body(NodeMetaBody),
     response: json(NodeMetaResponse),
-    blocking: false,
-    paginated: false,
-    security: lifecycle,
   }),
   identity: route({
-    ...plain,
-    name: 'client.identity',
     by: NodeIdentity_Get,
-    methods: read,
     path: '/v1/client/identity',
     query: { node_id: text },
     response: json(NodeIdentity_Get.reply),
-    security: readFs,
+    cors: true,
   }),
   renewIdentity: route({
-    name: 'client.renew-identity',
     by: NodeIdentity_Renew,
     methods: write,
     path: '/v1/client/identity/renew',
     query: { node_id: text },
     request: optionalBody(struct('', { NodeID: str })),
     response: json(NodeIdentity_Renew.reply),
-    blocking: false,
-    paginated: false,
-    security: lifecycle,
   }),
   gc: route({
-    name: 'client.gc',
     by: ClientAllocations_GarbageCollectAll,
     methods: anyWrite,
     path: '/v1/client/gc',
     query: { node_id: text },
-    request: noBody,
-    response: emptyResponse,
-    blocking: false,
-    paginated: false,
-    security: { ...lifecycle, rate: 'expensive' },
+    security: { bodyLimitBytes: smallBodyBytes, rate: 'expensive' },
   }),
-  allocStats: route({
-    ...plain,
-    name: 'client.alloc-stats',
+  allocStats: forward({
     by: ClientAllocations_Stats,
     methods: anyMethod,
     path: '/v1/client/allocation/:id/stats',
     query: { task: text },
     response: json(AllocResourceUsage),
-    security: readFs,
+    cors: true,
+    args: ({ params, query }) => ({ AllocID: params.id, Task: query.task ?? '' }),
+    result: (reply) => reply.Stats,
+    meta: 'none',
   }),
-  allocGc: route({
-    ...plain,
-    name: 'client.alloc-gc',
+  allocGc: forward({
     by: ClientAllocations_GarbageCollect,
     methods: anyWrite,
     path: '/v1/client/allocation/:id/gc',
-    query: {},
-    response: emptyResponse,
-    security: lifecycle,
+    cors: true,
+    security: { bodyLimitBytes: smallBodyBytes },
+    args: ({ params }) => ({ AllocID: params.id }),
+    meta: 'none',
   }),
   allocRestart: route({
-    ...plain,
-    name: 'client.alloc-restart',
     by: ClientAllocations_Restart,
     methods: anyWrite,
     path: '/v1/client/allocation/:id/restart',
-    query: {},
     request: optionalBody(AllocRestartBody),
     response: json(GenericResponse),
-    security: lifecycle,
+    cors: true,
   }),
   allocExec: route({
-    ...plain,
-    cors: false,
-    name: 'client.alloc-exec',
     by: Allocations_Exec,
-    methods: read,
     path: '/v1/client/allocation/:id/exec',
     query: execQuery,
     response: webSocketResponse,
+    cors: false,
     security: execSecurity,
   }),
   allocPortForward: route({
-    ...plain,
-    cors: false,
-    name: 'client.alloc-port-forward',
     by: Allocations_Exec,
-    methods: read,
     path: '/v1/client/allocation/:id/port-forward',
     query: { task: text, port: text },
     response: webSocketResponse,
+    cors: false,
     security: execSecurity,
   }),
-  allocSignal: route({
-    ...plain,
-    name: 'client.alloc-signal',
+  allocSignal: forward({
     by: ClientAllocations_Signal,
     methods: write,
     path: '/v1/client/allocation/:id/signal',
-    query: {},
     request: body(AllocSignalBody),
     response: json(GenericResponse),
-    security: lifecycle,
+    cors: true,
+    args: ({ params, body }) => ({ AllocID: params.id, ...body }),
+    meta: 'none',
   }),
-} as const;
+});
 
 /** HTTP route declarations for the files and logs of allocations. */
-export const fsRoutes = {
-  list: route({
-    ...files,
-    name: 'fs.list',
+export const fsRoutes = routeGroup('fs', {
+  list: forward({
     by: FileSystem_List,
     path: '/v1/client/fs/ls/:id',
     query: { path: textOr('/') },
     response: json(list(AllocFileInfo)),
+    cors: true,
+    args: ({ params, query }) => ({ AllocID: params.id, Path: query.path }),
+    result: (reply) => reply.Files ?? [],
+    meta: 'none',
   }),
   stat: route({
-    ...files,
-    name: 'fs.stat',
     by: FileSystem_Stat,
     path: '/v1/client/fs/stat/:id',
     query: { path: text },
     response: json(AllocFileInfo),
+    cors: true,
   }),
   cat: route({
-    ...files,
-    name: 'fs.cat',
     by: FileSystem_Stream,
     path: '/v1/client/fs/cat/:id',
     query: { path: text },
     response: byteResponse,
-    security: readFsStream,
+    cors: true,
   }),
   readAt: route({
-    ...files,
     name: 'fs.readat',
     by: FileSystem_Stream,
     path: '/v1/client/fs/readat/:id',
     query: { path: text, offset: signedWhole, limit: signedWhole },
     response: byteResponse,
-    security: readFsStream,
+    cors: true,
   }),
   snapshot: route({
-    ...files,
-    methods: anyMethod,
-    name: 'fs.snapshot',
     by: FileSystem_Snapshot,
+    methods: anyMethod,
     path: '/v1/client/allocation/:id/snapshot',
-    query: {},
     response: byteResponse,
-    security: readFsStream,
+    cors: true,
   }),
   stream: route({
-    ...files,
-    name: 'fs.stream',
     by: FileSystem_Stream,
     path: '/v1/client/fs/stream/:id',
     query: { path: text, follow: flagOn, offset: signedWhole, origin: textOr('start') },
     response: streamResponse,
-    security: readFsStream,
+    cors: true,
   }),
   logs: route({
-    ...files,
-    name: 'fs.logs',
     by: FileSystem_Logs,
     path: '/v1/client/fs/logs/:id',
     query: {
@@ -280,6 +223,6 @@ export const fsRoutes = {
       origin: textOr('start'),
     },
     response: streamResponse,
-    security: readFsStream,
+    cors: true,
   }),
-} as const;
+});

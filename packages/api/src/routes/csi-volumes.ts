@@ -18,148 +18,104 @@ import {
   CSIVolume_Unpublish,
 } from '../rpc/csi-volume.ts';
 import { list, str, struct } from '../schema.ts';
+import { route, routeGroup } from './declare.ts';
+import { forward, found } from './forward.ts';
 import { flag, text } from './query.ts';
-import {
-  body,
-  emptyResponse,
-  json,
-  noBody,
-  putOnly,
-  read,
-  remove,
-  route,
-  type Security,
-  smallBodyBytes,
-  write,
-} from './route.ts';
+import { body, json, putOnly, remove } from './route.ts';
 
 const Volumes = struct('CSIVolumeRegisterRequest', { Volumes: list(CSIVolume) });
 const Snapshots = struct('CSISnapshotCreateRequest', { Snapshots: list(CSISnapshot) });
-const reads: Security = { callers: 'user', bodyLimitBytes: 0, rate: 'read', audit: 'read' };
-const writes: Security = { callers: 'user', bodyLimitBytes: smallBodyBytes, rate: 'write', audit: 'write' };
-
-const reading = {
-  methods: read,
-  request: noBody,
-  blocking: true,
-  paginated: false,
-  query: {},
-  security: reads,
-} as const;
-/** The list comes from a plugin, which also does the pagination. */
-const asking = { ...reading, blocking: false, paginated: true, query: { plugin_id: text } } as const;
-const putting = {
-  methods: putOnly,
-  request: body(Volumes),
-  blocking: false,
-  paginated: false,
-  query: {},
-  security: writes,
-} as const;
-const deleting = {
-  ...putting,
-  methods: remove,
-  request: noBody,
-  response: emptyResponse,
-  security: { ...writes, bodyLimitBytes: 0 },
-} as const;
 
 /** HTTP route declarations for CSI volumes, snapshots and plugins. */
-export const csiRoutes = {
-  registerAll: route({
-    ...putting,
-    name: 'csi.register-all',
+export const csiRoutes = routeGroup('csi', {
+  registerAll: forward({
     by: CSIVolume_Register,
-    methods: write,
     path: '/v1/volumes',
-    response: emptyResponse,
+    request: body(Volumes),
+    args: ({ body }) => ({ Volumes: body.Volumes }),
   }),
   register: route({
-    ...putting,
-    name: 'csi.register',
     by: CSIVolume_Register,
+    methods: putOnly,
     path: '/v1/volume/csi/:id',
-    response: emptyResponse,
+    request: body(Volumes),
   }),
   create: route({
-    ...putting,
-    name: 'csi.create',
     by: CSIVolume_Create,
+    methods: putOnly,
     path: '/v1/volume/csi/:id/create',
+    request: body(Volumes),
     response: json(struct('CSIVolumeCreateResponse', { Volumes: list(CSIVolume) })),
   }),
-  get: route({
-    ...reading,
-    name: 'csi.get',
+  get: forward({
     by: CSIVolume_Get,
     path: '/v1/volume/csi/:id',
     response: json(CSIVolume),
+    blocking: true,
+    args: ({ params }) => ({ ID: params.id }),
+    result: (reply) => found(reply.Volume, 'volume not found'),
   }),
-  deregister: route({
-    ...deleting,
-    name: 'csi.deregister',
+  deregister: forward({
     by: CSIVolume_Deregister,
+    methods: remove,
     path: '/v1/volume/csi/:id',
     query: { force: flag },
+    args: ({ params, query }) => ({ VolumeIDs: [params.id], Force: query.force }),
   }),
-  delete: route({
-    ...deleting,
-    name: 'csi.delete',
-    by: CSIVolume_Delete,
-    path: '/v1/volume/csi/:id/delete',
-  }),
+  delete: route({ by: CSIVolume_Delete, methods: remove, path: '/v1/volume/csi/:id/delete' }),
   detach: route({
-    ...deleting,
-    name: 'csi.detach',
     by: CSIVolume_Unpublish,
+    methods: remove,
     path: '/v1/volume/csi/:id/detach',
     query: { node: text },
   }),
-  external: route({
-    ...asking,
-    name: 'csi.external',
+  /** The list comes from a plugin, which also does the pagination. */
+  external: forward({
     by: CSIVolume_ListExternal,
     path: '/v1/volumes/external',
+    query: { plugin_id: text },
     response: json(
       struct('CSIVolumeExternalListResponse', { Volumes: list(CSIVolumeExternalStub), NextToken: str }),
     ),
+    paginated: true,
+    args: ({ query }) => ({ PluginID: query.plugin_id ?? '' }),
+    result: (reply) => ({ Volumes: reply.Volumes, NextToken: reply.NextToken }),
   }),
+  /** The list comes from a plugin, which also does the pagination. */
   snapshots: route({
-    ...asking,
-    name: 'csi.snapshots',
     by: CSIVolume_ListSnapshots,
     path: '/v1/volumes/snapshot',
+    query: { plugin_id: text },
     response: json(struct('CSISnapshotListResponse', { Snapshots: list(CSISnapshot), NextToken: str })),
+    paginated: true,
   }),
-  createSnapshot: route({
-    ...putting,
-    name: 'csi.create-snapshot',
+  createSnapshot: forward({
     by: CSIVolume_CreateSnapshot,
-    methods: write,
     path: '/v1/volumes/snapshot',
     request: body(Snapshots),
     response: json(Snapshots),
+    args: ({ body }) => ({ Snapshots: body.Snapshots }),
+    result: (reply) => ({ Snapshots: reply.Snapshots }),
   }),
   deleteSnapshot: route({
-    ...deleting,
-    name: 'csi.delete-snapshot',
     by: CSIVolume_DeleteSnapshot,
+    methods: remove,
     path: '/v1/volumes/snapshot',
     query: { plugin_id: text, snapshot_id: text },
   }),
   plugins: route({
-    ...reading,
-    name: 'csi.plugins',
     by: CSIPlugin_List,
     path: '/v1/plugins',
     query: { type: text },
     response: json(list(CSIPluginListStub)),
+    blocking: true,
   }),
-  plugin: route({
-    ...reading,
-    name: 'csi.plugin',
+  plugin: forward({
     by: CSIPlugin_Get,
     path: '/v1/plugin/csi/:id',
     response: json(CSIPlugin),
+    blocking: true,
+    args: ({ params }) => ({ ID: params.id }),
+    result: (reply) => found(reply.Plugin, 'plugin not found'),
   }),
-} as const;
+});

@@ -10,87 +10,60 @@ import {
   Image_Upload,
 } from '../rpc/image.ts';
 import { list, str, struct } from '../schema.ts';
+import { route, routeGroup } from './declare.ts';
+import { forward, listed } from './forward.ts';
 import { text } from './query.ts';
-import {
-  body,
-  emptyResponse,
-  json,
-  noBody,
-  read,
-  remove,
-  route,
-  smallBodyBytes,
-  streamBody,
-  write,
-} from './route.ts';
+import { body, json, remove, streamBody, write } from './route.ts';
 
 /** Maximum size in bytes of a pushed image's layer, both compressed and uncompressed. Larger ones are rejected. */
 export const maxImageLayerBytes = 32 * 1024 * 1024 * 1024;
 
-const reading = {
-  methods: read,
-  request: noBody,
-  paginated: false,
-  security: { callers: 'user', bodyLimitBytes: 0, rate: 'read', audit: 'read' },
-} as const;
-const changing = { methods: write, query: {}, blocking: false, paginated: false } as const;
-const writes = { callers: 'user', bodyLimitBytes: smallBodyBytes, rate: 'write', audit: 'write' } as const;
-
 /** HTTP route declarations for pushed images. A push checks which blobs are missing, uploads those, and commits. */
-export const imageRoutes = {
-  list: route({
-    ...reading,
-    name: 'images.list',
+export const imageRoutes = routeGroup('images', {
+  list: forward({
     by: Image_List,
     path: '/v1/images',
-    query: {},
-    blocking: true,
     response: json(list(PushedImage)),
+    blocking: true,
+    result: (reply) => listed(reply.Images),
   }),
-  platforms: route({
-    ...reading,
-    name: 'images.platforms',
+  platforms: forward({
     by: Image_Platforms,
     path: '/v1/images/platforms',
     query: { node_pool: text },
-    blocking: false,
     response: json(list(str)),
+    args: ({ query }) => ({ NodePool: query.node_pool ?? '' }),
+    result: (reply) => listed(reply.Platforms),
   }),
-  check: route({
-    ...changing,
-    name: 'images.check',
+  check: forward({
     by: Image_Check,
     path: '/v1/images/check',
     request: body(struct('ImageCheckRequest', { Digests: list(str) })),
     response: json(struct('ImageCheckResponse', { Missing: list(str) })),
-    security: { ...writes, audit: 'read' },
+    args: ({ body }) => ({ Digests: body.Digests }),
+    result: (reply) => ({ Missing: reply.Missing ?? [] }),
   }),
   upload: route({
-    ...changing,
-    name: 'images.upload',
     by: Image_Upload,
+    methods: write,
     path: '/v1/images/blob/:digest',
     request: streamBody,
-    response: emptyResponse,
-    security: { ...writes, bodyLimitBytes: maxImageLayerBytes, rate: 'stream' },
+    security: { bodyLimitBytes: maxImageLayerBytes },
   }),
-  commit: route({
-    ...changing,
-    name: 'images.commit',
+  commit: forward({
     by: Image_Commit,
     path: '/v1/image/:name',
     request: body(struct('ImageCommitRequest', { ID: str })),
     response: json(PushedImage),
-    security: writes,
+    args: ({ params, body }) => ({ Name: params.name, ID: body.ID }),
+    result: (reply) => reply.Image,
   }),
-  delete: route({
-    ...changing,
-    name: 'images.delete',
+  delete: forward({
     by: Image_Delete,
     methods: remove,
     path: '/v1/image/:name',
-    request: noBody,
     response: json(PushedImage),
-    security: { ...writes, bodyLimitBytes: 0 },
+    args: ({ params }) => ({ Name: params.name }),
+    result: (reply) => reply.Image,
   }),
-} as const;
+});

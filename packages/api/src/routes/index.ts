@@ -10,6 +10,7 @@ export * from './allocations.ts';
 export { maxApplyBytes } from './apply.ts';
 export * from './client.ts';
 export * from './events.ts';
+export { type Forwarding, isForwarding, Lookup } from './forward.ts';
 export { maxImageLayerBytes } from './images.ts';
 export * from './jobs.ts';
 export * from './nodes.ts';

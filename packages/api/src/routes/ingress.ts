@@ -16,84 +16,58 @@ import {
   Ingress_Renew,
   Ingress_Status,
 } from '../rpc/ingress.ts';
-import {
-  body,
-  emptyResponse,
-  json,
-  noBody,
-  policyBodyBytes,
-  read,
-  remove,
-  route,
-  type Security,
-  write,
-} from './route.ts';
-
-const reads: Security = { callers: 'user', bodyLimitBytes: 0, rate: 'read', audit: 'read' };
-const writes: Security = { callers: 'user', bodyLimitBytes: policyBodyBytes, rate: 'write', audit: 'write' };
-const reading = { methods: read, query: {}, request: noBody, blocking: false, paginated: false } as const;
-const changing = { query: {}, blocking: false, paginated: false, response: emptyResponse } as const;
+import { routeGroup } from './declare.ts';
+import { forward, found } from './forward.ts';
+import { body, json, policyBodyBytes, remove } from './route.ts';
 
 /** HTTP route declarations for the built-in ingress. */
-export const ingressRoutes = {
-  status: route({
-    ...reading,
-    name: 'ingress.status',
+export const ingressRoutes = routeGroup('ingress', {
+  status: forward({
     by: Ingress_Status,
     path: '/v1/ingress/status',
     response: json(IngressStatus),
-    security: { ...reads, rate: 'expensive' },
+    security: { rate: 'expensive' },
+    result: (reply) => found(reply.Status, 'ingress status not found'),
   }),
-  ca: route({
-    ...reading,
-    name: 'ingress.ca',
+  ca: forward({
     by: Ingress_GetAuthority,
     path: '/v1/ingress/ca',
     response: json(IngressAuthority),
-    security: reads,
+    result: ({ CertificatePEM }) =>
+      found(
+        CertificatePEM === '' ? null : { CertificatePEM },
+        'the ingress has no CA yet: it is created when the first node enables the ingress',
+      ),
   }),
-  settings: route({
-    ...reading,
-    name: 'ingress.settings',
+  settings: forward({
     by: Ingress_GetSettings,
     path: '/v1/ingress/settings',
     response: json(IngressSettings),
-    security: reads,
+    result: (reply) => found(reply.Settings, 'ingress settings not found'),
   }),
-  configure: route({
-    ...changing,
-    name: 'ingress.configure',
+  configure: forward({
     by: Ingress_Configure,
-    methods: write,
     path: '/v1/ingress/settings',
     request: body(IngressSettingsChange),
-    security: writes,
+    security: { bodyLimitBytes: policyBodyBytes },
+    args: ({ body }) => ({ Change: body }),
   }),
-  putCertificate: route({
-    ...changing,
-    name: 'ingress.put-certificate',
+  putCertificate: forward({
     by: Ingress_PutCertificate,
-    methods: write,
     path: '/v1/ingress/certificate/:name',
     request: body(IngressSuppliedCertificate),
-    security: writes,
+    security: { bodyLimitBytes: policyBodyBytes },
+    args: ({ params, body }) => ({ ...body, Name: params.name }),
   }),
-  deleteCertificate: route({
-    ...changing,
-    name: 'ingress.delete-certificate',
+  deleteCertificate: forward({
     by: Ingress_DeleteCertificate,
     methods: remove,
     path: '/v1/ingress/certificate/:name',
-    request: noBody,
-    security: { ...writes, bodyLimitBytes: 0 },
+    args: ({ params }) => ({ Name: params.name }),
   }),
-  renew: route({
-    ...changing,
-    name: 'ingress.renew',
+  renew: forward({
     by: Ingress_Renew,
-    methods: write,
     path: '/v1/ingress/renew/:name',
-    request: noBody,
-    security: { ...writes, bodyLimitBytes: 0 },
+    args: ({ params }) => ({ Name: params.name }),
   }),
-} as const;
+});

@@ -9,92 +9,71 @@ import {
   Mesh_UpdateCA,
   Mesh_WriteIntentions,
 } from '../rpc/mesh.ts';
-import { bool, duration, list, struct } from '../schema.ts';
+import { bool, duration, list, make, struct } from '../schema.ts';
+import { route, routeGroup } from './declare.ts';
+import { forward, found, listed } from './forward.ts';
 import { text } from './query.ts';
-import {
-  body,
-  emptyResponse,
-  json,
-  noBody,
-  policyBodyBytes,
-  read,
-  remove,
-  route,
-  type Security,
-  write,
-} from './route.ts';
+import { body, json, policyBodyBytes, remove } from './route.ts';
 
-const reads: Security = { callers: 'user', bodyLimitBytes: 0, rate: 'read', audit: 'read' };
-const writes: Security = { callers: 'user', bodyLimitBytes: policyBodyBytes, rate: 'write', audit: 'write' };
-const reading = {
-  methods: read,
-  query: {},
-  request: noBody,
-  blocking: false,
-  paginated: false,
-  security: reads,
-} as const;
-const changing = { methods: write, query: {}, blocking: false, paginated: false, security: writes } as const;
 const pair = { source: text, destination: text } as const;
 
 /** HTTP route declarations for the service mesh. */
-export const meshRoutes = {
-  graph: route({
-    ...reading,
-    name: 'mesh.graph',
+export const meshRoutes = routeGroup('mesh', {
+  graph: forward({
     by: Mesh_GetGraph,
     path: '/v1/mesh/graph',
     response: json(MeshGraph),
+    result: (reply) => found(reply.Graph, ''),
   }),
-  explain: route({
-    ...reading,
-    name: 'mesh.explain',
+  explain: forward({
     by: Mesh_Explain,
     path: '/v1/mesh/explain',
     query: pair,
     response: json(MeshExplanation),
+    args: ({ query }) => ({ Source: query.source ?? '', Destination: query.destination ?? '' }),
+    result: (reply) => found(reply.Explanation, ''),
   }),
-  intentions: route({
-    ...reading,
-    name: 'mesh.intentions',
+  intentions: forward({
     by: Mesh_ReadIntentions,
     path: '/v1/mesh/intentions',
-    blocking: true,
     response: json(list(MeshIntention)),
+    blocking: true,
+    result: (reply) => listed(reply.Intentions),
   }),
   putIntention: route({
-    ...changing,
-    name: 'mesh.put-intention',
     by: Mesh_WriteIntentions,
     path: '/v1/mesh/intention',
     request: body(MeshIntention),
     response: json(MeshIntention),
+    security: { bodyLimitBytes: policyBodyBytes },
   }),
-  deleteIntention: route({
-    ...changing,
-    name: 'mesh.delete-intention',
+  deleteIntention: forward({
     by: Mesh_WriteIntentions,
     methods: remove,
     path: '/v1/mesh/intention',
     query: pair,
-    request: noBody,
-    response: emptyResponse,
-    security: { ...writes, bodyLimitBytes: 0 },
+    args: ({ query }) => ({
+      Mode: 'delete',
+      Destination: '',
+      Intentions: [
+        make(MeshIntention, { SourceName: query.source ?? '', DestinationName: query.destination ?? '' }),
+      ],
+    }),
   }),
-  ca: route({
-    ...reading,
-    name: 'mesh.ca',
+  ca: forward({
     by: Mesh_GetCA,
     path: '/v1/mesh/ca',
-    blocking: true,
     response: json(MeshTrust),
+    blocking: true,
+    result: (reply) => found(reply.Trust, ''),
   }),
-  updateCa: route({
-    ...changing,
-    name: 'mesh.update-ca',
+  updateCa: forward({
     by: Mesh_UpdateCA,
     path: '/v1/mesh/ca',
     request: body(struct('MeshCAUpdate', { Rotate: bool, Force: bool, LeafTTL: duration })),
     response: json(MeshTrust),
+    security: { bodyLimitBytes: policyBodyBytes },
+    args: ({ body }) => body,
+    result: (reply) => reply.Trust,
   }),
-} as const;
+});

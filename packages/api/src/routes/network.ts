@@ -2,8 +2,9 @@
 
 import { NetworkExplanation, NetworkSettingsChange, NetworkStatus } from '../objects/network.ts';
 import { Network_Configure, Network_Explain, Network_Status } from '../rpc/network.ts';
+import { route } from './declare.ts';
 import { text } from './query.ts';
-import { body, emptyResponse, json, noBody, policyBodyBytes, read, route, write } from './route.ts';
+import { body, emptyResponse, json, noBody, policyBodyBytes, read, write } from './route.ts';
 
 const reading = {
   methods: read,

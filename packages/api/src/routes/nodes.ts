@@ -31,19 +31,10 @@ import {
   RemoveMachineBody,
 } from '../rpc/node.ts';
 import { bool, duration, list, map, ptr, str, struct } from '../schema.ts';
+import { route, routeGroup } from './declare.ts';
+import { forward, found, listed } from './forward.ts';
 import { flag, text } from './query.ts';
-import {
-  body,
-  emptyResponse,
-  json,
-  noBody,
-  read,
-  remove,
-  route,
-  type Security,
-  smallBodyBytes,
-  write,
-} from './route.ts';
+import { body, json, remove, smallBodyBytes } from './route.ts';
 
 /** A node as the HTTP API returns it: without its secret, and with the `Drain` field that older tools read. */
 export const NodeResponse = struct('Node', { ...Node.fields, Drain: bool });
@@ -61,239 +52,153 @@ export const NodeDrainBody = struct('', {
 /** Request body that sets whether a node may receive new allocations. */
 export const NodeEligibilityBody = struct('', { NodeID: str, Eligibility: str });
 
-const readNode: Security = {
-  callers: 'user',
-  bodyLimitBytes: 0,
-  rate: 'read',
-  audit: 'read',
-};
-const writeNode: Security = {
-  callers: 'user',
-  bodyLimitBytes: smallBodyBytes,
-  rate: 'write',
-  audit: 'write',
-};
-const reading = {
-  methods: read,
-  request: noBody,
-  blocking: true,
-  paginated: false,
-  security: readNode,
-} as const;
-const changing = {
-  methods: write,
-  query: {},
-  blocking: false,
-  paginated: false,
-  security: writeNode,
-} as const;
-
 /** Request body that creates an introduction token, a signed credential with which a new client node registers. */
 export const NodeIntroductionBody = struct('', { TTL: duration, NodeName: str, NodePool: str });
 
 /** HTTP route declarations for inspecting and managing client nodes. */
-export const nodeRoutes = {
+export const nodeRoutes = routeGroup('nodes', {
   list: route({
-    ...reading,
-    name: 'nodes.list',
     by: Node_List,
     path: '/v1/nodes',
     query: { resources: flag, os: flag, allocated: flag, sort: text },
     response: json(list(NodeListStub)),
+    blocking: true,
     paginated: true,
   }),
   get: route({
-    ...reading,
-    name: 'nodes.get',
     by: Node_GetNode,
     path: '/v1/node/:id',
-    query: {},
     response: json(NodeResponse),
+    blocking: true,
   }),
-  introduce: route({
-    ...changing,
-    name: 'nodes.introduce',
+  introduce: forward({
     by: ACL_CreateClientIntroductionToken,
     path: '/v1/acl/identity/client-introduction-token',
     request: body(NodeIntroductionBody),
     response: json(struct('ACLCreateClientIntroductionTokenResponse', { JWT: str })),
-    security: { ...writeNode, audit: 'critical' },
+    security: { audit: 'critical' },
+    args: ({ body }) => body,
+    result: (reply) => ({ JWT: reply.JWT }),
   }),
   allocations: route({
-    ...reading,
-    name: 'nodes.allocations',
     by: Node_GetAllocs,
     path: '/v1/node/:id/allocations',
-    query: {},
     response: json(list(Allocation)),
-    security: readNode,
+    blocking: true,
   }),
-  evaluate: route({
-    ...changing,
-    name: 'nodes.evaluate',
+  evaluate: forward({
     by: Node_Evaluate,
     path: '/v1/node/:id/evaluate',
-    request: noBody,
     response: json(NodeUpdateResponse),
+    security: { bodyLimitBytes: smallBodyBytes },
+    args: ({ params }) => ({ NodeID: params.id }),
+    meta: 'index',
   }),
   drain: route({
-    ...changing,
-    name: 'nodes.drain',
     by: Node_UpdateDrain,
     path: '/v1/node/:id/drain',
     request: body(NodeDrainBody),
     response: json(NodeChangeResponse),
   }),
   eligibility: route({
-    ...changing,
-    name: 'nodes.eligibility',
     by: Node_UpdateEligibility,
     path: '/v1/node/:id/eligibility',
     request: body(NodeEligibilityBody),
     response: json(NodeChangeResponse),
   }),
-  purge: route({
-    ...changing,
-    name: 'nodes.purge',
+  purge: forward({
     by: Node_Deregister,
     path: '/v1/node/:id/purge',
-    request: noBody,
     response: json(NodeUpdateResponse),
+    security: { bodyLimitBytes: smallBodyBytes },
+    args: ({ params }) => ({ NodeID: params.id }),
+    meta: 'index',
   }),
-  removeMachine: route({
-    ...changing,
-    name: 'nodes.remove-machine',
+  removeMachine: forward({
     by: Node_Remove,
     path: '/v1/nodes/remove',
     request: body(RemoveMachineBody),
     response: json(Node_Remove.reply),
+    args: ({ body }) => body,
   }),
-} as const;
-
-const readPool: Security = readNode;
-const writePool: Security = writeNode;
+});
 
 /** HTTP route declarations for managing node pools. */
-export const nodePoolRoutes = {
+export const nodePoolRoutes = routeGroup('node-pools', {
   list: route({
-    ...reading,
-    name: 'node-pools.list',
     by: NodePool_List,
     path: '/v1/node/pools',
-    query: {},
     response: json(list(NodePool)),
+    blocking: true,
     paginated: true,
-    security: readPool,
   }),
   get: route({
-    ...reading,
-    name: 'node-pools.get',
     by: NodePool_GetNodePool,
     path: '/v1/node/pool/:name',
-    query: {},
     response: json(NodePool),
-    security: readPool,
+    blocking: true,
   }),
   nodes: route({
-    ...reading,
-    name: 'node-pools.nodes',
     by: NodePool_ListNodes,
     path: '/v1/node/pool/:name/nodes',
     query: { resources: flag, os: flag },
     response: json(list(NodeListStub)),
+    blocking: true,
     paginated: true,
-    security: readPool,
   }),
   jobs: route({
-    ...reading,
-    name: 'node-pools.jobs',
     by: NodePool_ListJobs,
     path: '/v1/node/pool/:name/jobs',
     query: { meta: flag },
     response: json(list(JobListStub)),
+    blocking: true,
     paginated: true,
-    security: readPool,
   }),
-  create: route({
-    ...changing,
-    name: 'node-pools.create',
-    by: NodePool_UpsertNodePools,
-    path: '/v1/node/pools',
-    request: body(NodePool),
-    response: emptyResponse,
-    security: writePool,
-  }),
-  put: route({
-    ...changing,
-    name: 'node-pools.put',
-    by: NodePool_UpsertNodePools,
-    path: '/v1/node/pool/:name',
-    request: body(NodePool),
-    response: emptyResponse,
-    security: writePool,
-  }),
-  delete: route({
-    ...changing,
-    name: 'node-pools.delete',
+  create: route({ by: NodePool_UpsertNodePools, path: '/v1/node/pools', request: body(NodePool) }),
+  put: route({ by: NodePool_UpsertNodePools, path: '/v1/node/pool/:name', request: body(NodePool) }),
+  delete: forward({
     by: NodePool_DeleteNodePools,
     methods: remove,
     path: '/v1/node/pool/:name',
-    request: noBody,
-    response: emptyResponse,
-    security: { ...writePool, bodyLimitBytes: 0 },
+    args: ({ params }) => ({ Names: [params.name] }),
   }),
-} as const;
-
-const readNamespace: Security = readNode;
-const writeNamespace: Security = { ...writeNode, audit: 'critical' };
+});
 
 /** HTTP route declarations for managing namespaces. */
-export const namespaceRoutes = {
-  list: route({
-    ...reading,
-    name: 'namespaces.list',
+export const namespaceRoutes = routeGroup('namespaces', {
+  list: forward({
     by: Namespace_ListNamespaces,
     path: '/v1/namespaces',
-    query: {},
     response: json(list(Namespace)),
-    security: readNamespace,
+    blocking: true,
+    result: (reply) => listed(reply.Namespaces),
   }),
-  get: route({
-    ...reading,
-    name: 'namespaces.get',
+  get: forward({
     by: Namespace_GetNamespace,
     path: '/v1/namespace/:name',
-    query: {},
     response: json(Namespace),
-    security: readNamespace,
+    blocking: true,
+    args: ({ params }) => ({ Name: params.name }),
+    result: (reply) => found(reply.Namespace, 'Namespace not found'),
   }),
   create: route({
-    ...changing,
-    name: 'namespaces.create',
     by: Namespace_UpsertNamespaces,
     path: '/v1/namespace',
     request: body(Namespace),
-    response: emptyResponse,
-    security: writeNamespace,
+    security: { audit: 'critical' },
   }),
   put: route({
-    ...changing,
-    name: 'namespaces.put',
     by: Namespace_UpsertNamespaces,
     path: '/v1/namespace/:name',
     request: body(Namespace),
-    response: emptyResponse,
-    security: writeNamespace,
+    security: { audit: 'critical' },
   }),
-  delete: route({
-    ...changing,
-    name: 'namespaces.delete',
+  delete: forward({
     by: Namespace_DeleteNamespaces,
-    query: { cascade: flag },
     methods: remove,
     path: '/v1/namespace/:name',
-    request: noBody,
-    response: emptyResponse,
-    security: { ...writeNamespace, bodyLimitBytes: 0 },
+    query: { cascade: flag },
+    security: { audit: 'critical' },
+    args: ({ params, query }) => ({ Namespaces: [params.name], Cascade: query.cascade }),
   }),
-} as const;
+});

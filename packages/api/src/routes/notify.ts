@@ -3,72 +3,43 @@
 import { NotifyTarget, NotifyTargetCreated, NotifyTargetSpec } from '../objects/notify.ts';
 import { Notify_Delete, Notify_Get, Notify_List, Notify_Put, Notify_Test } from '../rpc/notify.ts';
 import { list } from '../schema.ts';
-import {
-  body,
-  emptyResponse,
-  json,
-  noBody,
-  policyBodyBytes,
-  read,
-  remove,
-  route,
-  type Security,
-  write,
-} from './route.ts';
-
-const writes: Security = { callers: 'user', bodyLimitBytes: 0, rate: 'write', audit: 'write' };
-const plain = { query: {}, blocking: false, paginated: false } as const;
+import { routeGroup } from './declare.ts';
+import { forward, found } from './forward.ts';
+import { body, json, policyBodyBytes, remove } from './route.ts';
 
 /** HTTP route declarations for notification targets. */
-export const notifyRoutes = {
-  list: route({
-    ...plain,
-    name: 'notify.list',
+export const notifyRoutes = routeGroup('notify', {
+  list: forward({
     by: Notify_List,
-    methods: read,
     path: '/v1/notify/targets',
-    request: noBody,
     response: json(list(NotifyTarget)),
-    security: { callers: 'user', bodyLimitBytes: 0, rate: 'read', audit: 'read' },
+    result: (reply) => reply.Targets ?? [],
   }),
-  get: route({
-    ...plain,
-    name: 'notify.get',
+  get: forward({
     by: Notify_Get,
-    methods: read,
     path: '/v1/notify/target/:name',
-    request: noBody,
     response: json(NotifyTarget),
-    security: { callers: 'user', bodyLimitBytes: 0, rate: 'read', audit: 'read' },
+    args: ({ params }) => ({ Name: params.name }),
+    result: (reply) => found(reply.Target, 'notification target not found'),
   }),
-  put: route({
-    ...plain,
-    name: 'notify.put',
+  put: forward({
     by: Notify_Put,
-    methods: write,
     path: '/v1/notify/target/:name',
     request: body(NotifyTargetSpec),
     response: json(NotifyTargetCreated),
-    security: { ...writes, bodyLimitBytes: policyBodyBytes },
+    security: { bodyLimitBytes: policyBodyBytes },
+    args: ({ params, body }) => ({ Name: params.name, Target: body }),
+    result: (reply) => ({ SigningSecret: reply.SigningSecret }),
   }),
-  delete: route({
-    ...plain,
-    name: 'notify.delete',
+  delete: forward({
     by: Notify_Delete,
     methods: remove,
     path: '/v1/notify/target/:name',
-    request: noBody,
-    response: emptyResponse,
-    security: writes,
+    args: ({ params }) => ({ Name: params.name }),
   }),
-  test: route({
-    ...plain,
-    name: 'notify.test',
+  test: forward({
     by: Notify_Test,
-    methods: write,
     path: '/v1/notify/test/:name',
-    request: noBody,
-    response: emptyResponse,
-    security: writes,
+    args: ({ params }) => ({ Name: params.name }),
   }),
-} as const;
+});

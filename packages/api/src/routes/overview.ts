@@ -24,125 +24,133 @@ import {
   Overview_RecentCalls,
 } from '../rpc/overview.ts';
 import { list } from '../schema.ts';
+import { route, routeGroup } from './declare.ts';
+import { forward, found } from './forward.ts';
 import { flag, flagOn, text, textOr, texts, time, whole, wholeOr } from './query.ts';
-import { body, json, noBody, read, route, streamResponse, write } from './route.ts';
-
-const question = {
-  methods: read,
-  query: {},
-  request: noBody,
-  blocking: true,
-  paginated: false,
-  security: { callers: 'user', bodyLimitBytes: 0, rate: 'read', audit: 'read' },
-} as const;
+import { body, json, streamResponse, write } from './route.ts';
 
 /** HTTP route declarations for cluster overviews, such as the issues that need attention. */
-export const overviewRoutes = {
+export const overviewRoutes = routeGroup('overview', {
   /** Serai extension: lists problems that need an operator's attention, most severe first. */
-  attention: route({
-    ...question,
-    name: 'overview.attention',
+  attention: forward({
     by: Overview_Attention,
     path: '/v1/operator/attention',
     response: json(Attention),
-    security: { ...question.security, audit: 'rescue' },
+    blocking: true,
+    // Operators want the whole region, so default to all namespaces.
+    args: ({ namespace }) => ({ Namespace: namespace || '*' }),
+    result: (reply) => found(reply.Attention, 'attention report not found'),
   }),
   /** Serai extension: explains why allocations are not placed, and whether there is capacity for `more`. */
-  placement: route({
-    ...question,
-    name: 'overview.placement',
+  placement: forward({
     by: Job_Placement,
     path: '/v1/job/:id/placement',
     query: { group: text, more: wholeOr(0) },
     response: json(list(GroupPlacement)),
-    blocking: false,
-    security: { ...question.security, rate: 'expensive' },
+    security: { rate: 'expensive' },
+    args: ({ params, query }) => ({ JobID: params.id, Group: query.group ?? '', More: query.more }),
+    result: (reply) => reply.Groups ?? [],
   }),
   /** Serai extension: lists the task drivers of ready nodes, and whether they come with the cluster network. */
-  drivers: route({
-    ...question,
-    name: 'overview.drivers',
+  drivers: forward({
     by: Overview_Drivers,
     path: '/v1/jobs/drivers',
     response: json(list(DriverOffer)),
-    blocking: false,
+    result: (reply) => reply.Drivers ?? [],
   }),
   /** Serai extension: lists jobs with their health, sorted and filtered. */
-  jobs: route({
-    ...question,
-    name: 'overview.jobs',
+  jobs: forward({
     by: Job_Overview,
     path: '/v1/jobs/overview',
     query: { sort: text, search: text, state: texts, parent: text },
     response: json(JobOverviewPage),
+    blocking: true,
     paginated: true,
+    args: ({ query }) => ({
+      Sort: query.sort ?? '',
+      Search: query.search ?? '',
+      States: query.state ?? [],
+      Parent: query.parent ?? '',
+    }),
+    result: (reply) => found(reply.Page, 'job overview not found'),
   }),
   /** Serai extension: lists the launch times of periodic jobs between two Unix times in seconds. */
-  launchTimes: route({
-    ...question,
-    name: 'overview.launch-times',
+  launchTimes: forward({
     by: Job_LaunchTimes,
     path: '/v1/jobs/launches',
     query: { job: text, from: whole, until: whole },
     response: json(list(JobLaunchTimes)),
+    blocking: true,
+    args: ({ query }) => ({ JobID: query.job ?? '', From: query.from ?? 0, Until: query.until ?? 0 }),
+    result: (reply) => reply.Jobs ?? [],
   }),
   /** Serai extension: lists all nodes in columnar form, or with `since`, those that changed after that index. */
-  nodeMap: route({
-    ...question,
-    name: 'overview.node-map',
+  nodeMap: forward({
     by: Overview_NodeMap,
     path: '/v1/nodes/map',
     query: { since: wholeOr(0) },
     response: json(NodeMap),
+    blocking: true,
+    args: ({ query }) => ({ Since: query.since }),
+    result: (reply) => found(reply.Map, 'node map not found'),
   }),
   /** Serai extension: reports what a drain, stop or restart would affect. */
-  impact: route({
-    ...question,
-    name: 'overview.impact',
+  impact: forward({
     by: Overview_Impact,
     path: '/v1/operator/impact',
     query: { action: textOr('stop'), node: text, job: text, alloc: text },
     response: json(Impact),
-    blocking: false,
-    security: { ...question.security, rate: 'expensive' },
+    security: { rate: 'expensive' },
+    args: ({ query }) => ({
+      Action: query.action,
+      NodeID: query.node ?? '',
+      JobID: query.job ?? '',
+      AllocID: query.alloc ?? '',
+    }),
+    result: (reply) => found(reply.Impact, 'impact report not found'),
   }),
   /** Serai extension: previews what deleting or writing an object would remove, leave behind or weaken. */
-  changeImpact: route({
-    ...question,
-    name: 'overview.change-impact',
+  changeImpact: forward({
     by: Overview_ChangeImpact,
     methods: write,
     path: '/v1/operator/impact/change',
     request: body(ProposedChange),
     response: json(ChangeImpact),
-    blocking: false,
-    security: { ...question.security, bodyLimitBytes: 2 * 1024 * 1024 },
+    security: { bodyLimitBytes: 2 * 1024 * 1024 },
+    args: ({ body }) => body,
+    result: (reply) => found(reply.Impact, 'impact report not found'),
   }),
   /** Serai extension: lists who changed what, newest first. `since` is in Unix nanoseconds. */
-  changes: route({
-    ...question,
-    name: 'overview.changes',
+  changes: forward({
     by: Overview_Changes,
     path: '/v1/operator/changes',
     query: { since: time, job: text },
     response: json(list(Change)),
-    blocking: false,
-    security: { ...question.security, rate: 'expensive' },
+    security: { rate: 'expensive' },
+    args: ({ query, namespace }) => ({
+      Namespace: namespace || '*',
+      Since: query.since ?? 0,
+      JobID: query.job ?? '',
+    }),
+    result: (reply) => reply.Changes ?? [],
   }),
   /** Serai extension: returns the recent audit log entries that the servers retain. */
-  calls: route({
-    ...question,
-    name: 'overview.calls',
+  calls: forward({
     by: Overview_RecentCalls,
     path: '/v1/operator/calls',
     query: { operation: text, outcome: text, accessor: text, since: time },
     response: json(RecentCalls),
-    blocking: false,
-    security: { ...question.security, rate: 'expensive' },
+    security: { rate: 'expensive' },
+    args: ({ query }) => ({
+      Operation: query.operation ?? '',
+      Outcome: query.outcome ?? '',
+      Accessor: query.accessor ?? '',
+      Since: query.since ?? 0,
+    }),
+    result: (reply) => found(reply.Recent, 'audit report not found'),
   }),
   /** Serai extension: searches a job's task logs on all nodes, including those of garbage-collected allocations. */
   searchLogs: route({
-    ...question,
     name: 'overview.log-search',
     by: Logs_Search,
     path: '/v1/job/:id/log-search',
@@ -157,12 +165,10 @@ export const overviewRoutes = {
       limit: wholeOr(1_000),
     },
     response: json(LogSearchResult),
-    blocking: false,
-    security: { ...question.security, rate: 'expensive' },
+    security: { rate: 'expensive' },
   }),
   /** Serai extension: streams the output of all allocations of a job as JSON lines. */
   logs: route({
-    ...question,
     name: 'overview.job-logs',
     by: FileSystem_Logs,
     needs: allOf('read-job', anyOf('read-logs', 'read-fs')),
@@ -177,7 +183,5 @@ export const overviewRoutes = {
       ended: flagOn,
     },
     response: streamResponse,
-    blocking: false,
-    security: { ...question.security, rate: 'stream' },
   }),
-} as const;
+});

@@ -16,47 +16,10 @@ import {
   Pki_Status,
   StolenMachineBody,
 } from '../rpc/pki.ts';
-import { bool, duration, int, list, opt, str, struct } from '../schema.ts';
-import {
-  body,
-  emptyResponse,
-  json,
-  noBody,
-  putOnly,
-  read,
-  remove,
-  route,
-  type Security,
-  smallBodyBytes,
-} from './route.ts';
-
-const reads: Security = {
-  callers: 'user',
-  bodyLimitBytes: 0,
-  rate: 'read',
-  audit: 'read',
-};
-const manages: Security = {
-  callers: 'user',
-  bodyLimitBytes: smallBodyBytes,
-  rate: 'write',
-  audit: 'critical',
-};
-const reading = {
-  methods: read,
-  query: {},
-  request: noBody,
-  blocking: false,
-  paginated: false,
-  security: reads,
-} as const;
-const changing = {
-  methods: putOnly,
-  query: {},
-  blocking: false,
-  paginated: false,
-  security: manages,
-} as const;
+import { bool, duration, int, list, opt, str, struct, zero } from '../schema.ts';
+import { routeGroup } from './declare.ts';
+import { forward, listed } from './forward.ts';
+import { body, json, putOnly, remove, smallBodyBytes } from './route.ts';
 
 /**
  * Body of a CA rotation request, with the fields of Pki.Rotate. If all are empty, the cluster generates a new root
@@ -84,94 +47,85 @@ export const JoinTokenBody = struct('', {
 });
 
 /** HTTP route declarations for the certificate authority, certificates and join tokens. */
-export const pkiRoutes = {
-  status: route({
-    ...reading,
-    name: 'pki.status',
-    by: Pki_Status,
-    path: '/v1/pki/status',
-    response: json(Pki_Status.reply),
-  }),
-  certificates: route({
-    ...reading,
-    name: 'pki.certificates',
+export const pkiRoutes = routeGroup('pki', {
+  status: forward({ by: Pki_Status, path: '/v1/pki/status', response: json(Pki_Status.reply) }),
+  certificates: forward({
     by: Pki_ListCertificates,
     path: '/v1/pki/certificates',
     response: json(list(PkiCertificate)),
     blocking: true,
+    result: (reply) => listed(reply.Certificates),
   }),
-  bundle: route({
-    ...reading,
-    name: 'pki.bundle',
+  bundle: forward({
     by: Pki_Bundle,
     path: '/v1/pki/bundle',
     response: json(TrustBundle),
     blocking: true,
+    result: (reply) => reply.Bundle ?? zero(TrustBundle),
   }),
-  rotate: route({
-    ...changing,
-    name: 'pki.rotate',
+  rotate: forward({
     by: Pki_Rotate,
+    methods: putOnly,
     path: '/v1/pki/rotate',
     request: body(PkiRotateBody),
     response: json(Pki_Rotate.reply),
+    security: { audit: 'critical' },
+    args: ({ body }) => body,
   }),
-  revoke: route({
-    ...changing,
-    name: 'pki.revoke',
+  revoke: forward({
     by: Pki_Revoke,
+    methods: putOnly,
     path: '/v1/pki/revoke',
     request: body(PkiRevokeBody),
     response: json(Pki_Revoke.reply),
+    security: { audit: 'critical' },
+    args: ({ body }) => body,
   }),
-  revokeStolen: route({
-    ...changing,
-    name: 'pki.revoke-stolen',
+  revokeStolen: forward({
     by: Pki_RevokeStolen,
+    methods: putOnly,
     path: '/v1/pki/revoke-stolen',
     request: body(StolenMachineBody),
     response: json(Pki_RevokeStolen.reply),
+    security: { audit: 'critical' },
+    args: ({ body }) => body,
   }),
-  replaceGossipKey: route({
-    ...changing,
-    name: 'pki.replace-gossip-key',
+  replaceGossipKey: forward({
     by: Pki_ReplaceGossipKey,
+    methods: putOnly,
     path: '/v1/pki/gossip-key',
-    request: noBody,
     response: json(Pki_ReplaceGossipKey.reply),
+    security: { bodyLimitBytes: smallBodyBytes, audit: 'critical' },
   }),
-  cli: route({
-    ...changing,
-    name: 'pki.cli',
+  cli: forward({
     by: Pki_IssueCli,
+    methods: putOnly,
     path: '/v1/pki/cli',
     request: body(PkiCliBody),
     response: json(Pki_IssueCli.reply),
+    security: { audit: 'critical' },
+    args: ({ body }) => body,
   }),
-  joinTokens: route({
-    ...reading,
-    name: 'pki.join-tokens',
+  joinTokens: forward({
     by: Pki_ListJoinTokens,
     path: '/v1/pki/join-tokens',
     response: json(list(JoinTokenStub)),
-    security: reads,
+    result: (reply) => listed(reply.Tokens),
   }),
-  createJoinToken: route({
-    ...changing,
-    name: 'pki.create-join-token',
+  createJoinToken: forward({
     by: Pki_CreateJoinToken,
+    methods: putOnly,
     path: '/v1/pki/join-tokens',
     request: body(JoinTokenBody),
     response: json(Pki_CreateJoinToken.reply),
+    security: { audit: 'critical' },
+    args: ({ body }) => body,
   }),
-  deleteJoinToken: route({
-    ...changing,
-    methods: remove,
-    name: 'pki.delete-join-token',
+  deleteJoinToken: forward({
     by: Pki_DeleteJoinToken,
+    methods: remove,
     path: '/v1/pki/join-token/:id',
-    request: noBody,
-    response: emptyResponse,
-    security: { ...manages, bodyLimitBytes: 0 },
+    security: { audit: 'critical' },
+    args: ({ params }) => ({ ID: params.id }),
   }),
-};
+});

@@ -10,80 +10,48 @@ import {
   Quota_UpsertQuotaSpecs,
 } from '../rpc/quota.ts';
 import { list } from '../schema.ts';
-import {
-  body,
-  emptyResponse,
-  json,
-  noBody,
-  read,
-  remove,
-  route,
-  type Security,
-  smallBodyBytes,
-  write,
-} from './route.ts';
-
-const reading = { methods: read, query: {}, request: noBody, blocking: true, paginated: false } as const;
-const changing = { methods: write, query: {}, blocking: false, paginated: false } as const;
-
-const reads: Security = {
-  callers: 'user',
-  bodyLimitBytes: 0,
-  rate: 'read',
-  audit: 'read',
-};
-const writes: Security = {
-  callers: 'user',
-  bodyLimitBytes: smallBodyBytes,
-  rate: 'write',
-  audit: 'write',
-};
-const puts = { ...changing, request: body(QuotaSpec), response: emptyResponse, security: writes } as const;
+import { route, routeGroup } from './declare.ts';
+import { forward, found, listed } from './forward.ts';
+import { body, json, remove } from './route.ts';
 
 /** HTTP route declarations for resource quotas and their usage. */
-export const quotaRoutes = {
-  list: route({
-    ...reading,
-    name: 'quotas.list',
+export const quotaRoutes = routeGroup('quotas', {
+  list: forward({
     by: Quota_ListQuotaSpecs,
     path: '/v1/quotas',
     response: json(list(QuotaSpec)),
-    security: reads,
+    blocking: true,
+    result: (reply) => listed(reply.Quotas),
   }),
-  get: route({
-    ...reading,
-    name: 'quotas.get',
+  get: forward({
     by: Quota_GetQuotaSpec,
     path: '/v1/quota/:name',
     response: json(QuotaSpec),
-    security: reads,
+    blocking: true,
+    args: ({ params }) => ({ Name: params.name }),
+    result: (reply) => found(reply.Quota, 'quota not found'),
   }),
-  create: route({ ...puts, name: 'quotas.create', by: Quota_UpsertQuotaSpecs, path: '/v1/quota' }),
-  put: route({ ...puts, name: 'quotas.put', by: Quota_UpsertQuotaSpecs, path: '/v1/quota/:name' }),
-  delete: route({
-    ...changing,
-    name: 'quotas.delete',
+  create: route({ by: Quota_UpsertQuotaSpecs, path: '/v1/quota', request: body(QuotaSpec) }),
+  put: route({ by: Quota_UpsertQuotaSpecs, path: '/v1/quota/:name', request: body(QuotaSpec) }),
+  delete: forward({
     by: Quota_DeleteQuotaSpecs,
     methods: remove,
     path: '/v1/quota/:name',
-    request: noBody,
-    response: emptyResponse,
-    security: { ...writes, bodyLimitBytes: 0 },
+    args: ({ params }) => ({ Names: [params.name] }),
   }),
-  usages: route({
-    ...reading,
-    name: 'quotas.usages',
+  usages: forward({
     by: Quota_ListQuotaUsages,
     path: '/v1/quota-usages',
     response: json(list(QuotaUsage)),
-    security: reads,
+    blocking: true,
+    result: (reply) => listed(reply.Usages),
   }),
-  usage: route({
-    ...reading,
-    name: 'quotas.usage',
+  usage: forward({
     by: Quota_GetQuotaUsage,
     path: '/v1/quota/usage/:name',
     response: json(QuotaUsage),
-    security: reads,
+    blocking: true,
+    args: ({ params }) => ({ Name: params.name }),
+    result: (reply) => found(reply.Usage, 'quota not found'),
   }),
-} as const;
+});

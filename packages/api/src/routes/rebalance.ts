@@ -3,34 +3,39 @@
 import { RebalanceGroup } from '../objects/rebalance.ts';
 import { Rebalance_Plan, Rebalance_Step } from '../rpc/rebalance.ts';
 import { list } from '../schema.ts';
+import { routeGroup } from './declare.ts';
+import { forward } from './forward.ts';
 import { text } from './query.ts';
-import { json, noBody, read, route, write } from './route.ts';
+import { json } from './route.ts';
 
 const common = {
   path: '/v1/operator/rebalance',
   query: { job: text },
-  request: noBody,
   response: json(list(RebalanceGroup)),
-  blocking: false,
-  paginated: false,
 } as const;
 
+/** Without a namespace, it covers all of them, unless it names a job. */
+const scopeOf = (namespace: string, JobID = '') => ({
+  JobID,
+  Namespace: namespace || (JobID === '' ? '*' : 'default'),
+});
+
 /** HTTP route declarations for rebalancing. */
-export const rebalanceRoutes = {
+export const rebalanceRoutes = routeGroup('rebalance', {
   /** Serai extension: lists the moves that would spread each group evenly. */
-  plan: route({
+  plan: forward({
     ...common,
-    name: 'rebalance.plan',
     by: Rebalance_Plan,
-    methods: read,
-    security: { callers: 'user', bodyLimitBytes: 0, rate: 'expensive', audit: 'read' },
+    security: { rate: 'expensive' },
+    args: ({ query, namespace }) => scopeOf(namespace, query.job),
+    result: (reply) => reply.Groups ?? [],
   }),
   /** Serai extension: starts the moves that are allowed now. Repeat it until no group is `ready` or `moving`. */
-  step: route({
+  step: forward({
     ...common,
-    name: 'rebalance.step',
     by: Rebalance_Step,
-    methods: write,
-    security: { callers: 'user', bodyLimitBytes: 0, rate: 'expensive', audit: 'write' },
+    security: { rate: 'expensive' },
+    args: ({ query, namespace }) => scopeOf(namespace, query.job),
+    result: (reply) => reply.Groups ?? [],
   }),
-} as const;
+});

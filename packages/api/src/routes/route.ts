@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The declaration of an HTTP route. Allowed callers, body size limit and audit level are required fields, so a route
-// that omits them does not compile.
+// The complete declaration of an HTTP route, and the parts that it is written with.
 
 import { anyOf, type Requirement } from '../permissions/requirement.ts';
 import type { RpcMethod, StreamMethod } from '../rpc/method.ts';
@@ -148,13 +147,6 @@ export interface Route<P extends string = string, Q extends QuerySpec = QuerySpe
  */
 export function needsOf({ by, needs, security }: Pick<Route, 'by' | 'needs' | 'security'>): Requirement {
   return needs ?? by?.access.capability ?? (security.here ? agentPermissions[security.here] : 'none');
-}
-
-/** Declares an HTTP API route and infers the types of its path, query, body and response. */
-export function route<const P extends string, const Q extends QuerySpec, B = undefined, R = undefined>(
-  declaration: Route<P, Q, B, R>,
-): Route<P, Q, B, R> {
-  return declaration;
 }
 
 /** The path parameters of a route, such as `{ id: string }` for `/v1/job/:id/plan`. */

@@ -6,8 +6,10 @@ import { JobScaleStatus, ScalingPolicyListStub } from '../objects/scaling.ts';
 import { JobRegisterResponse } from '../rpc/job.ts';
 import { Job_Scale, Job_ScaleStatus, Scaling_GetPolicy, Scaling_ListPolicies } from '../rpc/scaling.ts';
 import { any, bool, int, list, map, opt, ptr, str, struct, uint } from '../schema.ts';
+import { route, routeGroup } from './declare.ts';
+import { forward, found, listed } from './forward.ts';
 import { text } from './query.ts';
-import { body, json, noBody, read, route, type Security, smallBodyBytes, write } from './route.ts';
+import { body, json } from './route.ts';
 
 /** Request body that changes a task group's count, or only records a scaling event if Count is null. */
 export const JobScaleBody = struct('', {
@@ -21,63 +23,37 @@ export const JobScaleBody = struct('', {
   JobModifyIndex: opt(uint),
 });
 
-const reading: Security = {
-  callers: 'user',
-  bodyLimitBytes: 0,
-  rate: 'read',
-  audit: 'read',
-};
-const blockingRead = {
-  methods: read,
-  request: noBody,
-  blocking: true,
-  paginated: false,
-} as const;
-
 /** HTTP route declarations for job scaling and scaling policies. */
-export const scalingRoutes = {
-  jobStatus: route({
-    ...blockingRead,
-    name: 'scaling.job-status',
+export const scalingRoutes = routeGroup('scaling', {
+  jobStatus: forward({
     by: Job_ScaleStatus,
     path: '/v1/job/:id/scale',
-    query: {},
     response: json(ptr(JobScaleStatus)),
-    security: reading,
+    blocking: true,
+    args: ({ params }) => ({ JobID: params.id }),
+    result: (reply) => found(reply.JobScaleStatus, 'job not found'),
   }),
   scaleJob: route({
-    name: 'scaling.scale-job',
     by: Job_Scale,
-    methods: write,
     path: '/v1/job/:id/scale',
-    query: {},
     request: body(JobScaleBody),
     response: json(JobRegisterResponse),
-    blocking: false,
-    paginated: false,
-    security: {
-      callers: 'user',
-      bodyLimitBytes: smallBodyBytes,
-      rate: 'write',
-      audit: 'write',
-    },
   }),
-  policies: route({
-    ...blockingRead,
-    name: 'scaling.policies',
+  policies: forward({
     by: Scaling_ListPolicies,
     path: '/v1/scaling/policies',
     query: { job: text, type: text },
     response: json(list(ScalingPolicyListStub)),
-    security: reading,
+    blocking: true,
+    args: ({ query }) => ({ Job: query.job ?? '', Type: query.type ?? '' }),
+    result: (reply) => listed(reply.Policies),
   }),
-  policy: route({
-    ...blockingRead,
-    name: 'scaling.policy',
+  policy: forward({
     by: Scaling_GetPolicy,
     path: '/v1/scaling/policy/:id',
-    query: {},
     response: json(ptr(ScalingPolicy)),
-    security: reading,
+    blocking: true,
+    args: ({ params }) => ({ ID: params.id }),
+    result: (reply) => found(reply.Policy, 'policy not found'),
   }),
-} as const;
+});

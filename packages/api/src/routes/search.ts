@@ -3,7 +3,9 @@
 
 import { Search_FuzzySearch, Search_PrefixSearch } from '../rpc/search.ts';
 import { str, struct } from '../schema.ts';
-import { body, json, route, type Security, smallBodyBytes, write } from './route.ts';
+import { routeGroup } from './declare.ts';
+import { forward } from './forward.ts';
+import { body, json, type Security, smallBodyBytes, write } from './route.ts';
 
 /** Request body of a search by ID prefix. */
 export const SearchBody = struct('', { Prefix: str, Context: str });
@@ -18,29 +20,23 @@ const search: Security = {
 };
 
 /** HTTP route declarations for searching cluster objects by ID prefix or by fuzzy name match. */
-export const searchRoutes = {
-  prefix: route({
-    name: 'search.prefix',
+export const searchRoutes = routeGroup('search', {
+  prefix: forward({
     by: Search_PrefixSearch,
     methods: write,
     path: '/v1/search',
-    query: {},
     request: body(SearchBody),
     response: json(Search_PrefixSearch.reply),
-    blocking: false,
-    paginated: false,
     security: search,
+    args: ({ body }) => ({ Prefix: body.Prefix, Context: body.Context }),
   }),
-  fuzzy: route({
-    name: 'search.fuzzy',
+  fuzzy: forward({
     by: Search_FuzzySearch,
     methods: write,
     path: '/v1/search/fuzzy',
-    query: {},
     request: body(FuzzySearchBody),
     response: json(Search_FuzzySearch.reply),
-    blocking: false,
-    paginated: false,
     security: search,
+    args: ({ body }) => ({ Text: body.Text, Context: body.Context }),
   }),
-} as const;
+});

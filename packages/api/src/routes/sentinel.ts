@@ -9,69 +9,49 @@ import {
   Sentinel_UpsertPolicies,
 } from '../rpc/sentinel.ts';
 import { list, str, struct } from '../schema.ts';
-import {
-  body,
-  emptyResponse,
-  json,
-  noBody,
-  policyBodyBytes,
-  read,
-  remove,
-  route,
-  type Security,
-  write,
-} from './route.ts';
-
-const reads: Security = { callers: 'user', bodyLimitBytes: 0, rate: 'read', audit: 'read' };
-const writes: Security = { callers: 'user', bodyLimitBytes: policyBodyBytes, rate: 'write', audit: 'write' };
-const reading = { methods: read, query: {}, request: noBody, blocking: true, paginated: false } as const;
-const changing = { query: {}, blocking: false, paginated: false, response: emptyResponse } as const;
+import { route, routeGroup } from './declare.ts';
+import { forward, found, listed } from './forward.ts';
+import { body, json, policyBodyBytes, remove, write } from './route.ts';
 
 /** HTTP route declarations for Sentinel admission policies. */
-export const sentinelRoutes = {
-  list: route({
-    ...reading,
-    name: 'sentinel.list',
+export const sentinelRoutes = routeGroup('sentinel', {
+  list: forward({
     by: Sentinel_ListPolicies,
     path: '/v1/sentinel/policies',
     response: json(list(SentinelPolicy)),
-    security: reads,
+    blocking: true,
+    result: (reply) => listed(reply.Policies),
   }),
-  get: route({
-    ...reading,
-    name: 'sentinel.get',
+  get: forward({
     by: Sentinel_GetPolicy,
     path: '/v1/sentinel/policy/:name',
     response: json(SentinelPolicy),
-    security: reads,
+    blocking: true,
+    args: ({ params }) => ({ Name: params.name }),
+    result: (reply) => found(reply.Policy, 'Sentinel policy not found'),
   }),
   put: route({
-    ...changing,
-    name: 'sentinel.put',
     by: Sentinel_UpsertPolicies,
-    methods: write,
     path: '/v1/sentinel/policy/:name',
     request: body(SentinelPolicy),
-    security: writes,
+    security: { bodyLimitBytes: policyBodyBytes },
   }),
   /** Serai extension: runs a policy against a stored job without saving it. `Report` is empty if the job passes. */
-  test: route({
-    ...changing,
-    name: 'sentinel.test',
+  test: forward({
     by: Sentinel_TestPolicy,
     methods: write,
     path: '/v1/sentinel/test',
     request: body(struct('SentinelTestRequest', { Name: str, Policy: str, JobID: str })),
     response: json(struct('SentinelTestResponse', { Report: str })),
-    security: { ...writes, rate: 'expensive', audit: 'read' },
+    security: { bodyLimitBytes: policyBodyBytes, rate: 'expensive' },
+    args: ({ body }) => body,
+    result: (reply) => ({ Report: reply.Report }),
+    meta: 'none',
   }),
-  delete: route({
-    ...changing,
-    name: 'sentinel.delete',
+  delete: forward({
     by: Sentinel_DeletePolicies,
     methods: remove,
     path: '/v1/sentinel/policy/:name',
-    request: noBody,
-    security: { ...writes, bodyLimitBytes: 0 },
+    args: ({ params }) => ({ Names: [params.name] }),
   }),
-} as const;
+});

@@ -11,23 +11,10 @@ import {
   ServiceRegistration_List,
 } from '../rpc/service.ts';
 import { list } from '../schema.ts';
+import { route, routeGroup } from './declare.ts';
+import { forward, found } from './forward.ts';
 import { bareFlag, text } from './query.ts';
-import { emptyResponse, type HttpMethod, json, noBody, read, remove, route, type Security } from './route.ts';
-
-const reading: Security = {
-  callers: 'user',
-  bodyLimitBytes: 0,
-  rate: 'read',
-  audit: 'read',
-};
-const blockingRead = {
-  methods: read,
-  query: {},
-  request: noBody,
-  blocking: true,
-  paginated: false,
-  security: reading,
-} as const;
+import { type HttpMethod, json, remove } from './route.ts';
 
 /** Serai extensions. Without them, a lookup returns what Nomad does: services of the provider `nomad`, without health. */
 const view = { provider: text, health: bareFlag };
@@ -36,67 +23,60 @@ const view = { provider: text, health: bareFlag };
 const anyMethod: readonly HttpMethod[] = ['GET', 'PUT', 'POST'];
 
 /** HTTP route declarations for service discovery. */
-export const serviceRoutes = {
+export const serviceRoutes = routeGroup('services', {
   list: route({
-    ...blockingRead,
-    name: 'services.list',
     by: ServiceRegistration_List,
     path: '/v1/services',
     query: { ...view, declared: bareFlag },
     response: json(list(ServiceRegistrationListStub)),
+    blocking: true,
   }),
   get: route({
-    ...blockingRead,
-    name: 'services.get',
     by: ServiceRegistration_GetService,
     path: '/v1/service/:name',
     query: { choose: text, passing: bareFlag, ...view },
     response: json(list(ServiceRegistration)),
+    blocking: true,
     paginated: true,
   }),
-  delete: route({
-    name: 'services.delete',
+  delete: forward({
     by: ServiceRegistration_DeleteByID,
     methods: remove,
     path: '/v1/service/:name/:id',
-    query: {},
-    request: noBody,
-    response: emptyResponse,
-    blocking: false,
-    paginated: false,
-    security: { ...reading, rate: 'write', audit: 'write' },
+    args: ({ params }) => ({ ID: params.id }),
   }),
   ofJob: route({
-    ...blockingRead,
-    name: 'services.of-job',
     by: Job_GetServiceRegistrations,
     path: '/v1/job/:id/services',
     query: view,
     response: json(list(ServiceRegistration)),
+    blocking: true,
   }),
-  ofAlloc: route({
-    ...blockingRead,
-    name: 'services.of-alloc',
+  ofAlloc: forward({
     by: Alloc_GetServiceRegistrations,
     path: '/v1/allocation/:id/services',
     response: json(list(ServiceRegistration)),
+    blocking: true,
+    args: ({ params }) => ({ AllocID: params.id }),
+    result: (reply) => found(reply.Services, 'alloc not found'),
   }),
-  checks: route({
-    ...blockingRead,
-    name: 'services.checks',
+  /** Served by the node that runs the allocation. */
+  checks: forward({
     by: ClientAllocations_Checks,
     path: '/v1/allocation/:id/checks',
-    blocking: false,
     response: json(CheckQueryResults),
+    args: ({ params }) => ({ AllocID: params.id }),
+    result: (reply) => reply.Results ?? {},
+    meta: 'none',
   }),
-  clientChecks: route({
-    ...blockingRead,
-    name: 'services.client-checks',
+  clientChecks: forward({
     by: ClientAllocations_Checks,
     methods: anyMethod,
     path: '/v1/client/allocation/:id/checks',
-    blocking: false,
     response: json(CheckQueryResults),
     cors: true,
+    args: ({ params }) => ({ AllocID: params.id }),
+    result: (reply) => reply.Results ?? {},
+    meta: 'none',
   }),
-} as const;
+});

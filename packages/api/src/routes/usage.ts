@@ -3,42 +3,69 @@
 
 import { UsageHistory, UsageRanking } from '../objects/usage.ts';
 import { Usage_Allocation, Usage_Job, Usage_Node, Usage_TopNodes, Usage_TopWorkloads } from '../rpc/usage.ts';
+import { routeGroup } from './declare.ts';
+import { forward } from './forward.ts';
 import { textOr, wholeOr } from './query.ts';
-import { json, noBody, read, route } from './route.ts';
+import { json } from './route.ts';
 
-const reading = {
-  methods: read,
-  request: noBody,
-  blocking: false,
-  paginated: false,
-  security: { callers: 'user', bodyLimitBytes: 0, rate: 'read', audit: 'read' },
-} as const;
 /** For requests that reach many nodes. */
-const security = { ...reading.security, rate: 'expensive' } as const;
-const history = { ...reading, query: { range: textOr('hour') }, response: json(UsageHistory) } as const;
+const security = { rate: 'expensive' } as const;
+const history = { query: { range: textOr('hour') }, response: json(UsageHistory) } as const;
 const ranking = {
-  ...reading,
+  security,
   query: { sort: textOr('memory'), limit: wholeOr(50) },
   response: json(UsageRanking),
-  security,
 } as const;
 
 /** HTTP route declarations for usage histories and for lists sorted by usage. All are Serai extensions. */
-export const usageRoutes = {
-  allocation: route({
+export const usageRoutes = routeGroup('usage', {
+  allocation: forward({
     ...history,
-    name: 'usage.allocation',
     by: Usage_Allocation,
     path: '/v1/usage/allocation/:id',
+    args: ({ params, query }) => ({ ID: params.id, Range: query.range, ViaNodeID: '' }),
+    result: (reply) => reply.History,
+    meta: 'none',
   }),
-  job: route({ ...history, name: 'usage.job', by: Usage_Job, path: '/v1/usage/job/:id', security }),
-  node: route({ ...history, name: 'usage.node', by: Usage_Node, path: '/v1/usage/node/:id' }),
-  jobs: route({ ...ranking, name: 'usage.jobs', by: Usage_TopWorkloads, path: '/v1/usage/jobs' }),
-  allocations: route({
+  job: forward({
+    ...history,
+    by: Usage_Job,
+    path: '/v1/usage/job/:id',
+    security,
+    args: ({ params, query }) => ({ ID: params.id, Range: query.range, ViaNodeID: '' }),
+    result: (reply) => reply.History,
+    meta: 'none',
+  }),
+  node: forward({
+    ...history,
+    by: Usage_Node,
+    path: '/v1/usage/node/:id',
+    args: ({ params, query }) => ({ ID: params.id, Range: query.range, ViaNodeID: '' }),
+    result: (reply) => reply.History,
+    meta: 'none',
+  }),
+  jobs: forward({
     ...ranking,
-    name: 'usage.allocations',
+    by: Usage_TopWorkloads,
+    path: '/v1/usage/jobs',
+    args: ({ query }) => ({ By: 'job', Sort: query.sort, Limit: query.limit, ViaNodeID: '' }),
+    result: (reply) => reply.Ranking,
+    meta: 'none',
+  }),
+  allocations: forward({
+    ...ranking,
     by: Usage_TopWorkloads,
     path: '/v1/usage/allocations',
+    args: ({ query }) => ({ By: 'allocation', Sort: query.sort, Limit: query.limit, ViaNodeID: '' }),
+    result: (reply) => reply.Ranking,
+    meta: 'none',
   }),
-  nodes: route({ ...ranking, name: 'usage.nodes', by: Usage_TopNodes, path: '/v1/usage/nodes' }),
-} as const;
+  nodes: forward({
+    ...ranking,
+    by: Usage_TopNodes,
+    path: '/v1/usage/nodes',
+    args: ({ query }) => ({ By: 'node', Sort: query.sort, Limit: query.limit, ViaNodeID: '' }),
+    result: (reply) => reply.Ranking,
+    meta: 'none',
+  }),
+});

@@ -12,105 +12,77 @@ import {
 } from '../rpc/host-volume.ts';
 import { GenericResponse } from '../rpc/method.ts';
 import { any, bool, list, ptr, str, struct } from '../schema.ts';
+import { route, routeGroup } from './declare.ts';
+import { forward, found, listed } from './forward.ts';
 import { flag, text } from './query.ts';
-import {
-  body,
-  emptyResponse,
-  json,
-  noBody,
-  putOnly,
-  read,
-  remove,
-  route,
-  type Security,
-  smallBodyBytes,
-} from './route.ts';
+import { body, json, putOnly, remove } from './route.ts';
 
 const VolumeBody = struct('HostVolumeCreateRequest', { Volume: ptr(HostVolume), PolicyOverride: bool });
 const VolumeResponse = struct('HostVolumeCreateResponse', { Volume: ptr(HostVolume), Warnings: str });
-const readsOne: Security = { callers: 'user', bodyLimitBytes: 0, rate: 'read', audit: 'read' };
-const writes: Security = { callers: 'user', bodyLimitBytes: smallBodyBytes, rate: 'write', audit: 'write' };
-const putting = {
-  methods: putOnly,
-  query: {},
-  request: body(VolumeBody),
-  response: json(VolumeResponse),
-  blocking: false,
-  paginated: false,
-  security: writes,
-} as const;
-const deleting = {
-  methods: remove,
-  request: noBody,
-  response: emptyResponse,
-  blocking: false,
-  paginated: false,
-  security: { ...writes, bodyLimitBytes: 0 },
-} as const;
-
-const reading = {
-  methods: read,
-  request: noBody,
-  blocking: true,
-  paginated: false,
-  security: { callers: 'user', here: 'list-volumes', bodyLimitBytes: 0, rate: 'read', audit: 'read' },
-} as const;
 
 /** HTTP route declarations for listing volumes and managing dynamic host volumes. */
-export const volumeRoutes = {
+export const volumeRoutes = routeGroup('volumes', {
   list: route({
-    ...reading,
-    name: 'volumes.list',
     path: '/v1/volumes',
-    paginated: true,
     query: { type: text, node_id: text, node_pool: text, plugin_id: text },
     response: json(list(any)),
+    blocking: true,
+    paginated: true,
+    security: { callers: 'user', here: 'list-volumes', bodyLimitBytes: 0, rate: 'read', audit: 'read' },
   }),
-  createHost: route({
-    ...putting,
-    name: 'volumes.create-host',
+  createHost: forward({
     by: HostVolume_Create,
+    methods: putOnly,
     path: '/v1/volume/host/create',
+    request: body(VolumeBody),
+    response: json(VolumeResponse),
+    args: ({ body }) => body,
+    result: ({ Volume, Warnings }) => ({ Volume, Warnings }),
   }),
-  registerHost: route({
-    ...putting,
-    name: 'volumes.register-host',
+  registerHost: forward({
     by: HostVolume_Register,
+    methods: putOnly,
     path: '/v1/volume/host/register',
+    request: body(VolumeBody),
+    response: json(VolumeResponse),
+    args: ({ body }) => body,
+    result: ({ Volume, Warnings }) => ({ Volume, Warnings }),
   }),
-  getHost: route({
-    ...reading,
-    name: 'volumes.get-host',
+  getHost: forward({
     by: HostVolume_Get,
     path: '/v1/volume/host/:id',
-    query: {},
     response: json(HostVolume),
-    security: readsOne,
+    blocking: true,
+    args: ({ params }) => ({ ID: params.id }),
+    result: (reply) => found(reply.Volume, 'volume not found'),
   }),
-  deleteHost: route({
-    ...deleting,
-    name: 'volumes.delete-host',
+  deleteHost: forward({
     by: HostVolume_Delete,
+    methods: remove,
     path: '/v1/volume/host/:id',
     query: { force: flag },
     // Nomad's CLI and Go client fail on an empty body.
     response: json(GenericResponse),
+    args: ({ params, query }) => ({ VolumeID: params.id, Force: query.force }),
   }),
-  claims: route({
-    ...reading,
-    name: 'volumes.claims',
+  claims: forward({
     by: TaskGroupHostVolumeClaim_List,
     path: '/v1/volumes/claims',
-    paginated: true,
     query: { job_id: text, task_group: text, volume_name: text },
     response: json(list(TaskGroupHostVolumeClaim)),
-    security: readsOne,
+    blocking: true,
+    paginated: true,
+    args: ({ query }) => ({
+      JobID: query.job_id ?? '',
+      TaskGroup: query.task_group ?? '',
+      VolumeName: query.volume_name ?? '',
+    }),
+    result: (reply) => listed(reply.Claims),
   }),
-  deleteClaim: route({
-    ...deleting,
-    name: 'volumes.delete-claim',
+  deleteClaim: forward({
     by: TaskGroupHostVolumeClaim_Delete,
+    methods: remove,
     path: '/v1/volumes/claim/:id',
-    query: {},
+    args: ({ params }) => ({ ClaimID: params.id }),
   }),
-} as const;
+});

@@ -4,6 +4,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type {
   BodyOf,
+  Forwarding,
   ParamsOf,
   PathOf,
   QueryOf,
@@ -110,26 +111,15 @@ export class Call<R extends Route = Route> {
 /** The function that handles the requests to one HTTP API route. */
 export type Handler<R extends Route> = (call: Call<R>) => Promise<Outcome> | Outcome;
 
-/** The handler functions for a group of HTTP API routes, by route name. A missing one is a type error. */
+/** The handlers for the routes of a group that do more than forward an RPC, by key. A missing one is a type error. */
 export type HandlersOf<Routes> = {
-  readonly [K in keyof Routes]: Routes[K] extends Route ? Handler<Routes[K]> : never;
+  readonly [K in keyof Routes as Routes[K] extends Forwarding ? never : K]: Routes[K] extends Route
+    ? Handler<Routes[K]>
+    : never;
 };
 
 /** An HTTP route paired with its handler. */
 export interface Entry {
   readonly route: Route;
   readonly handle: (call: Call) => Promise<Outcome> | Outcome;
-}
-
-/** Pairs each HTTP route of a group with the handler of the same name. */
-export function entriesOf<Routes extends Readonly<Record<string, Route>>>(
-  routes: Routes,
-  handlers: HandlersOf<Routes>,
-): Entry[] {
-  const byName = handlers as Readonly<Record<string, Entry['handle']>>;
-  return Object.entries(routes).map(([name, route]) => {
-    const handle = byName[name];
-    if (!handle) throw new Error(`route ${route.name} has no handler`);
-    return { route, handle };
-  });
 }

@@ -9,13 +9,7 @@ import {
   AgentTls_Status,
   millisecond,
   parseDuration,
-  Region_List,
   type routes,
-  Status_Leader,
-  Status_Members,
-  Status_Peers,
-  System_GarbageCollect,
-  System_ReconcileJobSummaries,
 } from '@serai/api';
 import { AppError } from '#base';
 import {
@@ -71,8 +65,6 @@ function workersOf(agent: AgentInfo): AgentWorkers {
 /** HTTP handlers for an agent's own status and operations. */
 export const agentHandlers: HandlersOf<typeof routes.agent> = {
   self: (call) => json(call.services.agent.self()),
-
-  members: async (call) => json(await call.services.rpc.call(Status_Members, call.read(), call)),
 
   servers: (call) => {
     const servers = call.services.agent.servers();
@@ -255,24 +247,5 @@ export const agentHandlers: HandlersOf<typeof routes.agent> = {
       contentType: prometheusType,
       headers: {},
     };
-  },
-};
-
-/** HTTP handlers for the cluster's leader and peers. */
-export const statusHandlers: HandlersOf<typeof routes.status> = {
-  leader: async (call) => json(await call.services.rpc.call(Status_Leader, call.read(), call)),
-  peers: async (call) => json((await call.services.rpc.call(Status_Peers, call.read(), call)) ?? []),
-  regions: async (call) => json((await call.services.rpc.call(Region_List, call.read(), call)) ?? []),
-};
-
-/** HTTP handlers for cluster maintenance, such as garbage collection. */
-export const systemHandlers: HandlersOf<typeof routes.system> = {
-  gc: async (call) => {
-    await call.services.rpc.call(System_GarbageCollect, call.read(), call);
-    return empty();
-  },
-  reconcileSummaries: async (call) => {
-    await call.services.rpc.call(System_ReconcileJobSummaries, call.read(), call);
-    return empty();
   },
 };

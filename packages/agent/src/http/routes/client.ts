@@ -2,11 +2,8 @@
 // Statistics of and actions on a client. The server finds the node and passes the call on.
 
 import {
-  ClientAllocations_GarbageCollect,
   ClientAllocations_GarbageCollectAll,
   ClientAllocations_Restart,
-  ClientAllocations_Signal,
-  ClientAllocations_Stats,
   ClientStats_Stats,
   NodeIdentity_Get,
   NodeIdentity_Renew,
@@ -64,21 +61,6 @@ export const clientHandlers: HandlersOf<typeof routes.client> = {
     return empty();
   },
 
-  allocStats: async (call) => {
-    const args = { ...call.read(), AllocID: call.params.id, Task: call.query.task ?? '' };
-    const reply = await call.services.rpc.call(ClientAllocations_Stats, args, call);
-    return json(reply.Stats);
-  },
-
-  allocGc: async (call) => {
-    await call.services.rpc.call(
-      ClientAllocations_GarbageCollect,
-      { ...call.read(), AllocID: call.params.id },
-      call,
-    );
-    return empty();
-  },
-
   allocRestart: async (call) => {
     const { TaskName = '', AllTasks = false } = call.body ?? {};
     if (TaskName !== '' && AllTasks)
@@ -100,11 +82,6 @@ export const clientHandlers: HandlersOf<typeof routes.client> = {
     if (Task === '' || Port === '') throw new AppError('invalid', 'must provide task name and port');
     const target = { AllocID: call.params.id, Task, Port, Tty: false, Cmd: [], JobID: '', Action: '' };
     return execOutcome(call, target, false);
-  },
-
-  allocSignal: async (call) => {
-    const args = { ...call.read(), AllocID: call.params.id, ...call.body };
-    return json(await call.services.rpc.call(ClientAllocations_Signal, args, call));
   },
 };
 

@@ -2,17 +2,12 @@
 // Handlers of the routes for CSI volumes, snapshots and plugins.
 
 import {
-  CSIPlugin_Get,
   CSIPlugin_List,
   CSISnapshot,
   type CSIVolume,
   CSIVolume_Create,
-  CSIVolume_CreateSnapshot,
   CSIVolume_Delete,
   CSIVolume_DeleteSnapshot,
-  CSIVolume_Deregister,
-  CSIVolume_Get,
-  CSIVolume_ListExternal,
   CSIVolume_ListSnapshots,
   CSIVolume_Register,
   CSIVolume_Unpublish,
@@ -23,17 +18,13 @@ import {
 import { AppError } from '#base';
 import type { Call, HandlersOf } from '../request/call.ts';
 import { empty, json } from '../response/outcome.ts';
-import { found, listed } from './found.ts';
+import { listed } from './found.ts';
 
 /** Secrets for a plugin that are not stored: `key=value,other=value`. */
 const secretsHeader = 'x-nomad-csi-secrets';
 
 /** HTTP handlers for CSI volumes, snapshots and plugins. */
 export const csiHandlers: HandlersOf<typeof routes.csi> = {
-  registerAll: async (call) => {
-    const args = { ...call.write(), Volumes: call.body.Volumes };
-    return empty(await call.services.rpc.call(CSIVolume_Register, args, call));
-  },
   register: async (call) => {
     const args = { ...call.write(), Volumes: named(call.body.Volumes, call.params.id) };
     return empty(await call.services.rpc.call(CSIVolume_Register, args, call));
@@ -42,14 +33,6 @@ export const csiHandlers: HandlersOf<typeof routes.csi> = {
     const args = { ...call.write(), Volumes: named(call.body.Volumes, call.params.id) };
     const reply = await call.services.rpc.call(CSIVolume_Create, args, call);
     return json({ Volumes: reply.Volumes }, reply);
-  },
-  get: async (call) => {
-    const reply = await call.services.rpc.call(CSIVolume_Get, { ...call.read(), ID: call.params.id }, call);
-    return found(reply.Volume, reply, 'volume not found');
-  },
-  deregister: async (call) => {
-    const args = { ...call.write(), VolumeIDs: [call.params.id], Force: call.query.force };
-    return empty(await call.services.rpc.call(CSIVolume_Deregister, args, call));
   },
   delete: async (call) => {
     const args = { ...call.write(), VolumeIDs: [call.params.id], Secrets: secretsOf(call) };
@@ -62,20 +45,10 @@ export const csiHandlers: HandlersOf<typeof routes.csi> = {
     const args = { ...call.write(), VolumeID: call.params.id, Claim };
     return empty(await call.services.rpc.call(CSIVolume_Unpublish, args, call));
   },
-  external: async (call) => {
-    const args = { ...call.read(), PluginID: call.query.plugin_id ?? '' };
-    const reply = await call.services.rpc.call(CSIVolume_ListExternal, args, call);
-    return json({ Volumes: reply.Volumes, NextToken: reply.NextToken }, reply);
-  },
   snapshots: async (call) => {
     const args = { ...call.read(), PluginID: call.query.plugin_id ?? '', Secrets: secretsOf(call) };
     const reply = await call.services.rpc.call(CSIVolume_ListSnapshots, args, call);
     return json({ Snapshots: reply.Snapshots, NextToken: reply.NextToken }, reply);
-  },
-  createSnapshot: async (call) => {
-    const args = { ...call.write(), Snapshots: call.body.Snapshots };
-    const reply = await call.services.rpc.call(CSIVolume_CreateSnapshot, args, call);
-    return json({ Snapshots: reply.Snapshots }, reply);
   },
   deleteSnapshot: async (call) => {
     const { plugin_id: PluginID = '', snapshot_id: ID = '' } = call.query;
@@ -88,10 +61,6 @@ export const csiHandlers: HandlersOf<typeof routes.csi> = {
     // There is no other type.
     const { type = 'csi' } = call.query;
     return type === 'csi' ? listed(reply.Plugins, reply) : json(null, reply);
-  },
-  plugin: async (call) => {
-    const reply = await call.services.rpc.call(CSIPlugin_Get, { ...call.read(), ID: call.params.id }, call);
-    return found(reply.Plugin, reply, 'plugin not found');
   },
 };
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-import { Eval_Allocations, Eval_Count, Eval_Delete, Eval_GetEval, Eval_List, type routes } from '@serai/api';
+import { Eval_Delete, Eval_List, type routes } from '@serai/api';
 import { AppError } from '#base';
 import type { HandlersOf } from '../request/call.ts';
 import { json } from '../response/outcome.ts';
-import { found, listed } from './found.ts';
+import { listed } from './found.ts';
 
 /**
  * Maximum number of evaluation IDs in one delete request, as many as Nomad puts in one log entry. Requests with more
@@ -36,22 +36,5 @@ export const evaluationHandlers: HandlersOf<typeof routes.evaluations> = {
       );
     const reply = await call.services.rpc.call(Eval_Delete, { ...call.write(), EvalIDs, Filter }, call);
     return json(reply, { Index: reply.Index });
-  },
-
-  count: async (call) => {
-    const reply = await call.services.rpc.call(Eval_Count, call.read(), call);
-    return json(reply, reply);
-  },
-
-  get: async (call) => {
-    const args = { ...call.read(), EvalID: call.params.id, IncludeRelated: call.query.related };
-    const reply = await call.services.rpc.call(Eval_GetEval, args, call);
-    return found(reply.Eval, reply, 'eval not found');
-  },
-
-  allocations: async (call) => {
-    const args = { ...call.read(), EvalID: call.params.id, IncludeRelated: false };
-    const reply = await call.services.rpc.call(Eval_Allocations, args, call);
-    return listed(reply.Allocations, reply);
   },
 };

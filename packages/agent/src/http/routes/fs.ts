@@ -2,7 +2,6 @@
 // Files and logs of an allocation.
 
 import {
-  FileSystem_List,
   FileSystem_Logs,
   FileSystem_Snapshot,
   FileSystem_Stat,
@@ -22,11 +21,6 @@ const tarType = 'application/x-tar';
 
 /** HTTP handlers for the files and logs of allocations. */
 export const fsHandlers: HandlersOf<typeof routes.fs> = {
-  list: async (call) => {
-    const args = { ...call.read(), AllocID: call.params.id, Path: call.query.path };
-    return json((await call.services.rpc.call(FileSystem_List, args, call)).Files ?? []);
-  },
-
   stat: async (call) => {
     const args = { ...call.read(), AllocID: call.params.id, Path: fileName(call.query.path) };
     return json((await call.services.rpc.call(FileSystem_Stat, args, call)).Info);

@@ -3,34 +3,24 @@ import {
   decode,
   type Input,
   type Job,
-  Job_Allocations,
-  Job_Deployments,
   Job_Deregister,
   Job_Dispatch,
   Job_Evaluate,
-  Job_Evaluations,
-  Job_GetActions,
   Job_GetJob,
   Job_GetJobSubmission,
   Job_GetJobVersions,
-  Job_LatestDeployment,
-  Job_List,
   Job_Plan,
   Job_Register,
   Job_Restart,
   Job_Revert,
   Job_RunTask,
   Job_Stable,
-  Job_Statuses,
-  Job_Summary,
   Job_TagVersion,
   Job_Validate,
   type JobRegisterBody,
   type JobSpec,
   JobSubmission,
   make,
-  Periodic_Force,
-  type RequestOf,
   type routes,
   type Static,
   type WriteRequest,
@@ -43,17 +33,10 @@ import type { Call, HandlersOf } from '../request/call.ts';
 import { json, type Meta, type Outcome } from '../response/outcome.ts';
 import { findAction } from './action-target.ts';
 import { execOutcome } from './exec.ts';
-import { found, listed, notFound } from './found.ts';
+import { found, notFound } from './found.ts';
 
 /** HTTP handlers for jobs in the Nomad-compatible API. */
 export const jobHandlers: HandlersOf<typeof routes.jobs> = {
-  list: async (call) => {
-    const { meta, sort: Sort = '' } = call.query;
-    const Fields = meta ? { Meta: true } : null;
-    const reply = await call.services.rpc.call(Job_List, { ...call.read(), Fields, Sort }, call);
-    return listed(reply.Jobs, reply);
-  },
-
   register: (call) => register(call, undefined),
   update: (call) => register(call, call.params.id),
 
@@ -85,11 +68,6 @@ export const jobHandlers: HandlersOf<typeof routes.jobs> = {
     const { job, write } = await prepare(call, spec, body, { needsId: false });
     const reply = await call.services.rpc.call(Job_Validate, { ...write, Job: job }, call);
     return await withKeyProblems(reply, call.body);
-  },
-
-  get: async (call) => {
-    const reply = await call.services.rpc.call(Job_GetJob, jobRead(call), call);
-    return found(reply.Job, reply, 'job not found');
   },
 
   deregister: async (call) => {
@@ -134,15 +112,6 @@ export const jobHandlers: HandlersOf<typeof routes.jobs> = {
     return { kind: 'json', value: reply, meta: reply, large };
   },
 
-  actions: async (call) => {
-    const reply = await call.services.rpc.call(
-      Job_GetActions,
-      { ...call.read(), JobID: call.params.id },
-      call,
-    );
-    return json(reply.Actions ?? [], reply);
-  },
-
   action: async (call) => {
     const { action = '', allocID = '', group = '', task = '', tty, ws_handshake } = call.query;
     if (action === '') throw new AppError('invalid', 'must provide the name of an action: add action=<name>');
@@ -152,33 +121,6 @@ export const jobHandlers: HandlersOf<typeof routes.jobs> = {
       { tty, JobID: wanted.JobID, Action: action, find: (token) => findAction(call, wanted, token) },
       ws_handshake,
     );
-  },
-
-  allocations: async (call) => {
-    const args = { ...jobRead(call), All: call.query.all };
-    const reply = await call.services.rpc.call(Job_Allocations, args, call);
-    return listed(reply.Allocations, reply);
-  },
-
-  evaluations: async (call) => {
-    const reply = await call.services.rpc.call(Job_Evaluations, jobRead(call), call);
-    return listed(reply.Evaluations, reply);
-  },
-
-  deployments: async (call) => {
-    const args = { ...jobRead(call), All: call.query.all };
-    const reply = await call.services.rpc.call(Job_Deployments, args, call);
-    return listed(reply.Deployments, reply);
-  },
-
-  deployment: async (call) => {
-    const reply = await call.services.rpc.call(Job_LatestDeployment, jobRead(call), call);
-    return json(reply.Deployment, reply);
-  },
-
-  summary: async (call) => {
-    const reply = await call.services.rpc.call(Job_Summary, jobRead(call), call);
-    return found(reply.JobSummary, reply, 'job not found');
   },
 
   plan: async (call) => {
@@ -272,36 +214,7 @@ export const jobHandlers: HandlersOf<typeof routes.jobs> = {
     const reply = await call.services.rpc.call(Job_TagVersion, args, call);
     return json(reply, { Index: reply.Index });
   },
-
-  untag: async (call) => {
-    const { id: JobID, tag: Name } = call.params;
-    const args = { ...call.write(), JobID, Name, Version: 0, Tag: null };
-    const reply = await call.services.rpc.call(Job_TagVersion, args, call);
-    return json(reply, { Index: reply.Index });
-  },
-
-  statuses: (call) => statuses(call, { Jobs: null, IncludeChildren: call.query.include_children }),
-  selectedStatuses: (call) =>
-    statuses(call, {
-      Jobs: call.body?.Jobs ?? null,
-      IncludeChildren: call.query.include_children || (call.body?.IncludeChildren ?? false),
-    }),
-
-  periodicForce: async (call) => {
-    const args = { ...call.write(), JobID: call.params.id };
-    const reply = await call.services.rpc.call(Periodic_Force, args, call);
-    return json(reply, { Index: reply.Index });
-  },
 };
-
-async function statuses(
-  call: Pick<Call<typeof routes.jobs.statuses>, 'read' | 'services' | 'signal' | 'query'>,
-  wanted: Pick<RequestOf<typeof Job_Statuses>, 'Jobs' | 'IncludeChildren'>,
-): Promise<Outcome> {
-  const { sort: Sort = '' } = call.query;
-  const reply = await call.services.rpc.call(Job_Statuses, { ...call.read(), ...wanted, Sort }, call);
-  return listed(reply.Jobs, reply);
-}
 
 async function newestVersion(call: JobCall & Pick<Call, 'services' | 'signal'>): Promise<number> {
   const { Job: job } = await call.services.rpc.call(Job_GetJob, jobRead(call), call);

@@ -1,24 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-import {
-  Keyring_Delete,
-  Keyring_GetConfig,
-  Keyring_List,
-  Keyring_ListPublic,
-  Keyring_Rotate,
-  type routes,
-} from '@serai/api';
+import { Keyring_GetConfig, Keyring_ListPublic, Keyring_Rotate, type routes } from '@serai/api';
 import { AppError } from '#base';
 import type { HandlersOf } from '../request/call.ts';
 import { json, type Outcome } from '../response/outcome.ts';
-import { listed } from './found.ts';
 
 /** HTTP handlers for the root encryption keys. */
 export const keyringHandlers: HandlersOf<typeof routes.keyring> = {
-  list: async (call) => {
-    const reply = await call.services.rpc.call(Keyring_List, call.read(), call);
-    return listed(reply.Keys, reply);
-  },
-
   rotate: async (call) => {
     const { algo, algorithm, full, publish_time: publishTime } = call.query;
     const args = {
@@ -31,12 +18,6 @@ export const keyringHandlers: HandlersOf<typeof routes.keyring> = {
     // Nomad returns no index for a new key. Its clients use it in a blocking list query, which would otherwise hang.
     const Key = reply.Key && { ...reply.Key, CreateIndex: 0, ModifyIndex: 0 };
     return json({ ...reply, Key }, { Index: reply.Index });
-  },
-
-  delete: async (call) => {
-    const args = { ...call.write(), KeyID: call.params.id, Force: call.query.force };
-    const reply = await call.services.rpc.call(Keyring_Delete, args, call);
-    return json(reply, { Index: reply.Index });
   },
 };
 

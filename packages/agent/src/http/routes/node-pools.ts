@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import {
   type NodePool,
-  NodePool_DeleteNodePools,
   NodePool_GetNodePool,
   NodePool_List,
   NodePool_ListJobs,
@@ -50,12 +49,6 @@ export const nodePoolHandlers: HandlersOf<typeof routes.nodePools> = {
 
   create: (call) => put(call, undefined),
   put: (call) => put(call, call.params.name),
-
-  delete: async (call) => {
-    const args = { ...call.write(), Names: [call.params.name] };
-    const { Index } = await call.services.rpc.call(NodePool_DeleteNodePools, args, call);
-    return empty({ Index });
-  },
 };
 
 async function put(

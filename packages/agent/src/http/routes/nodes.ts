@@ -1,14 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 import {
-  ACL_CreateClientIntroductionToken,
   type DrainStrategy,
   type Node,
-  Node_Deregister,
-  Node_Evaluate,
   Node_GetAllocs,
   Node_GetNode,
   Node_List,
-  Node_Remove,
   Node_UpdateDrain,
   Node_UpdateEligibility,
   type routes,
@@ -45,21 +41,6 @@ export const nodeHandlers: HandlersOf<typeof routes.nodes> = {
     return listed(reply.Allocs && allWithLegacyFields(reply.Allocs), reply);
   },
 
-  introduce: async (call) => {
-    const reply = await call.services.rpc.call(
-      ACL_CreateClientIntroductionToken,
-      { ...call.write(), ...call.body },
-      call,
-    );
-    return json({ JWT: reply.JWT }, { Index: reply.Index });
-  },
-
-  evaluate: async (call) => {
-    const args = { ...call.write(), NodeID: call.params.id };
-    const reply = await call.services.rpc.call(Node_Evaluate, args, call);
-    return json(reply, { Index: reply.Index });
-  },
-
   drain: async (call) => {
     const { NodeID, DrainSpec, MarkEligible, Meta } = call.body;
     checkId(NodeID, call.params.id);
@@ -94,17 +75,6 @@ export const nodeHandlers: HandlersOf<typeof routes.nodes> = {
       { ...call.write(), NodeID: call.params.id, Eligibility, NodeEvent: null, UpdatedAt: 0 },
       call,
     );
-    return json(reply, { Index: reply.Index });
-  },
-
-  purge: async (call) => {
-    const args = { ...call.write(), NodeID: call.params.id };
-    const reply = await call.services.rpc.call(Node_Deregister, args, call);
-    return json(reply, { Index: reply.Index });
-  },
-
-  removeMachine: async (call) => {
-    const reply = await call.services.rpc.call(Node_Remove, { ...call.write(), ...call.body }, call);
     return json(reply, { Index: reply.Index });
   },
 };

@@ -5,20 +5,14 @@ import {
   make,
   Operator_AutopilotGetConfiguration,
   Operator_AutopilotSetConfiguration,
-  Operator_EtcdStatus,
-  Operator_EtcdUpgrade,
   Operator_Import,
-  Operator_RaftGetConfiguration,
   Operator_RaftRemovePeerByAddress,
   Operator_RaftRemovePeerByID,
-  Operator_SchedulerGetConfiguration,
   Operator_SchedulerSetConfiguration,
   Operator_ServerHealth,
   Operator_SnapshotRestore,
   Operator_SnapshotSave,
   Operator_TransferLeadershipToPeer,
-  Operator_UpgradeCheckVaultWorkloadIdentity,
-  Posture_Report,
   type routes,
   type SnapshotSaveResponse,
 } from '@serai/api';
@@ -26,16 +20,10 @@ import { AppError } from '#base';
 import { frameError, type RpcStream } from '#rpc';
 import type { HandlersOf } from '../request/call.ts';
 import { empty, json } from '../response/outcome.ts';
-import { found } from './found.ts';
 import { uploaded } from './upload.ts';
 
 /** HTTP handlers for cluster administration under `/v1/operator`. */
 export const operatorHandlers: HandlersOf<typeof routes.operator> = {
-  raftConfiguration: async (call) => {
-    const reply = await call.services.rpc.call(Operator_RaftGetConfiguration, call.read(), call);
-    return json(reply, { Index: reply.Index });
-  },
-
   raftRemovePeer: async (call) => {
     const { id: ID = '', address: Address = '' } = call.query;
     if (ID === '' && Address === '')
@@ -59,13 +47,6 @@ export const operatorHandlers: HandlersOf<typeof routes.operator> = {
     return json(reply, { Index: reply.Index });
   },
 
-  etcdStatus: async (call) => json(await call.services.rpc.call(Operator_EtcdStatus, call.read(), call)),
-
-  etcdUpgrade: async (call) => {
-    await call.services.rpc.call(Operator_EtcdUpgrade, call.write(), call);
-    return empty();
-  },
-
   autopilotConfiguration: async (call) => {
     const config = await call.services.rpc.call(Operator_AutopilotGetConfiguration, call.read(), call);
     return json({
@@ -82,11 +63,6 @@ export const operatorHandlers: HandlersOf<typeof routes.operator> = {
     return json(await call.services.rpc.call(Operator_AutopilotSetConfiguration, args, call));
   },
 
-  posture: async (call) => {
-    const reply = await call.services.rpc.call(Posture_Report, call.read(), call);
-    return found(reply.Report, reply, 'posture report not found');
-  },
-
   autopilotHealth: async (call) => {
     const reply = await call.services.rpc.call(Operator_ServerHealth, call.read(), call);
     const Servers = (reply.Servers ?? []).map((server) => ({
@@ -94,16 +70,6 @@ export const operatorHandlers: HandlersOf<typeof routes.operator> = {
       LastContact: formatDuration(server.LastContact),
     }));
     return { kind: 'json', value: { ...reply, Servers }, status: reply.Healthy ? 200 : 429 };
-  },
-
-  vaultUpgradeCheck: async (call) => {
-    const reply = await call.services.rpc.call(Operator_UpgradeCheckVaultWorkloadIdentity, call.read(), call);
-    return json(reply, reply);
-  },
-
-  schedulerConfiguration: async (call) => {
-    const reply = await call.services.rpc.call(Operator_SchedulerGetConfiguration, call.read(), call);
-    return json(reply, reply);
   },
 
   setSchedulerConfiguration: async (call) => {

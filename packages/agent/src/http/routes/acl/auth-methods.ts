@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import {
-  ACL_DeleteAuthMethods,
   ACL_GetAuthMethod,
-  ACL_ListAuthMethods,
   ACL_Login,
-  ACL_OIDCAuthURL,
   ACL_OIDCCompleteAuth,
   ACL_UpsertAuthMethods,
   type ACLAuthMethod,
@@ -13,17 +10,12 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import type { Call, HandlersOf } from '../../request/call.ts';
-import { empty, json, type Outcome } from '../../response/outcome.ts';
-import { found, listed } from '../found.ts';
+import { json, type Outcome } from '../../response/outcome.ts';
+import { found } from '../found.ts';
 import { authMethodResponse, tokenResponse } from './responses.ts';
 
 /** HTTP handlers for ACL auth methods. */
 export const aclAuthMethodHandlers: HandlersOf<typeof routes.aclAuthMethods> = {
-  list: async (call) => {
-    const reply = await call.services.rpc.call(ACL_ListAuthMethods, call.read(), call);
-    return listed(reply.AuthMethods, reply);
-  },
-
   create: (call) => put(call),
 
   get: async (call) => {
@@ -38,12 +30,6 @@ export const aclAuthMethodHandlers: HandlersOf<typeof routes.aclAuthMethods> = {
       throw new AppError('invalid', 'ACL auth-method name does not match request path');
     }
     return put(call);
-  },
-
-  delete: async (call) => {
-    const args = { ...call.write(), Names: [call.params.name] };
-    const { Index } = await call.services.rpc.call(ACL_DeleteAuthMethods, args, call);
-    return empty({ Index });
   },
 };
 
@@ -61,9 +47,6 @@ export const loginHandlers: HandlersOf<typeof routes.login> = {
     const reply = await call.services.rpc.call(ACL_Login, { ...call.write(), ...call.body }, call);
     return json(reply.ACLToken && tokenResponse(reply.ACLToken), { Index: reply.Index });
   },
-
-  oidcAuthUrl: async (call) =>
-    json(await call.services.rpc.call(ACL_OIDCAuthURL, { ...call.write(), ...call.body }, call)),
 
   oidcCompleteAuth: async (call) => {
     const reply = await call.services.rpc.call(ACL_OIDCCompleteAuth, { ...call.write(), ...call.body }, call);

@@ -6,7 +6,6 @@ import {
   ACL_CreateSession,
   ACL_EndSession,
   ACL_ExchangeOneTimeToken,
-  ACL_ListSessions,
   ACL_Login,
   ACL_OIDCCompleteAuth,
   type routes,
@@ -14,7 +13,6 @@ import {
 import { AppError } from '#base';
 import type { Call, HandlersOf } from '../../request/call.ts';
 import { empty } from '../../response/outcome.ts';
-import { listed } from '../found.ts';
 
 type SignIn = Pick<Call<typeof routes.sessions.create>, 'body' | 'services' | 'signal' | 'write'>;
 
@@ -32,20 +30,9 @@ export const sessionHandlers: HandlersOf<typeof routes.sessions> = {
     return { kind: 'json', value: Session, meta: { Index }, session };
   },
 
-  list: async (call) => {
-    const reply = await call.services.rpc.call(ACL_ListSessions, call.read(), call);
-    return listed(reply.Sessions, reply);
-  },
-
   leave: async (call) => {
     const { Index } = await call.services.rpc.call(ACL_EndSession, { ...call.write(), ID: '' }, call);
     return { ...empty({ Index }), session: { secret: '', seconds: 0, root: '' } };
-  },
-
-  end: async (call) => {
-    const args = { ...call.write(), ID: call.params.id };
-    const { Index } = await call.services.rpc.call(ACL_EndSession, args, call);
-    return empty({ Index });
   },
 };
 

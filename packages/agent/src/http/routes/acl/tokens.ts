@@ -1,20 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 import {
   ACL_Bootstrap,
-  ACL_DeleteTokens,
   ACL_ExchangeOneTimeToken,
   ACL_GetToken,
-  ACL_ListTokens,
   ACL_ResolveToken,
-  ACL_UpsertOneTimeToken,
   ACL_UpsertTokens,
   type ACLToken,
   type routes,
 } from '@serai/api';
 import { AppError } from '#base';
 import type { Call, HandlersOf } from '../../request/call.ts';
-import { empty, json, type Outcome } from '../../response/outcome.ts';
-import { found, listed } from '../found.ts';
+import { json, type Outcome } from '../../response/outcome.ts';
+import { found } from '../found.ts';
 import { tokenResponse } from './responses.ts';
 
 const notFound = 'ACL token not found';
@@ -27,23 +24,12 @@ export const aclTokenHandlers: HandlersOf<typeof routes.aclTokens> = {
     return json((Tokens ?? []).map(tokenResponse)[0] ?? null, { Index });
   },
 
-  list: async (call) => {
-    const args = { ...call.read(), GlobalOnly: call.query.global };
-    const reply = await call.services.rpc.call(ACL_ListTokens, args, call);
-    return listed(reply.Tokens, reply);
-  },
-
   create: (call) => put(call),
 
   self: async (call) => {
     const args = call.read();
     const reply = await call.services.rpc.call(ACL_ResolveToken, { ...args, SecretID: args.AuthToken }, call);
     return found(reply.Token && tokenResponse(reply.Token), reply, notFound);
-  },
-
-  oneTime: async (call) => {
-    const reply = await call.services.rpc.call(ACL_UpsertOneTimeToken, call.write(), call);
-    return json(reply, { Index: reply.Index });
   },
 
   exchange: async (call) => {
@@ -63,23 +49,6 @@ export const aclTokenHandlers: HandlersOf<typeof routes.aclTokens> = {
       throw new AppError('invalid', 'ACL token accessor does not match request path');
     }
     return put(call);
-  },
-
-  delete: async (call) => {
-    const args = {
-      ...call.write(),
-      AccessorIDs: [call.params.accessor],
-      Cascade: call.query.cascade === true,
-    };
-    const { Index } = await call.services.rpc.call(ACL_DeleteTokens, args, call);
-    return empty({ Index });
-  },
-
-  deleteOfUser: async (call) => {
-    const { user: User = '', cascade } = call.query;
-    const args = { ...call.write(), AccessorIDs: null, User, Cascade: cascade === true };
-    const { Index } = await call.services.rpc.call(ACL_DeleteTokens, args, call);
-    return empty({ Index });
   },
 };
 

@@ -2,7 +2,7 @@
 // Disaster recovery for a stopped server whose etcd has lost its quorum or cannot read its log.
 
 import { existsSync } from 'node:fs';
-import { rename } from 'node:fs/promises';
+import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '#base';
 import {
@@ -56,8 +56,13 @@ export async function recoverState(
       ...dependencies,
       certificate: () => undefined,
     });
-    if (await managed.recover()) return { index: await stateIndex(options) };
-    return await fromDatabase(options, location, dependencies);
+    const isLogReadable = await managed.recover();
+    // After a crash, etcd's recovery drops the last entries from its log although its database has them. A member that
+    // joined later would replay that log, and silently get another state. A new etcd has a log that matches.
+    const { index, kept } = await fromDatabase(options, location, dependencies);
+    if (!isLogReadable) return { index, kept };
+    await rm(kept, { recursive: true });
+    return { index };
   } finally {
     lock.release();
   }
@@ -68,7 +73,7 @@ async function fromDatabase(
   options: RecoveryOptions,
   location: { readonly region: string; readonly serverId: string; readonly directory: string },
   dependencies: OfflineStateDependencies,
-): Promise<StateRecovery> {
+): Promise<Required<StateRecovery>> {
   const now = join(location.directory, managedDirectory);
   const stamp = dependencies.clock.nowMs();
   const kept = `${now}.unreadable-${stamp}`;

@@ -115,3 +115,18 @@ scenario('a lost machine is removed by its name after a replacement has taken it
   await machines.untilHealthy(m3);
   await untilSays(m3, 'serai attention', /No issues/);
 });
+
+scenario(
+  'a server that started without a quorum joins one that is recovered later',
+  true,
+  async (machines) => {
+    const [m1, , m3] = machines.all;
+    for (const place of machines.all) await place.switchOff();
+    await m1.switchOn();
+    await untilSays(m1, 'serai up; serai attention', /m1 has no quorum/);
+    await m3.switchOn();
+    await ok(m3, 'serai server recover-state -alone && serai up');
+    await untilSays(m3, 'serai var put -force side name=recovered && echo written', /^written$/m);
+    await untilSays(m1, 'serai var get -item=name side', /^recovered\s*$/);
+  },
+);

@@ -213,8 +213,9 @@ export class AllocServices {
     // Requests to another task's published service may pass through this task.
     const isConcerned = (each: PlannedService): boolean =>
       each.task === task || each.task === undefined || publicationOf(each) !== undefined;
-    if (task !== undefined && (this.#served.stage() !== 'serving' || !this.#planned.some(isConcerned)))
-      return;
+    // Without a service, it may have callers through an alias.
+    const hasCallers = this.#planned.length === 0 || this.#planned.some(isConcerned);
+    if (task !== undefined && (this.#served.stage() !== 'serving' || !hasCallers)) return;
     const before = this.#registered;
     this.evaluate();
     const leaving = (): ServiceRegistration[] => this.#leaving(before);

@@ -17,7 +17,7 @@ import { ingressPortKey, ingressSettingsRow, type StateReader, serviceTarget, ty
 import { type Candidate, candidateOf, lostCandidates } from '../services/backends.ts';
 
 /** The kinds of second-best backends, best first. */
-const fallbacks = ['stale', 'degraded'] as const;
+const fallbacks = ['degraded', 'stale'] as const;
 
 interface BackendOptions {
   readonly publication: Pick<IngressPublication, 'protocol'>;

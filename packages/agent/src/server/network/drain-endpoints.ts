@@ -11,7 +11,7 @@ import { queryMetaAt } from '../core/query.ts';
 import { meshVersionsOfAlloc } from '../mesh/versions.ts';
 import { candidateOf, chooseBackends } from '../services/backends.ts';
 import type { NetworkContext } from './context.ts';
-import { namesOf, offersFor } from './name-backends.ts';
+import { namesOf, offersFor, servedNames } from './name-backends.ts';
 
 /** Timeout in milliseconds for another server to confirm that its nodes have applied a change of the cluster network. */
 const appliedTimeoutMs = 7_000;
@@ -41,7 +41,9 @@ export function networkDrainEndpoints(context: NetworkContext): readonly Endpoin
       if (alloc?.NodeID !== NodeID)
         throw new AppError('denied', `Permission denied: allocation "${AllocID}" is not on this node`);
       const IsLast = !hasAlternative(state, alloc);
-      if (!IsLast && state.countByIndex('networkAddresses', 'alloc', AllocID) > 0) {
+      const [row] = state.byIndex('networkAddresses', 'alloc', AllocID);
+      // While a name still leads to it, its deregistration may be under way.
+      if (!IsLast && row && !servedNames(state, row).Ready?.length) {
         const signal = AbortSignal.any([rpc.signal, stopping]);
         const args = make(Network_AwaitApplied.request, { Region: options.region, Topic: alloc.Namespace });
         const others = servers.livePeers.map((peer) =>

@@ -20,7 +20,7 @@ import {
 } from '../services/backends.ts';
 
 /** How long after the new holder of a role the old one may notice its loss, in milliseconds. */
-const roleOverlapMs = 60_000;
+const roleOverlapMs = 30_000;
 
 /** What an allocation could serve, regardless of the other instances. */
 interface Offer {
@@ -80,10 +80,15 @@ function offersIn(state: StateReader, namespace: string): (name: string) => read
   for (const row of state.byIndex('networkAddresses', 'namespace', namespace))
     for (const name of namesOf(row)) rows.get(name)?.push(row) ?? rows.set(name, [row]);
   const known = new Map<string, readonly Offer[]>();
+  const ofRow = new Map<NetworkAddressRow, Offer>();
+  const offer = (row: NetworkAddressRow): Offer => {
+    const found = ofRow.get(row) ?? offerOf(state, row);
+    ofRow.set(row, found);
+    return found;
+  };
   return (name) => {
     const offers =
-      known.get(name) ??
-      (rows.get(name) ?? []).map((row) => offerOf(state, row)).filter(({ names }) => names.has(name));
+      known.get(name) ?? (rows.get(name) ?? []).map(offer).filter(({ names }) => names.has(name));
     known.set(name, offers);
     return offers;
   };
@@ -121,12 +126,9 @@ function isSuperseded(state: StateReader, own: Offer, name: string, others: read
   const [holder, ...more] = others.flatMap(({ candidates }) => named(candidates, name));
   const [former] = named(own.candidates, name);
   if (!holder || !former || more.length > 0 || former.readiness === 'draining') return false;
-  if (state.get('serviceChecks', holder.service.ID)?.TookOver) return true;
-  if (isServing(former.readiness)) return false;
+  const { TookOver, PromotedMs = 0 } = state.get('serviceChecks', holder.service.ID) ?? {};
   const lostMs = state.get('serviceChecks', former.service.ID)?.ServedUntilMs ?? Number.POSITIVE_INFINITY;
-  return holder.checks.some(
-    ({ Readiness, Since = '' }) => Readiness && Date.parse(Since) > lostMs - roleOverlapMs,
-  );
+  return TookOver || (former.readiness === 'standby' && PromotedMs > lostMs - roleOverlapMs);
 }
 
 /** Returns the names that lead to an allocation, and those that have moved on from it. */

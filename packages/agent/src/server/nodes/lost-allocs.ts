@@ -33,7 +33,8 @@ const isOnlyLost = (alloc: Allocation): boolean =>
   alloc.NextAllocation === '' &&
   !alloc.DesiredTransition.Migrate;
 
-const isExpelled = ({ StatusDescription }: Node): boolean =>
+/** Whether a node was revoked or reset. */
+export const isExpelled = ({ StatusDescription }: Node): boolean =>
   StatusDescription === nodeDescriptions.revoked || StatusDescription === nodeDescriptions.reset;
 
 /** Whether an allocation was lost with its node, and would continue if that returned now. */
@@ -106,8 +107,11 @@ function isStillWanted(state: StateReader, alloc: Allocation, ran: Job): boolean
   );
 }
 
-/** A replacement that had to wait for capacity does not name its predecessor, and may have ended since. */
-function isReplaced(state: StateReader, alloc: Allocation): boolean {
+/**
+ * Whether another allocation has taken a lost one's place. One that had to wait for capacity does not name its
+ * predecessor, and may have ended since.
+ */
+export function isReplaced(state: StateReader, alloc: Allocation): boolean {
   const job = state.job(alloc.Namespace, alloc.JobID);
   // A system allocation can only be replaced on its own node.
   if (job?.Type === 'system') return false;

@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import {
+  Alloc_Stop,
   type Allocation,
   Ingress_GetView,
   Job_Overview,
@@ -54,7 +55,11 @@ async function start(t: TestContext, states: readonly string[], { isRole = false
     Datacenter: 'edge',
     Attributes: { ...Attributes, 'serai.ingress': 'true' },
   });
-  const nodes = await Promise.all(states.map(() => cluster.addNode({ NodeResources })));
+  const nodes = await Promise.all(
+    states.map(() =>
+      cluster.addNode({ NodeResources, Attributes: { ...Attributes, 'serai.version': '0.5.0' } }),
+    ),
+  );
   await cluster.run(mockJob({ ID: 'app', TaskGroups: [group(states.length)] }));
   await cluster.advance(60_000);
   const allocs = nodes.map(({ id }) =>
@@ -71,9 +76,9 @@ async function start(t: TestContext, states: readonly string[], { isRole = false
     );
   });
   const report = async (at: number, state: string): Promise<void> => {
-    const Pending = state === 'pending';
+    const [Pending, Starting] = [state === 'pending' || state === 'starting', state === 'starting'];
     const check = { ID: `up-${at}`, Name: 'up', Type: 'tcp', Output: '', Since: cluster.clock.nowIso() };
-    const Checks = [{ ...check, Status: Pending ? 'critical' : state, Pending, Readiness: isRole }];
+    const Checks = [{ ...check, Status: Pending ? 'critical' : state, Pending, Starting, Readiness: isRole }];
     const service = mockRegistration(allocs[at] as Allocation, {
       ServiceName: 'db',
       Address: addresses[at] as string,
@@ -162,8 +167,26 @@ test("a lost node's instance serves only while no other does", async (t) => {
     mockJob({ ID: 'app', TaskGroups: [group(2), mockTaskGroup({ Name: 'other', Count: 0 })] }),
   );
   assert.deepEqual(await backends(), everywhere(0), 'a release of another group');
+  await report(1, 'warning');
+  assert.deepEqual(await backends(), everywhere(1), 'a fresh warning is better than a stale pass');
   await report(1, 'passing');
-  assert.deepEqual([await backends(), await superseded()], [everywhere(1), [0]]);
+  assert.deepEqual([await backends(), await superseded()], [everywhere(1), []], 'it was not replaced');
+  await cluster.call(Alloc_Stop, { AllocID: allocs[0]?.ID ?? '' });
+  assert.deepEqual(await superseded(), [0]);
+  await report(1, 'critical');
+  assert.deepEqual(await backends(), everywhere());
+});
+
+test('an instance that continues after its node returns has no gap, unless its container has restarted', async (t) => {
+  const { cluster, nodes, allocs, backends, report } = await start(t, ['passing', 'critical']);
+  nodes[0]?.goSilent();
+  await cluster.until(() => cluster.state.alloc(allocs[0]?.ID ?? '')?.ClientStatus === 'lost', 60_000);
+  await nodes[0]?.wake();
+  assert.deepEqual(await backends(), everywhere(0));
+  await report(0, 'pending');
+  assert.deepEqual(await backends(), everywhere(0));
+  await report(0, 'starting');
+  assert.deepEqual(await backends(), everywhere());
 });
 
 test("an agent's restart ends no connection and moves no session of the ingress", async (t) => {
@@ -185,6 +208,7 @@ test('a new primary supersedes one whose agent is stopped, also after that agent
   await cluster.advance(90_000);
   await setAgent(0, 'running');
   await report(0, 'pending');
+  assert.deepEqual(await backends(), everywhere(1));
   await report(0, 'critical');
   assert.deepEqual([await backends(), await superseded()], [everywhere(1), [0]]);
 });
@@ -208,6 +232,8 @@ test('a readiness check that sheds load keeps its connections', async (t) => {
   await setAgent(0, 'running');
   await cluster.advance(90_000);
   await report(0, 'critical');
+  // A restarted agent reports the same status with a new time.
+  await report(1, 'passing');
   assert.deepEqual([await backends(), await superseded()], [everywhere(1), []]);
 });
 

@@ -6,6 +6,7 @@
 
 import { type Allocation, type ServiceCheckState, type ServiceRegistration, zeroTime } from '@serai/api';
 import {
+  clusterNamesOf,
   findTaskGroup,
   isAgentSilent,
   isServing,
@@ -15,6 +16,7 @@ import {
   tasksUpdated,
 } from '#model';
 import { findCertSubject, jobKey, type StateReader, type WatchSet } from '#state';
+import { isExpelled, isReplaced } from '../nodes/lost-allocs.ts';
 import { failingNodeChecks, withServiceHealth } from './service-instances.ts';
 
 /** A service instance that might get connections. */
@@ -51,20 +53,23 @@ function isRevoked(state: StateReader, nodeId: string): boolean {
 }
 
 /**
- * Whether an allocation of a lost node may still get connections. An operator ends that by stopping or changing its
- * group, or by revoking or removing the node. With a volume, it ends as soon as there is a replacement, since writes to
- * the old copy would be lost.
+ * Whether an allocation of a lost node may still get connections. An operator ends that by stopping it or changing its
+ * group, by restoring its volume, or by expelling the node. With a volume, it ends as soon as there is a replacement,
+ * since writes to the old copy would be lost.
  */
 export function mayOutliveAgent(state: StateReader, alloc: Allocation): boolean {
   const { Job: ran, TaskGroup, NodeID, ClientStatus, NextAllocation } = alloc;
   const [job, node] = [state.job(alloc.Namespace, alloc.JobID), state.node(NodeID)];
   if (!node || !job || job.Stop || ran?.CreateIndex !== job.CreateIndex) return false;
+  if (isExpelled(node) || alloc.DesiredTransition.Migrate) return false;
   const isLost = ClientStatus === 'lost' && node.Status !== 'ready';
   if (!isLost && (isTerminal(alloc) || ClientStatus === 'pending')) return false;
   const group = findTaskGroup(job, TaskGroup);
   if (!group?.Count || (ran.Version !== job.Version && tasksUpdated(ran, job, TaskGroup))) return false;
   const writesVolume = Object.values(group.Volumes ?? {}).some((volume) => !volume?.ReadOnly);
-  return !(writesVolume && NextAllocation !== '') && !isRevoked(state, NodeID);
+  // Without a service, no report tells when the replacement is ready.
+  const yieldsEarly = writesVolume || clusterNamesOf(group).services.length === 0;
+  return !(yieldsEarly && (NextAllocation !== '' || isReplaced(state, alloc))) && !isRevoked(state, NodeID);
 }
 
 /** Returns the instances that were serving when their nodes were lost, and may still be: all, or those of `only`. */
@@ -85,7 +90,7 @@ export function lostCandidates(
     watch
       ?.table('pkiHolders')
       .row('jobs', jobKey(Namespace, JobID))
-      .row('allocs', AllocID)
+      .index('allocs', 'job', jobKey(Namespace, JobID))
       .row('nodes', NodeID);
     const alloc = state.alloc(AllocID);
     if (!alloc || !mayOutliveAgent(state, alloc)) return [];

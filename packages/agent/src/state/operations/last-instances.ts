@@ -59,9 +59,21 @@ export function forgetLastInstancesOfAlloc(tx: Tx, allocId: string): void {
     tx.delete('ingressLastInstances', ID);
 }
 
+/** Whether a serving instance has taken the place of a lost one, as opposed to having run beside it. */
+function succeeds(
+  state: StateReader,
+  { ID, AllocID }: ServiceRegistration,
+  lost: ServiceRegistration,
+): boolean {
+  const alloc = state.alloc(AllocID);
+  if (!alloc || alloc.DeploymentStatus?.Canary) return false;
+  const lostIndex = state.node(lost.NodeID)?.LastMissedHeartbeatIndex ?? 0;
+  return alloc.CreateIndex >= lostIndex || state.get('serviceChecks', ID)?.TookOver === true;
+}
+
 /**
- * Forgets the remembered instances that a new report makes obsolete: its own once it has a verdict, and the others of its
- * service once it is ready, so that requests never return to a replaced one.
+ * Forgets the remembered instances that a new report makes obsolete: its own once it has a verdict or a new process, and
+ * those that it succeeds once it is ready, so that requests never return to a replaced one.
  */
 export function supersedeLastInstances(tx: Tx, serviceId: string): void {
   const service = tx.count('ingressLastInstances') > 0 ? tx.serviceRegistration(serviceId) : undefined;
@@ -71,13 +83,13 @@ export function supersedeLastInstances(tx: Tx, serviceId: string): void {
   for (const each of old.length > 0 ? tx.servicesByAlloc(service.AllocID) : []) {
     if (!isWantedInstance(tx, each)) continue;
     const readiness = reportedReadiness(tx, each);
-    const takesTraffic = readiness === 'ready' && !tx.alloc(each.AllocID)?.DeploymentStatus?.Canary;
-    for (const { ID, ServiceName, AllocID } of old) {
+    const hasRestarted = tx.get('serviceChecks', each.ID)?.Checks.some(({ Starting }) => Starting);
+    for (const lost of old) {
       const isObsolete =
-        AllocID === each.AllocID
-          ? ID === each.ID && readiness !== 'starting'
-          : ServiceName === each.ServiceName && takesTraffic;
-      if (isObsolete) tx.delete('ingressLastInstances', ID);
+        lost.AllocID === each.AllocID
+          ? lost.ID === each.ID && (readiness !== 'starting' || hasRestarted)
+          : lost.ServiceName === each.ServiceName && readiness === 'ready' && succeeds(tx, each, lost);
+      if (isObsolete) tx.delete('ingressLastInstances', lost.ID);
     }
   }
 }

@@ -68,7 +68,8 @@ export function isNetworkMember(state: StateReader, { ID, Relay }: NetworkMember
 export function isAddressInUse(state: StateReader, { AllocID, NodeID }: NetworkAddressRow): boolean {
   const alloc = state.alloc(AllocID);
   if (!alloc) return false;
-  return !isClientTerminal(alloc) || (alloc.ClientStatus === 'lost' && state.node(NodeID)?.Status === 'down');
+  if (alloc.ClientStatus !== 'lost') return !isClientTerminal(alloc);
+  return ['down', 'disconnected'].includes(state.node(NodeID)?.Status ?? '');
 }
 
 /** Whether any allocation has an address in the cluster network. */

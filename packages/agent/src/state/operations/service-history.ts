@@ -23,9 +23,25 @@ export function storeServiceChecks(
     if (is === 'failing')
       row.FailuresMs = [...(row.FailuresMs ?? []), row.ServedUntilMs].slice(-rememberedFailures);
   }
+  const isPromoted = was === 'standby' && isServing(is);
+  if (isPromoted) row.PromotedMs = Math.max(...Checks.map(({ Since = '' }) => Date.parse(Since) || 0));
   if (hasRoleCheck(Checks))
-    row.TookOver = isServing(is) && !sharesRole(tx, service) && (was === 'standby' || row.TookOver === true);
+    row.TookOver = isServing(is) && !sharesRole(tx, service) && (isPromoted || row.TookOver === true);
+  if (isPromoted && row.TookOver) demoteStaleHolders(tx, service);
   tx.put('serviceChecks', row);
+}
+
+/** Puts the instances on standby whose agents can't report that they lost a role. Their next real result counts again. */
+function demoteStaleHolders(tx: Tx, { Namespace, ServiceName }: ServiceRegistration): void {
+  const Output = "Another instance took over while this one's agent was not responding";
+  for (const { ID, NodeID } of tx.servicesByName(Namespace, ServiceName)) {
+    const row = isAgentSilent(tx.node(NodeID)) ? tx.get('serviceChecks', ID) : undefined;
+    if (!row || !isServing(readinessOf(row))) continue;
+    const Checks = row.Checks.map((check) =>
+      check.Readiness ? { ...check, Status: 'critical', Output } : check,
+    );
+    tx.put('serviceChecks', { ...row, Checks, TookOver: false });
+  }
 }
 
 /** Whether another instance of the service is known to serve too. That one then no longer counts as the only holder. */

@@ -28,6 +28,8 @@ export interface ServiceChecksRow {
   readonly ServedUntilMs?: number;
   /** When it last went from serving to failing, oldest first. */
   readonly FailuresMs?: readonly number[];
+  /** When it last went from standby to serving. */
+  readonly PromotedMs?: number;
   /** Whether it went from standby to being the only instance that serves, and still is. */
   readonly TookOver?: boolean;
 }

@@ -51,7 +51,7 @@ test('the first crash is an issue only if the group has no other running instanc
       evalsByJob: () => [],
       latestDeployment: () => undefined,
       get: () => undefined,
-      servicesByAlloc: () => [],
+      checksOfAlloc: () => [],
       deploymentsByJob: () => [],
     };
     return jobIssues(state as unknown as StateReader, job).map(({ kind, severity, goneMs }) => [
@@ -83,7 +83,7 @@ test('requested restarts are not crashes, even if the oldest request is no longe
       evalsByJob: () => [],
       latestDeployment: () => undefined,
       get: () => undefined,
-      servicesByAlloc: () => [],
+      checksOfAlloc: () => [],
       deploymentsByJob: () => [],
     };
     return jobIssues(state as unknown as StateReader, job).map(({ why }) => why);
@@ -121,7 +121,7 @@ test('a crash is reported throughout a reschedule delay, and until its replaceme
       allocsByJob: () => allocs,
       evalsByJob: () => [],
       latestDeployment: () => undefined,
-      servicesByAlloc: () => [],
+      checksOfAlloc: () => [],
       deploymentsByJob: () => [],
     };
     return jobIssues(state as unknown as StateReader, job).map(({ goneMs }) => goneMs);
@@ -151,7 +151,7 @@ test('tasks that each restarted once, as after a restart of Docker, are not repo
       jobVersions: () => [job],
       evalsByJob: () => [],
       latestDeployment: () => undefined,
-      servicesByAlloc: () => [],
+      checksOfAlloc: () => [],
       deploymentsByJob: () => [],
     } as unknown as StateReader;
     return jobIssues(state, job)

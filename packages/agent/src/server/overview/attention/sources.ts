@@ -97,7 +97,12 @@ export class IssueSources {
       'ingressCertificates',
       ...tables,
     );
-    const routesOf = cachedByTables((state) => ingressRoutes(state), ...backendTables, ...tables);
+    const routesOf = cachedByTables(
+      (state) => ingressRoutes(state),
+      ...serviceHealthTables,
+      'ingressLastInstances',
+      ...tables,
+    );
     const ofRoutes = cachedByTables(
       (state) => unservedRouteIssues(state, routesOf(state)),
       ...backendTables,

@@ -5,11 +5,20 @@
 import type { Allocation, IngressRoute, Job, TaskGroup } from '@serai/api';
 import { shellQuote } from '#base';
 import { ingressRouteKey, regularIngressRoutes } from '#ingress';
-import { clusterNamesOf, hasFinished, isServing, isTerminal, readinessReason, runsOnce } from '#model';
+import {
+  clusterNamesOf,
+  hasFinished,
+  isServing,
+  isTerminal,
+  readinessOf,
+  readinessReason,
+  runsOnce,
+} from '#model';
 import { ingressSettingsRow, isNameDeclared, isTerminalDeployment, type StateReader } from '#state';
 import { ingressNodeDenial } from '../../ingress/nodes.ts';
 import { offersFor } from '../../network/name-backends.ts';
 import { candidateOf } from '../../services/backends.ts';
+import { failingNodeChecks } from '../../services/service-instances.ts';
 import { routesText } from './closed-routes.ts';
 import type { Issue } from './issue.ts';
 import { type JobView, jobCommand, jobIssueSubject, jobView } from './job-view.ts';
@@ -35,7 +44,8 @@ function readyUntilMs(state: StateReader, alloc: Allocation): number {
   const checkedMs = Math.max(0, ...rows.map(({ ServedUntilMs = 0 }) => ServedUntilMs));
   // The attempts of a failing release must not make its outage look new.
   if (alloc.DeploymentStatus?.Healthy === false) return checkedMs;
-  if (rows.length === 0 || isTerminal(alloc)) return servedUntilMs(alloc);
+  if (rows.length === 0 || isTerminal(alloc))
+    return alloc.ClientStatus === 'running' ? alloc.ModifyTime / 1e6 : servedUntilMs(alloc);
   const events = Object.values(alloc.TaskStates ?? {}).flatMap(({ Events }) => Events ?? []);
   const restarts = events.filter(({ Type }) => Type === 'Restarting' || Type === 'Restart Signaled');
   return Math.max(checkedMs, ...restarts.map(({ Time }) => Time / 1e6));
@@ -43,11 +53,14 @@ function readyUntilMs(state: StateReader, alloc: Allocation): number {
 
 /** Returns why none of these allocations is ready. */
 function causeOf(state: StateReader, live: readonly Allocation[]): string {
-  for (const { ID } of live)
-    for (const service of state.servicesByAlloc(ID)) {
-      const { readiness, checks } = candidateOf(state, service);
-      if (!isServing(readiness)) return `allocation ${ID.slice(0, 8)}: ${readinessReason(readiness, checks)}`;
-    }
+  for (const { ID, NodeID } of live) {
+    const Checks = [
+      ...state.checksOfAlloc(ID).map(({ check }) => check),
+      ...failingNodeChecks(state, NodeID),
+    ];
+    const readiness = readinessOf({ Checks });
+    if (!isServing(readiness)) return `allocation ${ID.slice(0, 8)}: ${readinessReason(readiness, Checks)}`;
+  }
   return live.length > 0 ? 'its tasks are starting or restarting' : 'no allocation is running';
 }
 
@@ -160,24 +173,31 @@ export function unservedNameIssues(state: StateReader): Issue[] {
       isNameDeclared(state, name) &&
       !offersFor(state, name.Namespace, name.Name).some(({ row }) => row.Networks.includes(name.Network)),
   );
-  return [...Map.groupBy(empty, ({ Namespace, JobID }) => `${Namespace} ${JobID}`).values()].flatMap(
-    (rows) => {
-      const job = rows[0] && state.job(rows[0].Namespace, rows[0].JobID);
-      if (!job || !shouldServe(job)) return [];
-      const view = jobView(state, job);
-      // Of a group's names, the shortest is the one that people use.
-      const names = rows.map(({ Name }) => Name).sort((a, b) => a.length - b.length);
-      return [...Map.groupBy(names, (name) => groupsNamed(job, name)[0]).values()].flatMap(
-        ([name = '']): Issue[] => {
-          const outage = outageOf(view, name);
-          if (outage?.severity !== 'high') return [];
-          return [
-            { ...outage, kind: 'name-down', what: `The name ${name} of ${job.ID} has no ready instance` },
-          ];
-        },
-      );
-    },
+  const byJob = Map.groupBy(empty, ({ Namespace, JobID }) => state.job(Namespace, JobID));
+  return [...byJob].flatMap(([job, rows]) =>
+    job && shouldServe(job)
+      ? nameIssuesOf(
+          jobView(state, job),
+          rows.map(({ Name }) => Name),
+        )
+      : [],
   );
+}
+
+function nameIssuesOf(view: JobView, empty: readonly string[]): Issue[] {
+  const { job } = view;
+  return [...Map.groupBy(empty, (name) => groupsNamed(job, name)[0])].flatMap(([group, names]): Issue[] => {
+    const services = group ? clusterNamesOf(group).services.map((name) => name.toLowerCase()) : [];
+    // An alias needs all services at once, which no instance has if they are different roles.
+    const down = services.every((name) => names.includes(name))
+      ? names
+      : names.filter((name) => services.includes(name));
+    // The shortest is the one that people use.
+    const [name] = down.toSorted((a, b) => a.length - b.length);
+    const outage = name === undefined ? undefined : outageOf(view, name);
+    if (outage?.severity !== 'high') return [];
+    return [{ ...outage, kind: 'name-down', what: `The name ${name} of ${job.ID} has no ready instance` }];
+  });
 }
 
 /**

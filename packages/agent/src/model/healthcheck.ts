@@ -13,6 +13,7 @@ import {
   type TaskGroup,
   type TaskState,
 } from '@serai/api';
+import { records } from './drivers/request-values.ts';
 
 /** How long a new instance of a Compose service must run to count as healthy, unless its file sets a time. */
 export const composeHealthyNs = 3 * second;
@@ -62,3 +63,13 @@ export const isPlacedForVersion = ({ CreateIndex, Job }: Allocation): boolean =>
 /** Returns the verdicts on an allocation's containers. Its services show them too, but it may have none. */
 export const containerChecksOf = (alloc: Allocation | undefined): ServiceCheckState[] =>
   Object.values(alloc?.TaskStates ?? {}).flatMap(({ Healthcheck }) => Healthcheck ?? []);
+
+/** Whether a container may write to a volume or a path of its node, so that interrupting it could damage data. */
+export function writesData({ VolumeMounts, Config }: Task): boolean {
+  const binds = [Config?.['volumes'] ?? []].flat();
+  return (
+    (VolumeMounts ?? []).some(({ ReadOnly }) => !ReadOnly) ||
+    binds.some((bind) => !/[:,]ro(,|$)/.test(String(bind))) ||
+    records(Config?.['mount']).some((mount) => mount['type'] !== 'tmpfs' && mount['readonly'] !== true)
+  );
+}

@@ -39,7 +39,7 @@ function withRuns(pinned: Job, current: Job | undefined): Job {
  */
 export function withRevertedRelease(target: Job, current: Job): Job {
   if (!target.Release) return target;
-  return withGroups(target, current, (group) => {
+  const reverted = withGroups(target, current, (group) => {
     const { Images, RunID, HasRun } = groupRelease(target, group.Name) ?? {};
     const hasRun = !current.Stop && (target.Stable || HasRun === true);
     return {
@@ -49,6 +49,9 @@ export function withRevertedRelease(target: Job, current: Job): Job {
       ...(runsOnce(group) && (hasRun && RunID ? { RunID, HasRun: true } : newRun(current))),
     };
   });
+  return target.Stable && reverted.Release
+    ? { ...reverted, Release: { ...reverted.Release, IsRollback: true } }
+    : reverted;
 }
 
 /** Returns a job version whose images have been pulled, with their pins by group and task. It follows `previous`. */
@@ -61,7 +64,7 @@ export function withPulledImages(
     const Images = pulled.get(name);
     return [name, { ...own, ...(Images && { Images }) }] as const;
   });
-  const Release = { StartVersion: job.Release?.StartVersion ?? 0, Groups: Object.fromEntries(groups) };
+  const Release = { StartVersion: 0, ...job.Release, Groups: Object.fromEntries(groups) };
   const pinned = withImageVolumes({ ...job, Release });
   // Until now, every tag that was pulled again had to count as moved.
   const isRefreshed = Object.values(job.Release?.Groups ?? {}).some(({ Pull }) => Pull === 'always');

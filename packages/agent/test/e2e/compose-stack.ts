@@ -181,7 +181,7 @@ test("the servers roll back a detached release that fails its image's check, and
   await machine.ok('compose up -d', tenant);
   await machine.until(
     'job deployments -namespace=a shop',
-    /site fails its image's HEALTHCHECK: "no such table"\) - rolling back/,
+    /site fails its image's HEALTHCHECK, .* turns off: "no such table"\) - rolling back/,
   );
   await machine.until('compose ps -namespace=a -p shop', /running \(healthy\)/);
   assert.match(await exec('site cat /app/check'), /broken/);

@@ -744,6 +744,8 @@ export interface GroupRelease extends Static<typeof GroupRelease> {}
 export const JobRelease = struct('JobRelease', {
   /** The version that last started the job after a stop. */
   StartVersion: uint,
+  /** Set if this version brings back one that was stable. */
+  IsRollback: opt(bool),
   Groups: map(GroupRelease),
 });
 export interface JobRelease extends Static<typeof JobRelease> {}

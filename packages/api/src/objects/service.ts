@@ -17,6 +17,8 @@ export const ServiceCheckState = struct('ServiceCheckState', {
   Pending: opt(bool),
   /** Set with `Pending` while a container is starting by Docker's rules. An earlier result no longer holds then. */
   Starting: opt(bool),
+  /** In a task's state, a digest of the settings of the container's check that gave this verdict. */
+  SettingsDigest: opt(str),
   /** Set for a check with `on_update = "ignore"`, which decides about traffic but not about its job's health. */
   Readiness: opt(bool),
 });

@@ -29,7 +29,11 @@ export function healthPolicyOf(alloc: Allocation, job: Job, group: TaskGroup): H
   if (!isDeployedType(job.Type) || (known !== null && known !== undefined)) return undefined;
   const strategy = alloc.DeploymentID !== '' ? group.Update : group.Migrate;
   if (!strategy || strategy.HealthCheck === 'manual') return undefined;
-  const failsEarly = alloc.DeploymentID !== '' && group.Tasks?.some((task) => hasDockerHealth(job, task));
+  // Nothing follows a rollback that fails, so it gets all of its time.
+  const failsEarly =
+    alloc.DeploymentID !== '' &&
+    !job.Release?.IsRollback &&
+    group.Tasks?.some((task) => hasDockerHealth(job, task));
   return {
     minHealthyNs: strategy.MinHealthyTime,
     deadlineNs: strategy.HealthyDeadline,
@@ -83,7 +87,7 @@ export function healthVerdict({ policy, tasks, checks, nowMs, beganMs }: HealthI
   const healthyAtMs =
     up && passing ? Math.max(0, ...sinceMs) + policy.minHealthyNs / nsPerMs : Number.POSITIVE_INFINITY;
   if (nowMs >= healthyAtMs && healthyAtMs <= deadlineMs) return { kind: 'healthy' };
-  const failure = policy.failure && comingFailure(policy.failure, lasting, checks);
+  const failure = policy.failure && comingFailure(policy.failure, { tasks: lasting, checks, beganMs });
   if (failure && nowMs >= failure.atMs) return { kind: 'unhealthy', reason: failure.reason };
   if (nowMs < deadlineMs)
     return { kind: 'unknown', againAtMs: Math.min(healthyAtMs, deadlineMs, failure?.atMs ?? Infinity) };

@@ -2,7 +2,7 @@
 // Decides when a crashing or unhealthy container fails its deployment, ahead of the healthy deadline. Pure.
 
 import { type Allocation, crashRestarts, type Job, rootCauseEvent, type TaskGroup } from '@serai/api';
-import { groupSurge, isComposeJob, isPlacedForVersion, keepsCrashing } from '#model';
+import { groupSurge, isComposeJob, isPlacedForVersion, keepsCrashing, writesData } from '#model';
 import type { CheckHealth } from '../checks/check-runner.ts';
 import type { HookedTask } from './alloc-hook.ts';
 
@@ -22,17 +22,28 @@ export function failurePolicyOf(alloc: Allocation, job: Job, group: TaskGroup): 
   // At a project's first start, a service may crash until its database has been set up.
   const isUpdate = isPlacedForVersion(alloc) && job.Version > (job.Release?.StartVersion ?? 0);
   const isOutage = isUpdate && alloc.PreviousAllocation !== '' && groupSurge(group) === 0;
+  // A database may be recovering its data, and its file says nothing about how long that may take.
+  const mayRecover = group.Tasks?.some(
+    (task) => writesData(task) && !task.Healthcheck?.StartPeriod && !task.Healthcheck?.Retries,
+  );
   return {
     limitsCrashes: isUpdate && isComposeJob(job),
-    graceMs: isOutage ? outageGraceMs : recoveryGraceMs,
+    graceMs: isOutage && !mayRecover ? outageGraceMs : recoveryGraceMs,
   };
 }
 
 /** Returns why and when, in Unix milliseconds, an allocation fails unless something changes. */
 export function comingFailure(
   { limitsCrashes, graceMs }: FailurePolicy,
-  tasks: readonly HookedTask[],
-  checks: readonly CheckHealth[],
+  {
+    tasks,
+    checks,
+    beganMs,
+  }: {
+    readonly tasks: readonly HookedTask[];
+    readonly checks: readonly CheckHealth[];
+    readonly beganMs: number;
+  },
 ): { readonly reason: string; readonly atMs: number } | undefined {
   const crashing = limitsCrashes && tasks.find(({ state }) => keepsCrashing(state));
   if (crashing) {
@@ -44,11 +55,13 @@ export function comingFailure(
     };
   }
   return checks
-    .flatMap(({ container }) =>
-      container?.failedSinceMs === undefined
-        ? []
-        : { reason: failedCheckReason(container), atMs: container.failedSinceMs + graceMs },
-    )
+    .flatMap(({ container }) => {
+      if (container?.failedSinceMs === undefined) return [];
+      const { failedSinceMs, longestStartMs } = container;
+      // A verdict from before the wait began, as while a dump was loaded, must be confirmed.
+      const sinceMs = failedSinceMs < beganMs ? beganMs + longestStartMs : failedSinceMs;
+      return { reason: failedCheckReason(container), atMs: sinceMs + graceMs };
+    })
     .sort((a, b) => a.atMs - b.atMs)[0];
 }
 
@@ -58,6 +71,8 @@ export function failedCheckReason({
   isOfImage,
   output,
 }: NonNullable<CheckHealth['container']>): string {
-  const check = isOfImage ? "its image's HEALTHCHECK" : 'its health check';
+  const check = isOfImage
+    ? `its image's HEALTHCHECK, which "healthcheck: { disable: true }" turns off`
+    : 'its health check';
   return `${task} fails ${check}: "${output.replace(/[\p{Cc}\s]+/gu, ' ')}"`;
 }

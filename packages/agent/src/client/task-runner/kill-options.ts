@@ -3,7 +3,7 @@
 
 import type { Allocation, Task, TaskState } from '@serai/api';
 import { parseSignal } from '#base';
-import { composeStopNs, isComposeJob, isPlacedForVersion } from '#model';
+import { composeStopNs, isComposeJob, isPlacedForVersion, writesData } from '#model';
 
 const nsPerMs = 1_000_000;
 /** Time in milliseconds between the kill signal and SIGKILL for a task that sets no `kill_timeout`. */
@@ -13,13 +13,13 @@ const failedReleaseStopMs = 2_000;
 
 /**
  * Returns how long a task may take to stop at most. The unhealthy container of a failed Compose release holds up the
- * rollback, so it gets less than Compose's default. Any other `stop_grace_period` is honored.
+ * rollback, so it gets less than Compose's default, unless it has data. Any other `stop_grace_period` is honored.
  */
 export function longestStopMs(alloc: Allocation, task: Task | undefined, { Healthcheck }: TaskState): number {
   const hasFailed =
     isComposeJob(alloc.Job) && isPlacedForVersion(alloc) && alloc.DeploymentStatus?.Healthy === false;
   const isCutShort = hasFailed && Healthcheck?.Status === 'critical' && task?.KillTimeout === composeStopNs;
-  return isCutShort ? failedReleaseStopMs : Infinity;
+  return isCutShort && !writesData(task) ? failedReleaseStopMs : Infinity;
 }
 
 /** Returns a task's kill signal and its kill timeout, capped at the client's maximum. */

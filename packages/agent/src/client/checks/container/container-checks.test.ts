@@ -175,18 +175,21 @@ test('an unchanged service that is unhealthy waits for the release to fix it', a
   assert.equal(verdict(), true);
 });
 
-test('a broken check in an in-place update fails the release and keeps the traffic', async (t) => {
-  const alloc = web('/check');
-  const { bench, until, verdict, shown } = await run(t, alloc, ['/check']);
-  await until(() => verdict() === true);
-  bench.server.put({
-    ...alloc,
-    DeploymentID: 'd2',
-    Job: web('/typo', { job: { Version: 2, JobModifyIndex: 7 } }).Job,
+for (const restarts of [false, true])
+  test(`a broken check in an in-place update fails the release and keeps the traffic${restarts ? ', across an agent restart' : ''}`, async (t) => {
+    const alloc = web('/check');
+    const { bench, until, verdict, shown } = await run(t, alloc, ['/check']);
+    await until(() => verdict() === true);
+    bench.server.put({
+      ...alloc,
+      DeploymentID: 'd2',
+      Job: web('/typo', { job: { Version: 2, JobModifyIndex: 7 } }).Job,
+    });
+    await bench.pass(1_000);
+    if (restarts) await bench.restart();
+    await until(() => verdict() === false || shown() !== 'ready');
+    assert.equal(shown(), 'ready');
   });
-  await until(() => verdict() === false || shown() !== 'ready');
-  assert.equal(shown(), 'ready');
-});
 
 test('the ninth crash fails an update, but not a first start', async (t) => {
   for (const [Version, crashes, reason] of [
@@ -207,4 +210,53 @@ test('the ninth crash fails an update, but not a first start', async (t) => {
     assert.equal(verdict(), reason === undefined);
     if (reason) assert.equal(failure()?.DisplayMessage, reason);
   }
+});
+
+test("an image's check that has never passed only warns in a container from before the upgrade", async (t) => {
+  const unchecked = { ...web(undefined, { job: { Meta: null } }), DeploymentID: '' };
+  const { bench, probes, until, shown } = await run(t, unchecked);
+  await bench.pass(1_000);
+  await bench.restart(() => bench.server.put({ ...unchecked, Job: web().Job }));
+  await until(() => !['', 'ready'].includes(shown()));
+  assert.equal(shown(), 'degraded');
+  probes.passing = ['/image'];
+  await until(() => shown() === 'ready');
+  probes.passing = [];
+  await until(() => shown() !== 'ready');
+  assert.equal(shown(), 'failing');
+});
+
+test('an outage of the daemon does not count against a container', async (t) => {
+  const { bench, driver, until, shown } = await run(t, web('/check'), ['/check']);
+  await until(() => shown() === 'ready');
+  const down = () => Promise.reject(new Error('the daemon does not respond'));
+  Object.assign(driver, { exec: down, daemonVerdict: down });
+  await bench.pass(30_000);
+  assert.equal(shown(), 'ready');
+});
+
+const withData = { Config: { volumes: ['/srv/db:/data'] } };
+
+test('a rollback and a database may start more slowly than their checks allow', async (t) => {
+  const Release = { StartVersion: 0, Groups: {}, IsRollback: true };
+  for (const [more, startMs] of [
+    [{ job: { Release } }, 60_000],
+    [{ task: withData }, 20_000],
+  ] as const) {
+    const { bench, probes, until, verdict } = await run(t, web('/check', more));
+    await bench.pass(startMs);
+    probes.passing = ['/check'];
+    await until(() => verdict() !== undefined);
+    assert.equal(verdict(), true);
+  }
+});
+
+test('a container with data keeps its time to stop when its release has failed', async (t) => {
+  const alloc = web('/check', { task: withData });
+  const { bench, until, verdict } = await run(t, alloc);
+  await until(() => verdict() === false);
+  const DeploymentStatus = bench.server.last(alloc.ID)?.DeploymentStatus ?? null;
+  bench.server.put({ ...alloc, DesiredStatus: 'stop', DeploymentStatus });
+  await until(() => bench.tasks.of('web').stopped !== undefined);
+  assert.equal(bench.tasks.of('web').stopped?.timeoutMs, 10_000);
 });

@@ -4,9 +4,10 @@
 
 import type { Allocation, ServiceCheckState } from '@serai/api';
 import type { TaskSet } from '#base';
+import type { CheckStatus } from '#checks';
 import { equalObjects, findTaskGroup, hasDockerHealth, isPlacedForVersion } from '#model';
 import type { CheckHealth } from '../check-runner.ts';
-import type { PlannedCheck } from '../planned-check.ts';
+import { checkId, type PlannedCheck } from '../planned-check.ts';
 import { type CheckedContainer, ContainerMonitor, type MonitorDependencies } from './monitor.ts';
 import { type HealthcheckSettings, healthcheckSettings } from './settings.ts';
 
@@ -15,8 +16,10 @@ const storedOutputLength = 300;
 
 interface Monitored {
   readonly startedAt: string;
-  /** Whether a release that stored no verdict started the container. It keeps its traffic until it has one. */
-  readonly isAdopted: boolean;
+  /** Whether a release that stored no verdict started the container, and its check has not passed since. */
+  isAdopted: boolean;
+  /** The digest of the settings that gave the current verdict. */
+  definition: string;
   current: ContainerMonitor;
   /** The check of an in-place update. It decides the deployment, but not about traffic until it has passed. */
   trial?: ContainerMonitor | undefined;
@@ -62,9 +65,8 @@ export class ContainerChecks {
       const container = this.#deps.container(task);
       if (!container) continue;
       this.#monitor(task, container, container.state.State === 'running' ? settings : undefined);
-      const [stored, monitor] = [container.state.Healthcheck, this.of(task)];
-      const state = monitor && stateOf(task, monitor);
-      if (stored?.Status !== state?.Status || stored?.Pending !== state?.Pending)
+      const [stored, state] = [container.state.Healthcheck, this.#stateOf(task)];
+      if ((['Status', 'Pending', 'SettingsDigest'] as const).some((key) => stored?.[key] !== state?.[key]))
         container.setHealthcheck(state);
     }
   }
@@ -73,6 +75,18 @@ export class ContainerChecks {
   of(task: string): ContainerMonitor | undefined {
     const { current, isAdopted } = this.#monitored.get(task) ?? {};
     return current?.status === 'none' || (isAdopted && current?.status === 'starting') ? undefined : current;
+  }
+
+  /**
+   * Returns a task's status as a service's check. Earlier releases ignored an image's check, which may never have passed.
+   * That only warns in their containers, so that an upgrade takes no site down.
+   */
+  statusOf(task: string): CheckStatus {
+    const monitor = this.of(task);
+    if (monitor?.status === 'healthy') return 'passing';
+    return monitor?.settings.command.length === 0 && this.#monitored.get(task)?.isAdopted
+      ? 'warning'
+      : 'critical';
   }
 
   /** The tasks whose image's check decides about their traffic. */
@@ -98,6 +112,22 @@ export class ContainerChecks {
     });
   }
 
+  #stateOf(task: string): ServiceCheckState | undefined {
+    const monitor = this.of(task);
+    return (
+      monitor && {
+        ID: task,
+        Name: 'healthcheck',
+        Type: 'script',
+        Status: this.statusOf(task),
+        Output: endOf(monitor.output),
+        Since: new Date(monitor.sinceMs).toISOString(),
+        SettingsDigest: this.#monitored.get(task)?.definition ?? '',
+        ...(monitor.status === 'starting' && { Pending: true }),
+      }
+    );
+  }
+
   #isAwaited(): boolean {
     const { Job, TaskGroup } = this.#deps.alloc();
     return (Job?.TaskGroups ?? [])
@@ -117,21 +147,33 @@ export class ContainerChecks {
     this.#monitored.delete(task);
     if (!settings) return;
     const startedMs = Date.parse(startedAt);
-    const current = this.#run(new ContainerMonitor(container, { settings, startedMs, stored }, this.#deps));
-    this.#monitored.set(task, { startedAt, isAdopted: !stored && startedMs < this.#createdMs, current });
+    const current = new ContainerMonitor(container, { settings, startedMs, stored }, this.#deps);
+    const isAdopted = stored ? stored.Status === 'warning' : startedMs < this.#createdMs;
+    const definition = stored?.SettingsDigest ?? checkId(settings);
+    const monitored = { startedAt, isAdopted, definition, current };
+    this.#monitored.set(task, monitored);
+    // If the agent restarted during a trial, the previous command is unknown, so its verdict stays until the trial ends.
+    if (definition === checkId(settings)) this.#run(current);
+    else this.#startTrial(monitored, container, settings);
+  }
+
+  #startTrial(known: Monitored, container: CheckedContainer, settings: HealthcheckSettings): void {
+    const options = { settings, startedMs: this.#deps.clock.nowMs(), stored: undefined };
+    known.trial = this.#run(new ContainerMonitor(container, options, this.#deps));
   }
 
   #update(known: Monitored, container: CheckedContainer, settings: HealthcheckSettings): void {
     if (!equalObjects((known.trial ?? known.current).settings, settings)) {
       known.trial?.stop();
-      const options = { settings, startedMs: this.#deps.clock.nowMs(), stored: undefined };
-      known.trial = equalObjects(known.current.settings, settings)
-        ? undefined
-        : this.#run(new ContainerMonitor(container, options, this.#deps));
+      known.trial = undefined;
+      const isBack = known.definition === checkId(settings) && equalObjects(known.current.settings, settings);
+      if (!isBack) this.#startTrial(known, container, settings);
     }
+    if (known.current.status === 'healthy') known.isAdopted = false;
     if (known.trial?.status !== 'healthy' && known.trial?.status !== 'none') return;
     known.current.stop();
     known.current = known.trial;
+    known.definition = checkId(settings);
     known.trial = undefined;
   }
 
@@ -142,15 +184,3 @@ export class ContainerChecks {
 }
 
 const endOf = (output: string): string => output.trim().slice(-storedOutputLength).toWellFormed();
-
-function stateOf(task: string, { status, output, sinceMs }: ContainerMonitor): ServiceCheckState {
-  return {
-    ID: task,
-    Name: 'healthcheck',
-    Type: 'script',
-    Status: status === 'healthy' ? 'passing' : 'critical',
-    Output: endOf(output),
-    Since: new Date(sinceMs).toISOString(),
-    ...(status === 'starting' && { Pending: true }),
-  };
-}

@@ -2,6 +2,7 @@
 // Shows a container's health as a check of a service.
 
 import { type Allocation, type CheckQueryResult, make, ServiceCheck } from '@serai/api';
+import type { CheckStatus } from '#checks';
 import { type CheckRunnerDependencies, checkResultOf } from '../check-runner.ts';
 import { checkId, type PlannedCheck } from '../planned-check.ts';
 import type { ContainerChecks } from './container-checks.ts';
@@ -44,8 +45,8 @@ export class MirroredCheck {
   get #monitor(): ReturnType<ContainerChecks['of']> {
     return this.#containers.of(this.#planned.target);
   }
-  get status(): 'passing' | 'critical' {
-    return this.#monitor?.status === 'healthy' ? 'passing' : 'critical';
+  get status(): CheckStatus {
+    return this.#containers.statusOf(this.#planned.target);
   }
   get isStarting(): boolean {
     return this.#monitor?.status === 'starting';

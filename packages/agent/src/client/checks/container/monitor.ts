@@ -118,9 +118,9 @@ export class ContainerMonitor {
   /** The daemon runs the image's check in containers of releases up to 0.4.0, which must not be probed twice. */
   async #followDaemon({ intervalMs }: DockerHealthRules, signal: AbortSignal): Promise<void> {
     for (;;) {
-      const verdict = await this.#container.daemonVerdict().catch(() => undefined);
+      const verdict = await this.#container.daemonVerdict().catch(() => 'unknown' as const);
       if (!verdict) return;
-      if (!this.#deps.isFrozen()) this.#take(verdict.status, verdict.output);
+      if (verdict !== 'unknown' && !this.#deps.isFrozen()) this.#take(verdict.status, verdict.output);
       await this.#deps.clock.sleep(intervalMs, signal);
     }
   }
@@ -141,8 +141,10 @@ export class ContainerMonitor {
       // An early probe that hangs must not delay the regular one.
       const leftMs = beganMs < health.dueMs ? Math.ceil(health.dueMs - beganMs) : Infinity;
       const timeoutMs = Math.min(rules.timeoutMs, leftMs);
-      const { passes, output } = await slots().run(signal, () => this.#probe(command, timeoutMs, signal));
-      if (signal.aborted || isAway()) continue;
+      const result = await slots().run(signal, () => this.#probe(command, timeoutMs, signal));
+      if (!result) await clock.sleep(unavailablePollMs, signal);
+      if (!result || signal.aborted || isAway()) continue;
+      const { passes, output } = result;
       health = nextDockerHealth(health, { passes, beganMs, endedMs: ageMs() }, rules);
       const late = `Health check exceeded timeout (${formatDuration(rules.timeoutMs * 1e6)})`;
       this.#take(health.status, output ?? (timeoutMs < rules.timeoutMs ? this.output : late));
@@ -151,12 +153,15 @@ export class ContainerMonitor {
     }
   }
 
-  /** Runs the command once. There is no output after a timeout, which excludes the time that the daemon takes to start it. */
+  /**
+   * Runs the command once. There is no output after a timeout, which excludes the time that the daemon takes to start it.
+   * There is no result while the daemon is down, since the container may serve without it.
+   */
   async #probe(
     command: readonly string[],
     timeoutMs: number,
     signal: AbortSignal,
-  ): Promise<{ readonly passes: boolean; readonly output: string | undefined }> {
+  ): Promise<{ readonly passes: boolean; readonly output: string | undefined } | undefined> {
     const late = new AbortController();
     try {
       const session = await this.#container.exec({ command, interpolates: this.settings.command.length > 0 });
@@ -165,6 +170,11 @@ export class ContainerMonitor {
       const { exitCode, output } = await result.finally(() => timer.cancel());
       return { passes: exitCode === 0, output: output || `Health check exited with code ${exitCode}` };
     } catch (error) {
+      const isDaemonUp = await this.#container.daemonVerdict().then(
+        () => true,
+        () => false,
+      );
+      if (!isDaemonUp) return undefined;
       return { passes: false, output: late.signal.aborted ? undefined : AppError.from(error).message };
     }
   }

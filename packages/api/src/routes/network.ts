@@ -2,46 +2,34 @@
 
 import { NetworkExplanation, NetworkSettingsChange, NetworkStatus } from '../objects/network.ts';
 import { Network_Configure, Network_Explain, Network_Status } from '../rpc/network.ts';
-import { route } from './declare.ts';
+import { routeGroup } from './declare.ts';
+import { forward, found } from './forward.ts';
 import { text } from './query.ts';
-import { body, emptyResponse, json, noBody, policyBodyBytes, read, write } from './route.ts';
-
-const reading = {
-  methods: read,
-  request: noBody,
-  blocking: false,
-  paginated: false,
-  security: { callers: 'user', bodyLimitBytes: 0, rate: 'expensive', audit: 'read' },
-} as const;
+import { body, json, policyBodyBytes } from './route.ts';
 
 /** HTTP route declarations for the cluster network. */
-export const networkRoutes = {
-  status: route({
-    ...reading,
-    name: 'network.status',
+export const networkRoutes = routeGroup('network', {
+  status: forward({
     by: Network_Status,
     path: '/v1/network/status',
-    query: {},
     response: json(NetworkStatus),
+    security: { rate: 'expensive' },
+    result: (reply) => found(reply.Status, 'network status not found'),
   }),
-  explain: route({
-    ...reading,
-    name: 'network.explain',
+  explain: forward({
     by: Network_Explain,
     path: '/v1/network/explain/:id',
     query: { target: text },
     response: json(NetworkExplanation),
+    security: { rate: 'expensive' },
+    args: ({ params, query }) => ({ AllocID: params.id, Target: query.target ?? '' }),
+    result: (reply) => found(reply.Explanation, 'alloc not found'),
   }),
-  configure: route({
-    name: 'network.configure',
+  configure: forward({
     by: Network_Configure,
-    methods: write,
     path: '/v1/network/settings',
-    query: {},
-    blocking: false,
-    paginated: false,
     request: body(NetworkSettingsChange),
-    response: emptyResponse,
-    security: { callers: 'user', bodyLimitBytes: policyBodyBytes, rate: 'write', audit: 'write' },
+    security: { bodyLimitBytes: policyBodyBytes },
+    args: ({ body }) => ({ Change: body }),
   }),
-} as const;
+});

@@ -165,12 +165,8 @@ export type BodyOf<R> = R extends Route<string, QuerySpec, infer B, unknown> ? B
 /** The response body type of a route. */
 export type ResponseOf<R> = R extends Route<string, QuerySpec, infer _B, infer T> ? T : never;
 
-/** Declares that a route has no request body. */
-export const noBody: RequestSpec<undefined> = { kind: 'none' };
 /** Declares a route's request body as a stream of bytes. */
 export const streamBody: RequestSpec<AsyncIterable<Uint8Array>> = { kind: 'stream' };
-/** Declares that a route has no response body. */
-export const emptyResponse: ResponseSpec<undefined> = { kind: 'empty' };
 /** Declares that an HTTP route responds with raw bytes. */
 export const byteResponse: ResponseSpec<Uint8Array> = { kind: 'bytes' };
 /** Declares that a route upgrades the connection to a WebSocket. */

@@ -26,7 +26,6 @@ import { jobHandlers } from './jobs.ts';
 import { keyringHandlers, wellKnownHandlers } from './keyring.ts';
 import { meshHandlers } from './mesh.ts';
 import { namespaceHandlers } from './namespaces.ts';
-import { networkHandlers } from './network.ts';
 import { nodePoolHandlers } from './node-pools.ts';
 import { nodeHandlers } from './nodes.ts';
 import { operatorHandlers } from './operator.ts';
@@ -57,7 +56,6 @@ const handlers: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
   quotas: quotaHandlers,
   mesh: meshHandlers,
   catalog: catalogHandlers,
-  network: networkHandlers,
   sentinel: sentinelHandlers,
   client: clientHandlers,
   fs: fsHandlers,

@@ -62,6 +62,8 @@ function missingPackages(host: HostFacts): [HostPackage, string][] {
     [!host.hasCniPlugins, 'containernetworking-plugins', bridge],
     [firewalld(host).length > 0, 'nftables', 'firewalld'],
     [lacks('nft'), 'nftables', 'the cluster network'],
+    [lacks('conntrack'), 'conntrack', 'the cluster network'],
+    [lacks('ss'), 'iproute2', 'the cluster network'],
     [lacks('wg'), 'wireguard-tools', 'the cluster network'],
     [lacks('unshare') || lacks('setpriv'), 'util-linux', 'artifacts'],
   ];

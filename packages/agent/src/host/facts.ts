@@ -9,6 +9,7 @@ const programs = [
   'runc',
   'crun',
   'ip',
+  'ss',
   'nsenter',
   'unshare',
   'setpriv',

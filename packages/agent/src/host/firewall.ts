@@ -28,6 +28,8 @@ export interface FirewallFacts {
   readonly rulesError?: string | undefined;
   /** Why the agent could not admit tasks in the host's firewall. */
   readonly admissionError?: string | undefined;
+  /** Why the agent could not turn packet forwarding on again. */
+  readonly forwardingError?: string | undefined;
 }
 
 /** Maximum number of ports that a node condition lists. Further ones are only counted. */
@@ -92,12 +94,16 @@ function bypassedDenials(firewalls: readonly HostFirewall[], open: readonly numb
   return [{ kind: 'warning', id: 'denied-ports', what, fix }];
 }
 
-function errorConditions({ rulesError, admissionError }: FirewallFacts): NodeCondition[] {
+function errorConditions({ rulesError, admissionError, forwardingError }: FirewallFacts): NodeCondition[] {
   const conditions: NodeCondition[] = [];
   const fix = 'fix the cause of that error; the agent retries every 15 seconds';
   if (rulesError !== undefined) {
     const what = `the firewall rules for tasks can't be applied: ${rulesError}`;
     conditions.push({ kind: 'protection', id: 'firewall-rules', what, fix });
+  }
+  if (forwardingError !== undefined) {
+    const what = `the host does not forward the traffic of tasks: ${forwardingError}`;
+    conditions.push({ kind: 'operation', id: 'forwarding', what, fix });
   }
   if (admissionError !== undefined) {
     const what = `the host's firewall may block connections between tasks: ${admissionError}`;

@@ -15,6 +15,7 @@ export * from './job/services.ts';
 export * from './job/transparent.ts';
 export * from './job/validate.ts';
 export * from './proxy/config.ts';
+export { failWhenPeerDies } from './proxy/dead-peers.ts';
 export * from './proxy/dial.ts';
 export * from './proxy/proxy.ts';
 export * from './proxy/traffic.ts';

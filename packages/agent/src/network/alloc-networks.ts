@@ -8,7 +8,7 @@ import { AppError, type Logger, type Random } from '#base';
 import type { NetworkNamespace, NetworkNamespaceManager } from '#drivers';
 import { bridgeLeases } from './bridge-leases.ts';
 import { type BridgeOptions, bridgeNetwork, configureBridgeFiltering } from './bridge-network.ts';
-import { allocIpv6Network, needsIpv6 } from './cluster/ipv6-ports.ts';
+import { allocIpv6Network, ipv6Of, isOnIpv6, needsIpv6 } from './cluster/ipv6-ports.ts';
 import { networkStatusOf } from './cni/attachment-result.ts';
 import { type CniNetwork, mapsPorts } from './cni/network-config.ts';
 import { findCniNetwork } from './cni/network-files.ts';
@@ -16,13 +16,13 @@ import { CniPluginChain, interfaceName } from './cni/plugin-chain.ts';
 import { cniPluginDirectories } from './cni/plugin-directories.ts';
 import { KeyedMutex, settleAll, WarmUpSemaphore } from './concurrency.ts';
 import type { IpFamily } from './firewall/bridge-traffic.ts';
+import { HostFlows } from './firewall/flows.ts';
 import {
   interceptTraffic,
   type PortRedirect,
   redirectPorts,
   type TrafficInterception,
 } from './firewall/interception.ts';
-import { UdpFlows } from './firewall/udp-flows.ts';
 import { isolatedAddress, namesAllocAddress } from './names/hosts-file.ts';
 import {
   addLoopbackAddress,
@@ -138,7 +138,7 @@ export class AllocNetworks {
   readonly #deps: NetworkDependencies;
   readonly #store: NetworkRecordStore;
   readonly #chain: CniPluginChain;
-  readonly #flows: UdpFlows;
+  readonly #flows: HostFlows;
   readonly #families: readonly IpFamily[];
   /** All networks whose setup has started and that are not yet torn down. */
   readonly #records = new Map<string, NetworkRecord>();
@@ -151,7 +151,7 @@ export class AllocNetworks {
     const { run } = dependencies.machine;
     this.#store = new NetworkRecordStore(join(options.stateDir, 'networks'), dependencies.log);
     this.#chain = new CniPluginChain({ directories: cniPluginDirectories(options.cniPath) }, { run });
-    this.#flows = new UdpFlows({ run, log: dependencies.log });
+    this.#flows = new HostFlows({ run, log: dependencies.log });
     this.#families = options.bridge.subnetIpv6 === '' ? ['ipv4'] : ['ipv4', 'ipv6'];
     this.firewall = new NodeFirewall(options, { ...dependencies, networks: () => this.#records.values() });
   }
@@ -287,6 +287,7 @@ export class AllocNetworks {
       status: { InterfaceName: interfaceName, Address: address, DNS: null },
     });
     await this.#flows.resetPorts('ipv4', publishedPorts(connected, 'ipv4'));
+    if (record.cluster?.hasIpv6) await this.#flows.resetPorts('ipv6', record.ports.filter(isOnIpv6));
     return connected;
   }
 
@@ -427,7 +428,9 @@ export class AllocNetworks {
     const { machine, log, makerOf } = this.#deps;
     this.#note({ ...record, ready: false });
     const path = namespace && (await machine.isNamespace(namespace.path)) ? namespace.path : '';
+    const publishes = (mode === 'bridge' || cluster !== undefined) && record.ports.length > 0;
     const steps: (() => unknown)[] = [
+      () => publishes && path !== '' && this.#flows.abortUnfinished(path),
       () => attachment && this.#chain.remove(attachment, path),
       () => cluster && this.#deps.cluster?.disconnect(cluster.address),
       // Without the namespace, plugins can't find their own rules.
@@ -440,9 +443,10 @@ export class AllocNetworks {
       },
       () => cluster && this.#deps.cluster?.sync(),
       async () => {
-        if ((mode !== 'bridge' && !cluster) || record.ports.length === 0) return;
-        for (const address of new Set([record.status?.Address, record.status?.AddressIPv6]))
-          if (address) await this.#flows.resetSource(address);
+        if (!publishes) return;
+        const ipv6 = cluster?.hasIpv6 ? ipv6Of(cluster.address) : record.status?.AddressIPv6;
+        for (const address of new Set([record.status?.Address, ipv6]))
+          if (address) await this.#flows.resetAllocation(address);
       },
     ];
     let failed = false;

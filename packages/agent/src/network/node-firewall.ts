@@ -13,6 +13,7 @@ import type { BridgeTraffic, IpFamily } from './firewall/bridge-traffic.ts';
 import { Firewall, type FirewallPolicy } from './firewall/firewall.ts';
 import type { FirewallListing } from './firewall/host-firewall.ts';
 import { type ClusterUse, engineInterfaces, type NodePort, type TaskAccess } from './firewall/task-access.ts';
+import { forwardingSettings, restoreSettings } from './forwarding.ts';
 import type { NetworkHost } from './network-host.ts';
 import type { NetworkRecord } from './network-record.ts';
 import { portTakenError, readListeners } from './node-listeners.ts';
@@ -128,6 +129,27 @@ export class NodeFirewall {
   async repair(): Promise<void> {
     if (await this.#noteError(this.#firewall.repair()).catch(() => false))
       this.#deps.log.warn('restored firewall rules for allocations that another program removed');
+  }
+
+  /** Turns forwarding on again if allocations need it. It runs no program. Returns why it can't, if so. */
+  async repairForwarding(): Promise<string | undefined> {
+    const { machine, networks, log } = this.#deps;
+    const hasBridge = [...networks()].some(({ mode, ready }) => mode === 'bridge' && ready);
+    const hasIpv6 = this.#cluster?.hasIpv6 || (hasBridge && this.#options.bridge.subnetIpv6 !== '');
+    try {
+      const settings = await restoreSettings(machine, [
+        ...(hasBridge || this.#cluster ? [forwardingSettings.ipv4] : []),
+        ...(this.#cluster ? [forwardingSettings.validMark] : []),
+        ...(hasIpv6 ? [forwardingSettings.ipv6] : []),
+      ]);
+      if (settings.length > 0)
+        log.warn('restored kernel settings for allocations that another program turned off', {
+          settings: settings.join(),
+        });
+      return undefined;
+    } catch (error) {
+      return AppError.from(error).message;
+    }
   }
 
   /** Removes the rules that CNI plugins left behind for an allocation. */

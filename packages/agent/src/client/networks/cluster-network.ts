@@ -58,6 +58,8 @@ const roundsPerCheck = 5;
 /** Pause in milliseconds between rounds on a node that has no peers to probe and no changes to check. */
 const idleRoundMs = 15_000;
 const retryBackoff = { minMs: 200, maxMs: 3_000 };
+/** Pauses before a node that could not apply its view requests the whole view again. */
+const reapplyBackoff = { minMs: 200, maxMs: 10_000 };
 /** Pause in milliseconds before servers of an older release are asked again. */
 const oldServersMs = 30_000;
 
@@ -250,7 +252,7 @@ export class NodeClusterNetwork implements ClusterLink {
     const { view } = this.#member;
     // The stored view may be older than its cursor says.
     let Cursor = make(NetworkCursor, {});
-    for (let failures = 0; ; ) {
+    for (let failures = 0, unapplied = 0; ; ) {
       await registered(signal);
       try {
         const args = make(Network_GetChanges.request, {
@@ -267,7 +269,7 @@ export class NodeClusterNetwork implements ClusterLink {
         if (Delta.Range !== view.head.Range) this.#servers.forget();
         view.apply(Delta);
         if (failures > 0) this.#member.expectReconnection();
-        [Cursor, failures, this.#followProblem] = [Delta.Cursor, 0, ''];
+        [failures, this.#followProblem, this.#member.isCurrent] = [0, '', true];
         if (hadSelf && !this.#member.self) this.#told = { member: '', paths: '' };
         this.#member.isNeeded = this.#isHub;
         this.#viewChanged.notify();
@@ -276,8 +278,14 @@ export class NodeClusterNetwork implements ClusterLink {
         await this.#member.sync().catch(() => {});
         this.#isUnsettled = true;
         this.#roundWanted.notify();
+        // The servers take the next request's cursor as proof that the kernel has this delta, and then stop drained instances.
+        [Cursor, unapplied] = this.#member.isFailing
+          ? [make(NetworkCursor, {}), unapplied + 1]
+          : [Delta.Cursor, 0];
+        if (unapplied > 0) await clock.sleep(backoffMs(reapplyBackoff, unapplied), signal);
       } catch (error) {
         if (signal.aborted) throw error;
+        this.#member.isCurrent = false;
         this.#followProblem = AppError.from(error).message;
         this.#member.expectReconnection();
         await clock.sleep(

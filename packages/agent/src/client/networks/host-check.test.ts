@@ -26,7 +26,7 @@ test('the host check follows changes of the firewall, and runs no program at res
   const status = { listing: undefined, published: [], rulesError: undefined, admissionError: undefined };
   const { detect } = hostCheckFingerprinter(options, {
     machine,
-    firewall: { status, repair: async () => {} },
+    firewall: { status, repairForwarding: async () => undefined, repair: async () => {} },
     gate: new ChangeGate({ count: undefined }, new VirtualClock()),
     dockerGateway: () => undefined,
   });

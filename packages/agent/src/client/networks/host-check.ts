@@ -16,7 +16,11 @@ const listingsAfterChange = 2;
 /** What the host check needs from a client. */
 interface HostCheckDependencies {
   readonly machine: HostAccess;
-  readonly firewall: { readonly status: FirewallStatus; repair(): Promise<void> };
+  readonly firewall: {
+    readonly status: FirewallStatus;
+    repair(): Promise<void>;
+    repairForwarding(): Promise<string | undefined>;
+  };
   readonly gate: ChangeGate;
   readonly dockerGateway: () => string | undefined;
 }
@@ -69,6 +73,7 @@ export function hostCheckFingerprinter(
     periodMs: hostCheckPeriodMs,
     detect: async () => {
       await repair();
+      const forwardingError = await firewall.repairForwarding();
       const { status } = firewall;
       if (status.listing) listing = status.listing;
       else if (isReachable && machine.isRoot) {
@@ -78,7 +83,13 @@ export function hostCheckFingerprinter(
         if (listingsDue > 0) listing = await listFirewall(machine.run).catch(() => undefined);
         listingsDue = Math.max(0, listingsDue - 1);
       }
-      const { conditions } = checkHost(await reader.read(), { ...status, listing, expected, allowFrom });
+      const { conditions } = checkHost(await reader.read(), {
+        ...status,
+        listing,
+        expected,
+        allowFrom,
+        forwardingError,
+      });
       if (conditions.some(({ id }) => id === 'ingress-blocked')) listingsDue ||= 1;
       return {
         attributes: {

@@ -12,7 +12,7 @@ import {
 } from 'node:tls';
 import type { IngressBackend } from '@serai/api';
 import { AppError, type Clock, secureContextTrusting } from '#base';
-import { MeshDialer } from '#mesh';
+import { failWhenPeerDies, MeshDialer } from '#mesh';
 import type { IngressProxyConfig } from './config.ts';
 import { explainTlsFailure } from './failures.ts';
 import { type ConnectionPool, Http1Connection } from './http1-connection.ts';
@@ -232,7 +232,7 @@ export class Backend implements ConnectionPool {
 
   #connectDirectly(): Promise<Socket> {
     const socket = connect({ host: this.target.Address, port: this.target.Port });
-    return this.#until(socket.setNoDelay(true).setKeepAlive(true, 30_000), 'connect');
+    return this.#until(failWhenPeerDies(socket.setNoDelay(true), this.#deps.clock), 'connect');
   }
 
   #secure(socket: Socket): Promise<Socket> {

@@ -15,6 +15,7 @@ import {
 import type { MeshEndpoint } from '@serai/api';
 import { AppError, backoffMs, type Clock } from '#base';
 import { type MeshIdentity, meshKey, parseSpiffeId } from '../identity.ts';
+import { failWhenPeerDies } from './dead-peers.ts';
 
 /** Timeout in milliseconds for reaching any instance of a mesh upstream, including retries. Then the caller's connection is reset. */
 const upstreamConnectTimeoutMs = 10_000;
@@ -24,8 +25,6 @@ const attemptTimeoutMs = 1_500;
 const penaltyMs = 10_000;
 /** Pause in milliseconds when no instance is left to try. */
 const retryMs = 100;
-/** Idle time in milliseconds after which the mesh probes a connection, so that a lost node does not hold it forever. */
-export const meshKeepAliveMs = 30_000;
 
 /**
  * The TLS server name (SNI) with which a caller asks Serai's mesh proxy to send a status byte that says whether the
@@ -190,7 +189,7 @@ export class MeshDialer {
       );
       transport.on('error', fail).once('connect', () => {
         const secure = connect({
-          socket: transport.setKeepAlive(true, meshKeepAliveMs),
+          socket: failWhenPeerDies(transport, this.#clock),
           secureContext: context,
           ...(endpoint.Confirms && { servername: confirmServerName }),
           // The chain is verified as usual. The identity is a URI, which is checked below before anything is sent.

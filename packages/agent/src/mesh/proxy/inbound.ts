@@ -8,10 +8,10 @@ import { AppError } from '#base';
 import { meshInstanceKey, meshKey } from '../identity.ts';
 import { allowsSource } from '../intentions.ts';
 import type { ProxyListener } from './config.ts';
+import { proxyKeepAliveMs } from './dead-peers.ts';
 import {
   confirmServerName,
   meshConfirmations,
-  meshKeepAliveMs,
   meshPeerOf,
   meshSecureContext,
   meshTlsOptions,
@@ -53,7 +53,7 @@ export function inboundServer(context: ListenerContext, listener: Inbound): List
   let applied = '';
   const server = createTcpServer({ allowHalfOpen: true, pauseOnConnect: true, noDelay: true }, (socket) => {
     const key = peerAddress(socket);
-    socket.on('error', () => {}).setKeepAlive(true, meshKeepAliveMs);
+    socket.on('error', () => {}).setKeepAlive(true, proxyKeepAliveMs);
     const reason =
       applied === '' ? 'the service has no certificate yet' : connections.admit(listener, socket);
     if (reason !== undefined || socket.remotePort === undefined) {

@@ -8,9 +8,10 @@ import type { NetworkPeer } from '@serai/api';
 import { AppError } from '#base';
 import { nodeAddressesOf } from '#model';
 import { interfaceName } from '../cni/plugin-chain.ts';
+import { enableSetting, forwardingSettings } from '../forwarding.ts';
 import { mustRun } from '../host-command.ts';
 import type { NetworkHost } from '../network-host.ts';
-import { type NftTable, nftChanges, nftRemoval } from './nft-table.ts';
+import { isTableListed, type NftTable, nftChanges, nftRemoval } from './nft-table.ts';
 import { clusterMtu, type TunnelPlan } from './paths.ts';
 import { allocInterface, clusterTable, filteredMark, interfacePrefixes } from './rules.ts';
 
@@ -78,18 +79,44 @@ export class ClusterHost {
     return [...new Set(networks)];
   }
 
-  /** Forgets what another program has removed, so that it is applied again. Returns whether there was any. */
-  async check(): Promise<boolean> {
+  /**
+   * Reads the table, routing rules, routes and addresses back, and forgets what differs, so that it is applied again. A link
+   * that was down has lost its routes. Returns the damaged parts, and those of `addresses` that need `connect` again.
+   */
+  async check(
+    range: string,
+    { Blocks }: NetworkPeer,
+    addresses: readonly string[],
+  ): Promise<{ parts: string[]; detached: string[] }> {
     const { run } = this.#machine;
-    const [rules, policy] = await Promise.all([
-      run({ file: 'nft', args: [`list chain ${clusterTable} seen`] }),
-      run({ file: 'ip', args: ['-4', 'rule', 'show'] }),
+    const [table, listing] = await Promise.all([
+      run({ file: 'nft', args: [`list table ${clusterTable}`] }),
+      mustRun(run, {
+        file: 'ip',
+        args: ['-4', '-oneline', '-batch', '-'],
+        input: `rule show\nroute show proto ${routeProtocol}\naddress show\n`,
+      }),
     ]);
-    const isFiltered = rules.stdout.includes('mark set');
-    const isRouted = rulePriorities.every((priority) => new RegExp(`^${priority}:`, 'm').test(policy.stdout));
-    if (!isFiltered) this.#table = undefined;
-    if (!isRouted) this.#routing = '';
-    return !isFiltered || !isRouted;
+    const text = `\n${listing.replace(/[ \t]+/g, ' ')}`;
+    const { node, link } = nodeAddressesOf(Blocks);
+    const hasLine = (start: string): boolean => text.includes(`\n${start} `);
+    const hasLink = (name: string, own: readonly string[], routes: readonly string[]): boolean =>
+      own.every((address) => text.includes(` ${name} inet ${address}/32 `)) &&
+      routes.every((to) => hasLine(`${to.replace('/32', '')} dev ${name}`));
+    const detached = addresses.filter((address) => !hasLink(allocInterface(address), [node], [address]));
+    const intact = {
+      rules: this.#table !== undefined && isTableListed(this.#table, table.stdout),
+      routes:
+        rulePriorities.every((priority) => hasLine(`${priority}:`)) &&
+        [range, ...(Blocks ?? [])].every((network) => hasLine(`unreachable ${network}`)),
+      tunnel:
+        !this.#plan?.peers.size || hasLink(this.#tunnel, [node, link], [range, ...this.#plan.narrow.keys()]),
+      interfaces: detached.length === 0,
+    };
+    if (!intact.rules) this.#table = undefined;
+    if (!intact.routes) this.#routing = '';
+    if (!intact.tunnel) this.#identity = '';
+    return { parts: Object.entries(intact).flatMap(([part, isIntact]) => (isIntact ? [] : part)), detached };
   }
 
   async applyRules(table: NftTable): Promise<void> {
@@ -121,8 +148,7 @@ export class ClusterHost {
       `from ${range} ${unmarked}`,
     ];
     const present = await mustRun(this.#machine.run, { file: 'ip', args: ['-4', 'rule', 'show'] });
-    // The reverse path filter must see the mark, too.
-    await this.#machine.set('/proc/sys/net/ipv4/conf/all/src_valid_mark', '1');
+    await enableSetting(this.#machine, forwardingSettings.validMark);
     await this.#ip([
       `route replace unreachable ${range} proto ${routeProtocol} metric 1000`,
       ...(Blocks ?? []).map((block) => `route replace unreachable ${block} proto ${routeProtocol}`),
@@ -132,7 +158,7 @@ export class ClusterHost {
           : `rule add priority ${priority} ${rules[i]}`,
       ),
     ]);
-    await this.#machine.set('/proc/sys/net/ipv4/ip_forward', '1');
+    await enableSetting(this.#machine, forwardingSettings.ipv4);
     this.#routing = routing;
   }
 
@@ -142,7 +168,8 @@ export class ClusterHost {
       file: 'wg',
       args: ['show', this.#tunnel, 'endpoints'],
     });
-    if (exitCode !== 0) this.#identity = '';
+    const hasPeers = [...(this.#plan?.peers.keys() ?? [])].every((key) => stdout.includes(key));
+    if (exitCode !== 0 || !hasPeers) this.#identity = '';
     if (exitCode !== 0) return undefined;
     return new Map(
       Array.from(stdout.matchAll(/^(\S+)\t(\S+)$/gm), ([, key = '', at = '']) => [
@@ -247,22 +274,25 @@ export class ClusterHost {
     }
   }
 
-  /** Gives a network namespace its interface and routes. The rules for the address must be in place. */
+  /** Gives a network namespace its interface and routes, or restores them. The rules for the address must be in place. */
   async connect(
     namespace: string,
-    { address, self }: { readonly address: string; readonly self: NetworkPeer },
+    {
+      address,
+      self,
+      isRepair,
+    }: { readonly address: string; readonly self: NetworkPeer; readonly isRepair?: boolean },
   ): Promise<void> {
     const { run, set, exists } = this.#machine;
     const [name, gateway] = [allocInterface(address), nodeAddressesOf(self.Blocks).node];
     const inside = [
-      `address add ${address}/32 dev ${interfaceName}`,
+      `address replace ${address}/32 dev ${interfaceName}`,
       `link set ${interfaceName} addrgenmode none up`,
-      `route add default via ${gateway} dev ${interfaceName} onlink`,
+      `route replace default via ${gateway} dev ${interfaceName} onlink`,
     ];
-    await this.#ip([
-      `link add ${name} mtu ${clusterMtu} type veth peer name ${interfaceName} mtu ${clusterMtu} netns ${namespace}`,
-      `address add ${gateway}/32 dev ${name}`,
-    ]);
+    const pair = `link add ${name} mtu ${clusterMtu} type veth peer name ${interfaceName} mtu ${clusterMtu} netns ${namespace}`;
+    const isPresent = isRepair && (await this.isConnected(address));
+    await this.#ip([...(isPresent ? [] : [pair]), `address replace ${gateway}/32 dev ${name}`]);
     // The table filters IPv4 only.
     const ipv6 = `/proc/sys/net/ipv6/conf/${name}/disable_ipv6`;
     if (await exists(ipv6)) await set(ipv6, '1');

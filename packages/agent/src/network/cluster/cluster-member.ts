@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keeps a node's part of the cluster network in line with its view: rules first, then routes, the tunnel and names.
+// Keeps a node's part of the cluster network in line with its view: rules first, then routes, names, the tunnel and flows.
 
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,17 +12,19 @@ import {
   type NetworkPath,
   type NetworkPeer,
   type NodeCondition,
+  opt,
   str,
   struct,
 } from '@serai/api';
 import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';
 import { overlappingNetwork } from '#model';
 import { KeyedMutex } from '../concurrency.ts';
+import { HostFlows } from '../firewall/flows.ts';
 import type { ClusterUse } from '../firewall/task-access.ts';
-import { UdpFlows } from '../firewall/udp-flows.ts';
 import type { NetworkHost } from '../network-host.ts';
 import type { NetworkRecord } from '../network-record.ts';
 import { ClusterHost } from './cluster-host.ts';
+import { FlowSweeper } from './flow-sweeper.ts';
 import { Ipv6Ports } from './ipv6-ports.ts';
 import { PathMonitor } from './path-monitor.ts';
 import { describePath, neededPeers, planTunnel } from './paths.ts';
@@ -30,12 +32,14 @@ import { type NamePlan, planNames } from './policy.ts';
 import { probePeer } from './probe.ts';
 import { type LocalEndpoint, planRules, type RuleSettings } from './rules.ts';
 import { NetworkView } from './view.ts';
+import { Vouching } from './vouching.ts';
 
 const StoredMember = struct('cluster network', {
   view: NetworkDelta,
   paths: list(
     struct('path', { id: str, isDirect: bool, failures: int, isRelayed: bool, mtu: int, endpoint: str }),
   ),
+  silent: opt(list(str)),
 });
 
 /** A node's settings for the cluster network. */
@@ -74,24 +78,26 @@ export class ClusterMember {
   readonly #options: ClusterMemberOptions;
   readonly #deps: ClusterMemberDependencies;
   readonly #monitor: PathMonitor;
-  readonly #flows: UdpFlows;
+  readonly #sweeper: FlowSweeper;
+  readonly #vouching = new Vouching();
   readonly #mutex = new KeyedMutex();
   #next: Promise<void> | undefined;
   /** The range that the host is set up for, or ''. */
   #range = '';
   #peers: readonly NetworkPeer[] = [];
-  #backends = new Set<string>();
   #saved = '';
-  #problems = { rules: '', tunnel: '' };
+  #problems = { rules: '', tunnel: '', interfaces: '' };
   /** Whether the node takes part without allocations in the network, as a relay, an ingress or a mesh client. */
   isNeeded = false;
+  /** Whether the view follows the servers, rather than being stored or cut off. */
+  isCurrent = false;
 
   constructor(options: ClusterMemberOptions, dependencies: ClusterMemberDependencies) {
     this.#options = options;
     this.#deps = dependencies;
     this.host = new ClusterHost(dependencies.machine);
     this.ipv6 = new Ipv6Ports(dependencies.machine);
-    this.#flows = new UdpFlows({ run: dependencies.machine.run, log: dependencies.log });
+    this.#sweeper = new FlowSweeper(new HostFlows({ run: dependencies.machine.run, log: dependencies.log }));
     this.#monitor = new PathMonitor((probe) => probePeer(probe, dependencies.clock));
   }
 
@@ -105,6 +111,7 @@ export class ClusterMember {
     this.#range = stored.view.Range;
     this.isNeeded = true;
     for (const { id, ...path } of stored.paths ?? []) this.#monitor.paths.set(id, path);
+    for (const id of stored.silent ?? []) this.#monitor.silent.add(id);
   }
 
   get self(): NetworkPeer | undefined {
@@ -142,7 +149,7 @@ export class ClusterMember {
   conditions(): NodeCondition[] {
     const self = this.isActive && this.self;
     if (!self) return [];
-    const failure = this.#problems.rules || this.#problems.tunnel;
+    const failure = this.#problems.rules || this.#problems.tunnel || this.#problems.interfaces;
     if (failure !== '')
       return [
         {
@@ -179,11 +186,26 @@ export class ClusterMember {
 
   /** Restores what another program has removed. */
   async repair(): Promise<void> {
-    if (!this.isActive) return;
-    const isDamaged = await this.#mutex.take('', () => this.host.check());
-    if (isDamaged) this.ipv6.forget();
-    if (isDamaged) this.#deps.log.warn('restoring rules of the cluster network that another program removed');
-    if (isDamaged || this.isFailing) await this.sync();
+    await this.#mutex.take('', async () => {
+      const { self } = this;
+      if (!this.isActive || !self) return;
+      const { parts, detached } = await this.host.check(this.#range, self, [...this.#namespaces().keys()]);
+      if (parts.length > 0) {
+        this.ipv6.forget();
+        this.#deps.log.warn('restoring rules of the cluster network that another program removed', {
+          parts: parts.join(),
+        });
+      }
+      if (parts.length > 0 || this.isFailing) await this.#note('rules', () => this.#apply());
+      await this.#note('interfaces', async () => {
+        for (const address of this.isActive ? detached : []) {
+          const netns = this.#namespaces().get(address);
+          if (netns === undefined || !(await this.#deps.machine.isNamespace(netns))) continue;
+          await this.host.connect(netns, { address, self, isRepair: true });
+          await this.ipv6.connect(netns, address);
+        }
+      });
+    });
   }
 
   /** Probes the peers that are due, and changes their paths. `servers` are further addresses of relays. */
@@ -197,8 +219,10 @@ export class ClusterMember {
         ...new Set([...(Endpoints ?? []), ...(Relay && port ? servers.map((host) => host + port) : [])]),
       ];
     };
+    const silent = new Set(this.#monitor.silent);
     if (!(await this.#monitor.round(self, peers, { nowMs: this.#deps.clock.monotonicMs(), candidates })))
       return;
+    if (silent.symmetricDifference(this.#monitor.silent).size > 0) await this.sync();
     await this.#mutex.take('', async () => {
       this.#monitor.observe(peers, (await this.host.endpoints()) ?? new Map());
       if (this.self && this.isActive) await this.#applyTunnel(this.self);
@@ -213,9 +237,10 @@ export class ClusterMember {
         ...path,
         failures: Math.min(path.failures, 1),
       }));
-      const stamp = JSON.stringify([this.view.head, paths]);
+      const silent = [...this.#monitor.silent];
+      const stamp = JSON.stringify([this.view.head, paths, silent]);
       if (!this.isActive || stamp === this.#saved) return;
-      await writeFileAtomic(this.#path, JSON.stringify({ view: this.view.whole(), paths }), {
+      await writeFileAtomic(this.#path, JSON.stringify({ view: this.view.whole(), paths, silent }), {
         durable: false,
         directoryMode: 0o700,
       });
@@ -238,18 +263,18 @@ export class ClusterMember {
     if (this.isActive && (!isWanted || isReplaced || conflict !== '')) await this.#leave();
     if (!self || !isWanted) return;
     if (conflict !== '') throw new AppError('conflict', conflict);
-    const local = [...this.#deps.networks()].flatMap(({ allocId, cluster, ports }): LocalEndpoint[] => {
-      const endpoint = cluster && view.endpoint(cluster.namespace, cluster.address);
-      return cluster && endpoint?.AllocID === allocId
-        ? [{ endpoint, isInternal: cluster.isInternal, ports }]
-        : [];
-    });
-    const { zones, services } = planNames(
-      view,
-      local.map(({ endpoint }) => endpoint),
+    const [local, endpoints] = [this.#local(), view.all('Endpoint')];
+    const own = local.map(({ endpoint }) => endpoint);
+    const stale = endpoints.filter(({ Stale, NodeID }) => Stale && NodeID !== self.NodeID);
+    const dead = new Set(
+      stale.flatMap(({ NodeID, Address }) => (this.#monitor.silent.has(NodeID) ? Address : [])),
     );
+    const known = this.isCurrent ? new Set(endpoints.map(({ Address }) => Address)) : undefined;
+    const vouched = this.#vouching.pairs(own, stale, this.#deps.clock.monotonicMs());
+    const { zones, services, superseded } = planNames(view, own, dead);
+    const flows = { range: Range, callers: this.#namespaces(), known, dead, services, superseded };
     this.#range = Range;
-    await this.host.applyRules(planRules({ ...this.#options, view, self, local, services }));
+    await this.host.applyRules(planRules({ ...this.#options, view, self, local, services, dead, vouched }));
     await this.host.applyRouting(Range, self);
     this.#peers = neededPeers(view, self);
     this.#monitor.track(self, this.#peers);
@@ -257,9 +282,24 @@ export class ClusterMember {
     const hasIpv6 = await this.ipv6.apply(this.#deps.networks());
     await this.#deps.admit({ range: Range, port: this.#peers.length > 0 ? this.#options.port : 0, hasIpv6 });
     await this.#applyTunnel(self);
-    const before = this.#backends;
-    this.#backends = new Set([...services.values()].flat());
-    for (const address of before.difference(this.#backends)) await this.#flows.resetBackend(address);
+    await this.#sweeper.sweep(flows);
+  }
+
+  /** Returns the node's allocations that are in the view, with the network namespace of those that are set up. */
+  #local(): (LocalEndpoint & { readonly netns: string | undefined })[] {
+    return [...this.#deps.networks()].flatMap(({ allocId, cluster, ports, ready, namespace }) => {
+      const endpoint = cluster && this.view.endpoint(cluster.namespace, cluster.address);
+      return cluster && endpoint?.AllocID === allocId
+        ? [{ endpoint, isInternal: cluster.isInternal, ports, netns: ready ? namespace?.path : undefined }]
+        : [];
+    });
+  }
+
+  /** Returns the network namespaces of the node's allocations by their addresses. */
+  #namespaces(): Map<string, string> {
+    return new Map(
+      this.#local().flatMap(({ endpoint, netns }) => (netns ? [[endpoint.Address, netns] as const] : [])),
+    );
   }
 
   /** A failure is a condition of the node, since its own allocations still reach each other. */
@@ -285,11 +325,12 @@ export class ClusterMember {
     await this.host.remove(this.#range);
     [this.#range, this.#peers, this.#saved] = ['', [], ''];
     this.#monitor.paths.clear();
+    this.#monitor.silent.clear();
     this.#deps.setZones(new Map());
     await Promise.all([this.#deps.admit(undefined), rm(this.#path, { force: true })]);
   }
 
-  async #note(part: 'rules' | 'tunnel', work: () => Promise<void>): Promise<void> {
+  async #note(part: 'rules' | 'tunnel' | 'interfaces', work: () => Promise<void>): Promise<void> {
     try {
       await work();
       this.#problems[part] = '';

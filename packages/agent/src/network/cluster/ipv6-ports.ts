@@ -5,6 +5,7 @@
 import { ipv4Number } from '#model';
 import { interfaceName } from '../cni/plugin-chain.ts';
 import { protocolsOf } from '../firewall/bridge-traffic.ts';
+import { enableSetting, forwardingSettings, ipv6Interfaces } from '../forwarding.ts';
 import { mustRun } from '../host-command.ts';
 import { setNamespaceSysctls } from '../namespaces.ts';
 import type { NetworkHost } from '../network-host.ts';
@@ -24,19 +25,15 @@ const routingRules = [
   ['98', `to ${allocIpv6Network} fwmark 0/${filteredMark} prohibit`],
 ] as const;
 
-function ipv6Of(address: string): string {
+/** Returns the IPv6 address of an allocation, given its IPv4 address. */
+export function ipv6Of(address: string): string {
   const value = ipv4Number(address);
   return `${prefix}${(value >>> 16).toString(16)}:${(value & 0xffff).toString(16)}`;
 }
 
-const isOnIpv6 = ({ hostAddress }: HostPort): boolean =>
+/** Whether a static port is also published over IPv6. */
+export const isOnIpv6 = ({ hostAddress }: HostPort): boolean =>
   hostAddress === '' || (hostAddress.includes(':') && !isLoopback(hostAddress));
-
-/** Returns the interfaces that have an IPv6 address of global scope. */
-async function ipv6Interfaces({ read }: Pick<NetworkHost, 'read'>): Promise<string[]> {
-  const text = (await read('/proc/net/if_inet6')) ?? '';
-  return [...new Set(Array.from(text.matchAll(/^\S+ \S+ \S+ 00 \S+ +(\S+)$/gm), ([, name = '']) => name))];
-}
 
 /** Whether any of an allocation's static ports can be reached over IPv6 on this host. */
 export async function needsIpv6(
@@ -129,11 +126,14 @@ export class Ipv6Ports {
     const { run, set } = this.#machine;
     const [name, own] = [allocInterface(address), ipv6Of(address)];
     await set(`/proc/sys/net/ipv6/conf/${name}/disable_ipv6`, '0');
-    await this.#ip([`address add ${gateway}/64 dev ${name} nodad`, `route replace ${own}/128 dev ${name}`]);
+    await this.#ip([
+      `address replace ${gateway}/64 dev ${name} nodad`,
+      `route replace ${own}/128 dev ${name}`,
+    ]);
     await setNamespaceSysctls(run, namespace, { [`ipv6/conf/${interfaceName}/disable_ipv6`]: '0' });
     const inside = [
-      ...['fe80::2/64', `${own}/128`].map((each) => `address add ${each} dev ${interfaceName} nodad`),
-      `route add ::/0 via ${gateway} dev ${interfaceName}`,
+      ...['fe80::2/64', `${own}/128`].map((each) => `address replace ${each} dev ${interfaceName} nodad`),
+      `route replace ::/0 via ${gateway} dev ${interfaceName}`,
     ];
     await mustRun(run, {
       file: 'nsenter',
@@ -143,7 +143,7 @@ export class Ipv6Ports {
   }
 
   async #route(): Promise<void> {
-    const { run, read, set } = this.#machine;
+    const { run } = this.#machine;
     const present = await mustRun(run, { file: 'ip', args: ['-6', 'rule', 'show'] });
     await this.#ip(
       routingRules.flatMap(([priority, rule]) =>
@@ -152,12 +152,7 @@ export class Ipv6Ports {
           : `rule add priority ${priority} ${rule}`,
       ),
     );
-    // A host that forwards ignores router advertisements unless this is 2, and would lose its default route.
-    for (const name of await ipv6Interfaces(this.#machine)) {
-      const path = `/proc/sys/net/ipv6/conf/${name}/accept_ra`;
-      if ((await read(path))?.trim() === '1') await set(path, '2');
-    }
-    await set('/proc/sys/net/ipv6/conf/all/forwarding', '1');
+    await enableSetting(this.#machine, forwardingSettings.ipv6);
   }
 
   /** Failures are ignored, since the kernel may have no IPv6. */

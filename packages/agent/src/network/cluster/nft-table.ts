@@ -57,3 +57,16 @@ export function nftChanges(table: string, before: NftTable | undefined, after: N
     .join('');
   return before ? script : `${nftRemoval(table)}add table ${table}\n${script}`;
 }
+
+/** Whether the output of `nft list table` has all sets and chains of a table, each with its number of elements or rules. */
+export function isTableListed({ sets, chains }: NftTable, listing: string): boolean {
+  const sizes = new Map<string, number>();
+  for (const [, kind, name, body = ''] of listing.matchAll(/^\t(set|map|chain) (\S+) \{\n(.*?)^\t\}/gms)) {
+    if (kind === 'chain') sizes.set(`chain ${name}`, body.match(/^\t\t(?!type )\S/gm)?.length ?? 0);
+    else sizes.set(`set ${name}`, /elements = \{(.*)/s.exec(body)?.[1]?.split(',').length ?? 0);
+  }
+  return (
+    [...sets].every(([name, { elements }]) => sizes.get(`set ${name}`) === new Set(elements).size) &&
+    [...chains].every(([name, { rules }]) => sizes.get(`chain ${name}`) === rules.length)
+  );
+}

@@ -22,10 +22,15 @@ const maxProbesPerRound = 256;
 /** The packet sizes that are tried on a path, largest first. */
 const probedSizes = [clusterMtu, 1_280, 1_200, 1_100, 900, 700, 552];
 const smallBytes = 64;
+/** Number of probes in a row, about two seconds apart, that a peer must miss on every path to count as silent. */
+const missesUntilSilent = 6;
 
 /** Tracks the paths from one node to its peers. */
 export class PathMonitor {
   readonly paths = new Map<string, PathState>();
+  /** The peers whose machine responds neither directly nor through a relay. */
+  readonly silent = new Set<string>();
+  readonly #misses = new Map<string, number>();
   readonly #probe: (probe: Probe) => Promise<boolean>;
   /** When each peer was last probed, and last responded directly. */
   readonly #times = new Map<string, { probedMs: number; isConfirmed: boolean }>();
@@ -42,6 +47,7 @@ export class PathMonitor {
   track(self: NetworkPeer, peers: readonly NetworkPeer[]): void {
     const ids = new Set(peers.map(({ NodeID }) => NodeID));
     for (const id of this.paths.keys()) if (!ids.has(id) && this.paths.delete(id)) this.#times.delete(id);
+    for (const id of [...this.#misses.keys(), ...this.silent]) if (!ids.has(id)) this.#count(id, true);
     const up = new Set(peers.filter(({ Up }) => Up).map(({ NodeID }) => NodeID));
     for (const id of this.#connecting.keys()) if (!up.has(id)) this.#connecting.delete(id);
     for (const id of up) if (!this.#up.has(id) || !this.paths.has(id)) this.#connecting.set(id, undefined);
@@ -89,6 +95,7 @@ export class PathMonitor {
         const before = this.paths.get(peer.NodeID);
         const path = before && (await this.#examine(self, peer, before));
         if (!path || !this.paths.has(peer.NodeID)) return;
+        this.#count(peer.NodeID, path.failures === 0 || path.isRelayed);
         const isConfirmed = path.failures === 0 || this.#times.get(peer.NodeID)?.isConfirmed === true;
         this.#times.set(peer.NodeID, { probedMs: nowMs, isConfirmed });
         this.paths.set(
@@ -106,6 +113,17 @@ export class PathMonitor {
       const [path, endpoint] = [this.paths.get(NodeID), endpoints.get(PublicKey)];
       if (path?.failures === 0 && endpoint) this.paths.set(NodeID, { ...path, endpoint });
     }
+  }
+
+  #count(id: string, hasResponded: boolean): void {
+    const misses = (this.#misses.get(id) ?? 0) + 1;
+    if (hasResponded) {
+      this.#misses.delete(id);
+      this.silent.delete(id);
+      return;
+    }
+    this.#misses.set(id, misses);
+    if (misses >= missesUntilSilent) this.silent.add(id);
   }
 
   async #examine(self: NetworkPeer, peer: NetworkPeer, path: PathState): Promise<PathState> {

@@ -34,6 +34,8 @@ export interface NamePlan {
   readonly zones: ReadonlyMap<string, ReadonlyMap<string, string>>;
   /** For each stable address in those zones, the addresses of its ready instances. */
   readonly services: ReadonlyMap<string, readonly string[]>;
+  /** `<stable address> <instance's address>` for each name that another instance has taken over. */
+  readonly superseded: ReadonlySet<string>;
 }
 
 /** Returns the ready instances of a name. An alias without any leads to all that should run, as a container's name does. */
@@ -44,8 +46,13 @@ function backendsOf(name: string, all: readonly NetworkEndpoint[]): string[] {
   return chosen.map(({ Address }) => Address).sort();
 }
 
-/** Plans the names of the allocations in `local`. */
-export function planNames(view: NetworkView, local: readonly NetworkEndpoint[]): NamePlan {
+/** Plans the names of the allocations in `local`. No stable address leads to the addresses in `dead`. */
+export function planNames(
+  view: NetworkView,
+  local: readonly NetworkEndpoint[],
+  dead: ReadonlySet<string> = new Set(),
+): NamePlan {
+  const superseded = new Set<string>();
   const zones = new Map(local.flatMap(zonesOf).map((zone) => [zone, new Map<string, string>()]));
   const services = new Map<string, readonly string[]>();
   const instances = new Map<string, NetworkEndpoint[]>();
@@ -60,6 +67,8 @@ export function planNames(view: NetworkView, local: readonly NetworkEndpoint[]):
     const zone = networkZone(Namespace, Network);
     const all = instances.get(`${zone}/${Name}`) ?? [];
     if (all.length === 0 && !Declared) continue;
+    for (const each of all) if (each.Superseded?.includes(Name)) superseded.add(`${Address} ${each.Address}`);
+    const present = all.filter((each) => !dead.has(each.Address) && !each.Superseded?.includes(Name));
     const qualified = `.service.${Namespace.toLowerCase()}.ns`;
     const callers = local.filter(
       (each) => each.Namespace !== Namespace && all.some((to) => mayConnect(each, to)),
@@ -70,7 +79,7 @@ export function planNames(view: NetworkView, local: readonly NetworkEndpoint[]):
       if (!names) continue;
       for (const { Index, Address: own } of all) names.set(`${Name}-${Index}${suffix}`, own);
       stable.push([names, Name + suffix, Address]);
-      services.set(Address, backendsOf(Name, all));
+      services.set(Address, backendsOf(Name, present));
     }
     // `db.back` is also `db` in the network `back`, unless something there has that name itself.
     const [inZone, ending] = [zones.get(zone), `.${Network.toLowerCase()}`];
@@ -78,5 +87,5 @@ export function planNames(view: NetworkView, local: readonly NetworkEndpoint[]):
   }
   // A service that is named like another one's instance wins.
   for (const [names, name, address] of stable) names.set(name, address);
-  return { zones, services };
+  return { zones, services, superseded };
 }

@@ -7,11 +7,12 @@
 //   into the range         only through the tunnel or an allocation's interface
 //
 // The node of the destination decides, for every packet that is not a reply, so revoked access ends open connections.
+// The caller's node does the same for the connections that it vouches for.
 
 import { createHash } from 'node:crypto';
 import type { NetworkEndpoint, NetworkPeer } from '@serai/api';
 import { splitHostPort } from '#base';
-import { ipv4Number, nodeAddressesOf } from '#model';
+import { ipv4Number, ipv4Text, nodeAddressesOf, rangeLayout } from '#model';
 import { protocolsOf } from '../firewall/bridge-traffic.ts';
 import { type HostPort, isLoopback } from '../ports.ts';
 import type { NftTable } from './nft-table.ts';
@@ -58,6 +59,10 @@ interface RuleInput extends RuleSettings {
   readonly self: NetworkPeer;
   readonly local: readonly LocalEndpoint[];
   readonly services: NamePlan['services'];
+  /** The addresses of stale instances whose machine does not respond. */
+  readonly dead: ReadonlySet<string>;
+  /** The callers and destinations whose new connections come from the node's address. */
+  readonly vouched: readonly (readonly [string, string])[];
 }
 
 type Entries<Field extends keyof NftTable> =
@@ -95,6 +100,9 @@ export function planRules(input: RuleInput): NftTable {
       ),
     ],
     ['services', verdicts(served.map(([address]) => `${address} : goto service_${hex(address)}`))],
+    ['dead', addresses([...input.dead])],
+    ['vouched', { type: 'ipv4_addr . ipv4_addr', elements: input.vouched.map((pair) => pair.join(' . ')) }],
+    ['permitted', verdicts(own.map(({ Address }) => `${Address} : jump by_${hex(Address)}`))],
     ['inbound', verdicts(own.map(({ Address }) => `${Address} : jump to_${hex(Address)}`))],
     [
       'outbound',
@@ -105,7 +113,7 @@ export function planRules(input: RuleInput): NftTable {
       ),
     ],
   ];
-  const chains: Entries<'chains'> = [...filterChains(input), ...natChains(input)];
+  const chains: Entries<'chains'> = [...filterChains(input), ...verdictChains(input), ...natChains(input)];
   for (const [address, ready] of served) {
     const map = ready.map((each, i) => `${i} : ${each}`).join(', ');
     chains.push([
@@ -134,15 +142,19 @@ function namespaceRules(input: RuleInput): { sets: Entries<'sets'>; chains: Entr
           members.filter(({ Networks }) => Networks?.includes(network)).map(({ Address }) => Address),
         ),
       ]);
-    for (const to of ofNamespace) {
-      const callers = to.Callers?.length ? foreign.filter((from) => mayConnect(from, to)) : [];
-      const names = [
-        ...(to.Networks ?? []).map(setOf),
-        ...(callers.length > 0 ? [`callers_${hex(to.Address)}`] : []),
-      ];
-      if (callers.length > 0)
-        sets.push([`callers_${hex(to.Address)}`, addresses(callers.map(({ Address }) => Address))]);
-      chains.push([`to_${hex(to.Address)}`, { rules: names.map((name) => `ip saddr @${name} accept`) }]);
+    const callable = foreign.filter(({ Callers }) => Callers?.length);
+    for (const each of ofNamespace) {
+      const callers = each.Callers?.length ? foreign.filter((from) => mayConnect(from, each)) : [];
+      const directions = [
+        ['to', 'saddr', 'callers', callers],
+        ['by', 'daddr', 'callees', callable.filter((to) => mayConnect(each, to))],
+      ] as const;
+      for (const [chain, field, set, others] of directions) {
+        const id = hex(each.Address);
+        const names = [...(each.Networks ?? []).map(setOf), ...(others.length > 0 ? [`${set}_${id}`] : [])];
+        if (others.length > 0) sets.push([`${set}_${id}`, addresses(others.map(({ Address }) => Address))]);
+        chains.push([`${chain}_${id}`, { rules: names.map((name) => `ip ${field} @${name} accept`) }]);
+      }
     }
     const ports = view
       .all('HostPort')
@@ -203,21 +215,17 @@ function filterChains({ view, self, bridge, port }: RuleInput): Entries<'chains'
     ...replies,
     `oifname ${allocs} goto arriving`,
     `iifname != ${allocs} drop`,
+    'ip daddr @dead goto refuse',
+    `oifname ${tunnel} ct status snat goto vouching`,
   ];
   const input = [
     ...(self.Relay ? [`udp dport ${port} udp length ${portProbeBytes} reject`] : []),
     `ip daddr != ${range} accept`,
     'iifname "lo" accept',
     ...replies,
+    `iifname ${allocs} ct status dnat goto refuse`,
     `udp dport ${probePort} reject`,
     'drop',
-  ];
-  const arriving = [
-    `ct status dnat ct original ip daddr != ${range} accept`,
-    'ip saddr @nodes accept',
-    'ip daddr vmap @inbound',
-    'meta l4proto tcp reject with tcp reset',
-    'reject',
   ];
   const containers = [bridge, 'docker0', 'br-*', 'podman*', 'cni-*'].map(
     (name) => `oifname "${name}" ct status & dnat == 0 reject`,
@@ -234,11 +242,24 @@ function filterChains({ view, self, bridge, port }: RuleInput): Entries<'chains'
     ],
     ['forward', { hook: 'filter hook forward priority -10', rules: [...forward, ...containers] }],
     ['input', { hook: 'filter hook input priority -10', rules: input }],
-    ['arriving', { rules: arriving }],
   ];
 }
 
-function natChains({ view, local }: RuleInput): Entries<'chains'> {
+function verdictChains({ view }: RuleInput): Entries<'chains'> {
+  const arriving = [
+    `ct status dnat ct original ip daddr != ${view.head.Range} accept`,
+    'ip saddr @nodes accept',
+    'ip daddr vmap @inbound',
+    'goto refuse',
+  ];
+  return [
+    ['arriving', { rules: arriving }],
+    ['vouching', { rules: ['ip saddr vmap @permitted', 'goto refuse'] }],
+    ['refuse', { rules: ['meta l4proto tcp reject with tcp reset', 'reject'] }],
+  ];
+}
+
+function natChains({ view, self, local }: RuleInput): Entries<'chains'> {
   const range = view.head.Range;
   const ports = local.flatMap(({ endpoint: { Address }, ports: own }) =>
     own
@@ -251,7 +272,12 @@ function natChains({ view, local }: RuleInput): Entries<'chains'> {
       ),
   );
   const toPorts = `ip daddr != ${range} fib daddr type local jump ports`;
+  const { node } = nodeAddressesOf(self.Blocks);
+  const { first, end } = rangeLayout(range).services;
+  // The input chain refuses these before their flow is recorded. Older kernels can't reject before routing.
+  const unserved = `iifname ${allocs} ip daddr ${ipv4Text(first)}-${ipv4Text(end - 1)} dnat to ${node}`;
   const masquerade = [
+    `ip saddr . ip daddr @vouched snat to ${node}`,
     `ip saddr ${range} ip daddr != ${range} masquerade`,
     `oifname ${allocs} ip saddr 127.0.0.0/8 masquerade`,
     'ip saddr . ip daddr @itself masquerade',
@@ -262,7 +288,7 @@ function natChains({ view, local }: RuleInput): Entries<'chains'> {
       'translate',
       {
         hook: 'nat hook prerouting priority -101',
-        rules: [`iifname ${allocs} ip daddr vmap @services`, `ip daddr != 127.0.0.0/8 ${toPorts}`],
+        rules: [`iifname ${allocs} ip daddr vmap @services`, unserved, `ip daddr != 127.0.0.0/8 ${toPorts}`],
       },
     ],
     ['translate_local', { hook: 'nat hook output priority -101', rules: [toPorts] }],

@@ -30,6 +30,7 @@ const workerEntries = [
   'agent/consul/dns-worker.ts',
   'ingress/proxy/ingress-worker.ts',
   'mesh/proxy/mesh-worker.ts',
+  'network/trial/trial-worker.ts',
   'engine/embedded/checkpoint-worker.ts',
 ];
 

@@ -21,6 +21,7 @@ const healthy: HostFacts = {
     setpriv: '',
     iptables: '1.8.11',
     conntrack: '',
+    ss: '',
     nft: '1.1.3',
     wg: '',
     restic: '0.14.0',

@@ -295,3 +295,21 @@ test('a custom CNI network runs its plugins in order with their capabilities, an
   );
   await assert.rejects(networks.setUp(request({ mode: 'cni/wan' })), /describes a CNI network "wan"/);
 });
+
+test('forwarding is turned on again while a bridge network needs it, and a failure names the setting', async (t) => {
+  const { machine, agent } = await setUp(t);
+  const networks = await agent();
+  const path = '/proc/sys/net/ipv4/ip_forward';
+  machine.files.set(path, '0\n');
+  const set = t.mock.method(machine, 'set');
+  await networks.firewall.repairForwarding();
+  assert.equal(set.mock.callCount(), 0);
+  await networks.setUp(request());
+  assert.equal(await networks.firewall.repairForwarding(), undefined);
+  assert.deepEqual(set.mock.calls.at(-1)?.arguments, [path, '1']);
+  set.mock.mockImplementation(() => Promise.reject(new Error('read-only')));
+  assert.equal(
+    await networks.firewall.repairForwarding(),
+    "net.ipv4.ip_forward can't be set to 1: read-only",
+  );
+});

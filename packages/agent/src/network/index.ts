@@ -21,3 +21,4 @@ export { type NetworkHost, networkHost } from './network-host.ts';
 export type { FirewallStatus, HostNetworkUse, NodeAddressFeed } from './node-firewall.ts';
 export * from './nomad-networks.ts';
 export type { TaskNetworkFiles } from './task-files.ts';
+export { tryConnection } from './trial/trial.ts';

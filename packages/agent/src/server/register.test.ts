@@ -23,6 +23,7 @@ const servedElsewhere: Readonly<Record<string, string>> = {
   'Allocations.Signal': 'reverse call: a client serves it',
   'Allocations.Stats': 'reverse call: a client serves it',
   'ClientLogs.Search': 'reverse call: a client serves it',
+  'ClientNetwork.Try': 'reverse call: a client serves it',
   'ClientUsage.Read': 'reverse call: a client serves it',
   'Join.Claim': 'on the join channel only, by a router of its own',
   'Join.Rejoin': 'on the join channel only, by a router of its own',

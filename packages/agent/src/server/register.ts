@@ -49,6 +49,7 @@ import { importEndpoints } from './migrate/import-endpoint.ts';
 import { hasJwt, withNodeSecret } from './migrate/node-identity.ts';
 import { namespaceEndpoints } from './namespaces/namespace-endpoints.ts';
 import { networkEndpoints } from './network/endpoints.ts';
+import { explainEndpoint } from './network/explain-endpoint.ts';
 import { nodePoolEndpoints } from './node-pools/node-pool-endpoints.ts';
 import { introductionEndpoints } from './nodes/node-introduction.ts';
 import { nodeOperationEndpoints } from './nodes/node-operations.ts';
@@ -133,6 +134,7 @@ export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
     ...meshEndpoints(context),
     ...ingressEndpoints(context),
     ...networkEndpoints(context),
+    explainEndpoint(context),
     ...imageEndpoints(context),
     ...notifyEndpoints(context),
     applyEndpoint(context),

@@ -134,9 +134,28 @@ export interface NetworkStatus extends Static<typeof NetworkStatus> {}
 /** Whether an allocation can connect to a name or address in the cluster network, step by step. */
 export const NetworkExplanation = struct('NetworkExplanation', {
   Reachable: bool,
-  Steps: list(struct('NetworkExplanationStep', { OK: bool, Text: str })),
+  /** Set if `Reachable` is the result of a real attempt. Otherwise it follows from the rules, and a skipped step says why. */
+  Observed: opt(bool),
+  Steps: list(struct('NetworkExplanationStep', { OK: bool, Text: str, Skipped: opt(bool) })),
 });
 export interface NetworkExplanation extends Static<typeof NetworkExplanation> {}
+
+/** What a node observed when it resolved a name and connected from an allocation's network. */
+export const NetworkTrial = struct('NetworkTrial', {
+  /** The task whose network and resolver were used. */
+  Task: str,
+  /** Whether that task has the host's resolver, which does not know the cluster network's names. */
+  UsesHostResolver: bool,
+  /** What the name resolved to, or ''. */
+  Address: str,
+  /** The error code of a failed lookup, or ''. */
+  LookupError: str,
+  /** The TCP connections that were attempted, each with its error code or ''. */
+  Connections: list(struct('NetworkTrialConnection', { Address: str, Error: str })),
+  /** Why the node attempted nothing, or ''. */
+  Skipped: str,
+});
+export interface NetworkTrial extends Static<typeof NetworkTrial> {}
 
 /** A change of the cluster network's settings. */
 export const NetworkSettingsChange = struct('NetworkSettingsChange', { Range: str, RotateKeys: bool });

@@ -8,16 +8,18 @@ import {
   NetworkPath,
   NetworkSettingsChange,
   NetworkStatus,
+  NetworkTrial,
 } from '../objects/network.ts';
 import {
   betweenServers,
   clientOnly,
+  onNode,
   readsObject,
   readsShared,
   repeatable,
   writes,
 } from '../permissions/access.ts';
-import { bool, list, str, struct } from '../schema.ts';
+import { bool, int, list, opt, str, struct } from '../schema.ts';
 import {
   GenericRequest,
   GenericResponse,
@@ -38,8 +40,35 @@ export const Network_Status = method('Network.Status', readsShared('node:read', 
 });
 /** RPC that explains whether an allocation can connect to a name or address in the cluster network. */
 export const Network_Explain = method('Network.Explain', readsObject('read-job'), {
-  request: struct('NetworkExplainRequest', { AllocID: str, Target: str, ...queryOptions }),
-  reply: struct('NetworkExplainResponse', { Explanation: NetworkExplanation, ...queryMeta }),
+  request: struct('NetworkExplainRequest', {
+    AllocID: str,
+    Target: str,
+    /** Set by a server for the one that holds the node's connection, which returns `Trial`. Both check the token. */
+    ViaNodeID: opt(str),
+    ...queryOptions,
+  }),
+  reply: struct('NetworkExplainResponse', {
+    Explanation: NetworkExplanation,
+    Trial: opt(NetworkTrial),
+    ...queryMeta,
+  }),
+});
+/** Node RPC that resolves a name as an allocation's task does, and opens TCP connections from its network without sending data. */
+export const ClientNetwork_Try = method('ClientNetwork.Try', onNode, {
+  request: struct('ClientNetworkTryRequest', {
+    AllocID: str,
+    Host: str,
+    /** 0 to only resolve the name. */
+    Port: int,
+    /** The only address of `Host` that may be connected to. '' allows any, with `IsExec`. */
+    Expected: str,
+    /** The instances behind that address, which are connected to as well. */
+    Instances: list(str),
+    /** Whether this goes beyond a service's own port, and so counts as remote execution. */
+    IsExec: bool,
+    ...queryOptions,
+  }),
+  reply: struct('ClientNetworkTryResponse', { Trial: opt(NetworkTrial) }),
 });
 /** RPC that sets the cluster network's address range, or makes its nodes replace their keys. */
 export const Network_Configure = method('Network.Configure', writes('operator:write', 'none'), {

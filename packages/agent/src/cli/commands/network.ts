@@ -69,10 +69,11 @@ relay, or not at all, with the reason and the fix. Needs node:read.`,
 export const explain = defineCommand({
   usage: 'network explain [options] <allocation> <name or address>',
   help: `
-Explains whether an allocation in cluster mode can connect to a service, an instance or an address: what the name
-resolves to, which instances are ready, whether they accept the caller, and how their nodes are linked. For a node's or an
-outside address, it applies the rules for outbound connections. It does not check other firewalls, or that a process listens
-on the port. Exits with 2 if something blocks the connection.`,
+Resolves a name as the allocation's task does, opens a TCP connection from its network, and explains the result: which
+instances are ready, whether they accept the caller, and how their nodes are linked. No data is sent. Without a port, it
+uses the service's. Any other port, or an outside address, is tried only with the alloc-exec capability. Append /udp for
+a UDP service. If no connection was tried, the last line says why, and the verdict follows from the rules alone. Exits
+with 2 if something blocks the connection.`,
   flags: { ...dataFlags, ...jobFlag },
   usesApi: true,
   flagsAnywhere: true,
@@ -87,7 +88,9 @@ on the port. Exits with 2 if something blocks the connection.`,
     const value = await api.client.value(routes.network.explain, { params: { id }, query: { target } });
     if (!(await printData(context, flags, { value, schema: schemaOf(routes.network.explain) })))
       context.ui.output(
-        (value.Steps ?? []).map(({ OK, Text }) => `${OK ? 'ok     ' : 'BLOCKED'}  ${Text}`).join('\n'),
+        (value.Steps ?? [])
+          .map(({ OK, Text, Skipped }) => `${Skipped ? 'skipped' : OK ? 'ok     ' : 'BLOCKED'}  ${Text}`)
+          .join('\n'),
       );
     return value.Reachable ? 0 : 2;
   },

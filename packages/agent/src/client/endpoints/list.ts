@@ -23,6 +23,7 @@ import { ExecEndpoint } from './exec.ts';
 import { FileSystemEndpoint } from './file-system.ts';
 import { registerHostVolumes } from './host-volumes.ts';
 import { registerImages } from './images.ts';
+import { registerNetworkTrial } from './network-trial.ts';
 import { type NodeIdentityParts, registerNodeIdentity } from './node-identity.ts';
 import { registerNodeMeta } from './node-meta.ts';
 import { rpcTimer } from './timed.ts';
@@ -62,6 +63,7 @@ export function registerClient(router: Router, client: ServedClient): void {
   const own = { timed, checkNode: (id: string) => checkNode(id, nodeId()) };
   new FileSystemEndpoint({ clock, timed, runner }).register(router);
   new ExecEndpoint({ timed, log, runner, disabled: client.disableRemoteExec }).register(router);
+  registerNetworkTrial(router, { runner, disableRemoteExec: client.disableRemoteExec });
   registerAllocations(router, {
     ...own,
     runner,

@@ -65,7 +65,7 @@ test('rules are repaired after a change, and at every check while they fail or a
   };
   const { detect } = hostCheckFingerprinter(options, {
     machine,
-    firewall: { status, repair },
+    firewall: { status, repair, repairForwarding: async () => undefined },
     gate: new ChangeGate(host, new VirtualClock()),
     dockerGateway: () => host.gateway,
   });

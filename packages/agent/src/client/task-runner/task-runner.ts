@@ -141,6 +141,10 @@ export class TaskRunner {
   get env(): Readonly<Record<string, string>> | undefined {
     return this.#process.setup?.env;
   }
+  /** The network and mounts that the task's process was started with, or undefined if it has no process. */
+  get setup(): TaskProcess['setup'] {
+    return this.#process.setup;
+  }
   /** Whether its process was started as the account of a confined job. */
   get isConfined(): boolean {
     return this.#process.setup?.user?.isConfined === true;

@@ -34,12 +34,17 @@ test('a path moves between direct, relayed and broken as its probes say, and tri
   responding.add('10.56.3.1');
   assert.deepEqual(await settle(), ['relayed', '10.56.3.2/32']);
   assert.deepEqual([...tried], other.Endpoints);
+  assert.deepEqual([...monitor.silent], []);
   responding.clear();
   assert.deepEqual(await settle(), ['broken', '10.56.3.0/26']);
   assert.match(
     describePath({ State: 'broken', MTU: 0 }, { from: self, to: other, relays: [], paths: [] }).fix,
     /allow UDP port 4651 on b/,
   );
+  assert.deepEqual([...monitor.silent].sort(), ['b', 'server']);
+  responding.add('10.56.3.2');
+  await settle();
+  assert.deepEqual([...monitor.silent], ['server']);
 });
 
 test('a lowered MTU also applies to relayed peers, spares the probes, and recovers', async () => {

@@ -5,7 +5,6 @@ import { isIP } from 'node:net';
 import {
   Network_Attach,
   Network_Configure,
-  Network_Explain,
   Network_GetChanges,
   Network_Join,
   Network_JoinAsRelay,
@@ -24,7 +23,6 @@ import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { maxBlockMs, queryMetaAt } from '../core/query.ts';
 import type { NetworkContext } from './context.ts';
 import { networkDrainEndpoints } from './drain-endpoints.ts';
-import { explainConnection } from './explain.ts';
 import { networkStatus } from './status.ts';
 
 /** Maximum number of tunnel endpoints that a node of the cluster network may publish. More are rejected. */
@@ -51,16 +49,6 @@ export function networkEndpoints(context: NetworkContext): readonly Endpoint[] {
       ...queryMetaAt(store.index),
       Status: networkStatus(store.snapshot()),
     })),
-    endpoint(Network_Explain, ({ AllocID, Target }, { guard }) => {
-      const state = store.snapshot();
-      const alloc = guard.ifVisible(state.alloc(AllocID));
-      if (!alloc) throw new AppError('not-found', `Unknown allocation ${JSON.stringify(AllocID)}`);
-      const Explanation = explainConnection(state, alloc, {
-        target: Target,
-        mayRead: (namespace) => guard.has('read-job', namespace),
-      });
-      return { ...queryMetaAt(store.index), Explanation };
-    }),
     endpoint(Network_Configure, async ({ Change: { Range, RotateKeys } }) => {
       const { index } = await writes.write('configure cluster network', (tx) => {
         if (Range !== '') setNetworkRange(tx, Range, serverHosts(context));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Explains whether an allocation can connect to a name or address, with the rules that its node applies. Pure.
+// Finds what an allocation's connection to a name or address should reach, and which rule would stop it. Pure.
 
 import { isIP } from 'node:net';
 import type { Allocation, NetworkEndpoint, NetworkExplanation } from '@serai/api';
@@ -9,46 +9,64 @@ import { nodeAddressesOf, overlappingNetwork } from '#model';
 import { mayConnect, NetworkView, planNames, zonesOf } from '#network';
 import { networkSettings, type StateReader } from '#state';
 import { endpointOf, entriesOf, peerOf, withLinkedNamespaces } from './entries.ts';
-import { judgeOutside } from './explain-outside.ts';
+import { judgeOutside, type OutsideTarget } from './explain-outside.ts';
 import { linkBetween } from './status.ts';
 
 /** Maximum number of instances that the explanation of a connection covers. */
 const maxExplainedInstances = 20;
 
-type Step = NonNullable<NetworkExplanation['Steps']>[number];
-const step = (OK: boolean, Text: string): Step => ({ OK, Text });
+/** One line of an explanation. */
+export type Step = NonNullable<NetworkExplanation['Steps']>[number];
+/** Returns one line of an explanation. */
+export const step = (OK: boolean, Text: string): Step => ({ OK, Text });
 const shortId = ({ AllocID }: NetworkEndpoint): string => AllocID.slice(0, 8);
 const quoted = (names: readonly string[] | null): string =>
   (names ?? []).map((name) => `"${name}"`).join(', ');
 
 /** What an allocation tries to reach, and the namespaces whose objects the caller may see. */
 interface Question {
-  /** A name or address, with or without a port. */
+  /** A name or address, with or without a port, and optionally `/udp` or `/tcp`. */
   readonly target: string;
   readonly mayRead: (namespace: string) => boolean;
 }
 
-/** Explains whether an allocation can connect to a target. */
-export function explainConnection(
-  state: StateReader,
-  alloc: Allocation,
-  question: Question,
-): NetworkExplanation {
-  const source = endpointOf(state, state.byIndex('networkAddresses', 'alloc', alloc.ID)[0]);
-  const Steps = source
-    ? stepsFrom(state, source, question)
-    : [
-        step(
-          false,
-          `allocation ${alloc.ID.slice(0, 8)} has no address in the cluster network: it must be running, with network { mode = "cluster" }`,
-        ),
-      ];
-  return { Reachable: Steps.every(({ OK }) => OK), Steps };
+/** What the cluster state says about a connection. */
+export interface Expectation {
+  readonly target: OutsideTarget & { readonly isUdp: boolean };
+  readonly steps: readonly Step[];
+  /** Where a connection can be tried. `address` is '' outside the cluster network. */
+  readonly destination?: { readonly address: string; readonly instances: readonly NetworkEndpoint[] };
 }
 
-function stepsFrom(state: StateReader, source: NetworkEndpoint, { target, mayRead }: Question): Step[] {
-  const { host: written = target, port } = splitHostPort(target) ?? {};
-  const host = written.replace(/\.$/, '').toLowerCase();
+/** Returns what the cluster state says about an allocation's connection to a target. */
+export function expectConnection(state: StateReader, alloc: Allocation, question: Question): Expectation {
+  const written = question.target.replace(/\/(tcp|udp)$/, '');
+  const { host = written, port } = splitHostPort(written) ?? {};
+  const target = {
+    host: host.replace(/\.$/, '').toLowerCase(),
+    port,
+    isUdp: question.target.endsWith('/udp'),
+  };
+  const source = endpointOf(state, state.byIndex('networkAddresses', 'alloc', alloc.ID)[0]);
+  if (source) return { target, ...expectFrom(state, source, { ...question, ...target }) };
+  const steps = [
+    step(
+      false,
+      `allocation ${alloc.ID.slice(0, 8)} has no address in the cluster network: it must be running, with network { mode = "cluster" }`,
+    ),
+  ];
+  // A task on the host's network reaches instances by their addresses.
+  const found = endpointOf(state, state.get('networkAddresses', target.host));
+  return found && question.mayRead(found.Namespace)
+    ? { target, steps, destination: { address: found.Address, instances: [found] } }
+    : { target, steps };
+}
+
+function expectFrom(
+  state: StateReader,
+  source: NetworkEndpoint,
+  { host, port, mayRead }: Question & OutsideTarget,
+): Omit<Expectation, 'target'> {
   const view = new NetworkView();
   for (const topic of withLinkedNamespaces(state, new Set([source.Namespace])))
     view.put(entriesOf(state, topic));
@@ -64,28 +82,35 @@ function stepsFrom(state: StateReader, source: NetworkEndpoint, { target, mayRea
     true,
     `${shortId(source)} has the address ${source.Address} in namespace "${source.Namespace}", network ${quoted(source.Networks)}`,
   );
+  const outside = (): Omit<Expectation, 'target'> => {
+    const rule = step(...judgeOutside(state, source, { host, port }));
+    return { steps: [first, rule], ...(rule.OK && { destination: { address: '', instances: [] } }) };
+  };
   if (address === undefined) {
     const why = missingInstance(names, key) ?? whyUnknown(state, source, { key, mayRead });
     // The node passes other names on to its own resolvers.
-    if (why === undefined && /\.|^localhost$/.test(host) && !host.endsWith('.consul'))
-      return [first, step(...judgeOutside(state, source, { host, port }))];
+    if (why === undefined && /\.|^localhost$/.test(host) && !host.endsWith('.consul')) return outside();
     const reason = why ?? 'no running group in cluster mode has a service or alias of that name';
-    return [first, step(false, `${host} does not resolve: ${reason}`)];
+    return { steps: [first, step(false, `${host} does not resolve: ${reason}`)] };
   }
-  if (overlappingNetwork(networkSettings(state).Range, [address]) === undefined)
-    return [first, step(...judgeOutside(state, source, { host, port }))];
+  if (overlappingNetwork(networkSettings(state).Range, [address]) === undefined) return outside();
   const resolved = address === host ? [] : [step(true, `${host} resolves to ${address}`)];
   const ready = services.get(address);
   if (ready?.length === 0)
-    return [
-      first,
-      ...resolved,
-      step(false, `${host} has no ready instance: see its allocations and checks with "serai job status"`),
-    ];
+    return {
+      steps: [
+        first,
+        ...resolved,
+        step(false, `${host} has no ready instance: see its allocations and checks with "serai job status"`),
+      ],
+    };
+  const instances: NetworkEndpoint[] = [];
   const targets = (ready ?? [address]).slice(0, maxExplainedInstances).flatMap((each) => {
     const found = endpointOf(state, state.get('networkAddresses', each));
-    if (found && (mayRead(found.Namespace) || mayConnect(source, found)))
+    if (found && (mayRead(found.Namespace) || mayConnect(source, found))) {
+      instances.push(found);
       return stepsTo(state, source, found);
+    }
     const isNode = state
       .list('networkMembers')
       .some(({ Blocks }) => Object.values(nodeAddressesOf(Blocks)).includes(each));
@@ -96,7 +121,10 @@ function stepsFrom(state: StateReader, source: NetworkEndpoint, { target, mayRea
         : `${each} is not the address of an allocation that this token may read`,
     );
   });
-  return [first, ...resolved, ...targets];
+  return {
+    steps: [first, ...resolved, ...targets],
+    ...(instances.length > 0 && { destination: { address, instances } }),
+  };
 }
 
 function stepsTo(state: StateReader, source: NetworkEndpoint, target: NetworkEndpoint): Step[] {

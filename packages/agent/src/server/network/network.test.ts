@@ -18,7 +18,7 @@ import {
   upsertPlanResults,
 } from '#state';
 import { mockNode, NetworkState, VirtualClock } from '#testing';
-import { explainConnection } from './explain.ts';
+import { expectConnection } from './explain.ts';
 import { NetworkFeed } from './feed.ts';
 import { networkStatus } from './status.ts';
 
@@ -101,9 +101,13 @@ test("explain judges nodes' and outside addresses, and names a missing instance"
     [inner, '198.51.100.7', false, /internal = true/],
   ] as const;
   for (const [from, target, isReachable, text] of rows) {
-    const { Reachable, Steps } = explainConnection(state.snapshot, from, { target, mayRead: () => true });
-    assert.match(Steps?.at(-1)?.Text ?? '', text);
-    assert.equal(Reachable, isReachable, target);
+    const { steps } = expectConnection(state.snapshot, from, { target, mayRead: () => true });
+    assert.match(steps.at(-1)?.Text ?? '', text);
+    assert.equal(
+      steps.every(({ OK }) => OK),
+      isReachable,
+      target,
+    );
   }
 });
 

@@ -234,6 +234,73 @@ async function testIsolation(t: TestContext, cluster: Cluster): Promise<void> {
   });
 }
 
+async function testObservation(t: TestContext, { server, a, red, gets }: Cluster): Promise<void> {
+  await t.test("explain connects for real, but for a reader only to a service's own port", async () => {
+    const explain = ['network', 'explain', '-namespace=red', '-job', '-group=app', 'app'];
+    await holds('it connects', async () =>
+      assert.match(await red.ok(...explain, 'db'), /from task "app" to \S+:5432 succeeded/),
+    );
+    await holds('a reader is told', async () =>
+      assert.match(await red.ok(...explain, 'db:81'), /skipped .* needs the alloc-exec/),
+    );
+    await holds('a closed port is reported', async () => {
+      const { code, stdout } = await server.serai([...explain, 'db:81']);
+      assert.match(stdout, /BLOCKED .*:81 was refused/);
+      assert.equal(code, 2);
+    });
+  });
+  await t.test('forwarding that was turned off, and a tunnel that was taken down, are restored', async () => {
+    const damage =
+      "echo 0 >/proc/sys/net/ipv4/ip_forward; ip link set $(grep -o 'srw-[0-9a-f]*' /proc/net/dev) down";
+    assert.equal(await shellOn(a.machine, damage), '');
+    await gets('red', 'db:5432', 'red-rows');
+  });
+}
+
+/** The agent of the databases' node is down, and both tenants start a caller on the server's. */
+async function testStaleNode(
+  t: TestContext,
+  { server, routers, red, blue }: Cluster,
+  redDb: string,
+): Promise<void> {
+  const echo = `${redDb.split(':')[0]} 7007`;
+  const callers = [
+    [red, 'idle', 'busybox nc db 7007 -e /bin/busybox sh -c "echo open; read x && echo open >&3; read x"'],
+    [blue, 'busy', `while echo open; do sleep 0.2; done | busybox nc ${echo}`],
+  ] as const;
+  const says = (task: string, word: string): Promise<true> =>
+    holds(`${task} is ${word}`, () => assert.equal(taskLines(server, task).at(-1), word));
+  await t.test(
+    'a new caller reaches a node whose agent is down, but only while it is permitted',
+    async () => {
+      for (const [tenant, name, call] of callers) {
+        const file = join(server.home, `${name}.hcl`);
+        const script = `exec 3>&1; while :; do ${call}; echo ended; sleep 0.5; done`;
+        writeFileSync(file, `job "late" {${clusterGroup(name, { node: 'server', script })}\n}`);
+        await tenant.ok('job', 'run', '-detach', file);
+      }
+      await says('idle', 'open');
+      const attempts = taskLines(server, 'busy').length;
+      await holds('the other tenant has tried', () => taskLines(server, 'busy').length > attempts + 1);
+      assert.ok(!taskLines(server, 'busy').includes('open'));
+      await server.ok(['consul', 'intention', 'create', 'blue/*', 'red/db']);
+      await says('busy', 'open');
+      await server.ok(['consul', 'intention', 'delete', 'blue/*', 'red/db']);
+      await says('busy', 'ended');
+      assert.equal(taskLines(server, 'idle').filter((line) => line === 'open').length, 1);
+    },
+  );
+  await t.test(
+    'an idle connection ends when that machine is cut off, and the name returns with it',
+    async () => {
+      await shellOn(routers[0].machine, 'echo 0 >/proc/sys/net/ipv4/ip_forward');
+      await says('idle', 'ended');
+      await shellOn(routers[0].machine, 'echo 1 >/proc/sys/net/ipv4/ip_forward');
+      await says('idle', 'open');
+    },
+  );
+}
+
 async function testFaults(t: TestContext, cluster: Cluster): Promise<void> {
   const { server, routers, a, b, red, gets, status, addressOf, echoes } = cluster;
   await t.test('a connection survives a key rotation', async () => {
@@ -262,6 +329,7 @@ async function testFaults(t: TestContext, cluster: Cluster): Promise<void> {
     await Promise.all([echoes(), gets('red', 'db:5432', 'red-rows')]);
     assert.ok(!taskLines(b, 'worker').includes('ended'));
   });
+  await testStaleNode(t, cluster, redDb);
   await t.test('a revoked node is removed from its peers, and a flushed firewall fails closed', async () => {
     const peers = async (): Promise<string[]> =>
       (await shellOn(server.machine, `wg show $(grep -o 'srw-[0-9a-f]*' /proc/net/dev) peers`))
@@ -287,5 +355,6 @@ test('the cluster network connects three machines, and isolates tenants', {
   const cluster = await startCluster(t);
   await testReach(t, cluster);
   await testIsolation(t, cluster);
+  await testObservation(t, cluster);
   await testFaults(t, cluster);
 });

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { make, NetworkEndpoint } from '@serai/api';
+import { Vouching } from './vouching.ts';
+
+const at = (Address: string, Namespace = 'red', network = 'default'): NetworkEndpoint =>
+  make(NetworkEndpoint, { Address, AllocID: Address, Namespace, Networks: [network] });
+
+test('a node vouches only for permitted callers that the silent node may not know', () => {
+  const vouching = new Vouching();
+  assert.deepEqual(vouching.pairs([at('old')], [], 0), []);
+  const local = [at('old'), at('new'), at('tenant', 'blue'), at('apart', 'red', 'back')];
+  for (const nowMs of [1e6, 1e9]) assert.deepEqual(vouching.pairs(local, [at('db')], nowMs), [['new', 'db']]);
+});

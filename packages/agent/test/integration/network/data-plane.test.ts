@@ -176,9 +176,9 @@ test(
   async (t) => {
     const { follow, gets } = await startNode(t, { canAbort: false });
     for (const name of ['first', 'second']) await gets(`ask(${name} = open('${db}'))`, 'db1');
-    await follow([undefined, {}]);
+    await follow([{ Superseded: ['db'] }, {}]);
     await gets('ask(first)', 'ECONNRESET');
-    await follow([undefined, ready]);
+    await follow([{ Superseded: ['db'] }, ready]);
     await gets('ask(second)', 'ECONNRESET');
   },
 );

@@ -46,6 +46,8 @@ const programs: Readonly<Record<string, string>> = {
   wg: 'wireguard-tools',
   'wireguard-go': 'wireguard-go',
   nginx: 'nginx',
+  '/usr/bin/gunicorn': 'gunicorn',
+  pg_ctlcluster: 'postgresql',
   aiosmtpd: 'python3-aiosmtpd',
   lego: 'lego',
   knotd: 'knot',

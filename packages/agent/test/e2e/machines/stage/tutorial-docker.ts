@@ -78,6 +78,21 @@ function images(): Image[] {
   ];
 }
 
+/** Returns the images of a gunicorn app behind nginx, with PostgreSQL. The first is the app's base image. */
+export function gunicornImages(): Image[] {
+  const [python = assert.fail(), postgres = assert.fail()] = images();
+  const library = dirname(python.files[0] ?? '');
+  const packages = [
+    `${library}/{ctypes,json,logging,xml}`,
+    '/usr/lib/python3/dist-packages/{gunicorn,pkg_resources,packaging}',
+  ];
+  return [
+    { ...python, files: [...python.files, ...packages] },
+    postgres,
+    { name: 'nginx:1', programs: ['/usr/sbin/nginx'], files: [], changes: ['STOPSIGNAL SIGQUIT'] },
+  ];
+}
+
 /** Writes the root directory of an image, with the libraries that its binaries need. */
 function writeRoot(root: string, { programs, files }: Image): void {
   makeRoot(root);
@@ -114,7 +129,11 @@ export function writePostgresRoot(root: string): void {
 }
 
 /** Starts Docker on every machine. The laptop gets the base image, and the nodes get the images that they would pull. */
-export async function startDocker(t: TestContext, machines: TutorialMachines): Promise<void> {
+export async function startDocker(
+  t: TestContext,
+  machines: TutorialMachines,
+  all: readonly Image[] = images(),
+): Promise<void> {
   const { visitor: laptop, nodes } = machines;
   const cgroup = `serai-tutorial-${process.pid}`;
   t.after(() => removeCgroups(cgroup));
@@ -129,7 +148,7 @@ export async function startDocker(t: TestContext, machines: TutorialMachines): P
       );
     }),
   );
-  for (const [at, image] of images().entries()) {
+  for (const [at, image] of all.entries()) {
     const root = join(laptop.home, `image-${at}`);
     writeRoot(root, image);
     // The import command of Docker 20.10 does not take STOPSIGNAL.
@@ -141,8 +160,11 @@ export async function startDocker(t: TestContext, machines: TutorialMachines): P
   }
   // An image without a registry is pinned by its ID, so all nodes need the same one.
   const archive = join(laptop.home, 'images.tar');
-  await machines.shell(`docker save -o ${archive} postgres:17 redis:7`, laptop.name);
+  const pulled = all.slice(1).map(({ name }) => name);
+  await machines.shell(`docker save -o ${archive} ${pulled.join(' ')}`, laptop.name);
   // A container keeps each from being garbage collected, since it could not be pulled again.
-  const load = `docker load -i ${archive}; docker create postgres:17; docker create redis:7`;
+  const load = [`docker load -i ${archive}`, ...pulled.map((name) => `docker create ${name} true`)].join(
+    '; ',
+  );
   await Promise.all(nodes.map(({ name }) => machines.shell(load, name)));
 }

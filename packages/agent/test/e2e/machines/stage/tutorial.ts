@@ -65,6 +65,11 @@ const hostsWith = (site: string): string =>
 /** Returns the reason to skip a test that follows a tutorial and needs these `programs` too, or false. */
 export function skipWithoutTutorial(...programs: readonly string[]): string | false {
   if (process.env['SERAI_TEST_FULL'] !== '1') return 'takes several minutes, and runs with SERAI_TEST_FULL=1';
+  return skipWithoutTutorialMachines(...programs);
+}
+
+/** Returns the reason to skip a test that runs on a tutorial's machines and needs these `programs` too, or false. */
+export function skipWithoutTutorialMachines(...programs: readonly string[]): string | false {
   const missing = ['pebble', 'psql', 'etcd', 'socat', 'wg', 'wireguard-go', ...programs].filter((name) =>
     ['/usr/bin', '/usr/sbin'].every((directory) => !existsSync(join(directory, name))),
   );
@@ -98,22 +103,24 @@ export class TutorialMachines {
     this.target = target;
   }
 
-  static async boot(t: TestContext): Promise<TutorialMachines> {
+  static async boot(t: TestContext, { nodes = 3, hasBackupTarget = true } = {}): Promise<TutorialMachines> {
     const boot = await meshNetwork(t);
     const visitor = await boot('laptop', '10.0.0.50');
     const [pebble, target] = await Promise.all([
       startPebble(visitor, '10.0.0.2', 'ca.test'),
-      startS3({
-        directory: join(visitor.home, 's3'),
-        address: visitor.address,
-        enter: visitor.machine.enter(),
-      }),
+      hasBackupTarget
+        ? startS3({
+            directory: join(visitor.home, 's3'),
+            address: visitor.address,
+            enter: visitor.machine.enter(),
+          })
+        : '',
     ]);
     const machines = new TutorialMachines(boot, { visitor, pebble, target });
     writeFileSync(join(visitor.home, 'alerts'), '');
     startOn(visitor, [process.execPath, '-e', receiver, join(visitor.home, 'alerts')]);
     await machines.#prepare(visitor);
-    for (let count = 0; count < 3; count++) await machines.add();
+    for (let count = 0; count < nodes; count++) await machines.add();
     return machines;
   }
 

@@ -209,6 +209,7 @@ export const agentRoutes = routeGroup('agent', {
   /** A look into the running program: needs enable_debug. */
   profile: route({
     by: Agent_Profile,
+    methods: read,
     path: '/v1/agent/pprof/:profile',
     query: { seconds: wholeOr(1), debug: whole, gc: whole, node_id: text, server_id: text },
     response: byteResponse,

@@ -28,7 +28,7 @@ const writes: Security = {
  * HTTP route declarations of Serai's main (Nomad-style) API for the built-in Consul KV store and the Consul services
  * that are registered outside jobs.
  */
-export const catalogRoutes = routeGroup('kv', {
+export const catalogRoutes = routeGroup('catalog', {
   /** Serai extension: lists the services that are registered outside jobs, with their health. */
   services: route({
     name: 'catalog.outside-services',

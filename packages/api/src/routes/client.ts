@@ -31,6 +31,7 @@ import {
   type HttpMethod,
   json,
   optionalBody,
+  read,
   type Security,
   smallBodyBytes,
   streamResponse,
@@ -137,6 +138,7 @@ export const clientRoutes = routeGroup('client', {
   }),
   allocExec: route({
     by: Allocations_Exec,
+    methods: read,
     path: '/v1/client/allocation/:id/exec',
     query: execQuery,
     response: webSocketResponse,
@@ -145,6 +147,7 @@ export const clientRoutes = routeGroup('client', {
   }),
   allocPortForward: route({
     by: Allocations_Exec,
+    methods: read,
     path: '/v1/client/allocation/:id/port-forward',
     query: { task: text, port: text },
     response: webSocketResponse,

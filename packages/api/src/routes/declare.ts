@@ -37,7 +37,7 @@ export function route<
   const { by, request = { kind: 'none' } } = declaration;
   return {
     name: '',
-    methods: by && 'effect' in by && by.effect === 'write' ? write : read,
+    methods: by && isAction(by) ? write : read,
     query: {} as Q,
     request,
     response: { kind: 'empty' },
@@ -47,6 +47,10 @@ export function route<
     security: securityOf(declaration, request.kind !== 'none'),
   };
 }
+
+/** Some actions, such as garbage collection, use a read request's format. */
+const isAction = (by: RpcMethod | StreamMethod): boolean =>
+  by.access.audit === 'write' || ('effect' in by && by.effect === 'write');
 
 function securityOf(source: SecuritySource, hasBody: boolean): Security {
   if (!source.by) return source.security;

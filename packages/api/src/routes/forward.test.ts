@@ -8,7 +8,7 @@ import { zero } from '../schema.ts';
 import { route, routeGroup } from './declare.ts';
 import { forward, found, isForwarding, listed } from './forward.ts';
 import { body, json } from './route.ts';
-import { allRoutes } from './table.ts';
+import { allRoutes, routes } from './table.ts';
 
 test('a route takes its name from its key and its settings from its RPC, unless it declares them', () => {
   const { listAll, put } = routeGroup('quotas', {
@@ -56,8 +56,30 @@ test("no forwarded body replaces the request's token, region or namespace", () =
   assert.ok(withBody.length > 20);
   for (const { name, request, args } of withBody) {
     assert.ok(request.kind === 'json');
-    const own = args?.({ params: {}, query: {}, body: zero(request.schema), namespace: '' }) ?? {};
-    for (const field of ['AuthToken', 'Region', 'Namespace', 'Forwarded'])
+    // The zero value leaves out optional fields.
+    const fields = Object.entries(request.schema.fields ?? {}).map(([key, schema]) => [key, zero(schema)]);
+    const whole = fields.length > 0 ? Object.fromEntries(fields) : zero(request.schema);
+    const own = args?.({ params: {}, query: {}, body: whole, namespace: '' }) ?? {};
+    for (const field of ['AuthToken', 'Region', 'Namespace', 'Forwarded', 'PassedOn'])
       assert.ok(!(field in own), `${name} sets ${field}`);
   }
+});
+
+test("an action with a read request's format is no GET route", () => {
+  const { by } = routes.client.allocSignal;
+  assert.deepEqual(by && route({ by, path: '/v1/signal' }).methods, ['PUT', 'POST']);
+});
+
+test('changes of credentials, secrets and cluster settings are recorded before they run', () => {
+  const guarded = Object.entries(routes)
+    .filter(([group]) =>
+      /^(acl.+|login|sessions|pki|keyring|variables|namespaces|operator|agent|system)$/.test(group),
+    )
+    .flatMap(([, group]) => Object.values(group));
+  assert.ok(guarded.length > 50);
+  assert.deepEqual(
+    guarded.filter(({ security }) => security.audit === 'write').map(({ name }) => name),
+    [],
+    "declare security: { audit: 'critical' }",
+  );
 });

@@ -62,6 +62,7 @@ import {
   jobBodyBytes,
   json,
   optionalBody,
+  read,
   remove,
   smallBodyBytes,
   sparseBody,
@@ -245,6 +246,7 @@ export const jobRoutes = routeGroup('jobs', {
   /** Runs an action; without `allocID` in any running allocation, without `task` in the one task that has it. */
   action: route({
     by: Allocations_Exec,
+    methods: read,
     path: '/v1/job/:id/action',
     query: { action: text, allocID: text, group: text, task: text, tty: flag, ws_handshake: flag },
     response: webSocketResponse,

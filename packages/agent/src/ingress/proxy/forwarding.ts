@@ -27,7 +27,7 @@ const lingerTimeoutMs = 60_000;
 const brokenResponse = 'the service closed the connection or sent an invalid response';
 const noConnection = 'no instance of this service accepts connections: see "serai ingress status"';
 const noReachableInstance =
-  "a node can reach none of the instances, as when they are on another node's loopback address, or in a cluster network that it has not joined";
+  "a node has no instance to send to: none is ready, or they are on another node's loopback address, or in a cluster network that it has not joined";
 const protocolAdvice =
   'if it speaks only HTTPS, set ingress.protocol=https, or loadbalancer.server.scheme=https in Traefik tags';
 const idempotent: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE']);

@@ -94,6 +94,8 @@ export class MeshDialer {
   readonly #clock: Clock;
   /** By address: the balance of smooth weighted round-robin, and when the instance last failed. */
   readonly #instances = new Map<string, { credit: number; failedMs: number }>();
+  /** The empty list of instances that callers have been waiting on, and since when. */
+  #empty: { readonly endpoints: readonly MeshEndpoint[]; readonly sinceMs: number } | undefined;
 
   /** @param destination `namespace/name` */
   constructor(destination: string, settings: () => MeshDialSettings, clock: Clock) {
@@ -116,6 +118,7 @@ export class MeshDialer {
       const leftMs = endMs - this.#clock.monotonicMs();
       if (leftMs <= 0) break;
       const settings = this.#settings();
+      if (this.#staysEmpty(settings.endpoints)) break;
       if (this.#instances.size > 2 * settings.endpoints.length + 16) this.#instances.clear();
       const endpoint = settings.context && this.#choose(settings.endpoints.filter(mayAllow), tried);
       if (!settings.context) reason = 'the caller has no certificate yet';
@@ -144,6 +147,14 @@ export class MeshDialer {
       }
     }
     throw new AppError('unavailable', `can't reach ${this.#destination}: ${reason}`);
+  }
+
+  /** Callers wait out a short gap, such as a restart. Once one has waited in vain, the others are refused at once. */
+  #staysEmpty(endpoints: readonly MeshEndpoint[]): boolean {
+    if (endpoints.length > 0) return false;
+    const nowMs = this.#clock.monotonicMs();
+    if (this.#empty?.endpoints !== endpoints) this.#empty = { endpoints, sinceMs: nowMs };
+    return nowMs - this.#empty.sinceMs >= upstreamConnectTimeoutMs;
   }
 
   #choose(endpoints: readonly MeshEndpoint[], tried: ReadonlySet<string>): MeshEndpoint | undefined {

@@ -84,7 +84,7 @@ export * from './operations/secrets/variable.ts';
 export * from './operations/secrets/vault-accessor.ts';
 export * from './operations/sentinel.ts';
 export * from './operations/service.ts';
-export { rememberedFailures } from './operations/service-history.ts';
+export { rememberedFailures, roleOverlapMs } from './operations/service-history.ts';
 export * from './operations/setup.ts';
 export * from './operations/silent-nodes.ts';
 export * from './operations/volumes/csi-volume.ts';

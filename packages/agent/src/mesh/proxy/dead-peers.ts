@@ -2,10 +2,9 @@
 // Ends a proxy's connections to machines that have died. TCP keepalive covers only idle connections: one with unacknowledged
 // data is retransmitted for 15 minutes. TCP_USER_TIMEOUT would also end connections to a live peer that reads slowly.
 
-import { fstatSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import type { Socket } from 'node:net';
-import { AppError, type Clock, Ticker } from '#base';
+import { AppError, type Clock, parseIp, Ticker } from '#base';
 
 /** Idle time in milliseconds after which a proxy probes a connection, so that a lost node does not hold it forever. */
 export const proxyKeepAliveMs = 30_000;
@@ -24,23 +23,27 @@ interface Watched {
   failedChecks: number;
 }
 
-/** Returns, by inode, the unanswered retransmissions or window probes of each TCP socket that has data to deliver. */
-async function undelivered(): Promise<Map<number, number>> {
+/** Returns, by `keyOf`, the unanswered retransmissions or window probes of each TCP socket that has data to deliver. */
+async function undelivered(): Promise<Map<string, number>> {
   const tables = await Promise.all(
     ['tcp', 'tcp6'].map((name) => readFile(`/proc/net/${name}`, 'latin1').catch(() => '')),
   );
-  const row = /^ *\d+: \S+ \S+ \S+ (?!0{8})\S+ \S+ (\S+) +\d+ +(\d+) (\d+)/gm;
+  const row = /^ *\d+: \w+:(\w+ \S+) \S+ (?!0{8})\S+ \S+ (\S+) +\d+ +(\d+)/gm;
   return new Map(
-    Array.from(tables.join('').matchAll(row), ([, retransmissions = '', probes, inode]) => [
-      Number(inode),
+    Array.from(tables.join('').matchAll(row), ([, key = '', retransmissions = '', probes]) => [
+      key,
       Math.max(Number.parseInt(retransmissions, 16), Number(probes)),
     ]),
   );
 }
 
-function inodeOf(socket: Socket): number {
-  const fd = (socket as { _handle?: { fd?: number } })._handle?.fd ?? -1;
-  return fd < 0 ? -1 : fstatSync(fd).ino;
+/** Returns a socket's local port and its peer as /proc/net/tcp writes them: an address is in little-endian words. */
+function keyOf({ localPort = 0, remoteAddress = '', remotePort = 0 }: Socket): string {
+  const hex = (port: number): string => port.toString(16).padStart(4, '0');
+  const address = Buffer.from(parseIp(remoteAddress) ?? [])
+    .swap32()
+    .toString('hex');
+  return `${hex(localPort)} ${address}:${hex(remotePort)}`.toUpperCase();
 }
 
 class DeadPeerWatch {
@@ -70,7 +73,7 @@ class DeadPeerWatch {
     if (waiting.length === 0) return;
     const pending = await undelivered();
     for (const [socket, watched, bytesWritten] of waiting) {
-      const misses = pending.get(inodeOf(socket));
+      const misses = pending.get(keyOf(socket));
       if (misses === undefined) watched.bytesDelivered = bytesWritten;
       watched.failedChecks = misses && misses >= watched.misses ? watched.failedChecks + 1 : 0;
       watched.misses = misses ?? 0;

@@ -108,6 +108,7 @@ export class ClusterMember {
       .catch(() => undefined);
     if (!stored) return;
     this.view.apply(stored.view);
+    this.#vouching.restore(this.view.all('Endpoint'), this.#deps.nodeId());
     this.#range = stored.view.Range;
     this.isNeeded = true;
     for (const { id, ...path } of stored.paths ?? []) this.#monitor.paths.set(id, path);
@@ -190,6 +191,7 @@ export class ClusterMember {
       const { self } = this;
       if (!this.isActive || !self) return;
       const { parts, detached } = await this.host.check(this.#range, self, [...this.#namespaces().keys()]);
+      if (!(await this.ipv6.isIntact())) parts.push('IPv6 rules');
       if (parts.length > 0) {
         this.ipv6.forget();
         this.#deps.log.warn('restoring rules of the cluster network that another program removed', {
@@ -272,7 +274,16 @@ export class ClusterMember {
     const known = this.isCurrent ? new Set(endpoints.map(({ Address }) => Address)) : undefined;
     const vouched = this.#vouching.pairs(own, stale, this.#deps.clock.monotonicMs());
     const { zones, services, superseded } = planNames(view, own, dead);
-    const flows = { range: Range, callers: this.#namespaces(), known, dead, services, superseded };
+    const flows = {
+      range: Range,
+      callers: this.#namespaces(),
+      known,
+      dead,
+      services,
+      superseded,
+      stale: new Set(endpoints.flatMap(({ Stale, Address }) => (Stale ? Address : []))),
+      vouched: new Set(vouched.map((pair) => pair.join(' '))),
+    };
     this.#range = Range;
     await this.host.applyRules(planRules({ ...this.#options, view, self, local, services, dead, vouched }));
     await this.host.applyRouting(Range, self);

@@ -15,11 +15,15 @@ export interface FlowPlan extends Pick<NamePlan, 'services' | 'superseded'> {
   readonly known: ReadonlySet<string> | undefined;
   /** The addresses of stale instances whose machine does not respond. */
   readonly dead: ReadonlySet<string>;
+  /** The addresses of all stale instances. They keep their UDP sessions, so that an agent's restart moves none. */
+  readonly stale: ReadonlySet<string>;
+  /** `<caller> <instance>` for the pairs whose new flows come from the node's address. */
+  readonly vouched: ReadonlySet<string>;
 }
 
 /** Returns the flows whose sockets must be aborted, and those whose translation must be forgotten. Pure. */
 export function flowsToEnd(flows: readonly Flow[], plan: FlowPlan): { abort: Flow[]; forget: Flow[] } {
-  const { callers, known, dead, services, superseded } = plan;
+  const { callers, known, dead, stale, vouched, services, superseded } = plan;
   const { first } = rangeLayout(plan.range).services;
   const ended = { abort: [] as Flow[], forget: [] as Flow[] };
   for (const flow of flows) {
@@ -29,8 +33,11 @@ export function flowsToEnd(flows: readonly Flow[], plan: FlowPlan): { abort: Flo
     const isGone =
       dead.has(target) || known?.has(target) === false || superseded.has(`${destination} ${target}`);
     // Aborting a UDP socket would disconnect it for good. Its next datagram goes to another backend instead.
-    const isEnded = protocol === 'tcp' ? isGone : !services.get(destination)?.includes(target);
-    if (isEnded && isByName) ended.forget.push(flow);
+    const isUsed = stale.has(target) || services.get(destination)?.includes(target);
+    const isEnded = isGone || (protocol === 'udp' && !isUsed);
+    // A sender that began before its node vouched for it would stay rejected.
+    const isRejected = protocol === 'udp' && !isReplied && vouched.has(`${source} ${target}`);
+    if ((isEnded && isByName) || isRejected) ended.forget.push(flow);
     // A pending connect to a name goes on with another backend.
     if (isEnded && protocol === 'tcp' && isReplied) ended.abort.push(flow);
   }
@@ -42,6 +49,8 @@ function isStricter(before: FlowPlan, after: FlowPlan): boolean {
   return (
     (after.known !== undefined && !before.known?.isSubsetOf(after.known)) ||
     !after.dead.isSubsetOf(before.dead) ||
+    !before.stale.isSubsetOf(after.stale) ||
+    !after.vouched.isSubsetOf(before.vouched) ||
     !after.superseded.isSubsetOf(before.superseded) ||
     [...before.services].some(
       ([name, backends]) => !new Set(backends).isSubsetOf(new Set(after.services.get(name))),

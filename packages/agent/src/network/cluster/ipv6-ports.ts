@@ -11,7 +11,7 @@ import { setNamespaceSysctls } from '../namespaces.ts';
 import type { NetworkHost } from '../network-host.ts';
 import type { NetworkRecord } from '../network-record.ts';
 import { type HostPort, isLoopback } from '../ports.ts';
-import { type NftTable, nftChanges, nftRemoval } from './nft-table.ts';
+import { isTableListed, type NftTable, nftChanges, nftRemoval } from './nft-table.ts';
 import { allocInterface, filteredMark, interfacePrefixes } from './rules.ts';
 
 const table = 'ip6 serai_cluster';
@@ -113,6 +113,14 @@ export class Ipv6Ports {
     if (!before) await this.#route();
     this.#table = wanted;
     return true;
+  }
+
+  /** Whether the host still has the table that was applied, if any. */
+  async isIntact(): Promise<boolean> {
+    const applied = this.#table;
+    if (!applied) return true;
+    const { stdout } = await this.#machine.run({ file: 'nft', args: [`list table ${table}`] });
+    return isTableListed(applied, stdout);
   }
 
   /** Makes the next `apply` replace everything, after another program has removed rules. */

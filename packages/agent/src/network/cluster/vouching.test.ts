@@ -14,3 +14,12 @@ test('a node vouches only for permitted callers that the silent node may not kno
   const local = [at('old'), at('new'), at('tenant', 'blue'), at('apart', 'red', 'back')];
   for (const nowMs of [1e6, 1e9]) assert.deepEqual(vouching.pairs(local, [at('db')], nowMs), [['new', 'db']]);
 });
+
+test("callers keep their address after their own agent's restart, unless a node was silent then", () => {
+  const own = { ...at('app'), NodeID: 'own' };
+  for (const Stale of [false, true]) {
+    const vouching = new Vouching();
+    vouching.restore([own, { ...at('db'), Stale }], 'own');
+    assert.deepEqual(vouching.pairs([own], [at('db')], 0), Stale ? [['app', 'db']] : []);
+  }
+});

@@ -8,10 +8,17 @@ import { mayConnect } from './policy.ts';
 /** Milliseconds for which an agent may already have been down when its instances become stale. */
 const unnoticedMs = 300_000;
 
-/** Decides for which connections a node vouches. After an agent restart, all its callers count as new. */
+/** Decides for which connections a node vouches. */
 export class Vouching {
   /** By allocation ID: when a local one was first seen, or since when a remote one is stale. */
   #sinceMs = new Map<string, number>();
+
+  /** Takes the endpoints of the view from before an agent restart. Unless one was stale, every node knows them all. */
+  restore(endpoints: readonly NetworkEndpoint[], nodeId: string): void {
+    if (endpoints.some(({ Stale, NodeID }) => Stale && NodeID !== nodeId)) return;
+    for (const { AllocID, NodeID } of endpoints)
+      if (NodeID === nodeId) this.#sinceMs.set(AllocID, Number.NEGATIVE_INFINITY);
+  }
 
   /** Returns the addresses of each caller and stale instance whose new connections come from the node's address. */
   pairs(

@@ -6,10 +6,11 @@ import { openSync, readSync } from 'node:fs';
 import { connect, isIP, isIPv4 } from 'node:net';
 import { json } from 'node:stream/consumers';
 import type { NetworkTrial } from '@serai/api';
+import { systemClock } from '#base';
 import type { TrialInput } from './trial.ts';
 
-/** Milliseconds to wait for one DNS server, and for a connection. The latter covers one lost SYN. */
-const waitMs = { lookup: 1_000, connect: 2_000 };
+/** Milliseconds to wait for one DNS server, for the whole lookup, and for a connection. The last covers one lost SYN. */
+const waitMs = { server: 1_500, lookup: 2_500, connect: 2_000 };
 /** The number of bytes that are read of a task's hosts and resolver files, which the task can write. */
 const fileBytes = 65_536;
 const nobody = 65_534;
@@ -40,7 +41,7 @@ async function resolveWith(name: string, hosts: string[][], settings: string[][]
   for (const each of name.split('.').length > ndots ? [name, ...searched] : [...searched, name])
     for (const server of values('nameserver')) {
       try {
-        const resolver = new Resolver({ timeout: waitMs.lookup, tries: 1 });
+        const resolver = new Resolver({ timeout: waitMs.server, tries: 1 });
         resolver.setServers([server]);
         const [address] = await resolver.resolve4(each);
         if (address) return address;
@@ -77,8 +78,12 @@ async function run({ request, hosts, resolvConf }: TrialInput): Promise<Partial<
   }
   let Address = Host;
   try {
-    if (isIP(Host) === 0)
-      Address = resolvConf === '' ? (await lookup(Host, 4)).address : await resolveWith(Host, ...files);
+    if (isIP(Host) === 0) {
+      const found =
+        resolvConf === '' ? lookup(Host, 4).then(({ address }) => address) : resolveWith(Host, ...files);
+      Address = await Promise.race([found, systemClock.sleep(waitMs.lookup).then(() => '')]);
+    }
+    if (Address === '') return { LookupError: 'ETIMEOUT' };
   } catch (error) {
     return { LookupError: codeOf(error) };
   }
@@ -87,4 +92,6 @@ async function run({ request, hosts, resolvConf }: TrialInput): Promise<Partial<
   return { Address, Connections: await Promise.all(all.map((each) => connectTo(each, Port))) };
 }
 
-process.stdout.write(JSON.stringify(await run((await json(process.stdin)) as TrialInput)));
+const result = await run((await json(process.stdin)) as TrialInput);
+// A lookup that hangs in the system's resolver can't be canceled, and would hold up a normal exit.
+process.stdout.write(JSON.stringify(result), () => process.kill(process.pid));

@@ -3,8 +3,8 @@
 
 import { fileURLToPath } from 'node:url';
 import { type ClientNetwork_Try, decode, NetworkTrial, type RequestOf } from '@serai/api';
-import { installPaths } from '#base';
-import { mustRun, runHostCommand } from '../host-command.ts';
+import { AppError, installPaths } from '#base';
+import { runHostCommand, summarizeOutput } from '../host-command.ts';
 
 /** Milliseconds after which the process of a trial is killed. The servers have stopped waiting by then. */
 const lifetimeMs = 6_000;
@@ -23,10 +23,12 @@ export async function tryConnection(netns: string | undefined, input: TrialInput
   const command = netns
     ? { file: 'nsenter', args: [`--net=${netns}`, process.execPath, entry] }
     : { file: process.execPath, args: [entry] };
-  const output = await mustRun(runHostCommand, {
+  const { stdout, stderr } = await runHostCommand({
     ...command,
     input: JSON.stringify(input),
     timeoutMs: lifetimeMs,
   });
-  return decode(NetworkTrial, JSON.parse(output));
+  if (stdout === '')
+    throw new AppError('internal', `the trial failed: ${summarizeOutput(stderr) || 'it timed out'}`);
+  return decode(NetworkTrial, JSON.parse(stdout));
 }

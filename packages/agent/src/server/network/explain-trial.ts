@@ -32,8 +32,7 @@ const needsExec = "anything but a service's own port needs the alloc-exec capabi
 function servicePorts(state: StateReader, { AllocID, Address }: NetworkEndpoint, host: string): number[] {
   const [label = ''] = host.split('.');
   const rank = (name: string): number => [label.replace(/-\d+$/, ''), label].lastIndexOf(name.toLowerCase());
-  return state
-    .servicesByAlloc(AllocID)
+  return [...state.servicesByAlloc(AllocID), ...state.byIndex('ingressLastInstances', 'alloc', AllocID)]
     .filter((each) => each.Address === Address && each.Port > 0)
     .sort((a, b) => rank(b.ServiceName) - rank(a.ServiceName))
     .map(({ Port }) => Port);

@@ -10,7 +10,7 @@ import {
   isServing,
   readinessOf,
 } from '#model';
-import { isAddressInUse, type NetworkAddressRow, type StateReader } from '#state';
+import { isAddressInUse, type NetworkAddressRow, roleOverlapMs, type StateReader } from '#state';
 import {
   type Candidate,
   candidateOf,
@@ -18,9 +18,6 @@ import {
   lostCandidates,
   mayOutliveAgent,
 } from '../services/backends.ts';
-
-/** How long after the new holder of a role the old one may notice its loss, in milliseconds. */
-const roleOverlapMs = 30_000;
 
 /** What an allocation could serve, regardless of the other instances. */
 interface Offer {
@@ -109,7 +106,7 @@ export const namesOf = ({ Services, Aliases }: NetworkAddressRow): string[] => [
 
 /** Whether the other instances of a name decide if this one gets or keeps connections. */
 const isContested = ({ isLost, names, candidates }: Offer, name: string): boolean =>
-  isLost || (names.get(name)?.isStale ?? named(candidates, name).some(({ checks }) => hasRoleCheck(checks)));
+  isLost || (names.get(name)?.isStale ?? candidates.some(({ checks }) => hasRoleCheck(checks)));
 
 /** Whether a change of another allocation with one of its names can change an allocation's endpoint. */
 export function dependsOnOthers(state: StateReader, row: NetworkAddressRow): boolean {
@@ -125,10 +122,17 @@ function isSuperseded(state: StateReader, own: Offer, name: string, others: read
   if (own.isLost) return !own.names.has(name);
   const [holder, ...more] = others.flatMap(({ candidates }) => named(candidates, name));
   const [former] = named(own.candidates, name);
-  if (!holder || !former || more.length > 0 || former.readiness === 'draining') return false;
-  const { TookOver, PromotedMs = 0 } = state.get('serviceChecks', holder.service.ID) ?? {};
+  if (
+    !holder ||
+    !former ||
+    more.length > 0 ||
+    !hasRoleCheck(former.checks) ||
+    former.readiness === 'draining'
+  )
+    return false;
+  const { TookOver, Shared, PromotedMs = 0 } = state.get('serviceChecks', holder.service.ID) ?? {};
   const lostMs = state.get('serviceChecks', former.service.ID)?.ServedUntilMs ?? Number.POSITIVE_INFINITY;
-  return TookOver || (former.readiness === 'standby' && PromotedMs > lostMs - roleOverlapMs);
+  return TookOver || (!Shared && former.readiness === 'standby' && PromotedMs > lostMs - roleOverlapMs);
 }
 
 /** Returns the names that lead to an allocation, and those that have moved on from it. */
@@ -147,7 +151,10 @@ export function servedNames(
         )
       : [];
     if (fresh.length === 0 && own.names.has(name)) Ready.push(name);
-    if (fresh.length > 0 && isSuperseded(snapshot, own, name, fresh)) Superseded.push(name);
+    // Services come first. An alias needs them all, so it follows any of them.
+    const followsService = !row.Services.includes(name) && Superseded.length > 0;
+    if (fresh.length > 0 && (followsService || isSuperseded(snapshot, own, name, fresh)))
+      Superseded.push(name);
   }
   return {
     Ready,

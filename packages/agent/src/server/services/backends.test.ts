@@ -120,7 +120,8 @@ async function start(t: TestContext, states: readonly string[], { isRole = false
     report,
     follow,
     backends,
-    superseded: async () => numbers((await follow()).filter(({ Superseded }) => Superseded?.includes('db'))),
+    superseded: async () =>
+      numbers((await follow()).filter(({ Superseded }) => Superseded?.join() === 'db,store')),
     setAgent: (at: number, state: 'stopped' | 'running') =>
       writes.write('stop', (tx) =>
         tx.put('nodes', {
@@ -235,6 +236,9 @@ test('a readiness check that sheds load keeps its connections', async (t) => {
   // A restarted agent reports the same status with a new time.
   await report(1, 'passing');
   assert.deepEqual([await backends(), await superseded()], [everywhere(1), []]);
+  await report(1, 'critical');
+  await report(0, 'passing');
+  assert.deepEqual([await backends(), await superseded()], [everywhere(0), []], 'after a shared outage');
 });
 
 test('a route and a name without a ready instance are listed after 10 seconds, and are one alert after 30', async (t) => {

@@ -9,6 +9,12 @@ import type { Tx } from '../tx.ts';
 /** Number of an instance's latest check failures whose times are stored. */
 export const rememberedFailures = 3;
 
+/** How long after the new holder of a role the old one may notice its loss, in milliseconds. */
+export const roleOverlapMs = 30_000;
+
+const sinceMs = (checks: readonly ServiceCheckState[]): number =>
+  Math.max(...checks.map(({ Since = '' }) => Date.parse(Since) || 0));
+
 /** Stores the changed check results of a service instance. */
 export function storeServiceChecks(
   tx: Tx,
@@ -20,15 +26,28 @@ export function storeServiceChecks(
   const row = { ...before, ID: service.ID, Checks };
   if (was && isServing(was) && !isServing(is)) {
     row.ServedUntilMs = Date.parse(Checks.find((check) => checkReadiness(check) === is)?.Since ?? '') || 0;
+    if (hasRoleCheck(Checks) && noteSharing(tx, service, row.ServedUntilMs)) row.Shared = true;
     if (is === 'failing')
       row.FailuresMs = [...(row.FailuresMs ?? []), row.ServedUntilMs].slice(-rememberedFailures);
   }
   const isPromoted = was === 'standby' && isServing(is);
-  if (isPromoted) row.PromotedMs = Math.max(...Checks.map(({ Since = '' }) => Date.parse(Since) || 0));
+  if (isPromoted) row.PromotedMs = sinceMs(Checks);
   if (hasRoleCheck(Checks))
-    row.TookOver = isServing(is) && !sharesRole(tx, service) && (isPromoted || row.TookOver === true);
+    row.TookOver =
+      isServing(is) && !row.Shared && !sharesRole(tx, service) && (isPromoted || row.TookOver === true);
   if (isPromoted && row.TookOver) demoteStaleHolders(tx, service);
   tx.put('serviceChecks', row);
+}
+
+/** Marks the instances that have served beside one for longer than a handover takes. Returns whether there are any. */
+function noteSharing(tx: Tx, { ID, Namespace, ServiceName }: ServiceRegistration, untilMs: number): boolean {
+  const lasting = tx
+    .servicesByName(Namespace, ServiceName)
+    .flatMap((each) => tx.get('serviceChecks', each.ID) ?? [])
+    .filter((row) => isServing(readinessOf(row)) && sinceMs(row.Checks) < untilMs - roleOverlapMs);
+  if (lasting.length < 2 || !lasting.some((row) => row.ID === ID)) return false;
+  for (const row of lasting) if (!row.Shared) tx.put('serviceChecks', { ...row, Shared: true });
+  return true;
 }
 
 /** Puts the instances on standby whose agents can't report that they lost a role. Their next real result counts again. */

@@ -30,6 +30,8 @@ export interface ServiceChecksRow {
   readonly FailuresMs?: readonly number[];
   /** When it last went from standby to serving. */
   readonly PromotedMs?: number;
+  /** Set once it has served beside another instance for long, so that its readiness check selects no role. */
+  readonly Shared?: true;
   /** Whether it went from standby to being the only instance that serves, and still is. */
   readonly TookOver?: boolean;
 }

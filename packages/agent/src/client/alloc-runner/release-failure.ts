@@ -1,20 +1,32 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decides when a crashing or unhealthy container fails its deployment, ahead of the healthy deadline. Pure.
 
-import { type Allocation, crashRestarts, type Job, rootCauseEvent, type TaskGroup } from '@serai/api';
-import { groupSurge, isComposeJob, isPlacedForVersion, keepsCrashing, writesData } from '#model';
+import {
+  type Allocation,
+  crashRestarts,
+  type Job,
+  rootCauseEvent,
+  type Task,
+  type TaskGroup,
+} from '@serai/api';
+import { groupSurge, isComposeJob, isPlacedForVersion, keepsCrashing } from '#model';
 import type { CheckHealth } from '../checks/check-runner.ts';
+import { healthcheckRules } from '../checks/container/settings.ts';
 import type { HookedTask } from './alloc-hook.ts';
 
 /** Time in milliseconds that an unhealthy container gets to recover if its predecessor was stopped for it. */
 const outageGraceMs = 2_000;
 /** Time in milliseconds that an unhealthy container gets to recover if waiting takes nothing down. */
 const recoveryGraceMs = 30_000;
+/** Number of crashes from which a container that is not healthy counts as being in a crash loop. */
+const loopCrashes = 2;
 
 /** When an allocation fails its deployment early. */
 export interface FailurePolicy {
   readonly limitsCrashes: boolean;
   readonly graceMs: number;
+  /** During an outage, the milliseconds after which each task's check would call a container that never passes unhealthy. */
+  readonly verdictMs: ReadonlyMap<string, number>;
 }
 
 /** Returns the failure policy of an allocation in a deployment. */
@@ -22,19 +34,30 @@ export function failurePolicyOf(alloc: Allocation, job: Job, group: TaskGroup): 
   // At a project's first start, a service may crash until its database has been set up.
   const isUpdate = isPlacedForVersion(alloc) && job.Version > (job.Release?.StartVersion ?? 0);
   const isOutage = isUpdate && alloc.PreviousAllocation !== '' && groupSurge(group) === 0;
-  // A database may be recovering its data, and its file says nothing about how long that may take.
-  const mayRecover = group.Tasks?.some(
-    (task) => writesData(task) && !task.Healthcheck?.StartPeriod && !task.Healthcheck?.Retries,
-  );
   return {
     limitsCrashes: isUpdate && isComposeJob(job),
-    graceMs: isOutage && !mayRecover ? outageGraceMs : recoveryGraceMs,
+    graceMs: isOutage ? outageGraceMs : recoveryGraceMs,
+    verdictMs: new Map(isOutage ? (group.Tasks ?? []).flatMap(verdictTimeOf) : []),
   };
+}
+
+function verdictTimeOf({ Name, Healthcheck: timing }: Task): [string, number][] {
+  if (!timing) return [];
+  const { startPeriodMs, retries, intervalMs } = healthcheckRules(
+    { command: [], timing, allowanceMs: 0 },
+    {},
+  );
+  return [[Name, startPeriodMs + retries * intervalMs]];
+}
+
+function crashReason({ name, state }: HookedTask): string {
+  const end = rootCauseEvent(state) ?? state.Events?.findLast(({ Type }) => Type === 'Terminated');
+  return `${name} crashed ${crashRestarts(state)} times (${end?.DisplayMessage ?? 'cause unknown'})`;
 }
 
 /** Returns why and when, in Unix milliseconds, an allocation fails unless something changes. */
 export function comingFailure(
-  { limitsCrashes, graceMs }: FailurePolicy,
+  { limitsCrashes, graceMs, verdictMs }: FailurePolicy,
   {
     tasks,
     checks,
@@ -45,15 +68,14 @@ export function comingFailure(
     readonly beganMs: number;
   },
 ): { readonly reason: string; readonly atMs: number } | undefined {
-  const crashing = limitsCrashes && tasks.find(({ state }) => keepsCrashing(state));
-  if (crashing) {
-    const { name, state } = crashing;
-    const end = rootCauseEvent(state) ?? state.Events?.findLast(({ Type }) => Type === 'Terminated');
-    return {
-      reason: `${name} crashed ${crashRestarts(state)} times (${end?.DisplayMessage ?? 'cause unknown'})`,
-      atMs: 0,
-    };
-  }
+  const crashes = (limitsCrashes ? tasks : []).flatMap((task) => {
+    const { name, state } = task;
+    if (keepsCrashing(state)) return { reason: crashReason(task), atMs: 0 };
+    // Each crash starts the check over, so it would never reach a verdict.
+    const isLooping = crashRestarts(state) >= loopCrashes && state.Healthcheck?.Status !== 'passing';
+    const atMs = beganMs + (verdictMs.get(name) ?? Infinity) + graceMs;
+    return isLooping ? { reason: crashReason(task), atMs } : [];
+  });
   return checks
     .flatMap(({ container }) => {
       if (container?.failedSinceMs === undefined) return [];
@@ -62,6 +84,7 @@ export function comingFailure(
       const sinceMs = failedSinceMs < beganMs ? beganMs + longestStartMs : failedSinceMs;
       return { reason: failedCheckReason(container), atMs: sinceMs + graceMs };
     })
+    .concat(crashes)
     .sort((a, b) => a.atMs - b.atMs)[0];
 }
 

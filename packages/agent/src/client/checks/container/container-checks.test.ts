@@ -235,24 +235,28 @@ test('an outage of the daemon does not count against a container', async (t) => 
   assert.equal(shown(), 'ready');
 });
 
-const withData = { Config: { volumes: ['/srv/db:/data'] } };
-
-test('a rollback and a database may start more slowly than their checks allow', async (t) => {
+test('a rollback may start more slowly than its check allows', async (t) => {
   const Release = { StartVersion: 0, Groups: {}, IsRollback: true };
-  for (const [more, startMs] of [
-    [{ job: { Release } }, 60_000],
-    [{ task: withData }, 20_000],
-  ] as const) {
-    const { bench, probes, until, verdict } = await run(t, web('/check', more));
-    await bench.pass(startMs);
-    probes.passing = ['/check'];
-    await until(() => verdict() !== undefined);
-    assert.equal(verdict(), true);
+  const { bench, probes, until, verdict } = await run(t, web('/check', { job: { Release } }));
+  await bench.pass(60_000);
+  probes.passing = ['/check'];
+  await until(() => verdict() !== undefined);
+  assert.equal(verdict(), true);
+});
+
+test('a crash loop that causes an outage gets no more time than its check allows', async (t) => {
+  const Healthcheck = make(TaskHealthcheck, { Interval: 2 * second });
+  const { bench, until, verdict, failure } = await run(t, web('/check', { task: { Healthcheck } }));
+  for (let count = 1; verdict() === undefined; count++) {
+    bench.tasks.exit('web', 3);
+    await until(() => bench.tasks.started.length > count);
+    await bench.pass(2_000);
   }
+  assert.equal(failure()?.DisplayMessage, 'web crashed 3 times (Exit Code: 3)');
 });
 
 test('a container with data keeps its time to stop when its release has failed', async (t) => {
-  const alloc = web('/check', { task: withData });
+  const alloc = web('/check', { task: { Config: { volumes: ['/srv/db:/data'] } } });
   const { bench, until, verdict } = await run(t, alloc);
   await until(() => verdict() === false);
   const DeploymentStatus = bench.server.last(alloc.ID)?.DeploymentStatus ?? null;

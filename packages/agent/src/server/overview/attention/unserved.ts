@@ -8,6 +8,7 @@ import { ingressRouteKey, regularIngressRoutes } from '#ingress';
 import {
   clusterNamesOf,
   hasFinished,
+  isPlacedForVersion,
   isServing,
   isTerminal,
   readinessOf,
@@ -43,7 +44,9 @@ function readyUntilMs(state: StateReader, alloc: Allocation): number {
   const rows = state.servicesByAlloc(alloc.ID).flatMap(({ ID }) => state.get('serviceChecks', ID) ?? []);
   const checkedMs = Math.max(0, ...rows.map(({ ServedUntilMs = 0 }) => ServedUntilMs));
   // The attempts of a failing release must not make its outage look new.
-  if (alloc.DeploymentStatus?.Healthy === false) return checkedMs;
+  const isUnproven =
+    alloc.DeploymentID !== '' && isPlacedForVersion(alloc) && !alloc.DeploymentStatus?.Healthy;
+  if (isUnproven) return checkedMs;
   if (rows.length === 0 || isTerminal(alloc))
     return alloc.ClientStatus === 'running' ? alloc.ModifyTime / 1e6 : servedUntilMs(alloc);
   const events = Object.values(alloc.TaskStates ?? {}).flatMap(({ Events }) => Events ?? []);

@@ -2,7 +2,8 @@
 // An etcd that can't read its log never starts. The state is recovered from its database file.
 
 import assert from 'node:assert/strict';
-import { mkdtemp, open, readdir, rm } from 'node:fs/promises';
+import { statSync } from 'node:fs';
+import { mkdtemp, open, readdir, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -109,4 +110,34 @@ test('a region with no state in the data directory is reported as not found', {
   await engine.open();
   await engine.close();
   await assert.rejects(stateIndex({ dataDir, region: 'other', etcd }), { code: 'not-found' });
+});
+
+test('a recovery keeps the database in place while it copies, and continues after an interruption', {
+  skip: withoutEtcd,
+}, async (t) => {
+  const { dataDir, start } = await serverDirectory(t);
+  const engine = await start();
+  await engine.open();
+  await engine.commit({ expect: 0, index: 1, changes: [{ key: 'a', value: Buffer.from('b') }] });
+  const rows = await rowsOf(engine);
+  await engine.close();
+  const directory = join(dataDir, 'server/etcd');
+  const inode = () => statSync(join(directory, 'data/member/snap/db'), { throwIfNoEntry: false })?.ino;
+  const seen = new Set([inode()]);
+  // The recovery reads the clock whenever it waits for an etcd.
+  const monotonicMs = (): number => {
+    seen.add(inode());
+    return systemClock.monotonicMs();
+  };
+  const clock = Object.create(systemClock, { monotonicMs: { value: monotonicMs } });
+  const options = { dataDir, region: 'global', etcd };
+  const { index } = await recoverState(options, { ...dependencies, clock });
+  assert.equal(seen.size, 1);
+
+  await rename(directory, `${directory}.recovered`);
+  assert.equal(await stateIndex(options), index);
+  await recoverState(options, dependencies);
+  const again = await start();
+  assert.deepEqual(await rowsOf(again), rows);
+  await again.close();
 });

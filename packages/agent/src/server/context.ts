@@ -9,6 +9,7 @@ import type { Reauthorizer } from './authz/reauthorizer.ts';
 import type { TokenRateLimiter } from './authz/token-rates.ts';
 import type { BackupEndpointContext } from './backup/context.ts';
 import type { ClusterContext } from './cluster/context.ts';
+import type { OldCopy } from './cluster/old-copy.ts';
 import type { CatalogContext } from './consul/context.ts';
 import type { EventContext } from './events/context.ts';
 import type { ImageContext } from './images/context.ts';
@@ -59,6 +60,7 @@ export interface ServerContext
   readonly pki: PkiContext['pki'];
   /** Ends open calls whose caller has lost the permission for them. */
   readonly reauthorizer: Reauthorizer;
+  readonly oldCopy: OldCopy;
   readonly auditor: Auditor;
   readonly rates: TokenRateLimiter;
 }

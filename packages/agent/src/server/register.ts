@@ -162,6 +162,7 @@ export function registerEndpoints(router: Router, context: ServerContext): void 
     router.handle(method, async (request, rpc) => {
       const startMs = context.clock.monotonicMs();
       try {
+        if (context.oldCopy.isInUse) await context.oldCopy.admit(method, rpc.signal);
         const given = hasJwt(request)
           ? await withNodeSecret(context, { method, request, signal: rpc.signal })
           : request;
@@ -189,6 +190,7 @@ export function registerEndpoints(router: Router, context: ServerContext): void 
   }
   for (const { method, handler } of serverStreams(context)) {
     router.handleStream(method, async (args, stream, rpc) => {
+      if (context.oldCopy.isInUse) await context.oldCopy.admit(method, rpc.signal);
       const of = { method, args, rpc };
       checkPeer(context, of);
       const answer = async (guard: AccessGuard, running?: () => void): Promise<void> => {

@@ -27,6 +27,7 @@ import { storedCallerLookup } from './authz/stored-identities.ts';
 import { TokenRateLimiter } from './authz/token-rates.ts';
 import { Leadership } from './cluster/leadership/leadership.ts';
 import { SelfCheck } from './cluster/leadership/self-check.ts';
+import { OldCopy } from './cluster/old-copy.ts';
 import { gossipPeers, noPeers } from './cluster/peers.ts';
 import { noLeaderError } from './cluster/read-index.ts';
 import { RegionServers } from './cluster/region-servers.ts';
@@ -49,6 +50,7 @@ import { Leader } from './leader/leader.ts';
 import type { WorkerPool } from './leader/workers.ts';
 import { NetworkFeed } from './network/feed.ts';
 import { Heartbeats } from './nodes/heartbeats.ts';
+import { awaitsItsNode } from './nodes/lost-allocs.ts';
 import { introductionDefaults, signIntroductionToken } from './nodes/node-introduction.ts';
 import { DirectNotifier } from './notify/direct-notifier.ts';
 import type { ServerDependencies, ServerOptions } from './options.ts';
@@ -110,8 +112,9 @@ export class Server {
     return this.#context;
   }
 
-  /** Authorizes a request that the agent serves itself. @throws AppError `denied` */
+  /** Authorizes a request that the agent serves itself. @throws AppError `denied` or `unavailable` */
   authorize(request: AgentRequest): Principal {
+    if (request.right !== '' && this.#context.oldCopy.isInUse) throw noLeaderError();
     return authorizeAgentRequest(this.#context, request);
   }
 
@@ -153,6 +156,7 @@ export class Server {
     this.#parts.onStop('engine', () => engine.close());
     const stored = await engine.open({ allowStale: true });
     await store.load(stored);
+    if (stored.isStale) await this.#parts.start('old copy', this.#context.oldCopy);
     this.#deps.checkState?.(store.snapshot().tables, 'stored');
     // With a shared engine, only the leader starts the write loop.
     if (!engine.shared) await this.#parts.start('write loop', writes);
@@ -226,7 +230,7 @@ export class Server {
     const shared = { engine, store, nodes, calls, clock, random, log, metrics, isLeader };
     const { gossip, peers = gossip ? gossipPeers(gossip.membership) : noPeers } = this.#deps;
     const servers = new RegionServers(options, { ...shared, peers, stopping: this.#stopping.signal });
-    const tools = { clock, random, metrics };
+    const tools = { clock, random, metrics, mayResume: awaitsItsNode };
     const keyring = new Keyring(options.keyring, { ...tools, store, writes, log: log.child('keyring') });
     const { catalogAcl = catalogAclDefaults(options) } = options;
     return {
@@ -284,6 +288,7 @@ export class Server {
     return {
       conditions,
       aclReplication: { failure: undefined },
+      oldCopy: new OldCopy(servers, shared),
       selfCheck: new SelfCheck(shared),
       serverReports: new ServerReports(
         { id, name: `${name}.${region}` },

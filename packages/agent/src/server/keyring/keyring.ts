@@ -142,9 +142,9 @@ export class Keyring implements Sealer {
   }
 
   async remove(id: string, options: { readonly force: boolean }): Promise<number> {
-    const { writes, log } = this.#dependencies;
+    const { writes, log, mayResume } = this.#dependencies;
     const { index } = await writes.write('delete root key', (tx) =>
-      deleteRootKey(tx, id, { inUse: isKeyInUse, force: options.force }),
+      deleteRootKey(tx, id, { inUse: isKeyInUse, mayResume, force: options.force }),
     );
     log.info('root key removed', { key_id: id });
     return index;
@@ -170,7 +170,8 @@ export class Keyring implements Sealer {
     const beforeNs = clock.nowNs() - this.options.gcThresholdMs * 1e6;
     for (const key of rootKeys(state)) {
       if (key.State !== 'inactive' || key.RetiredTime > beforeNs) continue;
-      if (isKeyInUse(state, key.KeyID) || mayHaveSignedFor(state, key)) continue;
+      if (isKeyInUse(state, key.KeyID) || mayHaveSignedFor(state, key, this.#dependencies.mayResume))
+        continue;
       await this.remove(key.KeyID, { force: false });
     }
   }

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Settings and dependencies of the root keyring.
 
+import type { Allocation } from '@serai/api';
 import type { Clock, Logger, Metrics, Random } from '#base';
 import type { SealingKeyOptions } from '#secrets';
-import type { StateStore, WriteLoop } from '#state';
+import type { StateReader, StateStore, WriteLoop } from '#state';
 
 /** Settings of the root keyring. Durations are in milliseconds. */
 export interface KeyringOptions {
@@ -25,6 +26,8 @@ export interface KeyringOptions {
 export interface KeyringDependencies {
   readonly store: StateStore;
   readonly writes: WriteLoop;
+  /** Whether a lost allocation would continue if its node returned. */
+  readonly mayResume: (state: StateReader, alloc: Allocation) => boolean;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;

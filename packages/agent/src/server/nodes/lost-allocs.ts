@@ -44,7 +44,8 @@ export function awaitsItsNode(state: StateReader, alloc: Allocation): boolean {
   const node = state.node(alloc.NodeID);
   const group = findTaskGroup(job, alloc.TaskGroup);
   if (!node || !job || !group || !mayContinue(job, group) || !mayReturnTo(node, alloc)) return false;
-  if (!isStillWanted(state, alloc, job) || isReplaced(state, alloc)) return false;
+  if (keepsRevokedToken(node, group) || !isStillWanted(state, alloc, job) || isReplaced(state, alloc))
+    return false;
   if (usesClusterNetwork(group) && state.countByIndex('networkAddresses', 'alloc', alloc.ID) === 0)
     return false;
   const user = { job, group, name };
@@ -85,6 +86,10 @@ function mayContinue(job: Job, group: TaskGroup): boolean {
   if (group.Disconnect?.StopOnClientAfter || group.StopAfterClientDisconnect) return false;
   return !Object.values(group.Volumes ?? {}).some(({ Type }) => Type === 'csi');
 }
+
+/** The Vault tokens of a node that is down are revoked, and a client before 0.5 does not replace them when it resumes. */
+const keepsRevokedToken = ({ Attributes }: Node, { Tasks }: TaskGroup): boolean =>
+  /^0\.[0-4]\./.test(Attributes?.['serai.version'] ?? '') && (Tasks ?? []).some(({ Vault }) => Vault);
 
 function mayReturnTo(node: Node, alloc: Allocation): boolean {
   if (isNodeAlive(node) || isExpelled(node) || isNomadNode(node) || node.DrainStrategy) return false;

@@ -55,6 +55,8 @@ test('after a power cut, the first server back answers and alerts, and every iss
   assert.doesNotMatch(asTenant.stdout, /m1 has no quorum/);
   const asStranger = await m1.serai(['attention'], { NOMAD_TOKEN: '00000000-1111-4222-8333-444444444444' });
   assert.match(asStranger.stderr, /403/);
+  const stale = await m1.serai(['operator', 'api', '/v1/jobs?stale&namespace=red']);
+  assert.match(stale.stdout + stale.stderr, /No cluster leader/);
   await holds('it alerts', () => assert.match(requests(), /m1 has no quorum/));
 
   const m2 = await boot(2);

@@ -6,20 +6,23 @@ import { type TestContext, test } from 'node:test';
 import {
   Alloc_Stop,
   DrainStrategy,
+  Keyring_Rotate,
   make,
   Node_Deregister,
   Node_GetClientAllocs,
   Node_UpdateDrain,
   ServiceRegistration_Upsert,
   type TaskGroup,
+  Vault,
   VolumeMount,
   VolumeRequest,
 } from '@serai/api';
 import { must } from '#base';
-import { newBackupSource } from '#state';
+import { newBackupSource, rootKeys } from '#state';
 import { mockJob, mockNode, mockRegistration, mockTask, mockTaskGroup, TestCluster } from '#testing';
 import { holdVolumes, releaseVolumes } from '../../../src/server/backup/holds.ts';
 import { stampNow } from '../../../src/server/core/stamp.ts';
+import { awaitsItsNode } from '../../../src/server/nodes/lost-allocs.ts';
 
 const Attributes = { ...mockNode().Attributes, 'serai.version': '0.4.0' };
 const db = (group: Partial<TaskGroup> = {}) =>
@@ -139,4 +142,29 @@ test('a lost allocation stays stopped if a restore has taken its volume', async 
   });
   await node.wake();
   assert.equal(cluster.allocs('db')[0]?.DesiredStatus, 'stop');
+});
+
+test('a task with a Vault token continues only on a client that replaces the revoked token', async (t) => {
+  const { cluster, node, alloc } = await lose(t);
+  const lost = must(cluster.state.alloc(alloc.ID), 'allocation');
+  const { TaskGroups } = db({ Tasks: [mockTask({ Vault: make(Vault, {}) })] });
+  const withVault = { ...lost, Job: { ...must(lost.Job, 'job'), TaskGroups } };
+  assert.equal(awaitsItsNode(cluster.state, withVault), false);
+  await cluster.server.context.writes.write('upgrade', (tx) =>
+    tx.put('nodes', {
+      ...must(tx.node(node.id), 'node'),
+      Attributes: { ...Attributes, 'serai.version': '0.5.0' },
+    }),
+  );
+  assert.equal(awaitsItsNode(cluster.state, withVault), true);
+});
+
+test('a lost allocation keeps a retired signing key only while it may continue', async (t) => {
+  const { cluster, alloc } = await lose(t);
+  const { KeyID } = must(rootKeys(cluster.state)[0], 'key');
+  await cluster.call(Keyring_Rotate, { Full: true });
+  const remove = () => cluster.server.context.keyring.remove(KeyID, { force: false });
+  await assert.rejects(remove(), /running tasks may hold identities/);
+  await cluster.call(Alloc_Stop, { AllocID: alloc.ID });
+  await remove();
 });

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Root keys: exactly one is active once the region has any. A key stays as long as something needs it.
 
+import type { Allocation } from '@serai/api';
 import { AppError } from '#base';
 import { isClientTerminal } from '#model';
 import type { StateReader } from '../../reader.ts';
@@ -127,15 +128,23 @@ export function rewrapRootKey(tx: Tx, id: string, wrapped: Readonly<Record<strin
   if (key) put(tx, { ...key, Wrapped: wrapped });
 }
 
+/** Whether a lost allocation would continue if its node returned. */
+type MayResume = (state: StateReader, alloc: Allocation) => boolean;
+
 /**
  * Whether a running allocation may still hold a workload identity signed by a given root key of the keyring, because it
  * was created before the key was retired.
  */
-export function mayHaveSignedFor(state: StateReader, key: Pick<RootKeyRow, 'RetiredTime'>): boolean {
+export function mayHaveSignedFor(
+  state: StateReader,
+  key: Pick<RootKeyRow, 'RetiredTime'>,
+  mayResume: MayResume,
+): boolean {
   for (const alloc of state.allocOutlines.each()) {
-    // A lost allocation may continue when its node returns.
-    if (alloc.CreateTime <= key.RetiredTime && (!isClientTerminal(alloc) || alloc.ClientStatus === 'lost'))
-      return true;
+    if (alloc.CreateTime > key.RetiredTime) continue;
+    if (!isClientTerminal(alloc)) return true;
+    const lost = alloc.ClientStatus === 'lost' && state.alloc(alloc.ID);
+    if (lost && mayResume(state, lost)) return true;
   }
   return false;
 }
@@ -144,7 +153,11 @@ export function mayHaveSignedFor(state: StateReader, key: Pick<RootKeyRow, 'Reti
 export function deleteRootKey(
   tx: Tx,
   id: string,
-  checks: { readonly inUse: (state: StateReader, id: string) => boolean; readonly force: boolean },
+  checks: {
+    readonly inUse: (state: StateReader, id: string) => boolean;
+    readonly mayResume: MayResume;
+    readonly force: boolean;
+  },
 ): void {
   const key = tx.get('rootKeys', id);
   if (!key) throw new AppError('not-found', `root key "${id}" not found`, { status: 500 });
@@ -158,7 +171,7 @@ export function deleteRootKey(
       { status: 500 },
     );
   }
-  if (!checks.force && mayHaveSignedFor(tx, key)) {
+  if (!checks.force && mayHaveSignedFor(tx, key, checks.mayResume)) {
     throw new AppError(
       'conflict',
       `running tasks may hold identities signed by root key "${id}": wait until they have stopped, or use -force, which invalidates these identities`,

@@ -4,6 +4,7 @@
 // how drivers run tasks.
 
 export * from './alloc.ts';
+export * from './availability.ts';
 export * from './bexpr/filter.ts';
 export { mapGroupsInSlices } from './canonicalize/group-slices.ts';
 export {

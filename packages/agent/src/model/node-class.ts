@@ -84,3 +84,7 @@ function devices(node: Node): unknown[] {
     ])
     .sort(byKey);
 }
+
+/** Whether a node runs Nomad's client, or Serai's before 0.4. */
+export const isLegacyNode = ({ Attributes }: Pick<Node, 'Attributes'>): boolean =>
+  /^(0\.[0-3]\.|$)/.test(Attributes?.['serai.version'] ?? '');

@@ -3,8 +3,10 @@
 
 import type { Allocation, Job, TaskGroup, UnmetDependency } from '@serai/api';
 import {
+  availabilityOf,
   exceededRunLimit,
   hasFinished,
+  isFailing,
   isParameterized,
   isPeriodic,
   isTerminal,
@@ -17,7 +19,7 @@ import { stopReason } from './reconcile/result.ts';
 
 type DependencyState = Pick<
   StateView,
-  'job' | 'node' | 'allocsByJob' | 'hasFailingChecks' | 'latestDeployment'
+  'job' | 'node' | 'allocsByJob' | 'reportedChecks' | 'latestDeployment'
 >;
 
 const isBatch = ({ Type }: Job): boolean => Type === 'batch' || Type === 'sysbatch';
@@ -106,7 +108,7 @@ export function healthyAllocsByGroup(state: DependencyState, job: Job): Allocati
       !alloc.DesiredTransition.AwaitsDump &&
       isPastFirstDeployment(state, alloc) &&
       state.node(alloc.NodeID)?.Status === 'ready' &&
-      !state.hasFailingChecks?.(alloc.ID),
+      !isFailing(availabilityOf(state, alloc)),
   );
   const byGroup = Map.groupBy(healthy, ({ TaskGroup }) => TaskGroup);
   const finished = new Set(allocs.filter(hasFinished).map(({ TaskGroup }) => TaskGroup));

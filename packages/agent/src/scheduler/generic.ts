@@ -67,7 +67,7 @@ class GenericAttempt {
       nowNs: this.#nowNs,
       newId: () => deps.random.uuid(),
       updateVerdict: (alloc, job, group) => this.#updateVerdict(alloc, job, group),
-      checksOf: (id) => state.readinessOfChecks?.(id) ?? [],
+      checks: state,
       isWaiting: (job, group) => this.#placing.dependencyFailure(job, group) !== undefined,
     });
     for (const group of this.#job?.TaskGroups ?? []) this.#queued.set(group.Name, 0);

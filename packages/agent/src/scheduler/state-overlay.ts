@@ -11,8 +11,8 @@ const lookups: Readonly<Record<keyof Lookups, true>> = {
   ...{ allocsByJob: true, job: true, jobVersion: true, latestDeployment: true, schedulerConfig: true },
   ...{ quotaOf: true, heldPorts: true, hostVolume: true, hostVolumesOf: true, volumeClaims: true },
   volumeRecords: true,
-  readinessOfChecks: true,
-  ...{ csiVolume: true, csiClaims: true, hasCsiController: true, hasFailingChecks: true },
+  reportedChecks: true,
+  ...{ csiVolume: true, csiClaims: true, hasCsiController: true },
 };
 
 /** Returns the scheduler's view of a cluster state in which some lookups, such as `job`, are replaced for a dry run. */

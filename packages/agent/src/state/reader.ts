@@ -25,12 +25,12 @@ import type {
 import {
   type CsiClaimRow,
   type CsiVolumeRow,
-  checkReadiness,
   containerChecksOf,
   hasCsiController,
+  isLegacyNode,
   noQuotaUsage,
   type QuotaUsage,
-  type Readiness,
+  type ReportedChecks,
 } from '#model';
 import type { NodeAllocSummary } from './allocs/alloc-table.ts';
 import type { AllocView } from './allocs/alloc-view.ts';
@@ -254,12 +254,14 @@ export abstract class StateReader {
   heldPorts(address: string): readonly TableRows['ingressPorts'][] {
     return this.byIndex('ingressPorts', 'address', address);
   }
-  hasFailingChecks(allocId: string): boolean {
-    return this.readinessOfChecks(allocId).includes('failing');
-  }
-  /** Returns what each health check of an allocation says about it. */
-  readinessOfChecks(allocId: string): readonly Readiness[] {
-    return this.checksOfAlloc(allocId).map(({ check }) => checkReadiness(check));
+  reportedChecks({ ID, NodeID }: Allocation): ReportedChecks {
+    const services = this.servicesByAlloc(ID);
+    const node = this.node(NodeID);
+    const byService =
+      services.length > 0
+        ? services.map((service) => this.get('serviceChecks', service.ID)?.Checks ?? [])
+        : this.checksOfAlloc(ID).map(({ check }) => [check]);
+    return { byService, isComplete: node !== undefined && !isLegacyNode(node) };
   }
   /** Returns an allocation's health checks with their services. Without a service, a container's goes by its task. */
   checksOfAlloc(allocId: string): readonly { readonly service: string; readonly check: ServiceCheckState }[] {

@@ -17,8 +17,15 @@ interface Options {
 const waitCheckMs = 5_000;
 
 /** Returns the preview of a node's drain, or undefined if the servers don't give one. */
-export const drainImpact = ({ client }: Api, node: string): Promise<Impact | undefined> =>
-  client.value(routes.overview.impact, { query: { action: 'drain', node } }).catch(() => undefined);
+export const drainImpact = (
+  { client }: Api,
+  query: { readonly action: 'drain' | 'drain-waits'; readonly node: string },
+  signal: AbortSignal,
+): Promise<Impact | undefined> =>
+  client.value(routes.overview.impact, { query, signal }).catch(() => {
+    signal.throwIfAborted();
+    return undefined;
+  });
 
 /** Describes the groups whose failing instances keep a drain from stopping their healthy ones. */
 export function failingGroups(impact: Impact | undefined): string[] {
@@ -86,7 +93,8 @@ export class DrainMonitor {
     const nowMs = this.#context.clock.monotonicMs();
     if (nowMs < this.#nextWaitCheckMs) return;
     this.#nextWaitCheckMs = nowMs + waitCheckMs;
-    const waits = failingGroups(await drainImpact(this.#api, this.#options.nodeId));
+    const query = { action: 'drain-waits', node: this.#options.nodeId } as const;
+    const waits = failingGroups(await drainImpact(this.#api, query, this.#context.signal));
     for (const wait of waits) if (!this.#waits.includes(wait)) this.#timeline.line(`Waiting for ${wait}`);
     this.#waits = waits;
   }

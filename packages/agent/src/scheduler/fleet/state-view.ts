@@ -12,7 +12,7 @@ import type {
   SchedulerConfiguration,
   TaskGroupHostVolumeClaim,
 } from '@serai/api';
-import type { AllocUsage, CsiClaimRow, CsiVolumeRow, NodeUsage, QuotaUsage, Readiness } from '#model';
+import type { AllocUsage, CsiClaimRow, CsiVolumeRow, NodeUsage, QuotaUsage, ReportedChecks } from '#model';
 import type { HeldPorts } from './port-use.ts';
 
 /**
@@ -53,10 +53,8 @@ export interface StateView extends HeldPorts {
   csiClaims?(namespace: string, volumeId: string): readonly CsiClaimRow[];
   /** Whether any node runs a healthy controller of the plugin. */
   hasCsiController?(pluginId: string): boolean;
-  /** Whether a health check of the allocation is failing. Without this method none is. */
-  hasFailingChecks?(allocId: string): boolean;
-  /** What each health check of the allocation says about it. Without this method it has none. */
-  readinessOfChecks?(allocId: string): readonly Readiness[];
+  /** Without this method, an allocation has no health checks. */
+  reportedChecks?(alloc: Allocation): ReportedChecks;
   schedulerConfig(): SchedulerConfiguration;
   /**
    * Ids of nodes that changed, or whose allocations changed, after this index; undefined when that is not known any

@@ -2,10 +2,9 @@
 // The reconciler's input, and the changes that it collects for all groups.
 
 import type { Allocation, Deployment, DesiredUpdates, Evaluation, Job, TaskGroup } from '@serai/api';
-import { clientStatus, isTerminal } from '#model';
+import { type CheckSource, clientStatus, isTerminal } from '#model';
 import { followUpEvaluation } from '../evaluations.ts';
 import type { DeploymentProgress } from './deployment-progress.ts';
-import type { CheckLookup } from './replacement-order.ts';
 import { DesiredCounts, type Placement, type ReconcileResult, type Stop, stopReason } from './result.ts';
 import { sortByTaint, type TaintedNodes } from './taint.ts';
 
@@ -33,7 +32,7 @@ export interface ReconcileInput {
   readonly updateVerdict: (alloc: Allocation, job: Job, group: TaskGroup) => UpdateVerdict;
   /** Whether new allocations of this version of a group have to wait for a job in `depends_on`. */
   readonly isWaiting?: (job: Job, group: TaskGroup) => boolean;
-  readonly checksOf?: CheckLookup;
+  readonly checks?: CheckSource;
 }
 
 /** Follow-ups that fall due this close together (nanoseconds) share one evaluation. */

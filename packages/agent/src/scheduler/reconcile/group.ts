@@ -3,7 +3,7 @@
 // sort and stop (group-allocs.ts) → in-place updates → canaries → placements → destructive updates → migrations → deployment.
 
 import type { Allocation, Job, TaskGroup } from '@serai/api';
-import { groupSurge, updateSurge } from '#model';
+import { availabilityOf, groupSurge, isFailing, updateSurge } from '#model';
 import { delayedRescheduling } from '../evaluations.ts';
 import { byIndex, type DelayedAlloc, without } from './alloc-lists.ts';
 import { AllocNames } from './alloc-names.ts';
@@ -19,7 +19,6 @@ import {
   stopInGroup,
   withoutDelayed,
 } from './group-allocs.ts';
-import { hasCrashed } from './replacement-order.ts';
 import { DesiredCounts, type Placement, stopReason } from './result.ts';
 import { runsOnlyOnce, withoutOldAllocs } from './standing.ts';
 import { relapsedCount, updateLimit, updateOrder } from './update-limit.ts';
@@ -174,8 +173,8 @@ function placeAndReplace(context: GroupContext, sets: Updated, missing: readonly
     counts.place++;
     if (placement.stopPrevious !== undefined) counts.stop++;
   }
-  const { checksOf = () => [] } = context.input;
-  const { outdated, restarting } = updateOrder(group, { allocs, checksOf, outdated: sets.destructive });
+  const { checks = {} } = context.input;
+  const { outdated, restarting } = updateOrder(group, { allocs, checks, outdated: sets.destructive });
   const changing = sets.destructive.length + sets.migrate.length;
   const of = {
     group,
@@ -187,12 +186,11 @@ function placeAndReplace(context: GroupContext, sets: Updated, missing: readonly
   };
   const limit = ready ? updateLimit(of) - placing.length : 0;
   const surge = updateSurge(group);
-  const healthyLimit = outdated.length > 0 ? limit - relapsedCount(of, checksOf) : 0;
+  const healthyLimit = outdated.length > 0 ? limit - relapsedCount(of, checks) : 0;
   const replaced: Allocation[] = [];
   for (const alloc of outdated) {
     if (replaced.length >= limit) break;
-    if (replaced.length >= healthyLimit && !hasCrashed(alloc) && !checksOf(alloc.ID).includes('failing'))
-      continue;
+    if (replaced.length >= healthyLimit && !isFailing(availabilityOf(checks, alloc, group.Update))) continue;
     if (surge === 0 || sets.surge?.isExpendable(alloc))
       collected.place({ name: alloc.Name, group, previous: alloc, stopPrevious: stopReason.updating });
     else if (sets.surge?.take(surge)) placeBeside(context, alloc, undefined);

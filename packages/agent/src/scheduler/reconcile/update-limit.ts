@@ -2,10 +2,10 @@
 // How many allocations of a group may be replaced by the new version now.
 
 import type { Allocation, TaskGroup } from '@serai/api';
-import { instanceKey, instancesDownForRestart, updateSurge } from '#model';
+import { availabilityOf, type CheckSource, instanceKey, instancesDownForRestart, updateSurge } from '#model';
 import { byIndex } from './alloc-lists.ts';
 import { type DeploymentProgress, hasUpdateStrategy } from './deployment-progress.ts';
-import { type CheckLookup, failingFirst } from './replacement-order.ts';
+import { failingFirst } from './replacement-order.ts';
 
 /**
  * A task group's deployment progress and allocations, from which the scheduler computes how many a rolling update may
@@ -46,12 +46,12 @@ export function updateLimit(input: UpdateLimitInput): number {
 }
 
 /**
- * Counts the allocations that became healthy in the current deployment, but fail their checks now. Each takes the place
+ * Counts the allocations that became healthy in the current deployment, but are not available now. Each takes the place
  * of a healthy one that could be stopped. Outdated ones don't count: they are replaced first, which may fix them.
  */
 export function relapsedCount(
   { group, running, progress, restarting }: UpdateLimitInput,
-  checksOf: CheckLookup,
+  checks: CheckSource,
 ): number {
   if (!hasUpdateStrategy(group)) return 0;
   return running.filter(
@@ -59,7 +59,7 @@ export function relapsedCount(
       alloc.DeploymentID === progress.current?.ID &&
       alloc.DeploymentStatus?.Healthy === true &&
       !restarting?.has(instanceKey(alloc)) &&
-      checksOf(alloc.ID).includes('failing'),
+      availabilityOf(checks, alloc, group.Update) !== 'available',
   ).length;
 }
 
@@ -73,13 +73,13 @@ export function updateOrder(
   of: {
     readonly allocs: readonly Allocation[];
     readonly outdated: readonly Allocation[];
-    readonly checksOf: CheckLookup;
+    readonly checks: CheckSource;
   },
 ): { readonly outdated: Allocation[]; readonly restarting: ReadonlySet<string> } {
   // A surge update takes no instance down.
   const restarting = instancesDownForRestart(updateSurge(group) > 0 ? [] : of.allocs);
   const rank = (alloc: Allocation): number => Number(!restarting.has(instanceKey(alloc)));
-  const byHealth = failingFirst(of.checksOf);
+  const byHealth = failingFirst(of.checks);
   const outdated = of.outdated.toSorted((a, b) => rank(a) - rank(b) || byHealth(a, b) || byIndex(a, b));
   for (const alloc of outdated) restarting.delete(instanceKey(alloc));
   return { outdated, restarting };

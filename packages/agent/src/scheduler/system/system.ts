@@ -213,7 +213,7 @@ class SystemAttempt {
     for (const [group, all] of byGroup) {
       if (!deployment.covers(group)) continue;
       // Broken and restarting allocations go first, so that a fix reaches them before it costs a working one.
-      const byHealth = failingFirst((id) => this.#input.state.readinessOfChecks?.(id) ?? []);
+      const byHealth = failingFirst(this.#input.state);
       const sorted = all.toSorted(
         (a, b) => Number(isDown(b)) - Number(isDown(a)) || byHealth(a.alloc, b.alloc),
       );

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// An update waits while instances that it has already replaced fail their checks. Their recovery lets it continue.
+// An update waits while instances that it has already replaced are not available. Their recovery lets it continue.
 
-import type { Job, ServiceRegistration } from '@serai/api';
+import type { Allocation, ServiceRegistration } from '@serai/api';
+import { availabilityOf, findTaskGroup } from '#model';
 import {
   isTerminalDeployment,
   type StateReader,
@@ -18,23 +19,23 @@ export function registerAndContinueUpdates(
   services: readonly ServiceRegistration[],
   stamp: Stamp,
 ): void {
-  // A task that was restarted has had no registration in between.
-  const awaited = services.filter(
-    ({ ID, AllocID }) =>
-      isUpdated(tx, AllocID) && (!tx.serviceRegistration(ID) || tx.hasFailingChecks(AllocID)),
-  );
+  const awaited = services
+    .flatMap(({ AllocID }) => tx.alloc(AllocID) ?? [])
+    .filter((alloc) => holdsUpUpdate(tx, alloc));
   upsertServiceRegistrations(tx, services);
-  const jobs = new Set<Job>();
-  for (const { AllocID, Namespace, JobID } of awaited) {
-    const job = tx.job(Namespace, JobID);
-    if (job && !tx.hasFailingChecks(AllocID)) jobs.add(job);
-  }
-  for (const job of jobs) upsertEvals(tx, [jobEvaluation(job, { triggeredBy: 'alloc-healthy' }, stamp)]);
+  continueUpdates(tx, awaited, stamp);
 }
 
-/** Whether an allocation has become healthy in a deployment that is still active. */
-function isUpdated(state: StateReader, allocId: string): boolean {
-  const alloc = state.alloc(allocId);
-  const deployment = alloc?.DeploymentStatus?.Healthy ? state.deployment(alloc.DeploymentID) : undefined;
-  return deployment !== undefined && !isTerminalDeployment(deployment);
+/** Whether an allocation has become healthy in a deployment that is still active, but is not available now. */
+export function holdsUpUpdate(state: StateReader, alloc: Allocation): boolean {
+  const deployment = alloc.DeploymentStatus?.Healthy ? state.deployment(alloc.DeploymentID) : undefined;
+  if (!deployment || isTerminalDeployment(deployment)) return false;
+  return availabilityOf(state, alloc, findTaskGroup(alloc.Job, alloc.TaskGroup)?.Update) !== 'available';
+}
+
+/** Evaluates the jobs of the allocations that held up an update before this transaction, and no longer do. */
+export function continueUpdates(tx: Tx, awaited: readonly Allocation[], stamp: Stamp): void {
+  const recovered = awaited.filter((before) => !holdsUpUpdate(tx, tx.alloc(before.ID) ?? before));
+  const jobs = new Set(recovered.flatMap(({ Namespace, JobID }) => tx.job(Namespace, JobID) ?? []));
+  for (const job of jobs) upsertEvals(tx, [jobEvaluation(job, { triggeredBy: 'alloc-healthy' }, stamp)]);
 }

@@ -3,7 +3,7 @@
 
 import type { Allocation, BackupProgress, Evaluation, Node } from '@serai/api';
 import { TaskSet, type Timer } from '#base';
-import { hasQuotaUsageDropped, isClientTerminal } from '#model';
+import { hasQuotaUsageDropped, isClientTerminal, isLegacyNode } from '#model';
 import {
   type CommitListener,
   endSession,
@@ -33,7 +33,7 @@ import { Drainer } from '../nodes/drain/drainer.ts';
 import type { LiveNode, NodeKind } from '../nodes/heartbeats.ts';
 import { nodeDescriptions } from '../nodes/node-descriptions.ts';
 import { acceptsAllocs, changesPlacement, statusAfterMissedHeartbeat } from '../nodes/node-evaluations.ts';
-import { isLegacyNode, serverIdOf } from '../nodes/node-server.ts';
+import { serverIdOf } from '../nodes/node-server.ts';
 import { changeNodeStatus } from '../nodes/node-status.ts';
 import { NotificationService } from '../notify/notifier.ts';
 import { replaceGossipKey } from '../stolen/server-keys.ts';

@@ -2,11 +2,8 @@
 // Links a node to the server that runs in the same agent.
 
 import { type Node, serverAttribute } from '@serai/api';
+import { isLegacyNode } from '#model';
 import { findCertSubject, type StateReader } from '#state';
-
-/** Whether a node runs Nomad's client, or Serai's before 0.4. */
-export const isLegacyNode = ({ Attributes }: Pick<Node, 'Attributes'>): boolean =>
-  /^(0\.[0-3]\.|$)/.test(Attributes?.['serai.version'] ?? '');
 
 /** A client in a server's agent uses the server's certificate, so one with its own cannot claim to be a server. */
 const hasOwnCertificate = (state: StateReader, { ID }: Node): boolean =>

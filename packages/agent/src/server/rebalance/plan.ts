@@ -4,7 +4,7 @@
 
 import type { Allocation, Job, Node, TaskGroup } from '@serai/api';
 import { type SlicedWork, seededRandom } from '#base';
-import { isTerminal, privilegeRequests } from '#model';
+import { availabilityOf, isFailing, isTerminal, privilegeRequests } from '#model';
 import { hostRequests, jobTargetsNode, planEvenSpread, type SpreadMove, type UnevenGroup } from '#scheduler';
 import { isTerminalDeployment, type StateReader } from '#state';
 import { isHealthyForMigration } from '../nodes/drain/drain-plan.ts';
@@ -132,7 +132,7 @@ function obstacleOf(state: StateReader, view: GroupView): Obstacle | undefined {
     alloc.ClientStatus === 'running' &&
     !alloc.DesiredTransition.Migrate &&
     isHealthyForMigration(alloc, group) &&
-    !state.hasFailingChecks(alloc.ID);
+    !isFailing(availabilityOf(state, alloc));
   if (live.length === group.Count && live.every(isSettled)) return undefined;
   const wasMoved = allocs.some(({ DesiredTransition }) => DesiredTransition.MoveTo);
   return (

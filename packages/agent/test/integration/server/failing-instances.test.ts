@@ -8,10 +8,15 @@ import {
   DrainStrategy,
   MigrateStrategy,
   make,
+  NetworkResource,
   Node_UpdateDrain,
   Overview_Impact,
+  Port,
+  Service,
+  ServiceCheck,
   ServiceCheckState,
   ServiceRegistration_Upsert,
+  type TaskGroup,
   UpdateStrategy,
 } from '@serai/api';
 import { must, systemClock } from '#base';
@@ -19,6 +24,7 @@ import { allocIndex } from '#model';
 import {
   FakeTerminal,
   mockJob,
+  mockNode,
   mockRegistration,
   mockTask,
   mockTaskGroup,
@@ -28,7 +34,7 @@ import {
 import { dispatch } from '../../../src/cli/run.ts';
 
 const timing = { MaxParallel: 1, HealthCheck: 'checks', MinHealthyTime: 1e9, HealthyDeadline: 300e9 };
-const version = (VERSION: string) =>
+const version = (VERSION: string, group: Partial<TaskGroup> = {}) =>
   mockJob({
     ID: 'db',
     TaskGroups: [
@@ -38,26 +44,31 @@ const version = (VERSION: string) =>
         Update: make(UpdateStrategy, { ...timing, Stagger: 30e9, ProgressDeadline: 600e9 }),
         Migrate: make(MigrateStrategy, timing),
         Tasks: [mockTask({ Env: { VERSION } })],
+        ...group,
       }),
     ],
   });
 const failing = { Status: 'critical' };
+const passing = { Status: 'passing' };
+const starting = { Status: 'critical', Pending: true, Starting: true };
 const standby = { Status: 'critical', Readiness: true };
 
-async function start(t: TestContext) {
+async function start(t: TestContext, group: Partial<TaskGroup> = {}) {
   const cluster = await TestCluster.start(t);
-  await cluster.addNodes(4);
-  await cluster.run(version('1'));
+  const Attributes = { ...mockNode().Attributes, 'serai.version': '0.4.0' };
+  for (let added = 0; added < 4; added++) await cluster.addNode({ Attributes });
+  await cluster.run(version('1', group));
   await cluster.advance(5_000);
   const instance = (index: number): Allocation =>
     must(
       cluster.live('db').find(({ Name }) => allocIndex(Name) === index),
       'instance',
     );
-  const report = (index: number, check: Partial<ServiceCheckState>) =>
+  const report = (index: number, check: Partial<ServiceCheckState>, ServiceName = 'api') =>
     cluster.call(ServiceRegistration_Upsert, {
       Services: [
         mockRegistration(instance(index), {
+          ServiceName,
           Checks: [make(ServiceCheckState, { ID: 'check', Name: 'check', Type: 'http', ...check })],
         }),
       ],
@@ -71,7 +82,22 @@ async function start(t: TestContext) {
       .slice(3)
       .map(({ Name }) => allocIndex(Name));
   };
-  return { cluster, instance, report, replaced };
+  const drain = (index: number) =>
+    cluster.call(Node_UpdateDrain, {
+      NodeID: instance(index).NodeID,
+      DrainStrategy: make(DrainStrategy, {}),
+    });
+  /** Starts an update, and calls `meanwhile` before its first instance is reported as healthy. */
+  const update = async (meanwhile: () => unknown): Promise<void> => {
+    const [{ outcome } = assert.fail()] = cluster.nodes;
+    for (const node of cluster.nodes) node.outcome = () => ({ status: 'running' });
+    await cluster.run(version('2', group));
+    await meanwhile();
+    for (const node of cluster.nodes) node.outcome = outcome;
+  };
+  const setStatus = (index: number, status: 'pending' | 'running'): void =>
+    cluster.nodeOf(instance(index)).force(instance(index).ID, { status, healthy: true });
+  return { cluster, instance, report, replaced, drain, update, setStatus };
 }
 
 test('an update replaces a failing instance first, and the primary last', async (t) => {
@@ -133,4 +159,81 @@ test('a drain moves a failing instance at once, and a healthy one at its deadlin
     await cluster.call(Node_UpdateDrain, { NodeID, DrainStrategy: make(DrainStrategy, { Deadline: 15e9 }) });
   assert.deepEqual(await replaced(), [1]);
   assert.deepEqual(await replaced(), [1, 0]);
+});
+
+test('a drain waits until a restarted instance has registered its service and passed its check', async (t) => {
+  const Checks = [make(ServiceCheck, { Name: 'check', Type: 'tcp', Interval: 10e9, Timeout: 2e9 })];
+  const Services = [make(Service, { Name: 'api', Provider: 'nomad', PortLabel: 'db', Checks })];
+  const Networks = [make(NetworkResource, { DynamicPorts: [make(Port, { Label: 'db' })] })];
+  const { report, replaced, drain } = await start(t, { Services, Networks });
+  await report(0, passing);
+  await report(1, passing);
+  await drain(0);
+  assert.deepEqual(await replaced(), []);
+  await report(2, starting);
+  assert.deepEqual(await replaced(), []);
+  await report(2, passing);
+  assert.deepEqual(await replaced(), [0]);
+});
+
+test('an update waits while the task of a new instance is down', async (t) => {
+  const { replaced, update, setStatus } = await start(t);
+  await update(() => setStatus(0, 'pending'));
+  assert.deepEqual(await replaced(), [0]);
+  setStatus(0, 'running');
+  assert.deepEqual(await replaced(), [0, 1, 2]);
+});
+
+test('an update waits until the check of a restarted new instance has passed', async (t) => {
+  const { report, replaced, update } = await start(t);
+  await update(() => report(0, failing));
+  await report(0, starting);
+  assert.deepEqual(await replaced(), [0]);
+  await report(0, passing);
+  assert.deepEqual(await replaced(), [0, 1, 2]);
+});
+
+for (const Surge of [0, 1])
+  test(`a drain with surge = ${Surge} keeps its limit for instances that still serve one service`, async (t) => {
+    const { cluster, instance, report, drain } = await start(t, {
+      Migrate: make(MigrateStrategy, { ...timing, Surge }),
+    });
+    const ids = [instance(0).ID, instance(1).ID];
+    for (const node of cluster.nodes) node.outcome = () => ({ status: 'running' });
+    for (const index of [0, 1]) {
+      await report(index, passing);
+      await report(index, failing, 'metrics');
+    }
+    await drain(0);
+    await drain(1);
+    await cluster.advance(10_000, 1_000);
+    assert.equal(cluster.allocs('db').length, 4);
+    const stopped = ids.filter((id) => cluster.state.alloc(id)?.DesiredStatus === 'stop');
+    assert.equal(stopped.length, 1 - Surge);
+  });
+
+test('checks hold up neither an update nor a drain that goes by task states', async (t) => {
+  const byTasks = { ...timing, HealthCheck: 'task_states' };
+  const { report, replaced, update, drain } = await start(t, {
+    Update: make(UpdateStrategy, { ...byTasks, Stagger: 30e9, ProgressDeadline: 600e9 }),
+    Migrate: make(MigrateStrategy, byTasks),
+  });
+  await update(() => report(0, failing));
+  assert.deepEqual(await replaced(), [0, 1, 2]);
+  await drain(1);
+  assert.deepEqual(await replaced(), [0, 1, 2, 1]);
+});
+
+test('the drain monitor gets only the allocations that wait, without a placement', async (t) => {
+  const { cluster, instance, report } = await start(t);
+  const waits = async () => {
+    const { Impact } = await cluster.call(Overview_Impact, {
+      Action: 'drain-waits',
+      NodeID: instance(0).NodeID,
+    });
+    return (Impact?.Allocations ?? []).map(({ WaitsForFailing, To }) => [WaitsForFailing, To]);
+  };
+  assert.deepEqual(await waits(), []);
+  await report(2, failing);
+  assert.deepEqual(await waits(), [[1, '']]);
 });

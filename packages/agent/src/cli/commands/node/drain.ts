@@ -59,7 +59,7 @@ The command monitors the drain until it ends. Interrupting it does not cancel th
     if (flags.bool('move-volumes'))
       await (await import('../backup/volumes.ts')).moveVolumesOff(context, api, node.ID);
     if (flags.bool('enable')) {
-      const impact = await drainImpact(api, node.ID);
+      const impact = await drainImpact(api, { action: 'drain', node: node.ID }, context.signal);
       await confirmLoss(context, [...stranded(impact), ...weakened(impact, flags)], flags.bool('yes'));
     }
     if (!flags.bool('monitor') || flags.bool('enable') || flags.bool('disable')) {

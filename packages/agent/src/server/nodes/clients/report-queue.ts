@@ -20,6 +20,7 @@ import { isTerminalDeployment, type StateReader, stopAllocs, type Tx, updateAllo
 import type { CoreContext } from '../../core/context.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { jobEvaluation } from '../../evals/evaluations.ts';
+import { continueUpdates, holdsUpUpdate } from '../../evals/recovered-instances.ts';
 
 /** One node's status report about its allocations. */
 interface AllocReport {
@@ -139,7 +140,9 @@ function applyAllocReports(
     else taken.push(...ofItsNode(tx, report));
   }
   const evals = followUps(tx, taken, { stamp, restoredIndex });
+  const awaited = taken.map(({ stored }) => stored).filter((alloc) => holdsUpUpdate(tx, alloc));
   updateAllocsFromClient(tx, { allocs: taken.map(({ reported }) => reported), evals, nowNs: stamp.nowNs });
+  continueUpdates(tx, awaited, stamp);
   const ids = taken.filter(hasEndedWhileLost).map(({ stored }) => stored.ID);
   if (ids.length > 0) stopAllocs(tx, { ids, description: stopReason.lost, nowNs: stamp.nowNs });
   return rejected;

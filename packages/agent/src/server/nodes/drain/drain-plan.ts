@@ -9,17 +9,19 @@
 
 import type { Allocation, DrainStrategy, Job, TaskGroup } from '@serai/api';
 import {
+  type Availability,
+  availabilityOf,
   findTaskGroup,
   isAllocBrokenByRestart,
   isAllocRestarting,
   isClientTerminal,
+  isFailing,
   isServerTerminal,
   isSystemLike,
   isTerminal,
   migrateSurge,
   runsOnce,
 } from '#model';
-import { hasCrashed } from '#scheduler';
 import type { StateReader } from '#state';
 
 /** A node whose drain has finished. */
@@ -106,7 +108,7 @@ class Planner {
   }
 
   #addService(alloc: Allocation): void {
-    const key = `${alloc.Namespace}\u0000${alloc.JobID}\u0000${alloc.TaskGroup}`;
+    const key = groupKey(alloc);
     const allocs = this.#services.get(key);
     if (allocs) allocs.push(alloc);
     else this.#services.set(key, [alloc]);
@@ -126,24 +128,40 @@ class Planner {
     if (!job || job.Stop || !group) return;
     const movable = onNodes.filter(isMovable);
     // Moving an unhealthy allocation doesn't reduce availability.
-    const isDown = (alloc: Allocation): boolean => isBroken(alloc) || hasRelapsed(this.#state, alloc);
-    this.#move(movable.filter(isDown));
-    const working = movable.filter((alloc) => !isDown(alloc));
+    this.#move(movable.filter((alloc) => isDown(this.#state, alloc, group)));
+    const availability = (alloc: Allocation): Availability =>
+      availabilityOf(this.#state, alloc, group.Migrate);
+    const { weak = [], sound = [] } = Object.groupBy(
+      movable.filter((alloc) => !this.#isMoving(alloc)),
+      (alloc) => (availability(alloc) === 'available' ? 'sound' : 'weak'),
+    );
     const surge = migrateSurge(group);
     if (surge > 0) {
       const allocs = this.#state.allocsByJob(job.Namespace, job.ID);
       const surging = allocs.filter((alloc) => alloc.TaskGroup === group.Name && isSurging(alloc));
-      const next = working.slice(0, Math.max(0, surge - surging.length));
+      const next = [...weak, ...sound].slice(0, Math.max(0, surge - surging.length));
       this.#move(next);
       for (const { ID } of next) this.#surge.add(ID);
       return;
     }
-    const spare = this.#healthyCount(job, group) - (group.Count - (group.Migrate?.MaxParallel ?? 1));
-    this.#move(working.slice(0, Math.max(0, spare)));
+    const needed = group.Count - (group.Migrate?.MaxParallel ?? 1);
+    const spare = (counts: (alloc: Allocation) => boolean): number =>
+      Math.max(0, this.#staying(job, group).filter(counts).length - needed);
+    // One that serves in part may leave while enough others do as much. An available one needs available ones.
+    const weakIds = new Set(weak.map(({ ID }) => ID));
+    const mayServe = (alloc: Allocation): boolean =>
+      weakIds.has(alloc.ID) || ['available', 'impaired'].includes(availability(alloc));
+    if (weak.length > 0) this.#move(weak.slice(0, spare(mayServe)));
+    this.#move(
+      sound.slice(
+        0,
+        spare((alloc) => availability(alloc) === 'available'),
+      ),
+    );
   }
 
-  /** Counts a group's healthy allocations on all nodes, except those that are migrating. */
-  #healthyCount(job: Job, group: TaskGroup): number {
+  /** Returns a group's allocations on all nodes that have become healthy, except those that are migrating. */
+  #staying(job: Job, group: TaskGroup): Allocation[] {
     const allocs = this.#state.allocsByJob(job.Namespace, job.ID);
     return allocs.filter(
       (alloc) =>
@@ -151,9 +169,8 @@ class Planner {
         alloc.Job?.CreateIndex === job.CreateIndex &&
         !isTerminal(alloc) &&
         !this.#isMoving(alloc) &&
-        !isFailing(this.#state, alloc) &&
         isHealthyForMigration(alloc, group),
-    ).length;
+    );
   }
 
   #isMoving(alloc: Allocation): boolean {
@@ -173,25 +190,40 @@ function isMovable(alloc: Allocation): boolean {
   return !isServerTerminal(alloc) && alloc.DesiredTransition.Migrate !== true;
 }
 
-const isFailing = (state: StateReader, alloc: Allocation): boolean =>
-  hasCrashed(alloc) || state.hasFailingChecks(alloc.ID);
+/** Whether an allocation never became healthy, or serves nothing any more, as opposed to one that is still starting. */
+const isDown = (state: StateReader, alloc: Allocation, group: TaskGroup): boolean =>
+  isBroken(alloc) ||
+  (alloc.DeploymentStatus?.Healthy === true && availabilityOf(state, alloc, group.Migrate) === 'down');
 
-/** Whether an allocation is failing after it was healthy, as opposed to one that is still starting. */
-const hasRelapsed = (state: StateReader, alloc: Allocation): boolean =>
-  alloc.DeploymentStatus?.Healthy === true && isFailing(state, alloc);
+/** Counts the failing instances on other nodes that keep a drain from stopping allocations of one node, by their ID. */
+export function drainObstacles(state: StateReader, onNode: readonly Allocation[]): Map<string, number> {
+  const groups = Map.groupBy(onNode.filter(isMovable), groupKey);
+  return new Map([...groups.values()].flatMap((allocs) => obstaclesInGroup(state, allocs)));
+}
 
-/** Returns the failing instances on other nodes, if they keep a drain from stopping a healthy allocation of their group. */
-export function drainObstacles(state: StateReader, alloc: Allocation): Allocation[] {
-  const job = state.job(alloc.Namespace, alloc.JobID);
-  const group = findTaskGroup(job, alloc.TaskGroup);
+function obstaclesInGroup(state: StateReader, onNode: readonly Allocation[]): [string, number][] {
+  const [first] = onNode;
+  const job = first && state.job(first.Namespace, first.JobID);
+  const group = first && findTaskGroup(job, first.TaskGroup);
   if (job?.Type !== 'service' || !group || runsOnce(group) || migrateSurge(group) > 0) return [];
-  if (!isMovable(alloc) || isBroken(alloc) || hasRelapsed(state, alloc)) return [];
   const failing = state
     .allocsByJob(job.Namespace, job.ID)
-    .filter((each) => each.TaskGroup === group.Name && each.NodeID !== alloc.NodeID && !isTerminal(each))
-    .filter((each) => isBroken(each) || isFailing(state, each));
-  return failing.length >= (group.Migrate?.MaxParallel ?? 1) ? failing : [];
+    .filter((each) => each.TaskGroup === group.Name && each.NodeID !== first.NodeID && !isTerminal(each))
+    .flatMap((each) => {
+      const now = isBroken(each) ? 'down' : availabilityOf(state, each, group.Migrate);
+      return isFailing(now) || (now === 'starting' && each.DeploymentStatus?.Healthy) ? [now] : [];
+    });
+  const notServing = failing.filter((each) => each !== 'impaired');
+  return onNode.flatMap((alloc): [string, number][] => {
+    const { length } = availabilityOf(state, alloc, group.Migrate) === 'available' ? failing : notServing;
+    return length >= (group.Migrate?.MaxParallel ?? 1) && !isDown(state, alloc, group)
+      ? [[alloc.ID, length]]
+      : [];
+  });
 }
+
+const groupKey = (alloc: Allocation): string =>
+  `${alloc.Namespace}\u0000${alloc.JobID}\u0000${alloc.TaskGroup}`;
 
 function isBroken(alloc: Allocation): boolean {
   return alloc.DeploymentStatus?.Healthy === false || isAllocBrokenByRestart(alloc);

@@ -38,8 +38,17 @@ export function impactEndpoint(context: CoreContext): Endpoint {
   return endpoint(Overview_Impact, async (args, { guard }) => {
     if (!guard.has('node:read') && !guard.has('read-job', '*')) guard.demand({ on: 'management' });
     const state = context.store.snapshot();
-    const question = parseImpactQuery(state, args, guard);
+    // The drain monitor polls for what holds a drain up, which needs no placement.
+    const onlyWaits = args.Action === 'drain-waits';
+    const question = parseImpactQuery(state, onlyWaits ? { ...args, Action: 'drain' } : args, guard);
     const seen = guard.filterByCapability(question.allocs, 'read-job');
+    const Hidden = question.allocs.length - seen.length;
+    const obstacles = drainObstacles(state, question.action === 'drain' ? seen : []);
+    if (onlyWaits)
+      return {
+        Impact: { Allocations: waitingOf(seen, obstacles), Services: [], Hidden },
+        ...queryMetaAt(state.index),
+      };
     const showsNodes = guard.has('node:read');
     const deps = {
       random: context.random,
@@ -58,10 +67,10 @@ export function impactEndpoint(context: CoreContext): Endpoint {
       .map(({ route }) => describeRoute(route));
     const Impact: Impact = {
       Allocations: seen.map((alloc) =>
-        allocationOf(question, alloc, { move: moveOf.get(alloc.ID), showsNodes }),
+        allocationOf(question, rowOf(alloc, obstacles), { move: moveOf.get(alloc.ID), showsNodes }),
       ),
       Services: servicesOf(state, seen),
-      Hidden: question.allocs.length - seen.length,
+      Hidden,
       ...(ClosedRoutes.length > 0 && { ClosedRoutes }),
     };
     return { Impact, ...queryMetaAt(state.index) };
@@ -109,24 +118,29 @@ function needsRescheduling({ action, isWhole }: ImpactQuery, { Job: job }: Alloc
   return action !== 'restart' && !isWhole && !isSystemLike(job?.Type ?? '');
 }
 
+type ImpactRow = Omit<ImpactAllocation, 'Fate'>;
+
+function rowOf(alloc: Allocation, obstacles: ReadonlyMap<string, number>): ImpactRow {
+  const { ID, Namespace, JobID, TaskGroup: Group, NodeID, NodeName } = alloc;
+  const row = { ID, Namespace, JobID, Group, NodeID, NodeName, To: '', Why: '' };
+  const WaitsForFailing = obstacles.get(ID);
+  return WaitsForFailing ? { ...row, WaitsForFailing } : row;
+}
+
+function waitingOf(
+  allocs: readonly Allocation[],
+  obstacles: ReadonlyMap<string, number>,
+): ImpactAllocation[] {
+  return allocs
+    .filter(({ ID }) => obstacles.has(ID))
+    .map((alloc) => ({ ...rowOf(alloc, obstacles), Fate: 'waits', Why: 'other instances are failing' }));
+}
+
 function allocationOf(
   question: ImpactQuery,
-  alloc: Allocation,
+  base: ImpactRow,
   { move, showsNodes }: { readonly move: Move | undefined; readonly showsNodes: boolean },
 ): ImpactAllocation {
-  const { ID, Namespace, JobID, TaskGroup: Group, NodeID, NodeName } = alloc;
-  const failing = question.action === 'drain' ? drainObstacles(question.state, alloc).length : 0;
-  const base = {
-    ID,
-    Namespace,
-    JobID,
-    Group,
-    NodeID,
-    NodeName,
-    To: '',
-    Why: '',
-    ...(failing > 0 && { WaitsForFailing: failing }),
-  };
   if (question.action === 'restart') return { ...base, Fate: 'restarts' };
   if (!move) {
     const Why = question.isWhole ? '' : 'it runs on every node, so it is not rescheduled';

@@ -90,7 +90,9 @@ const StoredTaskSetup = struct('setup', {
   user: ptr(
     struct('user', { name: str, uid: int, gid: int, groups: list(int), home: str, isConfined: bool }),
   ),
-  mounts: list(struct('mount', { source: str, target: str, readOnly: bool, propagation: str })),
+  mounts: list(
+    struct('mount', { source: str, target: str, readOnly: bool, propagation: str, isGenerated: bool }),
+  ),
   devices: list(str),
   network: ptr(struct('network', { path: str, holder: ptr(str), hostname: str })),
 });
@@ -165,8 +167,9 @@ export function decodeTaskSetup(raw: unknown): TaskSetup {
     ...(envBeforeTemplates ? { envBeforeTemplates } : {}),
     ...(secretNames ? { secretNames } : {}),
     user: user && identityOf(user),
-    mounts: (mounts ?? []).map(({ propagation, ...mount }) => ({
+    mounts: (mounts ?? []).map(({ propagation, isGenerated, ...mount }) => ({
       ...mount,
+      ...(isGenerated && { isGenerated }),
       propagation:
         propagation === 'host-to-task' || propagation === 'bidirectional' ? propagation : 'private',
     })),

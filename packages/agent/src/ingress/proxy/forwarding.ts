@@ -23,6 +23,8 @@ const streamIdleTimeoutMs = 3_600_000;
 const slowReaderTimeoutMs = 600_000;
 /** Timeout in milliseconds for a client of the ingress to end its request after an error or a complete response. */
 const lingerTimeoutMs = 60_000;
+/** Milliseconds without a response from which a request that its client abandons counts as failed. */
+const abandonedAfterMs = 3_000;
 
 const brokenResponse = 'the service closed the connection or sent an invalid response';
 const noConnection = 'no instance of this service accepts connections: see "serai ingress status"';
@@ -176,6 +178,10 @@ export class Forwarding {
 
   /** Releases the backend, and cancels the request to it if that is unfinished. */
   close(): void {
+    // Visitors of a service that hangs leave long before its timeout.
+    const isUnanswered = this.#held && this.status === 0 && this.#exchange.body?.readableEnded !== false;
+    if (isUnanswered && this.#idleMs >= abandonedAfterMs)
+      this.failure = 'visitors gave up waiting for a response';
     this.#exchange.close?.();
     this.#isOver = true;
     this.#cancel?.();

@@ -452,3 +452,22 @@ test("Traefik's stripPrefixRegex, inFlightReq, passHostHeader and forwarding hea
     ['/a/v3?b', `127.0.0.1:${backend.Port}`, '/v12', 'shop.test', '443', 'edge-1'],
   );
 });
+
+test('the proxy reports a service that hangs once its visitors give up, unless they hardly waited', async (t) => {
+  const held: ServerResponse[] = [];
+  const web = await serve(t, (_, response) => void held.push(response));
+  const ingress = await TestIngress.start(t, routesOf('host=shop.test', [web]));
+  const reportAfter = async (waitMs: number): Promise<string> => {
+    const session = ingress.newSession();
+    for (let i = 0; i < 3; i++)
+      session.request({ ':authority': 'shop.test', ':path': '/' }).on('error', () => {});
+    await until(() => held.length === 3);
+    await ingress.clock.advance(waitMs);
+    session.destroy();
+    await Promise.all(held.splice(0).map((response) => once(response, 'close')));
+    await ingress.clock.advance(1_000);
+    return Object.values(ingress.reports.at(-1)?.unreachable ?? {}).join();
+  };
+  assert.equal(await reportAfter(1_000), '');
+  assert.equal(await reportAfter(5_000), 'visitors gave up waiting for a response');
+});

@@ -1,17 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decides when a crashing or unhealthy container fails its deployment, ahead of the healthy deadline. Pure.
 
-import {
-  type Allocation,
-  crashRestarts,
-  type Job,
-  rootCauseEvent,
-  type Task,
-  type TaskGroup,
-} from '@serai/api';
+import { type Allocation, crashRestarts, type Job, rootCauseEvent, type TaskGroup } from '@serai/api';
 import { groupSurge, isComposeJob, isPlacedForVersion, keepsCrashing } from '#model';
 import type { CheckHealth } from '../checks/check-runner.ts';
-import { healthcheckRules } from '../checks/container/settings.ts';
 import type { HookedTask } from './alloc-hook.ts';
 
 /** Time in milliseconds that an unhealthy container gets to recover if its predecessor was stopped for it. */
@@ -24,9 +16,8 @@ const loopCrashes = 2;
 /** When an allocation fails its deployment early. */
 export interface FailurePolicy {
   readonly limitsCrashes: boolean;
-  readonly graceMs: number;
-  /** During an outage, the milliseconds after which each task's check would call a container that never passes unhealthy. */
-  readonly verdictMs: ReadonlyMap<string, number>;
+  /** Whether its predecessor was stopped for it. */
+  readonly isOutage: boolean;
 }
 
 /** Returns the failure policy of an allocation in a deployment. */
@@ -36,18 +27,8 @@ export function failurePolicyOf(alloc: Allocation, job: Job, group: TaskGroup): 
   const isOutage = isUpdate && alloc.PreviousAllocation !== '' && groupSurge(group) === 0;
   return {
     limitsCrashes: isUpdate && isComposeJob(job),
-    graceMs: isOutage ? outageGraceMs : recoveryGraceMs,
-    verdictMs: new Map(isOutage ? (group.Tasks ?? []).flatMap(verdictTimeOf) : []),
+    isOutage,
   };
-}
-
-function verdictTimeOf({ Name, Healthcheck: timing }: Task): [string, number][] {
-  if (!timing) return [];
-  const { startPeriodMs, retries, intervalMs } = healthcheckRules(
-    { command: [], timing, allowanceMs: 0 },
-    {},
-  );
-  return [[Name, startPeriodMs + retries * intervalMs]];
 }
 
 function crashReason({ name, state }: HookedTask): string {
@@ -57,7 +38,7 @@ function crashReason({ name, state }: HookedTask): string {
 
 /** Returns why and when, in Unix milliseconds, an allocation fails unless something changes. */
 export function comingFailure(
-  { limitsCrashes, graceMs, verdictMs }: FailurePolicy,
+  { limitsCrashes, isOutage }: FailurePolicy,
   {
     tasks,
     checks,
@@ -68,13 +49,15 @@ export function comingFailure(
     readonly beganMs: number;
   },
 ): { readonly reason: string; readonly atMs: number } | undefined {
+  const graceMs = isOutage ? outageGraceMs : recoveryGraceMs;
   const crashes = (limitsCrashes ? tasks : []).flatMap((task) => {
     const { name, state } = task;
     if (keepsCrashing(state)) return { reason: crashReason(task), atMs: 0 };
     // Each crash starts the check over, so it would never reach a verdict.
     const isLooping = crashRestarts(state) >= loopCrashes && state.Healthcheck?.Status !== 'passing';
-    const atMs = beganMs + (verdictMs.get(name) ?? Infinity) + graceMs;
-    return isLooping ? { reason: crashReason(task), atMs } : [];
+    const allowedMs = checks.find(({ container }) => container?.task === name)?.container?.allowedMs;
+    const atMs = beganMs + (allowedMs ?? Infinity) + graceMs;
+    return isLooping && isOutage ? { reason: crashReason(task), atMs } : [];
   });
   return checks
     .flatMap(({ container }) => {

@@ -34,6 +34,8 @@ export interface CheckHealth {
     /** Since when it has been unhealthy, if the current job version is to blame. */
     readonly failedSinceMs: number | undefined;
     readonly longestStartMs: number;
+    /** After how long a container whose probes all fail at once is unhealthy. Infinity until its image has been read. */
+    readonly allowedMs: number;
   };
 }
 

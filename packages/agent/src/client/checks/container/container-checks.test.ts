@@ -244,9 +244,8 @@ test('a rollback may start more slowly than its check allows', async (t) => {
   assert.equal(verdict(), true);
 });
 
-test('a crash loop that causes an outage gets no more time than its check allows', async (t) => {
-  const Healthcheck = make(TaskHealthcheck, { Interval: 2 * second });
-  const { bench, until, verdict, failure } = await run(t, web('/check', { task: { Healthcheck } }));
+test("a crash loop that causes an outage gets no more time than its image's check allows", async (t) => {
+  const { bench, until, verdict, failure } = await run(t, web());
   for (let count = 1; verdict() === undefined; count++) {
     bench.tasks.exit('web', 3);
     await until(() => bench.tasks.started.length > count);

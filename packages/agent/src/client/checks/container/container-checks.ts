@@ -36,6 +36,8 @@ export class ContainerChecks {
   readonly #deps: ContainerChecksDependencies;
   readonly #createdMs: number;
   readonly #monitored = new Map<string, Monitored>();
+  /** The last monitor of each task that waits for its restart. */
+  readonly #restarting = new Map<string, ContainerMonitor>();
   readonly #settings = new Map<string, HealthcheckSettings | undefined>();
 
   constructor(deps: ContainerChecksDependencies) {
@@ -96,8 +98,27 @@ export class ContainerChecks {
 
   /** The health of the containers that the allocation's health depends on. */
   get health(): CheckHealth[] {
+    const restarting = Array.from(this.#restarting)
+      .filter(([, { status }]) => status !== 'none')
+      .map(
+        ([task, { settings, output, longestStartMs, allowedMs }]): CheckHealth => ({
+          healthySinceMs: undefined,
+          container: {
+            task,
+            isOfImage: settings.command.length === 0,
+            output: endOf(output),
+            failedSinceMs: undefined,
+            longestStartMs,
+            allowedMs,
+          },
+        }),
+      );
+    return [...this.#runningHealth, ...restarting];
+  }
+
+  get #runningHealth(): CheckHealth[] {
     return [...this.#monitored].flatMap(([task, { current, trial }]) => {
-      const { status, sinceMs, output, settings, longestStartMs } = trial ?? current;
+      const { status, sinceMs, output, settings, longestStartMs, allowedMs } = trial ?? current;
       const isOfImage = settings.command.length === 0;
       const isNew =
         isPlacedForVersion(this.#deps.alloc()) || (trial !== undefined && current.status !== 'unhealthy');
@@ -107,7 +128,7 @@ export class ContainerChecks {
       const failedSinceMs = status === 'unhealthy' && isNew ? sinceMs : undefined;
       return {
         healthySinceMs: status === 'healthy' ? sinceMs : undefined,
-        container: { task, isOfImage, output: endOf(output), failedSinceMs, longestStartMs },
+        container: { task, isOfImage, output: endOf(output), failedSinceMs, longestStartMs, allowedMs },
       };
     });
   }
@@ -145,6 +166,8 @@ export class ContainerChecks {
     known?.current.stop();
     known?.trial?.stop();
     this.#monitored.delete(task);
+    if (container.state.State !== 'pending') this.#restarting.delete(task);
+    else if (known) this.#restarting.set(task, known.current);
     if (!settings) return;
     const startedMs = Date.parse(startedAt);
     const current = new ContainerMonitor(container, { settings, startedMs, stored }, this.#deps);

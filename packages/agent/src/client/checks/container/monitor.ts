@@ -61,6 +61,8 @@ export class ContainerMonitor {
   resultMs: number;
   /** How long the container may be starting, in milliseconds. */
   longestStartMs = 0;
+  /** The same if its probes fail at once. */
+  allowedMs = Infinity;
   readonly #container: CheckedContainer;
   readonly #startedMs: number;
   readonly #deps: MonitorDependencies;
@@ -95,6 +97,7 @@ export class ContainerMonitor {
       const command = isOwn ? this.settings.command : (image?.command ?? []);
       if (command.length === 0) return this.#take('none', '');
       this.longestStartMs = longestStartMs(rules);
+      this.allowedMs = rules.startPeriodMs + rules.retries * rules.intervalMs;
       const isTuned = Object.values(this.settings.timing).some(Boolean) || this.settings.allowanceMs > 0;
       if (!isOwn && !isTuned) await this.#followDaemon(rules, either);
       await this.#probeForever(command, rules, either);

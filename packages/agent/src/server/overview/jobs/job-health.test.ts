@@ -75,7 +75,7 @@ describe('the health of a job', () => {
         jobSummary: () => undefined,
         latestDeployment: () => undefined,
         get: () => undefined,
-        servicesByAlloc: () => [],
+        checksOfAlloc: () => [],
       };
       return jobOverviewAt(jobHealth(state as unknown as StateReader, job), Date.parse(LastRestart)).State;
     };

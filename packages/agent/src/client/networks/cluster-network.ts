@@ -334,7 +334,7 @@ export class NodeClusterNetwork implements ClusterLink {
   #tell(isDue: boolean, signal: AbortSignal): void {
     const member = this.#member;
     const { InUse, KeyGeneration } = member.view.head;
-    if (this.#telling || !(member.hasAllocations || (this.#isHub && InUse))) return;
+    if (signal.aborted || this.#telling || !(member.hasAllocations || (this.#isHub && InUse))) return;
     this.#telling = true;
     this.#work.run('cluster network report', async () => {
       try {

@@ -8,7 +8,7 @@ import type { RpcCaller } from '#rpc';
 import { propagationMs } from './withdrawal.ts';
 
 /** Timeout in milliseconds for all nodes to stop opening connections to a stopping task. After it, the stop goes on. */
-const maxCallerSwitchMs = 10_000;
+const maxCallerSwitchMs = 15_000;
 /**
  * Timeout in milliseconds for the open connections of a stopping task, by name or through the mesh, to end. After it,
  * the task gets its kill signal, since a connection pool never closes them.

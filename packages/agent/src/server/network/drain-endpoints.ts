@@ -14,7 +14,7 @@ import type { NetworkContext } from './context.ts';
 import { namesOf, offersFor, servedNames } from './name-backends.ts';
 
 /** Timeout in milliseconds for another server to confirm that its nodes have applied a change of the cluster network. */
-const appliedTimeoutMs = 7_000;
+const appliedTimeoutMs = 12_000;
 
 /** Whether the callers of an allocation, by name or through the mesh, have another instance to go to. */
 function hasAlternative(state: StateReader, alloc: Allocation): boolean {

@@ -6,7 +6,7 @@ import type { NetworkCursor, NetworkDelta } from '@serai/api';
 import { type Clock, Notifier } from '#base';
 
 /** Timeout in milliseconds for a node to apply a change of the cluster network. After it, no stopping task waits for it. */
-const applyTimeoutMs = 5_000;
+const applyTimeoutMs = 10_000;
 /** Interval in milliseconds at which a wait looks for nodes that ran out of time. */
 const recheckMs = 250;
 

@@ -7,8 +7,16 @@ import { ingressFailureKey } from '../routes/backends.ts';
 
 /** The number of a route's requests in a row that must fail before it is reported. */
 const reportedStreak = 3;
+/** The same for the service's own 5xx responses, of which one broken page can cause a few. */
+const reportedErrorStreak = 10;
 /** Time in milliseconds after its last failed request for which a route is reported. It may have recovered unnoticed. */
 const rememberedMs = 300_000;
+
+/** The reason of a request that its client ended after a long wait. */
+export const abandonedReason = 'visitors gave up waiting for a response';
+
+/** The reason of a request to which the service responded with a 5xx status. */
+export const serverErrorReason = 'the service responds to every request with a 5xx status: see its logs';
 
 /** Explanations by the code or message of a TLS error. The first that matches applies. */
 const tlsAdvice: readonly (readonly [RegExp, string])[] = [
@@ -58,7 +66,7 @@ interface Routed {
   readonly spec: IngressRoute;
 }
 
-/** The routes whose latest requests have all failed in the proxy, at whatever stage. */
+/** The routes whose latest requests have all failed, at whatever stage. */
 export class FailingRoutes {
   readonly #clock: Clock;
   readonly #streaks = new Map<Routed, Streak>();
@@ -73,14 +81,19 @@ export class FailingRoutes {
   }
 
   succeeded(route: Routed): void {
-    if (this.#streaks.size > 0) this.#streaks.delete(route);
+    if (this.#streaks.size === 0) return;
+    // Those who browse a site leave its long polls behind, which may have a route of their own.
+    for (const [each, { reason }] of this.#streaks)
+      if (each === route || (reason === abandonedReason && each.spec.Host === route.spec.Host))
+        this.#streaks.delete(each);
   }
 
   /** Returns the failure key and the reason of each route that keeps failing. */
   list(): (readonly [key: string, reason: string])[] {
     return [...this.#streaks.keys()].flatMap((route) => {
       const streak = this.#current(route);
-      return streak && streak.count >= reportedStreak
+      return streak &&
+        streak.count >= (streak.reason === serverErrorReason ? reportedErrorStreak : reportedStreak)
         ? [[ingressFailureKey(route.spec), streak.reason] as const]
         : [];
     });

@@ -8,6 +8,7 @@ import { AppError } from '#base';
 import { isWebUiRoute } from '../routes/web-ui.ts';
 import { type Backend, ConnectFailure } from './backend.ts';
 import { type Exchange, type LocalResponse, respondLocally } from './exchange.ts';
+import { abandonedReason } from './failures.ts';
 import { endToEndHeaders, upgradeProtocols } from './headers.ts';
 import { type Http1Connection, type ResponseHandler, requestHead } from './http1-connection.ts';
 import type { Route } from './route-table.ts';
@@ -180,8 +181,7 @@ export class Forwarding {
   close(): void {
     // Visitors of a service that hangs leave long before its timeout.
     const isUnanswered = this.#held && this.status === 0 && this.#exchange.body?.readableEnded !== false;
-    if (isUnanswered && this.#idleMs >= abandonedAfterMs)
-      this.failure = 'visitors gave up waiting for a response';
+    if (isUnanswered && this.#idleMs >= abandonedAfterMs) this.failure = abandonedReason;
     this.#exchange.close?.();
     this.#isOver = true;
     this.#cancel?.();

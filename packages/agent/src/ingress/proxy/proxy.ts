@@ -14,7 +14,7 @@ import { AcmeTlsResponder } from './acme-tls.ts';
 import { Backend, type BackendDependencies } from './backend.ts';
 import type { IngressListener, IngressProxyConfig, IngressProxyOrder, IngressProxyReport } from './config.ts';
 import { type Exchange, respondLocally } from './exchange.ts';
-import { FailingRoutes } from './failures.ts';
+import { FailingRoutes, serverErrorReason } from './failures.ts';
 import { Forwarding, maxBackendAttempts, spliceConnections } from './forwarding.ts';
 import { Front, maxIngressConnections, type Peer, peerAddress } from './front.ts';
 import { clientLimitKey, forwardedOrigin, isInNetworks } from './headers.ts';
@@ -371,6 +371,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     { status, backend, error = '', failure, hasResponse }: Outcome,
   ): void {
     if (route && failure) this.#failing.failed(route, failure);
+    else if (route && hasResponse && status >= 500) this.#failing.failed(route, serverErrorReason);
     else if (route && hasResponse) this.#failing.succeeded(route);
     const code = statusClasses[Math.floor(status / 100)] ?? '5xx';
     usage.finished.set(code, (usage.finished.get(code) ?? 0) + 1);

@@ -471,3 +471,16 @@ test('the proxy reports a service that hangs once its visitors give up, unless t
   assert.equal(await reportAfter(1_000), '');
   assert.equal(await reportAfter(5_000), 'visitors gave up waiting for a response');
 });
+
+test('the proxy reports a service that responds with nothing but errors', async (t) => {
+  const web = await serve(t, ({ url }, response) => response.writeHead(Number(url?.slice(1))).end());
+  const ingress = await TestIngress.start(t, routesOf('host=shop.test', [web]));
+  const reportAfter = async (requests: number, path: string): Promise<string> => {
+    for (let i = 0; i < requests; i++) await ingress.raw('https', [`GET ${path} HTTP/1.1`, host]);
+    await ingress.clock.advance(1_000);
+    return Object.values(ingress.reports.at(-1)?.unreachable ?? {}).join();
+  };
+  assert.equal(await reportAfter(9, '/500'), '');
+  assert.match(await reportAfter(2, '/500'), /5xx/);
+  assert.equal(await reportAfter(2, '/404'), '');
+});

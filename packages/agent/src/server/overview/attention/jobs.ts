@@ -6,6 +6,7 @@ import { shellQuote } from '#base';
 import { isAllocRestartPending, isAllocRestartRetried, isOneOffJob, isSystemLike } from '#model';
 import { dependencyWaitMessage, isOrdinaryWait, isVolumeHeld, stopReason } from '#scheduler';
 import type { StateReader } from '#state';
+import { mayOutliveAgent } from '../../services/backends.ts';
 import { failingCheckIssue } from './checks.ts';
 import { deploymentIssues } from './deployments.ts';
 import { lastFailure, type TaskFailure, truncateMessage } from './failures.ts';
@@ -83,11 +84,13 @@ function unplacedIssue(view: JobView): Issue | undefined {
   const group = down ?? names[0] ?? '';
   if (count === 0) return undefined;
   const { Namespace, ID } = job;
+  // Its task may have outlived its agent.
+  const mayServe = view.allocs.some((alloc) => alloc.TaskGroup === down && mayOutliveAgent(state, alloc));
   return {
     ...jobIssueSubject(job),
     kind: 'job-unplaced',
     severity: down === undefined ? 'medium' : 'high',
-    what: `${allocations(count)} of ${ID} can't be placed${down !== undefined && live.length > 0 ? `, so group ${down} is down` : ''}`,
+    what: `${allocations(count)} of ${ID} can't be placed${down !== undefined && live.length > 0 ? `, so group ${down} ${mayServe ? 'may be' : 'is'} down` : ''}`,
     why: '',
     next: '',
     command: jobCommand('job placement', job),

@@ -54,3 +54,13 @@ test("a group that can't be placed is an outage, even if another group of its jo
     [['high', "1 allocation of shop can't be placed, so group db is down"]],
   );
 });
+
+test("a lost group that can't be replaced is not called down, since only its agent may be", async (t) => {
+  const Constraints = [{ LTarget: '${node.unique.name}', RTarget: 'node-0', Operand: '=' }];
+  const { cluster, node, run, items } = await start(t, {}, { Name: 'db', Constraints });
+  await cluster.addNode();
+  await run();
+  node.goSilent();
+  await cluster.advance(360_000);
+  assert.match((await items()).find(({ Kind }) => Kind === 'job-unplaced')?.What ?? '', /db may be down/);
+});

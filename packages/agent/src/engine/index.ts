@@ -12,11 +12,12 @@ export { BoltFile } from './etcd/database/bolt-file.ts';
 export { etcdDatabaseSnapshot, readEtcdDatabaseState } from './etcd/database/stored-state.ts';
 export * from './etcd/etcd-engine.ts';
 export { etcdPeerSocket, type PeerCertificate, type PeerMember } from './etcd/managed/etcd-arguments.ts';
-export { etcdInstallAdvice, installedEtcds } from './etcd/managed/etcd-programs.ts';
+export { etcdInstallAdvice, installedEtcds, recordEtcd } from './etcd/managed/etcd-programs.ts';
 export { prepareEtcd } from './etcd/managed/etcd-trial.ts';
 export type { EtcdVersions } from './etcd/managed/etcd-upgrade.ts';
-export { canJoin, isNextVersion, planEtcdUpgrade } from './etcd/managed/etcd-version.ts';
+export { canJoin, type EtcdProgram, isNextVersion, planEtcdUpgrade } from './etcd/managed/etcd-version.ts';
 export type { EtcdBootstrap } from './etcd/managed/first-member.ts';
+export { readStoredLineage } from './etcd/managed/lineage.ts';
 export * from './etcd/managed/managed-etcd.ts';
 export {
   type EtcdMembership,

@@ -6,7 +6,7 @@ export { consumeLeaveMarker, loadServerId, prepareDataDirectory, storeNodeId } f
 export { reportDivergedStates, saveDivergedState } from './diverged-state.ts';
 export { migrateState } from './migrate-state.ts';
 export { EtcdPeerTunnel } from './peer-tunnel.ts';
-export { isRecoveryInterrupted, recoverState, stateIndex } from './recover-state.ts';
+export { recoverState, refuseInterruptedRecovery, stateIndex } from './recover-state.ts';
 export { keepLocalSnapshots, type LocalSnapshotOptions } from './snapshot/local-snapshots.ts';
 export { saveSnapshotFile } from './snapshot/save-snapshot.ts';
 export { saveOnSchedule } from './snapshot/schedule.ts';

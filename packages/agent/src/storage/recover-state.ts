@@ -4,15 +4,18 @@
 import { existsSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { AppError, syncDirectory } from '#base';
+import { AppError, makeDurableDirectory, syncDirectory } from '#base';
 import {
   DirectoryLock,
+  type EtcdProgram,
   etcdDatabaseSnapshot,
   makeManagedEtcd,
   managedDirectory,
   nodeDisk,
   openEngine,
   readEtcdDatabaseState,
+  readStoredLineage,
+  recordEtcd,
 } from '#engine';
 import { loadServerId } from './data-directory.ts';
 import { type OfflineStateDependencies, type StateMigrationOptions, stateDigest } from './migrate-state.ts';
@@ -20,8 +23,10 @@ import { type OfflineStateDependencies, type StateMigrationOptions, stateDigest 
 /** The result of recovering a server's state. */
 interface StateRecovery {
   readonly index: number;
-  /** The path of the old etcd directory, if it was unreadable and had to be set aside. */
-  readonly kept?: string;
+  /** The path of the old etcd directory. */
+  readonly kept: string;
+  /** If false, writes that were only in the old etcd's log are missing. */
+  readonly isLogReadable: boolean;
 }
 
 type RecoveryOptions = Omit<StateMigrationOptions, 'to'>;
@@ -35,8 +40,14 @@ const stagingDirectory = 'recovering';
 const recoveredDirectory = `${managedDirectory}.recovered`;
 
 /** Whether a recovery has set the old etcd in a server's directory aside, but not yet put the new one in its place. */
-export const isRecoveryInterrupted = (directory: string): boolean =>
+const isRecoveryInterrupted = (directory: string): boolean =>
   existsSync(join(directory, recoveredDirectory)) && !existsSync(join(directory, managedDirectory));
+
+/** @throws AppError `invalid` if the server in this directory must not start, because its recovery is incomplete */
+export function refuseInterruptedRecovery(directory: string): void {
+  if (!isRecoveryInterrupted(directory)) return;
+  throw new AppError('invalid', 'a recovery was interrupted: run "serai server recover-state -alone" again');
+}
 
 /** Reads the index of a stopped server's state, even if its etcd can't start. @throws AppError `not-found` */
 export async function stateIndex({ dataDir, region }: RecoveryOptions): Promise<number> {
@@ -74,14 +85,20 @@ export async function recoverState(
     const isLogReadable = await managed.recover();
     // After a crash, etcd's recovery drops the last entries from its log although its database has them. A member that
     // joined later would replay that log, and silently get another state. A new etcd has a log that matches.
-    const index = await fromDatabase(options, location, dependencies);
-    const kept = `${current}.${isLogReadable ? 'replaced' : 'unreadable'}-${dependencies.clock.nowMs()}`;
+    const index = await fromDatabase(
+      { ...options, program: managed.versions.program },
+      location,
+      dependencies,
+    );
+    // An unreadable log may hold writes that were not copied, so a later recovery does not overwrite it.
+    const kept = isLogReadable
+      ? `${current}.replaced`
+      : `${current}.unreadable-${dependencies.clock.nowMs()}`;
+    await rm(kept, { recursive: true, force: true });
     await rename(current, kept);
     await rename(recovered, current);
     await syncDirectory(directory);
-    if (!isLogReadable) return { index, kept };
-    await rm(kept, { recursive: true });
-    return { index };
+    return { index, kept, isLogReadable };
   } finally {
     lock.release();
   }
@@ -89,7 +106,7 @@ export async function recoverState(
 
 /** Restores etcd's database into a new etcd in `recoveredDirectory`, and returns its index. The old one is only read. */
 async function fromDatabase(
-  options: RecoveryOptions,
+  options: RecoveryOptions & { readonly program: EtcdProgram },
   location: { readonly region: string; readonly serverId: string; readonly directory: string },
   dependencies: OfflineStateDependencies,
 ): Promise<number> {
@@ -98,9 +115,17 @@ async function fromDatabase(
   const prefix = `serai/${location.region}/`;
   let index: number;
   try {
+    await makeDurableDirectory(staging, 0o700);
+    // The server's etcd could not open data that a newer one has written.
+    await recordEtcd(
+      { binary: options.etcd.binary, directory: join(staging, managedDirectory) },
+      options.program,
+    );
+    // A new token gives a new cluster ID, so that etcd rejects the messages of its former peers.
+    const first = { kind: 'alone', token: dependencies.random.uuid() } as const;
     // This stops an etcd that an interrupted recovery left running there, and the restore replaces its rows.
     const { engine, managed } = await openEngine(
-      options.etcd,
+      { ...options.etcd, first },
       { ...location, directory: staging },
       {
         ...dependencies,
@@ -115,7 +140,7 @@ async function fromDatabase(
       if (after.digest !== before.digest) {
         throw new AppError('internal', 'the recovered state differs from the database: nothing was changed');
       }
-      await managed?.markRecovered();
+      await managed?.markRecovered(await readStoredLineage(database));
       index = after.index;
     } finally {
       await engine.close();

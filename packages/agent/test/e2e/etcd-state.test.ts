@@ -2,9 +2,10 @@
 // Tests a single server that stores its state in an etcd managed by its agent.
 
 import assert from 'node:assert/strict';
-import { mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { membersFile } from '#membership';
 import { TestEtcd, withoutEtcd } from '../fixtures/engine/test-etcd.ts';
 import { root, runProgram } from './stage/program.ts';
 import { Stage } from './stage/stage.ts';
@@ -68,4 +69,22 @@ test('a server with its own etcd refuses an empty external one, but not one that
   assert.match(refused.stderr, /is in its own etcd .* the external etcd has none/);
   const second = await stage.agent(onExternal('used'));
   assert.match(await second.ok('namespace list'), /shop/);
+});
+
+test('a server reports an interrupted recovery before it looks for its peers', {
+  skip: withoutEtcd,
+}, async (t) => {
+  const stage = new Stage(t);
+  const first = await stage.agent({ hcl: 'server {\n  state {\n    engine = "etcd"\n  }\n}' });
+  await first.running.stop();
+  const text = readFileSync(join(stage.directory, 'agent.hcl'), 'utf8');
+  const directory = join(/data_dir = "(.*)"/.exec(text)?.[1] ?? '', 'server', 'etcd');
+  renameSync(directory, `${directory}.recovered`);
+
+  const peer = stage.address();
+  const known = { gossip: [`${peer}:4648`], rpc: [`${peer}:4647`] };
+  writeFileSync(join(directory, '..', membersFile), JSON.stringify(known));
+  const config = join(stage.directory, 'agent.hcl');
+  const refused = await runProgram(['agent', '-dev', '-config', config], { env: {} });
+  assert.match(refused.stderr, /a recovery was interrupted/);
 });

@@ -49,7 +49,12 @@ import type { AgentDiagnostics, RpcCaller } from '#rpc';
 import { HostHealthMonitor } from '#runtime';
 import { Server, ServerCalls, type ServerDependencies, type ServerOptions, type StateMembers } from '#server';
 import { writeArchive } from '#state';
-import { EtcdPeerTunnel, keepLocalSnapshots, reportDivergedStates } from '#storage';
+import {
+  EtcdPeerTunnel,
+  keepLocalSnapshots,
+  refuseInterruptedRecovery,
+  reportDivergedStates,
+} from '#storage';
 import type { AgentOptions } from '../options.ts';
 import { gitSourceReader } from './git-reader.ts';
 import { registerOperatorToken } from './operator-token.ts';
@@ -104,6 +109,8 @@ export async function startServerSide(
   options: OwnOptions,
   deps: ServerSideDependencies,
 ): Promise<ServerSide> {
+  // Without its etcd directory, the server would wait for the peers that it has lost.
+  refuseInterruptedRecovery(join(options.dataDir, 'server'));
   return await new ServerStart(options, deps).run();
 }
 

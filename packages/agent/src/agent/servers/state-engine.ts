@@ -15,7 +15,6 @@ import {
 } from '#engine';
 import { hasLostState } from '#membership';
 import { readEtcdPeerCertificate, type TlsStore } from '#pki';
-import { isRecoveryInterrupted } from '#storage';
 
 /** The number of servers from which etcd is the default engine. */
 const etcdFrom = 2;
@@ -143,11 +142,6 @@ export async function startStateEngine(
 
 /** Prevents a configuration change from starting the server with an empty state. */
 function refuseOtherState(options: EngineOptions, directory: string): void {
-  if (isRecoveryInterrupted(directory))
-    throw new AppError(
-      'invalid',
-      'a recovery was interrupted: run "serai server recover-state -alone" again',
-    );
   const has = (name: string): boolean => existsSync(join(directory, name));
   if (
     options.kind === 'embedded' ? !has(managedDirectory) || has(embeddedDirectory) : !has(embeddedDirectory)

@@ -2,14 +2,15 @@
 // An etcd that can't read its log never starts. The state is recovered from its database file.
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { statSync } from 'node:fs';
-import { mkdtemp, open, readdir, rename, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { nullLogger, nullMetrics, systemClock, systemRandom } from '#base';
-import { type Change, type Engine, type EngineOptions, openEngine } from '#engine';
-import { recoverState, stateIndex } from '#storage';
+import { type Change, type Engine, type EngineOptions, openEngine, readEtcdDatabaseState } from '#engine';
+import { loadServerId, recoverState, stateIndex } from '#storage';
 import { withoutEtcd } from '../../fixtures/engine/test-etcd.ts';
 
 const dependencies = {
@@ -93,12 +94,12 @@ test("the state is fully recovered when etcd's write-ahead log is corrupt", {
   assert.equal(await stateIndex(options), 5);
   const { index, kept } = await recoverState(options, dependencies);
   assert.equal(index, 6);
-  assert.match(kept ?? '', /etcd\.unreadable-\d+$/);
+  assert.match(kept, /etcd\.unreadable-\d+$/);
   const again = await start();
   assert.deepEqual(await rowsOf(again), rows);
   assert.equal(await again.commit({ expect: 6, index: 7, changes: [] }), 'committed');
   await again.close();
-  assert.equal((await recoverState(options, dependencies)).kept, undefined, 'it can be read now');
+  assert.equal((await recoverState(options, dependencies)).isLogReadable, true, 'it can be read now');
 });
 
 test('a region with no state in the data directory is reported as not found', {
@@ -141,3 +142,78 @@ test('a recovery keeps the database in place while it copies, and continues afte
   assert.deepEqual(await rowsOf(again), rows);
   await again.close();
 });
+
+/** Starts a server's etcd as its agent does, commits once and stops it. Returns what that etcd reported. */
+async function runOnce(dataDir: string) {
+  const directory = join(dataDir, 'server');
+  await mkdir(directory, { recursive: true });
+  const serverId = await loadServerId(directory, systemRandom);
+  const { engine, managed } = await openEngine(etcd, { region: 'global', serverId, directory }, dependencies);
+  try {
+    assert.ok(managed);
+    const { index } = await engine.open();
+    await engine.commit({ expect: index, index: index + 1, changes: [] });
+    return { status: await managed.members.status(), lineage: await managed.lineage(), index: index + 1 };
+  } finally {
+    await engine.close();
+  }
+}
+
+test("a recovery runs the server's etcd, not a newer bundled one", { skip: withoutEtcd }, async (t) => {
+  const { dataDir } = await serverDirectory(t);
+  await runOnce(dataDir);
+  const [bundleDirectory, started] = [join(dataDir, 'bundle'), join(dataDir, 'started')];
+  const real = execFileSync('sh', ['-c', 'command -v etcd'], { encoding: 'utf8' }).trim();
+  for (const minor of ['3.5', '3.6']) {
+    await mkdir(join(bundleDirectory, minor), { recursive: true });
+    const script = `#!/bin/sh
+[ "$1" = --version ] && echo "etcd Version: ${minor}.0" && exit
+echo ${minor} >> ${started}
+exec ${real} "$@"`;
+    await writeFile(join(bundleDirectory, minor, 'etcd'), script, { mode: 0o755 });
+  }
+  const options = { dataDir, region: 'global', etcd: { ...etcd, bundleDirectory } };
+  const record = join(dataDir, 'server/etcd.version');
+  await writeFile(record, '3.5\n');
+  await recoverState(options, dependencies);
+  assert.equal(await readFile(started, 'utf8'), '3.5\n3.5\n');
+  await rm(record);
+  await recoverState(options, dependencies);
+  assert.equal(await readFile(started, 'utf8'), '3.5\n3.5\n', "without a record, it is the host's");
+});
+
+test('repeated recoveries', { skip: withoutEtcd }, async (t) => {
+  const { dataDir } = await serverDirectory(t);
+  const options = { dataDir, region: 'global', etcd };
+  const founder = await runOnce(dataDir);
+  await recoverState(options, dependencies);
+  const first = await runOnce(dataDir);
+  const clock = Object.create(systemClock, { nowMs: { value: () => 1_000 } });
+  const { kept } = await recoverState(options, { ...dependencies, clock });
+  const second = await runOnce(dataDir);
+
+  await t.test('each get a new cluster ID and member ID', () => {
+    for (const id of ['clusterId', 'memberId'] as const)
+      assert.equal(new Set([founder, first, second].map(({ status }) => status[id])).size, 3);
+  });
+  await t.test('advance the lineage even if the clock is behind', () => {
+    assert.ok(second.lineage > first.lineage, `${first.lineage}, then ${second.lineage}`);
+  });
+  await t.test('keep the latest old etcd', async () => {
+    const names = (await readdir(join(dataDir, 'server'))).filter((name) => name.includes('replaced'));
+    assert.deepEqual(names, [basename(kept)]);
+    const old = await readEtcdDatabaseState(join(kept, 'data/member/snap/db'), 'serai/global/');
+    assert.equal(old.index, first.index);
+  });
+});
+
+for (const name of ['ascii', 'ä'.repeat(12)]) {
+  test(`a recovery works where the server's socket path only just fits: ${name}`, {
+    skip: withoutEtcd,
+  }, async (t) => {
+    const start = join((await serverDirectory(t)).dataDir, name);
+    const dataDir = start + 'x'.repeat(Math.max(0, 100 - Buffer.byteLength(`${start}/server/etcd/client:0`)));
+    const { index } = await runOnce(dataDir);
+    assert.equal((await recoverState({ dataDir, region: 'global', etcd }, dependencies)).index, index + 1);
+  });
+}

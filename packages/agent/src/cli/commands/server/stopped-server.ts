@@ -136,13 +136,13 @@ certificates come from files and verify_server_hostname is off, they cannot do t
       );
     }
     const confirm = (): Promise<void> => confirmLoss(context, recoveryLossLines, flags.bool('yes'));
-    const { index, kept } = await recoverState(await options(), dependencies, confirm);
-    if (kept !== undefined) {
+    const { index, kept, isLogReadable } = await recoverState(await options(), dependencies, confirm);
+    if (!isLogReadable) {
       context.ui.output(
         `etcd could not read its log: the state was taken from its database, as of index ${index - 1}.`,
       );
-      context.ui.output(`The old etcd data is kept in ${kept}: delete it once the server is healthy.`);
     }
+    context.ui.output(`The old etcd data is kept in ${kept}: delete it once the server is healthy.`);
     context.ui.output(
       'This server now has the only copy of the state. Start its agent, then let others join.',
     );

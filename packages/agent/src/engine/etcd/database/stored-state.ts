@@ -59,6 +59,21 @@ export function etcdDatabaseSnapshot(path: string, prefix: string): Readable {
   return Readable.from(bytes(), { objectMode: false });
 }
 
+/** Reads the text of one key from a stopped etcd's database file. Returns undefined if it does not exist. */
+export async function readEtcdDatabaseValue(path: string, key: string): Promise<string | undefined> {
+  const file = await open(path, 'r');
+  try {
+    let text: string | undefined;
+    for await (const { key: revision, value } of (await BoltFile.open(file)).entries(bucket)) {
+      const row = decodeKeyValue(value);
+      if (row.key === key) text = revision.length > revisionBytes ? undefined : row.value.toString('utf8');
+    }
+    return text;
+  } finally {
+    await file.close();
+  }
+}
+
 interface Found {
   readonly keys: StateKeys;
   readonly head: HeadAt;

@@ -12,8 +12,8 @@ import { readMemberFile, type StoredMember, setEtcdDataAside, writeMemberFile } 
  * cluster.
  */
 export type EtcdBootstrap =
-  /** A single server, which others may join later. */
-  | { readonly kind: 'alone' }
+  /** A single server, which others may join later. etcd derives its IDs from `token`. Default: its name. */
+  | { readonly kind: 'alone'; readonly token?: string }
   /** All members start together, with the same `token`. */
   | { readonly kind: 'together'; readonly members: readonly PeerMember[]; readonly token: string }
   /** The other members are running and have added this one (`addMember`). The list includes it. */
@@ -43,7 +43,7 @@ export async function loadMember(
 export function firstMember(first: EtcdBootstrap, { name, peerUrl }: PeerMember): StoredMember {
   if (first.kind === 'alone') {
     const members = [{ name, peerUrl: lonePeerUrl }];
-    return { peerUrl: lonePeerUrl, members, joins: false, token: name };
+    return { peerUrl: lonePeerUrl, members, joins: false, token: first.token ?? name };
   }
   const { kind, members } = first;
   if (!members.some((member) => member.name === name && member.peerUrl === peerUrl)) {

@@ -3,6 +3,7 @@
 // It is stored outside the state, so that restoring a snapshot does not change it.
 
 import type { EtcdClient } from '../client/etcd-client.ts';
+import { readEtcdDatabaseValue } from '../database/stored-state.ts';
 import { transact } from '../transact.ts';
 import { decodeRange, encodeRange } from '../wire/kv.ts';
 
@@ -12,6 +13,11 @@ const key = 'serai-etcd/lineage';
 export async function readLineage(client: EtcdClient): Promise<number> {
   const { rows } = decodeRange(await client.call('/etcdserverpb.KV/Range', encodeRange({ key })));
   return Number(rows[0]?.value.toString('utf8')) || 0;
+}
+
+/** Reads the lineage from the database file of a stopped etcd. */
+export async function readStoredLineage(path: string): Promise<number> {
+  return Number(await readEtcdDatabaseValue(path, key)) || 0;
 }
 
 /** Records a recovery. The lineage grows even if the clock is behind. */

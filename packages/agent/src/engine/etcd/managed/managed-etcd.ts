@@ -153,7 +153,7 @@ export class ManagedEtcd {
   /** The `unix:` endpoint for local clients. */
   get endpoint(): string {
     const path = join(this.#options.directory, managedFiles.clientSocket);
-    if (path.length <= maxSocketPath) return `unix:${path}`;
+    if (Buffer.byteLength(path) <= maxSocketPath) return `unix:${path}`;
     this.#directoryFd ??= openSync(this.#options.directory, 'r');
     return `unix:/proc/self/fd/${this.#directoryFd}/${managedFiles.clientSocket}`;
   }
@@ -193,11 +193,11 @@ export class ManagedEtcd {
     return readLineage(this.client);
   }
 
-  /** Records that this cluster was recovered, and so supersedes any member that survived. */
-  async markRecovered(): Promise<void> {
+  /** Records that this cluster was recovered, and so supersedes any member that survived. Its lineage will exceed `former`. */
+  async markRecovered(former = 0): Promise<void> {
     const { clock, log } = this.#with;
     // A full database rejects the write, but must not prevent a recovery.
-    await advanceLineage(this.client, clock.nowMs()).catch((error: unknown) =>
+    await advanceLineage(this.client, Math.max(clock.nowMs(), former + 1)).catch((error: unknown) =>
       log.error('the recovery was not recorded: restart any other server that is still running', { error }),
     );
   }

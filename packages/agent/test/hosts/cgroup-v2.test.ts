@@ -68,6 +68,9 @@ test('under cgroup v2, exec tasks get their limits, are reported as out of memor
     env: { TMPDIR: '/dev/shm' },
     timeoutMs: 500_000,
   });
+  // The kernel panics before it has started its first process.
+  if (stdout.includes('ptrace set fp regs failed'))
+    return t.skip("this User-mode Linux can't save this CPU's registers, as with Intel's AMX");
   const [killed, limits, stats = '{}'] = [...stdout.matchAll(/^result: (.*?)\r?$/gm)].map(([, text]) => text);
   assert.equal(killed, 'the hungry task was killed for its memory', stdout);
   assert.match(limits ?? '', /^memory\.max 33554432, cpu\.weight (27|7\d)$/);

@@ -214,6 +214,18 @@ test('a new primary supersedes one whose agent is stopped, also after that agent
   assert.deepEqual([await backends(), await superseded()], [everywhere(1), [0]]);
 });
 
+test('a primary whose agent was killed just before the switchover is superseded once its node is down', async (t) => {
+  const { cluster, nodes, superseded, report, backends } = await start(t, ['passing', 'critical'], {
+    isRole: true,
+  });
+  nodes[0]?.goSilent();
+  await report(1, 'passing');
+  await cluster.until(() => cluster.state.node(nodes[0]?.id ?? '')?.Status === 'down', 60_000);
+  assert.deepEqual(await superseded(), [0]);
+  await report(1, 'critical');
+  assert.deepEqual(await backends(), everywhere());
+});
+
 test('a primary is superseded if it notices the switchover last', async (t) => {
   const { cluster, superseded, report } = await start(t, ['passing', 'critical'], { isRole: true });
   await report(1, 'passing');

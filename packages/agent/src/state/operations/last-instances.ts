@@ -9,6 +9,7 @@ import { hasIngressTag } from '../tables/ingress-rows.ts';
 import { jobKey } from '../tables/keys.ts';
 import type { Tx } from '../tx.ts';
 import { ingressSettingsRow } from './ingress.ts';
+import { settleRolesOf } from './service-history.ts';
 
 /** Returns the registration at which an instance is reached: that of its sidecar, if it has one. */
 export const serviceTarget = (state: StateReader, service: ServiceRegistration): ServiceRegistration =>
@@ -30,6 +31,7 @@ function isWantedInstance(state: StateReader, { AllocID, Mesh }: ServiceRegistra
 
 /** Remembers the serving instances of a node. Call it when the node is lost, before they are deregistered. */
 export function keepLastInstances(tx: Tx, nodeId: string): void {
+  settleRolesOf(tx, nodeId);
   const readsTraefikTags = ingressSettingsRow(tx).Settings.TraefikTags === true;
   for (const service of tx.servicesByNode(nodeId)) {
     if (!isWantedInstance(tx, service) || !isServing(reportedReadiness(tx, service))) continue;

@@ -11,6 +11,8 @@ export const rememberedFailures = 3;
 
 /** How long after the new holder of a role the old one may notice its loss, in milliseconds. */
 export const roleOverlapMs = 30_000;
+/** How long an agent may have been dead when its node is marked down, in milliseconds. */
+const unnoticedMs = 150_000;
 
 const sinceMs = (checks: readonly ServiceCheckState[]): number =>
   Math.max(...checks.map(({ Since = '' }) => Date.parse(Since) || 0));
@@ -48,6 +50,24 @@ function noteSharing(tx: Tx, { ID, Namespace, ServiceName }: ServiceRegistration
   if (lasting.length < 2 || !lasting.some((row) => row.ID === ID)) return false;
   for (const row of lasting) if (!row.Shared) tx.put('serviceChecks', { ...row, Shared: true });
   return true;
+}
+
+/**
+ * Completes the takeovers from a node that has just been lost. Until then its results looked fresh, so the new holder of
+ * a role seemed to share it.
+ */
+export function settleRolesOf(tx: Tx, nodeId: string): void {
+  const lostMs = (tx.node(nodeId)?.StatusUpdatedAt ?? 0) * 1_000;
+  for (const lost of tx.servicesByNode(nodeId)) {
+    if (!hasRoleCheck(tx.get('serviceChecks', lost.ID)?.Checks ?? [])) continue;
+    for (const other of tx.servicesByName(lost.Namespace, lost.ServiceName)) {
+      const row = isAgentSilent(tx.node(other.NodeID)) ? undefined : tx.get('serviceChecks', other.ID);
+      if (!row?.PromotedMs || row.PromotedMs < lostMs - unnoticedMs || row.Shared) continue;
+      if (!isServing(readinessOf(row)) || sharesRole(tx, other)) continue;
+      tx.put('serviceChecks', { ...row, TookOver: true });
+      demoteStaleHolders(tx, other);
+    }
+  }
 }
 
 /** Puts the instances on standby whose agents can't report that they lost a role. Their next real result counts again. */

@@ -255,7 +255,7 @@ export abstract class StateReader {
     return this.byIndex('ingressPorts', 'address', address);
   }
   reportedChecks({ ID, NodeID }: Allocation): ReportedChecks {
-    const services = this.servicesByAlloc(ID);
+    const services = this.servicesByAlloc(ID).toSorted((a, b) => (a.ID < b.ID ? -1 : 1));
     const node = this.node(NodeID);
     const byService =
       services.length > 0

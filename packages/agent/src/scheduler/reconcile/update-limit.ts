@@ -79,7 +79,7 @@ export function updateOrder(
   // A surge update takes no instance down.
   const restarting = instancesDownForRestart(updateSurge(group) > 0 ? [] : of.allocs);
   const rank = (alloc: Allocation): number => Number(!restarting.has(instanceKey(alloc)));
-  const byHealth = failingFirst(of.checks);
+  const byHealth = failingFirst(of.checks, of.allocs);
   const outdated = of.outdated.toSorted((a, b) => rank(a) - rank(b) || byHealth(a, b) || byIndex(a, b));
   for (const alloc of outdated) restarting.delete(instanceKey(alloc));
   return { outdated, restarting };

@@ -213,7 +213,10 @@ class SystemAttempt {
     for (const [group, all] of byGroup) {
       if (!deployment.covers(group)) continue;
       // Broken and restarting allocations go first, so that a fix reaches them before it costs a working one.
-      const byHealth = failingFirst(this.#input.state);
+      const byHealth = failingFirst(
+        this.#input.state,
+        all.map(({ alloc }) => alloc),
+      );
       const sorted = all.toSorted(
         (a, b) => Number(isDown(b)) - Number(isDown(a)) || byHealth(a.alloc, b.alloc),
       );

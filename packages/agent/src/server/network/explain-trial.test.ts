@@ -54,6 +54,7 @@ test('the verdict of explain is what the node observed, and says so if it observ
     [{ Connections: [{ Address: 'a', Error: 'ETIMEDOUT' }] }, false, true, /no response/],
     [{ LookupError: 'ENOTFOUND', UsesHostResolver: true }, false, true, /does not resolve.*node's resolver/],
     [{ Address: '192.0.2.9' }, false, true, /resolves to 192.0.2.9/],
+    [{ Address: '10.56.0.4' }, true, undefined, /db is 10.56.0.4 in .*pass that address/],
     [{ Skipped: 'it is silent' }, true, undefined, /no connection was tried: it is silent/],
   ];
   for (const [trial, isReachable, isObserved, text] of rows) {

@@ -99,7 +99,9 @@ export function explainTrial(
       `a TCP connection from ${from} to ${joinHostPort(Address, plan.request?.Port ?? 0)} ${result}`,
     );
   });
-  if (destination?.address && trial.Address !== '' && trial.Address !== destination.address) {
+  // In a Compose service, its own name leads to the container itself.
+  const isInstance = destination?.instances.some(({ Address }) => Address === trial.Address);
+  if (destination?.address && !isInstance && trial.Address !== '' && trial.Address !== destination.address) {
     const other = step(
       false,
       `${host} resolves to ${trial.Address} in ${from}, not to ${destination.address}: see its extra_hosts and DNS servers`,
@@ -109,7 +111,10 @@ export function explainTrial(
   const isOk = ({ OK }: Step): boolean => OK;
   if (connections.length === 0) {
     const skipped = {
-      ...step(true, `no connection was tried: ${trial.Skipped || plan.limit}`),
+      ...step(
+        true,
+        `no connection was tried: ${trial.Skipped || plan.limit || `${host} is ${trial.Address} in ${from}; pass that address`}`,
+      ),
       Skipped: true,
     };
     return { Reachable: steps.every(isOk), Steps: [...steps, skipped] };

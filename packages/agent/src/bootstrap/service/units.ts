@@ -34,6 +34,8 @@ RestartSec=2
 LimitNOFILE=1048576
 TasksMax=infinity
 OOMScoreAdjust=-500
+# Busy tasks must not make the agent or its etcd miss a heartbeat. Tasks run outside this unit.
+CPUWeight=1000
 
 [Install]
 WantedBy=multi-user.target
@@ -60,6 +62,10 @@ Description=Serai's tasks and containers
 Documentation=man:serai(1)
 # Otherwise systemd would stop the containers in this slice as soon as a shutdown begins.
 DefaultDependencies=no
+
+[Slice]
+# Half the weight of system.slice, which has the agent, its etcd and the container engine.
+CPUWeight=50
 `;
 
 /** Returns the unit files by name, for an installation whose command is at the absolute path `program`. */

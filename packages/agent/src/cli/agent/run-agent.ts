@@ -139,6 +139,7 @@ async function oneAgent(
     onReload: (running, error) => status.reloaded(running, error),
   };
   const agent: Agent = new Agent(options, write, source, leave);
+  if (!options.dev) await takeCpuPriority(agent);
   const release = (): void => {
     if (held) void context.ui.write(held.join('')).catch(() => {});
     held = undefined;
@@ -272,4 +273,14 @@ function summary(config: CompiledConfig, nodeId: string | undefined): string {
 function untilInterrupted(signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve();
   return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
+}
+
+/** Call it before the agent starts, so that its etcd inherits the priority. */
+async function takeCpuPriority({ log }: Agent): Promise<void> {
+  const { raiseCpuPriority } = await import('#supervisor');
+  try {
+    raiseCpuPriority();
+  } catch (error) {
+    log.debug('the agent has no CPU priority over its tasks', { error });
+  }
 }

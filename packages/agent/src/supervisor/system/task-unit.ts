@@ -5,6 +5,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { defaultCgroupParent, findCgroups } from './cgroup.ts';
+import { normalPriorityCgroup } from './cpu-priority.ts';
 import { descendantsOf } from './proc.ts';
 
 /** Name of the unit. It runs in the slice of the tasks' cgroups, and keeps their controllers enabled. */
@@ -13,11 +14,11 @@ export const taskUnit = 'serai-tasks.service';
 /** Maximum number of descendants that move with a process. A proxy has one or two workers. */
 const maxMovedDescendants = 16;
 
-/** Returns the unit's cgroup in each hierarchy with which systemd tracks processes. Empty unless it is active. */
+/** Returns the unit's cgroup in each hierarchy with which systemd tracks or weights processes. Empty unless it is active. */
 function taskUnitCgroups(): string[] {
   if (process.getuid?.() !== 0 || !existsSync('/run/systemd/system')) return [];
   const { root, legacy } = findCgroups(readFileSync('/proc/self/mountinfo', 'utf8'), defaultCgroupParent);
-  return [root, legacy?.get('name=systemd')]
+  return [root, legacy?.get('name=systemd'), legacy?.get('cpu')]
     .filter((slice) => slice !== undefined)
     .map((slice) => join(slice, taskUnit))
     .filter((path) => existsSync(path));
@@ -26,9 +27,10 @@ function taskUnitCgroups(): string[] {
 /** Whether systemd manages the tasks' slice for this agent, so that containers can join it. */
 export const hasTaskUnit = (): boolean => taskUnitCgroups().length > 0;
 
-/** Moves a process and its descendants into the unit, if that is active. */
+/** Moves a process and its descendants out of the agent's CPU priority, and into the unit if that is active. */
 export function moveToTaskUnit(pid: number): void {
-  for (const cgroup of taskUnitCgroups()) {
+  const normal = process.getuid?.() === 0 ? normalPriorityCgroup() : undefined;
+  for (const cgroup of [normal ?? [], taskUnitCgroups()].flat()) {
     const move = (each: number): void => {
       try {
         writeFileSync(join(cgroup, 'cgroup.procs'), String(each));

@@ -70,6 +70,8 @@ export function etcdArguments(of: EtcdArguments): string[] {
     `--max-txn-ops=${managedRequestLimits.operations}`,
     `--max-request-bytes=${managedRequestLimits.bytes}`,
     `--quota-backend-bytes=${of.quotaBytes}`,
+    // Heartbeats are most of an idle etcd's work. This is the longest interval for its election timeout of one second.
+    '--heartbeat-interval=200',
     // Keeps a returning member from deposing the leader.
     '--pre-vote=true',
     '--logger=zap',

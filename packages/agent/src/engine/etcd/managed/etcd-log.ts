@@ -5,7 +5,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import type { Clock, Logger, LogLevel } from '#base';
 
 /** Interval between reads of the file, in milliseconds. */
-const pollMs = 500;
+const pollMs = 2_000;
 /** Size in bytes at which a managed etcd's log file is truncated, once all of it has been read. */
 const maxLogBytes = 8 * 1024 * 1024;
 /** Bytes per read. */

@@ -21,6 +21,8 @@ const pollMs = 2_000;
 const statusTimeoutMs = 1_000;
 /** Number of consecutive checks without a leader after which moved peers get a detour. An election takes fewer. */
 const leaderlessRounds = 3;
+/** Number of checks that only refresh the member list once all addresses are right. A full one parses the certificate. */
+const settledRounds = 14;
 
 /** Returns the `host:port` of an etcd peer URL. */
 export const peerAddressOf = (peerUrl: string): string => peerUrl.replace(/^\w+:\/\//, '');
@@ -50,6 +52,7 @@ export class PeerAddresses {
   #listed: readonly PeerMember[] = [];
   #proxy: DetourProxy | undefined;
   #leaderless = 0;
+  #settledRoundsLeft = 0;
 
   constructor(
     options: { readonly name: string; readonly directory: string },
@@ -98,6 +101,10 @@ export class PeerAddresses {
 
   async #check(signal: AbortSignal): Promise<void> {
     const { members, restart, log } = this.#with;
+    if (this.#settledRoundsLeft > 0 && !this.#hasMovedPeers()) {
+      this.#settledRoundsLeft -= 1;
+      return await this.#remember(await members.list());
+    }
     const status = await members.status({ timeoutMs: statusTimeoutMs }).catch(() => undefined);
     if (!status || status.leaderId === 0n) {
       this.#leaderless += 1;
@@ -112,7 +119,9 @@ export class PeerAddresses {
     await this.#remember(listed);
     await this.#correctOwnEntry(listed);
     const proxy = this.#proxy;
-    if (!proxy || this.#hasMovedPeers() || !this.#isListedHere()) return;
+    if (this.#hasMovedPeers() || !this.#isListedHere()) return;
+    this.#settledRoundsLeft = settledRounds;
+    if (!proxy) return;
     // etcd must keep its vote while this agent is down.
     this.#proxy = undefined;
     log.info('all etcd members are listed at their addresses: restarting etcd to reach them directly');
@@ -138,6 +147,7 @@ export class PeerAddresses {
     if (text === JSON.stringify(this.#listed)) return;
     await writeFileAtomic(this.#path, `${text}\n`);
     this.#listed = listed;
+    this.#settledRoundsLeft = 0;
   }
 
   async #correctOwnEntry(listed: readonly EtcdMember[]): Promise<void> {

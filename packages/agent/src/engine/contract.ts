@@ -110,11 +110,6 @@ export interface SharedEngine extends Engine {
    * Any server may ask for it.
    */
   transferLeadership(to?: string): Promise<boolean>;
-  /**
-   * Replaces an unresponsive leader before its lease expires. This is safe even if it is alive, because commits are fenced.
-   * Returns false if it is not the leader or this server is not a candidate. Fails fast without a quorum.
-   */
-  replaceLeader(candidate: string): Promise<boolean>;
 }
 
 /** Whether a storage engine is shared by several servers. */

@@ -128,6 +128,8 @@ export class GrpcSession {
 
   /** Takes no new calls, and closes when the last one is done. */
   drain(): void {
+    // If the peer is dead, the remaining streams must not wait for the next regular ping.
+    if (this.#pings && this.usable) this.#keepAlive();
     this.#draining = true;
     if (this.#users === 0) this.close();
   }

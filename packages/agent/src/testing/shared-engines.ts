@@ -146,11 +146,6 @@ export class SharedEngineConnection implements SharedEngine {
     return this.#hub.transfer(to);
   }
 
-  /** Does nothing: a partitioned or closed server has already lost leadership, and the others are merely slow. */
-  async replaceLeader(): Promise<boolean> {
-    return false;
-  }
-
   async *leadership(candidate: string, signal?: AbortSignal): AsyncGenerator<Leadership> {
     const over = AbortSignal.any([this.#closed.signal, ...(signal ? [signal] : [])]);
     this.candidate = candidate;

@@ -63,8 +63,11 @@ interface EtcdEngineDependencies {
   readonly onClosed?: () => Promise<void>;
 }
 
-/** Seconds after which an unresponsive leader is replaced. Less means faster failover, but a stall can trigger it. */
-const defaultLeaseSeconds = 5;
+/**
+ * Seconds after which an unresponsive leader is replaced. If etcd's own leader is lost with it, add etcd's election (1 to
+ * 2 s), after which every lease starts over with one more second. etcd looks for expired leases twice per second.
+ */
+const defaultLeaseSeconds = 3;
 
 /** Timeout in milliseconds for etcd's first response when the engine opens. After it, opening fails. */
 const firstOpenTimeoutMs = 120_000;
@@ -182,10 +185,6 @@ export class EtcdEngine implements SharedEngine {
 
   transferLeadership(to?: string): Promise<boolean> {
     return this.#election.transfer(to);
-  }
-
-  replaceLeader(candidate: string): Promise<boolean> {
-    return this.#election.replace(candidate);
   }
 
   snapshot(): Readable {

@@ -93,9 +93,3 @@ function peerOf({ name, address, port: serf, tags, status }: Member): Peer | und
       : {}),
   };
 }
-
-/**
- * Whether gossip reports another server as failed or left. If it was the leader, it can be replaced without waiting for
- * its leadership lease to expire.
- */
-export const isPeerGone = ({ status }: Peer): boolean => status === 'failed' || status === 'left';

@@ -15,7 +15,7 @@ import {
 } from '@serai/api';
 import { wasNotRecorded } from '#audit';
 import { AppError, type Clock, type Logger, type Metrics, type Random } from '#base';
-import { type Engine, isShared } from '#engine';
+import type { Engine } from '#engine';
 import { connectionError, connectionFailure, hasReason, type NodeConnections, type RpcStream } from '#rpc';
 import { isHolderRevoked, replicationSource, type StateReader, type StateStore, wasNotWritten } from '#state';
 import type { IncomingCall } from '../authz/incoming-call.ts';
@@ -23,13 +23,15 @@ import { tokenForSession } from '../authz/session-secret.ts';
 import type { CoreOptions } from '../core/options.ts';
 import { forwardedCall } from './forwarding.ts';
 import { LeaderContact } from './leadership/leader-contact.ts';
-import { isPeerGone, type Peer, type Peers } from './peers.ts';
+import type { Peer, Peers } from './peers.ts';
 import { pipeStreams } from './pipe.ts';
 import { noLeaderError, ReadIndex, readIndexTimeoutMs } from './read-index.ts';
 import type { ServerCalls } from './server-calls.ts';
 
 /** How long a call waits for a leader, in milliseconds. */
 const leaderHoldMs = 5_000;
+/** How long a call waits if the leader was active until recently, in milliseconds. Its lease expires in that time. */
+const failoverHoldMs = 8_000;
 /** How long a forwarded call waits for a leader, in milliseconds. The sender retries by itself. */
 const forwardedHoldMs = 500;
 /** Interval for polling for a leader, in milliseconds. */
@@ -75,7 +77,6 @@ export class RegionServers {
   readonly #readIndex: ReadIndex;
   readonly #since = new Map<string, { readonly status: string; readonly sinceIso: string }>();
   #startedIso = '';
-  #replacing = false;
   #unsubscribe = (): void => {};
 
   constructor(self: Self, dependencies: RegionServersDependencies) {
@@ -85,7 +86,6 @@ export class RegionServers {
     this.contact = new LeaderContact(self, {
       ...dependencies,
       livePeers: () => this.livePeers,
-      onGone: ({ id }) => this.#replace(id),
     });
   }
 
@@ -239,23 +239,6 @@ export class RegionServers {
     for (const { id, status } of [...this.members, ...this.left]) {
       if (this.#since.get(id)?.status !== status) this.#since.set(id, { status, sinceIso });
     }
-    const leader = this.contact.last;
-    const gone = this.#deps.peers.others().find((peer) => peer.id === leader?.id && isPeerGone(peer));
-    if (gone) void this.#replace(gone.id);
-  }
-
-  /** Replaces a dead leader without waiting for its lease. If it is still alive, its commits are fenced. */
-  async #replace(id: string): Promise<void> {
-    const { engine, log } = this.#deps;
-    if (!isShared(engine) || this.#replacing) return;
-    this.#replacing = true;
-    try {
-      if (await engine.replaceLeader(id)) log.info('the leader is gone: this server is taking over', { id });
-    } catch (error) {
-      log.debug('leader not replaced', { id, error });
-    } finally {
-      this.#replacing = false;
-    }
   }
 
   /** Returns the authoritative region if the call must go there. */
@@ -367,14 +350,13 @@ export class RegionServers {
     const { clock, stopping, isLeader, engine } = this.#deps;
     const { rpc } = call;
     const { Forwarded: forwarded = false } = call.args as CommonFields;
-    const untilMs = clock.monotonicMs() + (forwarded && engine.shared ? forwardedHoldMs : leaderHoldMs);
+    const untilMs = clock.monotonicMs() + (forwarded && engine.shared ? forwardedHoldMs : this.#holdMs());
     for (;;) {
       try {
         if (isLeader()) return await local();
         const passed = await this.#forwardToLeader(call);
         if (passed) return passed.reply;
       } catch (error) {
-        if (connectionFailure(error)) this.contact.probeNow();
         if (!engine.shared || !mayTryAgain(call.method, error)) throw error;
         // Only this error tells another server that nothing was written, so that it may retry on the next leader.
         const isOver = stopping.aborted || clock.monotonicMs() >= untilMs;
@@ -388,32 +370,37 @@ export class RegionServers {
   /** Forwards a call to the leader. Returns undefined if there is none yet. */
   async #forwardToLeader(call: IncomingCall<RpcMethod>): Promise<{ readonly reply: unknown } | undefined> {
     const { Forwarded: forwarded = false, NodeID, Node } = call.args as CommonFields;
-    const to = this.contact.responsive;
     // The sender believes this server is the leader, and it may be about to be. Forwarding again could loop.
-    if (forwarded || !to) return undefined;
+    const to = forwarded ? undefined : await this.contact.reachable();
+    if (!to) return undefined;
     const { calls, metrics } = this.#deps;
     metrics.incr('nomad.rpc.forwarded');
     const { method, args } = forwardedCall(call, this.#self.region);
-    const signal = AbortSignal.any([call.rpc.signal, to.replaced]);
+    const signal = AbortSignal.any([call.rpc.signal, to.lost]);
     const reply = await calls
       .to({ region: this.#self.region, address: to.leader.address })
       .call(method, args, { signal })
       .catch((error: unknown) => {
-        throw to.replaced.aborted && !call.rpc.signal.aborted ? leaderReplaced(error) : error;
+        throw to.lost.aborted && !call.rpc.signal.aborted ? leaderLost(error) : error;
       });
     if (call.method.access.bindsNode) call.rpc.bindNode(Node?.ID ?? NodeID ?? '');
     return { reply };
+  }
+
+  #holdMs(): number {
+    return this.contact.known ? failoverHoldMs : leaderHoldMs;
   }
 
   /** Waits for a leader. Returns its address, `self`, or undefined on timeout. */
   async #leaderSoon(signal: AbortSignal): Promise<string | undefined> {
     const { clock, isLeader, stopping } = this.#deps;
     if (isLeader()) return 'self';
-    const untilMs = clock.monotonicMs() + leaderHoldMs;
+    const untilMs = clock.monotonicMs() + this.#holdMs();
     const either = AbortSignal.any([signal, stopping]);
     while (clock.monotonicMs() < untilMs && !stopping.aborted) {
       if (isLeader()) return 'self';
-      if (this.contact.known) return this.contact.known.address;
+      const to = this.contact.known && (await this.contact.reachable());
+      if (to) return to.leader.address;
       await clock.sleep(leaderPollMs, either);
     }
     return undefined;
@@ -427,10 +414,10 @@ function mayTryAgain(method: RpcMethod, error: unknown): boolean {
   return connectionFailure(error) === 'lost' && method.access.repeatable === true;
 }
 
-function leaderReplaced(cause: unknown): AppError {
+function leaderLost(cause: unknown): AppError {
   return connectionError(
     'lost',
-    'the leader changed during this call, so its outcome is unknown: check the result before you retry',
+    'the leader changed or stopped responding during this call, so its outcome is unknown: check the result before you retry',
     { cause },
   );
 }

@@ -25,7 +25,7 @@ test("another server's conditions are collected, and its silence is noticed befo
     { id: 'a', name: 'a.global' },
     {
       ...{ engine: { shared: true }, calls: { to: () => rpc }, clock, log: nullLogger },
-      servers: { members: [peer], stableSince: () => '', contact: { known: undefined } },
+      servers: { members: [peer], stableSince: () => '', contact: { known: undefined, onReport: () => {} } },
       conditions: new Conditions(clock),
     },
   );

@@ -35,7 +35,7 @@ export interface ServerReport {
 interface ServerReportsDependencies {
   readonly engine: { readonly shared?: boolean };
   readonly servers: Pick<RegionServers, 'members' | 'stableSince'> & {
-    readonly contact: Pick<RegionServers['contact'], 'known'>;
+    readonly contact: Pick<RegionServers['contact'], 'known' | 'onReport'>;
   };
   readonly calls: Pick<ServerCalls, 'to'>;
   readonly conditions: Conditions;
@@ -91,12 +91,13 @@ export class ServerReports {
 
   /** Queries a server now, and remembers the result. Returns undefined if that fails. */
   async query(peer: Peer, signal: AbortSignal): Promise<Stats | undefined> {
-    const { calls, clock, log } = this.#deps;
+    const { calls, servers, clock, log } = this.#deps;
     const askedMs = clock.monotonicMs();
     try {
       const args = make(Status_RaftStats.request, { Region: peer.region });
       const stats = await calls.to(peer).call(Status_RaftStats, args, { signal, timeoutMs: healthTimeoutMs });
       this.#answers.set(peer.id, { conditions: conditionsOf(stats), failingSinceMs: undefined });
+      servers.contact.onReport(peer.id, stats.LastContact);
       return stats;
     } catch (cause) {
       if (signal.aborted) return undefined;
@@ -142,8 +143,9 @@ export class ServerReports {
         if (!members.some((peer) => peer.id === id)) this.#answers.delete(id);
       // Without a quorum it takes long, which must delay neither the reports nor a shutdown.
       void this.#unseen?.refresh([this.#self.id, ...members.map(({ id }) => id)]);
-      await Promise.all(members.map((peer) => this.query(peer, signal)));
-      await clock.sleep(reportIntervalMs, signal);
+      // A server that is down must not delay the leader's next report.
+      const queries = members.map((peer) => this.query(peer, signal));
+      await Promise.all([...queries, clock.sleep(reportIntervalMs, signal)]);
     }
   }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `npm run faults`: runs three servers on separate machines, a client with tasks, and users that read and write
 // continuously, while machines, processes, disks, networks and clocks fail. The users' history must be linearizable,
-// and no task may be affected. A snapshot is then restored in a new region. Prints the table for docs/reliability.md.
+// and no task may be affected. A snapshot is then restored in a new region. Prints a table of the results.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, writeFileSync } from 'node:fs';
@@ -35,7 +35,7 @@ const outlierMs = 30_000;
 
 const tableHead = (shown: string): string =>
   `| fault | samples | ${shown}, median | longest |\n|---|--:|--:|--:|`;
-/** The results for docs/reliability.md: table rows by metric, and a summary line for each region. */
+/** The results: table rows by metric, and a summary line for each region. */
 const rows = new Map<string, string[]>();
 const summary: string[] = [];
 
@@ -151,7 +151,7 @@ function printResult(isFine: boolean): void {
   const day = new Date().toISOString().slice(0, 10);
   const load = (loadavg()[2] ?? 0).toFixed(1);
   console.log(
-    `\n${isFine ? 'All held.' : 'Something did not hold, or was not enough: see above.'} For docs/reliability.md:\n`,
+    `\n${isFine ? 'All held.' : 'Something did not hold, or was not enough: see above.'} Results:\n`,
   );
   console.log(`${day}, ${availableParallelism()} cores, load ${load} in the last 15 minutes.\n`);
   for (const [shown, lines] of rows) console.log(`${tableHead(shown)}\n${lines.join('\n')}\n`);

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { repetitions } from '#testing';
 import { oldProgram, releasedVersions } from '../../released/old-program.ts';
 import { eventually, waitTimeoutMs } from '../stage/program.ts';
+import { lead } from './faults/fault.ts';
 import { Cluster } from './stage/cluster.ts';
 import type { Host } from './stage/host.ts';
 import { jobText } from './stage/job-text.ts';
@@ -62,7 +63,12 @@ for (const version of versions)
     };
 
     try {
-      for (const host of cluster.servers) await change(host, undefined);
+      const [first, ...others] = cluster.servers as [Host, ...Host[]];
+      await change(first, undefined);
+      await first.ok('var put of/old-leader key=forwarded');
+      await lead(first, cluster);
+      for (const api of cluster.apis) await api.put('/v1/var/of/new-leader', { Items: { key: 'forwarded' } });
+      for (const host of others) await change(host, undefined);
       await works('new-servers');
       for (const host of cluster.clients) await change(host, undefined);
       await works('all-new');

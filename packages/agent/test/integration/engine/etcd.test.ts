@@ -115,37 +115,32 @@ describe('servers on etcd', { skip: withoutEtcd }, () => {
     assert.equal(await b.transferLeadership('c'), true);
     await Promise.all([third.is('leader'), first.is('follower')]);
     assert.equal(await a.transferLeadership('nobody'), false);
-    assert.equal(await b.replaceLeader('a'), false, 'it does not lead');
-    assert.equal(await c.replaceLeader('c'), false, 'it leads itself');
     await third.stop();
     // Both were queued behind the third, in no particular order.
-    const next = await Promise.race([
-      first.is('leader').then(() => first),
-      second.is('leader').then(() => second),
-    ]);
-    const [name, other, engine] = next === first ? (['a', second, b] as const) : (['b', first, a] as const);
-    assert.equal(await c.replaceLeader(name), false, 'this server is no candidate');
-    await other.is('follower');
-    assert.equal(await engine.replaceLeader(name), true);
-    await Promise.all([other.is('leader'), next.is('follower')]);
+    await Promise.race([first.is('leader'), second.is('leader')]);
     await Promise.all([first.stop(), second.stop()]);
     assert.equal(third.roles.at(-1), 'leader');
   });
 
-  test('only one of several concurrent attempts to replace the leader succeeds, and the old leader becomes a follower', async (t) => {
-    const engines = await servers(t, 4);
-    const candidates = engines.map((engine, i) => candidate(engine, String(i)));
-    await Promise.any(candidates.map((each) => each.is('leader')));
-    const before = candidates.findIndex(({ roles }) => roles.at(-1) === 'leader');
-    const others = engines.filter((_, i) => i !== before);
-    await Promise.all(candidates.filter((_, i) => i !== before).map((each) => each.is('follower')));
-    const replaced = await Promise.all(others.map((engine) => engine.replaceLeader(String(before))));
-    assert.equal(replaced.filter((done) => done).length, 1);
-    const next = candidates[engines.indexOf(others[replaced.indexOf(true)] as EtcdEngine)];
-    await Promise.all([next?.is('leader'), candidates[before]?.is('follower')]);
-    for (const each of candidates) if (each !== candidates[before]) await each.stop();
-    await candidates[before]?.is('leader');
-    await candidates[before]?.stop();
+  test('a leader keeps its place if etcd kept its lease while it got no responses', async (t) => {
+    const [b] = (await servers(t, 1)) as [EtcdEngine];
+    const a = await server(t, etcd.endpoint, `servers/${prefixes - 1}/`);
+    const first = candidate(a, 'a');
+    await first.is('leader');
+    const second = candidate(b, 'b');
+    await second.is('follower');
+    const call = a.client.call.bind(a.client);
+    const lossy = t.mock.method(a.client, 'call', async (...args: Parameters<typeof call>) => {
+      const response = await call(...args);
+      if (args[0].endsWith('LeaseKeepAlive')) throw new Error('the response was lost');
+      return response;
+    });
+    await first.is('follower');
+    lossy.mock.restore();
+    await Promise.race([first.is('leader'), second.is('leader')]);
+    const roles = [...second.roles];
+    await Promise.all([first.stop(), second.stop()]);
+    assert.deepEqual(roles, ['follower']);
   });
 
   test('a commit whose response is lost succeeds, even after another server has committed on top of it', async (t) => {

@@ -47,8 +47,8 @@ export class Candidates {
     this.#with = dependencies;
   }
 
-  async list(options: CallOptions = {}): Promise<Candidate[]> {
-    return (await this.#read(options)).candidates;
+  async list(): Promise<Candidate[]> {
+    return (await this.#read({})).candidates;
   }
 
   /**
@@ -82,17 +82,13 @@ export class Candidates {
   }
 
   /** Makes a candidate the leader by deleting the keys before it, if it and the leader still exist. The others re-register. */
-  async putFirst(
-    candidate: Candidate,
-    before: readonly Candidate[],
-    options: CallOptions = {},
-  ): Promise<boolean> {
+  async putFirst(candidate: Candidate, before: readonly Candidate[]): Promise<boolean> {
     const guards = [candidate, ...before.slice(0, 1)].map(({ key, createRevision }) => ({
       key,
       createRevision,
     }));
     const operations = before.map((other) => ({ delete: other.key }));
-    return this.#transact({ guards, operations }, options);
+    return this.#transact({ guards, operations });
   }
 
   keyOf(lease: bigint): string {
@@ -140,7 +136,7 @@ export class Candidates {
     return { candidates, revision };
   }
 
-  async #transact(transaction: Transaction, options: CallOptions = {}): Promise<boolean> {
-    return (await transact(this.#with.client, transaction, options)).succeeded;
+  async #transact(transaction: Transaction): Promise<boolean> {
+    return (await transact(this.#with.client, transaction)).succeeded;
   }
 }

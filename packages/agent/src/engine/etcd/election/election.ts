@@ -5,7 +5,6 @@
 
 import { TaskSet } from '#base';
 import type { Leadership } from '../../contract.ts';
-import type { CallOptions } from '../client/etcd-client.ts';
 import { isOutOfSpace } from '../client/etcd-errors.ts';
 import { type Candidate, Candidates } from './candidates.ts';
 import { Lease, type LeaseDependencies } from './lease.ts';
@@ -18,13 +17,8 @@ interface ElectionOptions {
   readonly leaseSeconds: number;
 }
 
-/** Delay before retrying a lease grant, in milliseconds. */
+/** Delay before retrying a lease grant or renewal, in milliseconds. */
 const retryDelayMs = 200;
-/**
- * Short timeouts for replacing a leader. A request sent to a dead etcd leader is lost, so it is retried quickly. A server
- * without a quorum gives up, instead of deposing a healthy leader once the network returns.
- */
-const soon: CallOptions = { attemptMs: 300, timeoutMs: 1_000 };
 
 /** Elects the region's leader with etcd leases, and transfers leadership on request. */
 export class Election {
@@ -32,7 +26,6 @@ export class Election {
   readonly #with: LeaseDependencies;
   readonly #candidates: Candidates;
   readonly #running = new Set<Promise<void>>();
-  readonly #standing = new Set<Candidacy>();
 
   constructor(options: ElectionOptions, dependencies: LeaseDependencies) {
     this.#options = options;
@@ -48,11 +41,9 @@ export class Election {
     const ended = Promise.withResolvers<void>();
     this.#running.add(ended.promise);
     try {
-      this.#standing.add(candidacy);
       candidacy.start();
       yield* candidacy.roles(signal);
     } finally {
-      this.#standing.delete(candidacy);
       await candidacy.stop();
       this.#running.delete(ended.promise);
       ended.resolve();
@@ -80,15 +71,6 @@ export class Election {
     if (!next) return false;
     return at === 0 || this.#candidates.putFirst(next, list.slice(0, at));
   }
-
-  /** Replaces a leader with this server. Only one contender succeeds, because the transaction checks the leader's key. */
-  async replace(name: string): Promise<boolean> {
-    const list = await this.#candidates.list(soon);
-    const at = list.findIndex(({ lease }) => [...this.#standing].some((own) => own.lease === lease));
-    const own = list[at];
-    if (list[0]?.name !== name || !own || at === 0) return false;
-    return this.#candidates.putFirst(own, list.slice(0, at), soon);
-  }
 }
 
 /** One server's campaign, across all of its leases. */
@@ -112,10 +94,6 @@ class Candidacy {
     this.#leaseSeconds = leaseSeconds;
     this.#with = dependencies;
     this.#tasks = new TaskSet(dependencies.log);
-  }
-
-  get lease(): bigint | undefined {
-    return this.#lease?.id;
   }
 
   start(): void {
@@ -208,19 +186,24 @@ class Candidacy {
     }
   }
 
-  /** Renews the lease until it is lost. */
+  /**
+   * Renews the lease until etcd reports that it has expired. etcd extends every lease after an outage, so one that was given
+   * up earlier would keep its place in the queue, and hold up the election.
+   */
   async #renew(lease: Lease, signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#with;
-    while (!signal.aborted && lease.held) {
-      await clock.sleep(Math.min(lease.leftMs, (this.#leaseSeconds * 1000) / 3), signal);
+    let hasFailed = false;
+    while (!signal.aborted) {
+      await clock.sleep(hasFailed ? retryDelayMs : (this.#leaseSeconds * 1000) / 3, signal);
       try {
         if (!(await lease.renew())) return;
-        // It may have expired by the local clock during an etcd outage, but not by etcd's.
-        this.#notify();
-        await this.#standAgain();
+        hasFailed = false;
       } catch (error) {
+        hasFailed = true;
         log.debug('the lease was not renewed', { error, left_ms: Math.round(lease.leftMs) });
       }
+      this.#notify();
+      if (!hasFailed) await this.#standAgain();
     }
   }
 

@@ -19,8 +19,13 @@ export interface LeaseDependencies {
 
 /** Timeout in milliseconds for revoking an etcd lease. After it, the lease is left to expire. */
 const revokeTimeoutMs = 2_000;
+/**
+ * How long a lease counts as held beyond its TTL while etcd doesn't respond, in milliseconds. It covers an election in etcd,
+ * during which no lease expires. If it has expired after all, the holder's commits are fenced.
+ */
+const electionGraceMs = 2_000;
 
-/** An etcd lease, with a conservative local estimate of its expiry. */
+/** An etcd lease, with a local estimate of its expiry. */
 export class Lease {
   readonly id: bigint;
   readonly #ttlSeconds: number;
@@ -34,7 +39,7 @@ export class Lease {
     this.id = BigInt(`0x01${Buffer.from(dependencies.random.bytes(7)).toString('hex')}`);
   }
 
-  /** Whether it is valid by the local clock, by which it expires earlier than in etcd. */
+  /** Whether it is valid by the local clock. */
   get held(): boolean {
     return this.leftMs > 0;
   }
@@ -48,7 +53,7 @@ export class Lease {
     const message = encodeLease({ ttlSeconds: this.#ttlSeconds, id: this.id });
     try {
       const answer = await this.#with.client.call('/etcdserverpb.Lease/LeaseGrant', message);
-      this.#validUntilMs = sentMs + decodeTtl(answer) * 1000;
+      this.#validUntilMs = sentMs + decodeTtl(answer) * 1000 + electionGraceMs;
     } catch (error) {
       // The first attempt succeeded, but its response was lost.
       if (
@@ -65,13 +70,13 @@ export class Lease {
   async renew(): Promise<boolean> {
     const { client, clock } = this.#with;
     const sentMs = clock.monotonicMs();
-    const timeoutMs = (this.#ttlSeconds * 1000) / 3;
+    const timeoutMs = (this.#ttlSeconds * 1000) / 2;
     const answer = await client.call('/etcdserverpb.Lease/LeaseKeepAlive', encodeId(this.id), {
       timeoutMs,
-      attemptMs: timeoutMs / 2,
+      attemptMs: timeoutMs / 3,
     });
     const ttl = decodeTtl(answer);
-    this.#validUntilMs = ttl > 0 ? sentMs + ttl * 1000 : 0;
+    this.#validUntilMs = ttl > 0 ? sentMs + ttl * 1000 + electionGraceMs : 0;
     return ttl > 0;
   }
 

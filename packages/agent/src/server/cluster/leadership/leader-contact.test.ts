@@ -1,190 +1,93 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tests, in virtual time, how one of three servers reacts to responses from the leader, the third server and the state
-// store.
+// Tests, in virtual time, what a follower knows about its leader, and when it forwards calls.
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
-import { formatDuration, make, Status_RaftStats } from '@serai/api';
-import { nullLogger, type Timer } from '#base';
+import { make, Status_RaftStats } from '@serai/api';
+import { nullLogger } from '#base';
 import { recordLeader } from '#state';
 import { FakeRpc, TestState, VirtualClock } from '#testing';
-import type { Peer } from '../peers.ts';
 import { LeaderContact } from './leader-contact.ts';
 
-const region = 'global';
-const never = new Promise<never>(() => {});
-const peer = (id: string): Peer => ({
-  ...{ id, name: `${id}.${region}`, region, datacenter: 'dc1' },
-  ...{ address: id, status: 'alive', build: '' },
-});
-
-/** A clock whose timers fire late, as on an overloaded machine. */
-class LateClock extends VirtualClock {
-  lateMs = 0;
-
-  override after(delayMs: number, callback: () => void): Timer {
-    return super.after(delayMs + this.lateMs, callback);
-  }
-}
-
-class Stage {
-  readonly clock = new LateClock();
-  readonly state = new TestState(this.clock);
-  readonly replaced: number[] = [];
-  /**
-   * Milliseconds since the leader was last active, as the server reports it, or undefined if the server does not
-   * respond.
-   */
-  leaderSays: () => number | undefined = () => 0;
-  otherSays: () => number | undefined = () => 0;
-  stateAnswers = true;
-  readonly contact: LeaderContact;
-
-  constructor(t: TestContext) {
-    const { clock, state } = this;
-    this.contact = new LeaderContact(
-      { serverId: 'self', region },
-      {
-        clock,
-        store: state.store,
-        log: nullLogger,
-        engine: { committedIndex: () => (this.stateAnswers ? Promise.resolve(1) : never) },
-        calls: { to: ({ address }) => this.#server(address) },
-        isLeader: () => false,
-        livePeers: () => [peer('leader'), peer('other')],
-        onGone: async ({ id }) => {
-          assert.equal(id, 'leader');
-          this.replaced.push(clock.monotonicMs());
-        },
-      },
-    );
-    t.after(() => this.contact.stop());
-  }
-
-  async start(): Promise<void> {
-    this.state.write((tx) => recordLeader(tx, { ServerID: 'leader', Name: 'leader', Address: 'leader' }, 0));
-    await this.contact.start();
-    await this.clock.advance(10_000);
-    assert.deepEqual(this.replaced, []);
-  }
-
-  /** Returns the milliseconds until the leader is replaced, or undefined if that does not happen within `limitMs`. */
-  async replacedWithin(limitMs: number): Promise<number | undefined> {
-    const sinceMs = this.clock.monotonicMs();
-    await this.clock.advance(limitMs);
-    return this.replaced[0] === undefined ? undefined : this.replaced[0] - sinceMs;
-  }
-
-  #server(address: string): FakeRpc {
-    return new FakeRpc().on(Status_RaftStats, () => {
-      const ms = address === 'leader' ? this.leaderSays() : this.otherSays();
-      return ms === undefined
-        ? never
-        : make(Status_RaftStats.reply, { LastContact: formatDuration(ms * 1e6) });
+async function follower(t: TestContext) {
+  const clock = new VirtualClock();
+  const state = new TestState(clock);
+  const network = { dead: '', requests: 0 };
+  const to = ({ address }: { readonly address: string }): FakeRpc =>
+    new FakeRpc().on(Status_RaftStats, () => {
+      network.requests += 1;
+      if (address === network.dead) return new Promise<never>(() => {});
+      return make(Status_RaftStats.reply, { LastContact: '0s' });
     });
-  }
-}
-
-/** Returns a function that gives the milliseconds elapsed since this call. */
-const since = ({ clock }: Stage): (() => number) => {
-  const startMs = clock.monotonicMs();
-  return () => clock.monotonicMs() - startMs;
-};
-
-test('an unresponsive leader is replaced after one second', async (t) => {
-  const stage = new Stage(t);
-  await stage.start();
-  stage.leaderSays = () => undefined;
-  stage.otherSays = since(stage);
-  const afterMs = (await stage.replacedWithin(3_000)) ?? Infinity;
-  assert.ok(afterMs >= 1_000 && afterMs <= 1_500, `${afterMs} ms`);
-});
-
-/** Lets `other` lead until it is replaced after `silentMs` of silence. Afterward it responds only if it is alive. */
-async function replaceOther(stage: Stage, { silentMs, isAlive }: { silentMs: number; isAlive: boolean }) {
-  const lead = (id: string): unknown =>
-    stage.state.write((tx) => recordLeader(tx, { ServerID: id, Name: id, Address: id }, 0));
-  lead('other');
-  await stage.clock.advance(30_000);
-  stage.otherSays = () => undefined;
-  await stage.clock.advance(silentMs);
-  lead('leader');
-  if (isAlive) stage.otherSays = () => 0;
-  await stage.clock.advance(30_000);
-  stage.otherSays = () => 0;
-}
-
-const [slow, dead, resigned] = [
-  { silentMs: 1_200, isAlive: true },
-  { silentMs: 1_200, isAlive: false },
-  { silentMs: 0, isAlive: true },
-];
-for (const [what, earlier, restMs, timeoutMs] of [
-  ['a slow leader', [slow], 0, 2_000],
-  ['two slow leaders', [slow, slow], 0, 4_000],
-  ['two slow leaders ten minutes ago', [slow, slow], 600_000, 1_000],
-  ['a dead leader', [dead], 0, 1_000],
-  ['a leader that resigned', [resigned], 0, 1_000],
-] as const)
-  test(`after ${what}, an unresponsive leader is replaced in ${timeoutMs} ms`, async (t) => {
-    const stage = new Stage(t);
-    await stage.start();
-    for (const each of earlier) await replaceOther(stage, each);
-    await stage.clock.advance(restMs);
-    stage.leaderSays = () => undefined;
-    stage.otherSays = since(stage);
-    const afterMs = (await stage.replacedWithin(10_000)) ?? Infinity;
-    assert.ok(afterMs >= timeoutMs - 250 && afterMs <= timeoutMs + 600, `${afterMs} ms`);
-  });
-
-test('an overloaded server still replaces an unresponsive leader', async (t) => {
-  const stage = new Stage(t);
-  await stage.start();
-  stage.clock.lateMs = 400;
-  assert.equal(await stage.replacedWithin(10_000), undefined, 'it answers');
-  stage.leaderSays = () => undefined;
-  stage.otherSays = since(stage);
-  assert.ok(await stage.replacedWithin(5_000));
-});
-
-test('a leader that another server can reach is not replaced, and calls wait instead of being forwarded', async (t) => {
-  const stage = new Stage(t);
-  await stage.start();
-  assert.equal(stage.contact.responsive?.leader.id, 'leader');
-  stage.leaderSays = () => undefined;
-  assert.equal(await stage.replacedWithin(60_000), undefined);
-  assert.equal(stage.contact.responsive, undefined);
-  stage.otherSays = () => undefined;
-  assert.equal(
-    await stage.replacedWithin(60_000),
-    undefined,
-    'nobody answers: this server is the lonely one',
+  const contact = new LeaderContact(
+    { serverId: 'self', region: 'global' },
+    {
+      clock,
+      store: state.store,
+      log: nullLogger,
+      engine: { committedIndex: async () => 1 },
+      calls: { to },
+      isLeader: () => false,
+      livePeers: () => [],
+    },
   );
+  const elect = (id: string): unknown =>
+    state.write((tx) => recordLeader(tx, { ServerID: id, Name: id, Address: id }, 0));
+  elect('a');
+  await contact.start();
+  t.after(() => contact.stop());
+  await clock.advance(1);
+  return { clock, network, contact, elect };
+}
+
+test("a follower sends nothing while the leader's health reports arrive, and they set the last contact", async (t) => {
+  const { clock, network, contact } = await follower(t);
+  network.requests = 0;
+  for (let i = 0; i < 30; i++) {
+    await clock.advance(2_000);
+    contact.onReport('a', '100ms');
+  }
+  contact.onReport('b', '0s');
+  assert.deepEqual([network.requests, contact.silenceMs, contact.known?.id], [0, 100, 'a']);
 });
 
-test('a leader that has lost its own etcd is replaced, but not if etcd is unavailable to all servers', async (t) => {
-  const stage = new Stage(t);
-  await stage.start();
-  stage.stateAnswers = false;
-  stage.leaderSays = stage.otherSays = since(stage);
-  assert.equal(await stage.replacedWithin(4_000), undefined);
-  stage.stateAnswers = true;
-  await stage.clock.advance(300);
-  stage.leaderSays = stage.otherSays = () => 0;
-  assert.equal(await stage.replacedWithin(10_000), undefined);
-  stage.leaderSays = stage.otherSays = since(stage);
-  const afterMs = (await stage.replacedWithin(3_000)) ?? Infinity;
-  assert.ok(afterMs >= 1_000 && afterMs <= 1_500, `${afterMs} ms`);
+test('no call is forwarded to a dead leader, and concurrent calls share one check', async (t) => {
+  const { clock, network, contact } = await follower(t);
+  Object.assign(network, { dead: 'a', requests: 0 });
+  await clock.advance(500);
+  const both = Promise.all([contact.reachable(), contact.reachable()]);
+  await clock.advance(1_000);
+  assert.deepEqual([await both, network.requests], [[undefined, undefined], 1]);
 });
 
-test('pending calls to a replaced leader are aborted', async (t) => {
-  const stage = new Stage(t);
-  await stage.start();
-  const before = stage.contact.responsive;
-  stage.state.write((tx) => recordLeader(tx, { ServerID: 'other', Name: 'other', Address: 'other' }, 0));
-  assert.equal(stage.contact.responsive?.leader.id, 'other');
-  await stage.clock.advance(1_000);
-  assert.equal(before?.replaced.aborted, false, 'it may be about to answer');
-  await stage.clock.advance(2_000);
-  assert.equal(before?.replaced.aborted, true);
-  assert.equal(stage.contact.responsive?.replaced.aborted, false);
+test('calls to a leader that handed over get time to finish', async (t) => {
+  const { clock, contact, elect } = await follower(t);
+  const before = await contact.reachable();
+  elect('b');
+  const after = await contact.reachable();
+  await clock.advance(1_000);
+  assert.equal(before?.lost.aborted, false);
+  await clock.advance(2_000);
+  assert.deepEqual([before?.lost.aborted, after?.lost.aborted, after?.leader.id], [true, false, 'b']);
+});
+
+test('calls to a dead leader end as soon as it has a successor', async (t) => {
+  const { clock, network, contact, elect } = await follower(t);
+  const before = await contact.reachable();
+  network.dead = 'a';
+  await clock.advance(5_000);
+  assert.equal(before?.lost.aborted, false);
+  elect('b');
+  await clock.advance(1);
+  assert.equal(before?.lost.aborted, true);
+});
+
+test('calls to a dead leader end without a successor too, and resume when it returns', async (t) => {
+  const { clock, network, contact } = await follower(t);
+  const before = await contact.reachable();
+  network.dead = 'a';
+  await clock.advance(15_000);
+  assert.deepEqual([before?.lost.aborted, contact.known], [true, undefined]);
+  network.dead = '';
+  await clock.advance(6_000);
+  assert.equal((await contact.reachable())?.lost.aborted, false);
 });

@@ -1,38 +1,37 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tracks the leader and when it was last known to be active. The stored leader row identifies it; commits and four probes
-// per second confirm it. If neither this server nor the others can reach it, this server takes over.
+// Tracks the leader and when it was last known to be active. The stored leader row identifies it; commits and the servers'
+// health reports confirm it. Nothing here decides who leads: the engine's election does.
 
 import { make, parseDuration, Status_Leader, Status_RaftStats } from '@serai/api';
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import type { Engine } from '#engine';
-import { deadline, hasReason } from '#rpc';
+import { deadline } from '#rpc';
 import { lastLeader, type StateStore } from '#state';
 import type { Peer } from '../peers.ts';
 import type { ServerCalls } from '../server-calls.ts';
-import {
-  leaderTimeoutMs,
-  mayReplaceLeader,
-  minLeaderTimeoutMs,
-  recentChangeWindowMs,
-  slowLeaderWindowMs,
-} from './take-over.ts';
 
-/** Interval between leader probes, in milliseconds. */
-const probeIntervalMs = 250;
-/** Timeout for probing the leader or another server, in milliseconds. */
-const probeTimeoutMs = 500;
-/** How long a late probe response is still accepted, in milliseconds. */
-const lateMs = 3_000;
-/** Time allowed for reading probe responses that have already arrived, in milliseconds. */
-const readMs = 20;
-/** Timeout of the etcd request with which a leader confirms its health, in milliseconds. */
+/** Time without a response after which the leader's health report is overdue, in milliseconds. */
+const overdueMs = 2_250;
+/** Interval between searches for the leader while its report is overdue, in milliseconds. */
+const searchIntervalMs = 1_000;
+/** How long a response proves that the leader is reachable, in milliseconds. */
+const reachableMs = 250;
+/** How long a caller waits for the response to a status request, in milliseconds. */
+const statusWaitMs = 1_000;
+/** Timeout of a status request, in milliseconds. A response that no caller waits for still counts as contact. */
+const statusTimeoutMs = 3_000;
+/** Timeout for refreshing the last contact before it is reported, in milliseconds. */
 const touchTimeoutMs = 250;
-/** How long a leader reuses its last successful etcd check, in milliseconds. */
+/** How long a leader reuses its last etcd check, in milliseconds. Servers up to 0.4.0 depose one that reports a second. */
 const freshMs = 150;
 /** Time without contact after which a server reports that there is no leader, in milliseconds. */
 const leaderSilenceMs = 5_000;
-/** How long calls to a replaced leader may continue before they are aborted, in milliseconds. */
+/** How long calls to a replaced leader that was still active may continue, in milliseconds. */
 const replacedLeaderGraceMs = 2_500;
+/** Consecutive searches without the leader's response after which calls to it are aborted, even without a successor. */
+const maxFailedSearches = 5;
+/** Window in which leader changes count as recent, in milliseconds. */
+const recentChangeWindowMs = 10_000;
 
 /** The server ID, name and RPC address of the leader. */
 export interface KnownLeader {
@@ -51,28 +50,24 @@ interface LeaderContactDependencies {
   readonly isLeader: () => boolean;
   /** Returns the other live servers of the region. */
   readonly livePeers: () => readonly Peer[];
-  /** Called when the leader is dead, or unreachable for every server that responded. */
-  readonly onGone: (leader: KnownLeader) => Promise<void>;
 }
 
-/** Probes the leader, tracks the time since the last contact, and detects its failure. */
+/** Knows the leader, the time since the last contact with it, and whether calls can be forwarded to it. */
 export class LeaderContact {
   readonly #self: { readonly serverId: string; readonly region: string };
   readonly #deps: LeaderContactDependencies;
   readonly #tasks: TaskSet;
-  #startMs = 0;
   #lastContactMs: number | undefined;
-  #unanswered = 0;
-  #steadySinceMs: number | undefined;
-  #leader: { readonly ServerID: string; readonly Address: string } | undefined;
+  #respondedMs = -Infinity;
+  #failedSearches = 0;
+  #request: { readonly id: string; readonly done: Promise<void> } | undefined;
+  #leaderId: string | undefined;
   /** The leader as other servers report it, while etcd is unreachable and the tables are stale. */
   #reportedLeader: KnownLeader | undefined;
-  /** Aborted some time after the leader is replaced. */
-  #term = new AbortController();
+  /** Ends the calls that were forwarded to the current leader. */
+  #forwarded = new AbortController();
   #changesMs: readonly number[] = [];
-  #slowLeadersMs: readonly number[] = [];
   #unsubscribe = (): void => {};
-  #wake = (): void => {};
 
   constructor(
     self: { readonly serverId: string; readonly region: string },
@@ -84,20 +79,14 @@ export class LeaderContact {
   }
 
   async start(): Promise<void> {
-    this.#startMs = this.#deps.clock.monotonicMs();
-    this.#leader = lastLeader(this.#deps.store.snapshot());
+    this.#leaderId = lastLeader(this.#deps.store.snapshot())?.ServerID;
     this.#unsubscribe = this.#deps.store.onCommit(() => this.#onCommit());
-    this.#tasks.run('leader contact', (signal) => this.#watch(signal));
+    this.#tasks.run('leader contact', (signal) => this.#searchWhenOverdue(signal));
   }
 
   async stop(): Promise<void> {
     this.#unsubscribe();
     await this.#tasks.stop();
-  }
-
-  /** Probes the leader immediately. Call it after a call to the leader has failed. */
-  probeNow(): void {
-    this.#wake();
   }
 
   /** The last known leader, unless it is this server. It may be gone. */
@@ -114,10 +103,24 @@ export class LeaderContact {
     return silence !== undefined && silence <= leaderSilenceMs ? this.last : undefined;
   }
 
-  /** The leader to forward writes to, if it responded to the last probe. `replaced` aborts after a leader change. */
-  get responsive(): { readonly leader: KnownLeader; readonly replaced: AbortSignal } | undefined {
-    const leader = this.#unanswered === 0 ? this.last : undefined;
-    return leader && { leader, replaced: this.#term.signal };
+  /**
+   * Returns the leader to forward a call to, once it has shown that it responds: a write sent to a dead machine has an
+   * unknown outcome, whereas an unsent one can wait for the next leader. `lost` aborts when no reply can be expected.
+   */
+  async reachable(): Promise<{ readonly leader: KnownLeader; readonly lost: AbortSignal } | undefined> {
+    const sinceMs = this.#deps.clock.monotonicMs() - reachableMs;
+    if (this.#respondedMs < sinceMs) await this.#within(statusWaitMs, this.#requestStatus());
+    const leader = this.#respondedMs < sinceMs ? undefined : this.last;
+    return leader && { leader, lost: this.#forwarded.signal };
+  }
+
+  /** Records a server's health report. The leader's `lastContact` is the time since its etcd responded. */
+  onReport(serverId: string, lastContact: string): void {
+    if (serverId !== this.last?.id) return;
+    this.#respondedMs = this.#deps.clock.monotonicMs();
+    this.#failedSearches = 0;
+    const silenceNs = parseDuration(lastContact);
+    if (silenceNs !== undefined) this.#recordContact(this.#respondedMs - silenceNs / 1e6);
   }
 
   /** Milliseconds since the last contact with the leader, or undefined if there was none. */
@@ -130,21 +133,28 @@ export class LeaderContact {
   /** The time since the last contact, for other servers. On the leader it is the time since etcd last responded. */
   async freshSilenceMs(): Promise<number | undefined> {
     const sentMs = this.#deps.clock.monotonicMs();
-    const isOther = !this.#deps.isLeader() && this.last !== undefined;
-    if (isOther || (this.silenceMs ?? Infinity) < freshMs) return this.silenceMs;
-    if (!(await this.#isEngineResponsive())) return this.silenceMs;
-    this.#recordContact(sentMs);
-    return 0;
+    const silenceMs = this.silenceMs ?? Infinity;
+    if (!this.#deps.isLeader() && this.last !== undefined) {
+      if (silenceMs >= overdueMs) await this.#within(touchTimeoutMs, this.#requestStatus());
+      return this.silenceMs;
+    }
+    if (silenceMs < freshMs) return silenceMs;
+    // A late response still counts for the next report.
+    const touched = this.#deps.engine.committedIndex().then(() => {
+      this.#recordContact(sentMs);
+      return 0;
+    });
+    return (await this.#within(touchTimeoutMs, touched)) ?? this.silenceMs;
   }
 
   /** How often the leader has changed lately. */
   get recentChanges(): number {
-    return this.#within(recentChangeWindowMs, this.#changesMs).length;
+    return this.#recentChangesMs().length;
   }
 
-  #within(windowMs: number, timesMs: readonly number[]): number[] {
+  #recentChangesMs(): number[] {
     const nowMs = this.#deps.clock.monotonicMs();
-    return timesMs.filter((atMs) => nowMs - atMs < windowMs);
+    return this.#changesMs.filter((atMs) => nowMs - atMs < recentChangeWindowMs);
   }
 
   #recordContact(atMs: number): void {
@@ -154,155 +164,108 @@ export class LeaderContact {
   #onCommit(): void {
     const { clock, store } = this.#deps;
     const nowMs = clock.monotonicMs();
-    const wasSilent = (this.silenceMs ?? 0) >= minLeaderTimeoutMs;
     this.#recordContact(nowMs);
     this.#reportedLeader = undefined;
-    const former = this.#leader;
-    this.#leader = lastLeader(store.snapshot());
-    if (this.#leader?.ServerID === former?.ServerID) return;
-    this.#unanswered = 0;
-    this.#steadySinceMs = undefined;
-    if (!former) return;
-    this.#changesMs = [...this.#within(recentChangeWindowMs, this.#changesMs), nowMs];
-    const before = this.#term;
-    this.#term = new AbortController();
+    const former = this.#leaderId;
+    this.#leaderId = lastLeader(store.snapshot())?.ServerID;
+    if (this.#leaderId === former) return;
+    if (former !== undefined) this.#changesMs = [...this.#recentChangesMs(), nowMs];
+    this.#onNewLeader();
+  }
+
+  #onNewLeader(): void {
+    this.#endForwardedCalls(this.#failedSearches > 0 ? 0 : replacedLeaderGraceMs);
+    this.#respondedMs = -Infinity;
+  }
+
+  #endForwardedCalls(afterMs: number): void {
+    const calls = this.#forwarded;
+    this.#forwarded = new AbortController();
+    this.#failedSearches = 0;
     this.#tasks.run('calls of the last leader', async (signal) => {
-      await clock.sleep(replacedLeaderGraceMs, signal);
-      before.abort();
-      if (wasSilent && former.ServerID !== this.#self.serverId)
-        await this.#countIfAlive(former.Address, signal);
+      await this.#deps.clock.sleep(afterMs, signal);
+      calls.abort();
     });
   }
 
-  /** Counts a replaced leader as slow if it responds now. */
-  async #countIfAlive(address: string, signal: AbortSignal): Promise<void> {
-    const { clock, log } = this.#deps;
-    const answer = this.#withTimeout(signal, this.#silenceAt(address, signal), lateMs);
-    if ((await answer.catch(() => undefined)) === undefined) return;
-    this.#slowLeadersMs = [...this.#within(slowLeaderWindowMs, this.#slowLeadersMs), clock.monotonicMs()];
-    const timeoutMs = leaderTimeoutMs(0, this.#slowLeadersMs.length);
-    log.warn('the replaced leader was only slow, so the next gets more time', {
-      address,
-      timeout_ms: timeoutMs,
-    });
-  }
-
-  async #watch(signal: AbortSignal): Promise<void> {
+  /** Sends nothing while the leader's health reports arrive. */
+  async #searchWhenOverdue(signal: AbortSignal): Promise<void> {
     const { clock, isLeader } = this.#deps;
+    const dueInMs = (): number =>
+      isLeader()
+        ? overdueMs
+        : Math.min(this.#respondedMs, this.#lastContactMs ?? -Infinity) + overdueMs - clock.monotonicMs();
     while (!signal.aborted) {
-      const leader = isLeader() ? undefined : this.last;
-      const nextMs = clock.monotonicMs() + probeIntervalMs;
-      if (leader) await this.#probe(leader, signal);
-      else if (!isLeader()) await this.#discoverLeader(signal);
-      const woken = new AbortController();
-      this.#wake = () => woken.abort();
-      const restMs = Math.max(0, nextMs - clock.monotonicMs());
-      await clock.sleep(restMs, AbortSignal.any([signal, woken.signal])).catch(() => {});
+      if (dueInMs() <= 0) await this.#search(signal);
+      await clock.sleep(Math.max(searchIntervalMs, dueInMs()), signal);
     }
   }
 
-  async #probe(leader: KnownLeader, signal: AbortSignal): Promise<void> {
-    const { clock, log } = this.#deps;
-    let isAnswered = false;
-    // A late response still counts as contact.
-    const answer = this.#silenceAt(leader.address, signal).then((silenceMs) => {
-      this.#recordContact(clock.monotonicMs() - silenceMs);
-      this.#unanswered = 0;
-      isAnswered = true;
-    });
-    try {
-      await this.#withTimeout(signal, answer);
-    } catch (error) {
-      // First read responses that arrived while this process was paused.
-      await clock.sleep(readMs, signal).catch(() => {});
-      if (signal.aborted || isAnswered) return;
-      log.debug('leader does not answer', { leader: leader.name, error });
-      this.#unanswered += 1;
-      if (hasReason(error, 'connection-refused')) return await this.#deps.onGone(leader);
-    }
-    const nowMs = clock.monotonicMs();
-    const changes = this.recentChanges;
-    const slowLeaders = this.#within(slowLeaderWindowMs, this.#slowLeadersMs).length;
-    const silentMs = nowMs - (this.#lastContactMs ?? this.#startMs);
-    // Check the shared state early, so that it is known to be stable by the time the leader timeout expires.
-    if (silentMs < leaderTimeoutMs(changes, slowLeaders) / 2) {
-      this.#steadySinceMs = undefined;
-      return;
-    }
-    const [others, steadyMs] = await Promise.all([this.#othersSilence(leader, signal), this.#steadyMs()]);
-    if (steadyMs === 0) await this.#discoverLeader(signal);
-    const signs = { silentMs, others, steadyMs, unanswered: this.#unanswered, changes, slowLeaders };
-    if (mayReplaceLeader(signs) && leader.id === this.last?.id) await this.#deps.onGone(leader);
+  async #search(signal: AbortSignal): Promise<void> {
+    const [id, respondedMs] = [this.last?.id, this.#respondedMs];
+    await this.#within(statusWaitMs, this.#requestStatus(), signal);
+    if (id === this.last?.id && respondedMs === this.#respondedMs) this.#failedSearches += 1;
+    if (this.#failedSearches >= maxFailedSearches) this.#endForwardedCalls(0);
+    const index = await this.#within(touchTimeoutMs, this.#deps.engine.committedIndex(), signal);
+    if (index === undefined) await this.#discoverLeader(signal);
   }
 
   /** Queries other servers for the leader when etcd is unreachable and the stored leader row is stale. */
   async #discoverLeader(signal: AbortSignal): Promise<void> {
-    if (await this.#isEngineResponsive()) return;
     const others = this.#deps.livePeers();
     const { region } = this.#self;
     const args = make(Status_Leader.request, { Region: region });
-    const ask = ({ address }: Peer): Promise<string> => {
-      const options = { signal, timeoutMs: lateMs };
+    const ask = ({ address }: Peer): Promise<string | undefined> => {
+      const options = { signal, timeoutMs: statusTimeoutMs };
       const asked = this.#deps.calls.to({ region, address }).call(Status_Leader, args, options);
-      return this.#withTimeout(signal, asked).catch(() => '');
+      return this.#within(statusWaitMs, asked, signal);
     };
+    const { index } = this.#deps.store;
     const named = await Promise.all(others.map(ask));
     const leader = others.find(({ address }) => named.includes(address) && address !== this.last?.address);
-    if (!leader) return;
+    // A commit in the meantime is newer than these responses.
+    if (!leader || index !== this.#deps.store.index) return;
     const { id, name, address } = leader;
     this.#reportedLeader = { id, name, address };
-    this.#unanswered = 0;
+    this.#onNewLeader();
+    await this.#within(statusWaitMs, this.#requestStatus(), signal);
   }
 
-  /** Returns each responding server's time since its last contact with the leader. */
-  async #othersSilence(leader: KnownLeader, signal: AbortSignal): Promise<number[]> {
-    const others = this.#deps.livePeers().filter(({ id }) => id !== leader.id);
-    const asked = others.map(({ address }) =>
-      this.#withTimeout(signal, this.#silenceAt(address, signal)).catch(() => undefined),
-    );
-    return (await Promise.all(asked)).filter((ms) => ms !== undefined);
+  /** Requests the leader's health report now. Concurrent callers share one request. */
+  async #requestStatus(): Promise<void> {
+    const leader = this.last;
+    if (!leader) return;
+    if (this.#request?.id !== leader.id) this.#request = { id: leader.id, done: this.#fetchStatus(leader) };
+    const request = this.#request;
+    await this.#within(statusTimeoutMs, request.done);
+    if (this.#request === request) this.#request = undefined;
   }
 
-  /** Returns a server's time since its last contact with the leader or, for the leader itself, with etcd. */
-  async #silenceAt(address: string, signal: AbortSignal): Promise<number> {
+  async #fetchStatus({ id, name, address }: KnownLeader): Promise<void> {
     const { region } = this.#self;
     const args = make(Status_RaftStats.request, { Region: region });
     try {
-      const options = { signal, timeoutMs: lateMs };
       const to = this.#deps.calls.to({ region, address });
-      const { LastContact } = await to.call(Status_RaftStats, args, options);
-      return (parseDuration(LastContact) ?? Infinity) / 1e6;
+      const { LastContact } = await to.call(Status_RaftStats, args, { timeoutMs: statusTimeoutMs });
+      this.onReport(id, LastContact);
     } catch (error) {
       // Servers without certificates are denied, which still proves that the server is alive.
-      if (AppError.from(error).code === 'denied') return 0;
-      throw error;
+      if (AppError.from(error).code === 'denied') this.onReport(id, '0s');
+      else this.#deps.log.debug('the leader does not respond', { leader: name, error });
     }
   }
 
-  async #withTimeout<T>(signal: AbortSignal, answer: Promise<T>, timeoutMs = probeTimeoutMs): Promise<T> {
-    const limit = deadline(this.#deps.clock, { signal, timeoutMs }, 'server probe');
+  /** Returns the result, or undefined after a failure or the timeout. */
+  async #within<T>(timeoutMs: number, work: Promise<T>, signal?: AbortSignal): Promise<T | undefined> {
+    const limit = deadline(
+      this.#deps.clock,
+      signal ? { signal, timeoutMs } : { timeoutMs },
+      'status request',
+    );
     try {
-      return await limit.race(answer);
-    } finally {
-      limit.done();
-    }
-  }
-
-  /** Returns how long etcd has responded to every probe. */
-  async #steadyMs(): Promise<number> {
-    const nowMs = this.#deps.clock.monotonicMs();
-    this.#steadySinceMs = (await this.#isEngineResponsive()) ? (this.#steadySinceMs ?? nowMs) : undefined;
-    return this.#steadySinceMs === undefined ? 0 : nowMs - this.#steadySinceMs;
-  }
-
-  async #isEngineResponsive(): Promise<boolean> {
-    const { engine, clock } = this.#deps;
-    const limit = deadline(clock, { timeoutMs: touchTimeoutMs }, 'etcd health probe');
-    try {
-      await limit.race(engine.committedIndex());
-      return true;
+      return await limit.race(work.catch(() => undefined));
     } catch {
-      return false;
+      return undefined;
     } finally {
       limit.done();
     }

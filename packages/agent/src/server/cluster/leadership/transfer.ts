@@ -6,10 +6,11 @@ import { AppError } from '#base';
 import { isShared } from '#engine';
 import type { ClusterContext } from '../context.ts';
 import { healthierLeader, type LeaderCandidate } from './self-check.ts';
-import { leaderTimeoutMs } from './take-over.ts';
 
 /** Delay before a leadership transfer is retried, in milliseconds. */
 const takeOverMs = 2_000;
+/** How long an unhealthy leader stays after repeated leader changes, in milliseconds. */
+const minTermMs = 5_000;
 /** Timeout for querying another server's health, in milliseconds. */
 const healthTimeoutMs = 1_000;
 
@@ -45,7 +46,7 @@ export class LeadershipTransfer {
     if (clock.monotonicMs() < this.#nextMs) return;
     // Conditions that flap on all servers must not make leadership flap too.
     const changes = servers.contact.recentChanges;
-    if (changes > 1 && clock.monotonicMs() - this.#sinceMs < leaderTimeoutMs(changes)) return;
+    if (changes > 1 && clock.monotonicMs() - this.#sinceMs < minTermMs) return;
     const others = await Promise.all(servers.livePeers.map((peer) => this.#queryHealth(peer, signal)));
     const next = healthierLeader(
       own,

@@ -62,10 +62,6 @@ Description=Serai's tasks and containers
 Documentation=man:serai(1)
 # Otherwise systemd would stop the containers in this slice as soon as a shutdown begins.
 DefaultDependencies=no
-
-[Slice]
-# Half the weight of system.slice, which has the agent, its etcd and the container engine.
-CPUWeight=50
 `;
 
 /** Returns the unit files by name, for an installation whose command is at the absolute path `program`. */

@@ -31,7 +31,7 @@ for (const [version, file, weight] of [
   });
 
   test(`cgroup v${version}: neither the agent nor its tasks leave someone else's cgroup`, (t) => {
-    const root = host(t, version, '/limited');
+    const root = host(t, version, '/system.slice/serai.service');
     raiseCpuPriority(root);
     assert.equal(existsSync(join(root, 'serai-agent')), false);
     assert.equal(normalPriorityCgroup(root), undefined);

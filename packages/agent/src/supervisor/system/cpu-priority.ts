@@ -51,7 +51,5 @@ export function raiseCpuPriority(procDir = '/proc/self'): void {
 /** Returns the cgroup in which a child loses this process's CPU priority, or undefined if it needs no move. */
 export function normalPriorityCgroup(procDir = '/proc/self'): string | undefined {
   const own = cpuCgroupOf(procDir);
-  // With v2, each task leaves the unit for a cgroup of its own. With v1, only containers do.
-  const isRaised = own?.path === agentCgroup || (own?.isLegacy && own.path.endsWith('/serai.service'));
-  return isRaised ? own.mount : undefined;
+  return own?.path === agentCgroup ? own.mount : undefined;
 }

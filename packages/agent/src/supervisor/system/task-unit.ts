@@ -35,7 +35,8 @@ export function moveToTaskUnit(pid: number): void {
       try {
         writeFileSync(join(cgroup, 'cgroup.procs'), String(each));
       } catch (error) {
-        if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+        // Keeping the agent's priority is better than not starting.
+        if (cgroup !== normal && (error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
       }
     };
     // The parent first: children that it starts from then on are in the unit already.

@@ -147,6 +147,9 @@ async function startManaged(
     { endpoints: [managed.endpoint], prefix, limits: managedRequestLimits },
     { ...dependencies, readOwnCopy, fatalError: managed.unreadable, onClosed: () => managed.stop() },
   );
-  managed.colocateLeaderWith((signal) => engine.leaders(signal));
+  managed.colocateLeaderWith({
+    leaders: (signal) => engine.leaders(signal),
+    isRenewing: (name) => engine.isRenewing(name),
+  });
   return { engine, managed };
 }

@@ -58,6 +58,8 @@ export const Status_RaftStats = method('Status.RaftStats', itself({ ...open, cal
     Troubles: list(HealthCondition),
     /** All its conditions, in the form of a node's attributes. */
     Conditions: opt(map(str)),
+    /** On a follower, the time since the leader last responded to its RPCs. Servers up to 0.4.0 omit it. */
+    LeaderSilence: opt(str),
   }),
 });
 /** RPC that returns a server's build and protocol versions. Of Nomad's releases, only 1.1.x has this method. */

@@ -67,7 +67,7 @@ interface EtcdEngineDependencies {
  * Seconds after which an unresponsive leader is replaced. If etcd's own leader is lost with it, add etcd's election (1 to
  * 2 s), after which every lease starts over with one more second. etcd looks for expired leases twice per second.
  */
-const defaultLeaseSeconds = 3;
+const defaultLeaseSeconds = 4;
 
 /** Timeout in milliseconds for etcd's first response when the engine opens. After it, opening fails. */
 const firstOpenTimeoutMs = 120_000;
@@ -176,6 +176,10 @@ export class EtcdEngine implements SharedEngine {
     } finally {
       this.#leads = false;
     }
+  }
+
+  isRenewing(name: string): Promise<boolean> {
+    return this.#election.isRenewing(name);
   }
 
   leaders(signal?: AbortSignal): AsyncIterable<string> {

@@ -22,14 +22,18 @@ export function serverAddresses(context: Context): string[] {
 }
 
 /** Returns this server's last leader contact, index and health conditions as a Status.RaftStats response. */
-export async function raftStats(context: Context): Promise<ReplyOf<typeof Status_RaftStats>> {
-  const silence = await context.servers.contact.freshSilenceMs();
+export async function raftStats(
+  context: Context & Pick<ClusterContext, 'serverReports'>,
+): Promise<ReplyOf<typeof Status_RaftStats>> {
+  const { contact } = context.servers;
+  const silence = await contact.freshSilenceMs(context.serverReports.hasOldPeers);
   return {
     LastContact: silence === undefined ? 'never' : formatDuration(Math.round(silence) * millisecond),
     LastTerm: lastLeader(context.store.snapshot())?.Term ?? 1,
     LastIndex: context.store.index,
     Troubles: [...context.selfCheck.conditions],
     Conditions: conditionAttributes(context.conditions.list),
+    LeaderSilence: formatDuration(Math.round(contact.rpcSilenceMs) * millisecond),
   };
 }
 

@@ -2,7 +2,14 @@
 // The health of the region's servers, as this one sees it. Servers ask each other instead of writing it to the state,
 // because it matters most when nothing can be written.
 
-import { make, type NodeCondition, nodeConditions, type ReplyOf, Status_RaftStats } from '@serai/api';
+import {
+  make,
+  type NodeCondition,
+  nodeConditions,
+  parseDuration,
+  type ReplyOf,
+  Status_RaftStats,
+} from '@serai/api';
 import { AppError, type Clock, type Conditions, type Logger, TaskSet } from '#base';
 import { etcdCondition } from './leadership/self-check.ts';
 import type { Peer } from './peers.ts';
@@ -45,7 +52,17 @@ interface ServerReportsDependencies {
   readonly log: Logger;
 }
 
+/** The state of RPC between this server and another, in milliseconds. Empty if unknown. */
+export interface PeerLink {
+  /** How long queries to it have failed. */
+  readonly failingMs?: number;
+  /** How long the leader has not responded to it, by its own report. */
+  readonly leaderSilenceMs?: number;
+}
+
 interface Answer {
+  /** The response, if the last query succeeded. */
+  readonly stats?: Stats;
   readonly conditions: readonly NodeCondition[];
   /** On the monotonic clock. Undefined if the last query succeeded. */
   readonly failingSinceMs: number | undefined;
@@ -58,6 +75,7 @@ export class ServerReports {
   readonly #tasks: TaskSet;
   readonly #answers = new Map<string, Answer>();
   readonly #unseen: UnseenServers | undefined;
+  #askedMs = -Infinity;
 
   constructor(self: Pick<ServerReport, 'id' | 'name'>, dependencies: ServerReportsDependencies) {
     this.#self = self;
@@ -89,6 +107,27 @@ export class ServerReports {
       : conditions.list.find(({ id }) => id === etcdCondition)?.sinceMs;
   }
 
+  /** Whether a server of 0.4.0 or earlier responds. */
+  get hasOldPeers(): boolean {
+    return [...this.#answers.values()].some(({ stats }) => stats && !stats.LeaderSilence);
+  }
+
+  /** Milliseconds since another server last queried this one. */
+  get unaskedMs(): number {
+    return this.#deps.clock.monotonicMs() - this.#askedMs;
+  }
+
+  onAsked(): void {
+    this.#askedMs = this.#deps.clock.monotonicMs();
+  }
+
+  linkTo(serverId: string): PeerLink {
+    const { failingSinceMs, stats } = this.#answers.get(serverId) ?? {};
+    if (failingSinceMs !== undefined) return { failingMs: this.#deps.clock.monotonicMs() - failingSinceMs };
+    const silenceNs = stats?.LeaderSilence ? parseDuration(stats.LeaderSilence) : undefined;
+    return silenceNs === undefined ? {} : { leaderSilenceMs: silenceNs / 1e6 };
+  }
+
   /** Queries a server now, and remembers the result. Returns undefined if that fails. */
   async query(peer: Peer, signal: AbortSignal): Promise<Stats | undefined> {
     const { calls, servers, clock, log } = this.#deps;
@@ -96,7 +135,7 @@ export class ServerReports {
     try {
       const args = make(Status_RaftStats.request, { Region: peer.region });
       const stats = await calls.to(peer).call(Status_RaftStats, args, { signal, timeoutMs: healthTimeoutMs });
-      this.#answers.set(peer.id, { conditions: conditionsOf(stats), failingSinceMs: undefined });
+      this.#answers.set(peer.id, { stats, conditions: conditionsOf(stats), failingSinceMs: undefined });
       servers.contact.onReport(peer.id, stats.LastContact);
       return stats;
     } catch (cause) {

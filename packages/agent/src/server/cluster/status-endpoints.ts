@@ -51,7 +51,10 @@ export function statusEndpoints(context: ClusterContext): readonly Endpoint[] {
       const { Instance } = await context.nodes.callNode(NodeID, NodeMeta_Read, args, { signal });
       return { Instance };
     }),
-    endpoint(Status_RaftStats, () => raftStats(context)),
+    endpoint(Status_RaftStats, () => {
+      context.serverReports.onAsked();
+      return raftStats(context);
+    }),
     endpoint(Status_Version, () => ({
       Build: options.version.nomad,
       Versions: null,

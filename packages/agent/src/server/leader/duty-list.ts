@@ -28,6 +28,8 @@ const rebalanceMs = 10_000;
 const silenceMs = 15_000;
 /** Interval at which an unhealthy leader looks for a healthier server, in milliseconds. */
 const handOverMs = 500;
+/** Interval at which a healthy leader checks whether its followers reach it, in milliseconds. */
+const reachabilityMs = 2_000;
 
 /** The services of a leadership term that have recurring work. */
 interface DutyServices {
@@ -80,7 +82,11 @@ function serverDuties(context: LeaderContext, { tasks, machines, catalog }: Duty
       run: () => {
         // A transfer that hangs must not delay the next attempt.
         tasks.run('hand over', (signal) => handOver.check(signal));
-        return restUnless(selfCheck.conditions.length > 0);
+        // No event announces that the followers can't reach this server.
+        return Math.min(
+          restUnless(selfCheck.conditions.length > 0),
+          engine.shared ? reachabilityMs : Infinity,
+        );
       },
     },
     {

@@ -165,6 +165,7 @@ describe('servers on etcd', { skip: withoutEtcd }, () => {
     assert.equal(await next(), '');
     const only = candidate(a, 'server-a');
     assert.equal(await next(), 'server-a');
+    assert.deepEqual([await b.isRenewing('server-a'), await b.isRenewing('server-b')], [true, false]);
     await only.stop();
     assert.equal(await next(), '');
     await names.return?.();

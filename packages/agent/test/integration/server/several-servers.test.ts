@@ -72,6 +72,16 @@ describe('three servers', { concurrency: true }, () => {
       }, `${server.name} reports the disk`);
   });
 
+  test("an idle leader hands over when its followers report that they can't reach it", async (t) => {
+    const group = await ServerGroup.start(t, 3);
+    const first = await group.leader();
+    for (const { server } of group.servers)
+      t.mock.getter(server.context.servers.contact, 'rpcSilenceMs', () => 11_000);
+    // A leader ignores these reports at the start of its term.
+    await systemClock.sleep(10_000);
+    await eventually(async () => (await group.leader()) !== first, 'another one leads');
+  });
+
   test('serve reads and writes on any server', async (t) => {
     const group = await ServerGroup.start(t, 3);
     const ids: string[] = [];

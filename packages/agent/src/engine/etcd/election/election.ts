@@ -7,7 +7,7 @@ import { TaskSet } from '#base';
 import type { Leadership } from '../../contract.ts';
 import { isOutOfSpace } from '../client/etcd-errors.ts';
 import { type Candidate, Candidates } from './candidates.ts';
-import { Lease, type LeaseDependencies } from './lease.ts';
+import { Lease, type LeaseDependencies, secondsLeft } from './lease.ts';
 
 /** The key prefix and lease duration of a leader election on etcd. */
 interface ElectionOptions {
@@ -62,6 +62,13 @@ export class Election {
       if (name !== lastYielded) yield name;
       lastYielded = name;
     }
+  }
+
+  /** Whether the named server leads, and its lease was renewed within the last second. */
+  async isRenewing(name: string): Promise<boolean> {
+    const [leader] = await this.#candidates.list();
+    if (leader?.name !== name) return false;
+    return (await secondsLeft(this.#with.client, leader.lease)) >= this.#options.leaseSeconds - 1;
   }
 
   async transfer(to: string | undefined): Promise<boolean> {
@@ -194,7 +201,7 @@ class Candidacy {
     const { clock, log } = this.#with;
     let hasFailed = false;
     while (!signal.aborted) {
-      await clock.sleep(hasFailed ? retryDelayMs : (this.#leaseSeconds * 1000) / 3, signal);
+      await clock.sleep(hasFailed ? retryDelayMs : (this.#leaseSeconds * 1000) / 4, signal);
       try {
         if (!(await lease.renew())) return;
         hasFailed = false;

@@ -97,3 +97,8 @@ async function revokeLease(client: EtcdClient, id: bigint): Promise<void> {
     if (!(error instanceof GrpcError) || error.grpc !== grpcStatus.notFound) throw error;
   }
 }
+
+/** Returns the whole seconds until an etcd lease expires, or -1 if it is gone. */
+export async function secondsLeft(client: EtcdClient, id: bigint): Promise<number> {
+  return decodeTtl(await client.call('/etcdserverpb.Lease/LeaseTimeToLive', encodeId(id)));
+}

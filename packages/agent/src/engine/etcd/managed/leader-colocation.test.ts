@@ -12,7 +12,7 @@ function stage(t: TestContext, leads: bigint) {
   const moved: bigint[] = [];
   const said: string[] = [];
   let more = Promise.withResolvers<void>();
-  const state = { leaderId: leads };
+  const state = { leaderId: leads, isAlive: true };
   async function* leaders(signal: AbortSignal): AsyncGenerator<string> {
     signal.addEventListener('abort', () => more.resolve());
     while (!signal.aborted) {
@@ -34,7 +34,8 @@ function stage(t: TestContext, leads: bigint) {
     },
   };
   const stop = new AbortController();
-  const running = colocateLeaders({ leaders, members, clock, log: nullLogger }, stop.signal);
+  const election = { leaders, isRenewing: async () => state.isAlive };
+  const running = colocateLeaders({ ...election, members, clock, log: nullLogger }, stop.signal);
   t.after(async () => {
     stop.abort();
     await running;
@@ -77,4 +78,12 @@ test('etcd leadership is not moved if already colocated, by a non-leader, or to 
   other.lead('a');
   await other.pass(8);
   assert.deepEqual([own.moved, other.moved], [[], []]);
+});
+
+test('etcd leadership is not moved to a leader that has stopped renewing its lease', async (t) => {
+  const { moved, state, pass, lead } = stage(t, 1n);
+  state.isAlive = false;
+  lead('b');
+  await pass(8);
+  assert.deepEqual(moved, []);
 });

@@ -17,6 +17,8 @@ const steadyMs = 3_000;
 export interface LeaderColocationDependencies {
   /** Yields the etcd member name of the region's leader, or '' if it is unknown. */
   readonly leaders: (signal: AbortSignal) => AsyncIterable<string>;
+  /** Whether that server has just renewed its lease. */
+  readonly isRenewing: (name: string) => Promise<boolean>;
   readonly members: Pick<EtcdMembers, 'status' | 'list' | 'moveLeader'>;
   readonly clock: Clock;
   readonly log: Logger;
@@ -40,11 +42,17 @@ export async function colocateLeaders(of: LeaderColocationDependencies, signal: 
   await followed;
 }
 
-async function moveTo(name: string, { members, log }: LeaderColocationDependencies): Promise<void> {
+async function moveTo(
+  name: string,
+  { members, isRenewing, log }: LeaderColocationDependencies,
+): Promise<void> {
   const { memberId, leaderId } = await members.status();
   if (leaderId !== memberId) return;
   const next = (await members.list()).find((member) => member.name === name);
   if (!next || next.id === memberId || next.learner) return;
+  // etcd drops proposals for the second that a transfer to a dead member takes, and is slow to retry a dropped revocation.
+  // A lease that was just renewed outlasts that second.
+  if (!(await isRenewing(name))) return;
   await members.moveLeader(next.id);
   log.info("transferred etcd's leadership to the region's leader", { member: name });
 }

@@ -231,8 +231,8 @@ export class ManagedEtcd {
   }
 
   /** Keeps etcd's leader on the region's leader, whose member name `leaders` yields. */
-  colocateLeaderWith(leaders: LeaderColocationDependencies['leaders']): void {
-    const of = { ...this.#with, members: this.members, leaders };
+  colocateLeaderWith(election: Pick<LeaderColocationDependencies, 'leaders' | 'isRenewing'>): void {
+    const of = { ...this.#with, members: this.members, ...election };
     this.#tasks.run('colocate etcd leader', (signal) => colocateLeaders(of, signal));
   }
 

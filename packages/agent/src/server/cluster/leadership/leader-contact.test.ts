@@ -91,3 +91,21 @@ test('calls to a dead leader end without a successor too, and resume when it ret
   await clock.advance(6_000);
   assert.equal((await contact.reachable())?.lost.aborted, false);
 });
+
+test("commits don't hide that the leader's RPC is silent, and a new leader starts afresh", async (t) => {
+  const { clock, network, contact, elect } = await follower(t);
+  network.dead = 'a';
+  contact.onReport('a', '0s');
+  await clock.advance(11_000);
+  elect('a');
+  assert.equal(contact.rpcSilenceMs, 11_000);
+  elect('b');
+  assert.equal(contact.rpcSilenceMs, 0);
+});
+
+test('beside an old server, the reported last contact is fresh enough to veto a takeover', async (t) => {
+  const { clock, contact } = await follower(t);
+  contact.onReport('a', '0s');
+  await clock.advance(600);
+  assert.deepEqual([await contact.freshSilenceMs(false), await contact.freshSilenceMs(true)], [600, 0]);
+});

@@ -59,6 +59,7 @@ export class LeaderContact {
   readonly #tasks: TaskSet;
   #lastContactMs: number | undefined;
   #respondedMs = -Infinity;
+  #leaderSinceMs: number;
   #failedSearches = 0;
   #request: { readonly id: string; readonly done: Promise<void> } | undefined;
   #leaderId: string | undefined;
@@ -75,6 +76,7 @@ export class LeaderContact {
   ) {
     this.#self = self;
     this.#deps = dependencies;
+    this.#leaderSinceMs = dependencies.clock.monotonicMs();
     this.#tasks = new TaskSet(dependencies.log);
   }
 
@@ -130,12 +132,19 @@ export class LeaderContact {
       : this.#deps.clock.monotonicMs() - this.#lastContactMs;
   }
 
+  /** Milliseconds for which the current leader has not responded to this follower's RPCs. Commits don't count. */
+  get rpcSilenceMs(): number {
+    return this.last ? this.#deps.clock.monotonicMs() - Math.max(this.#respondedMs, this.#leaderSinceMs) : 0;
+  }
+
   /** The time since the last contact, for other servers. On the leader it is the time since etcd last responded. */
-  async freshSilenceMs(): Promise<number | undefined> {
+  async freshSilenceMs(hasOldPeers = false): Promise<number | undefined> {
     const sentMs = this.#deps.clock.monotonicMs();
     const silenceMs = this.silenceMs ?? Infinity;
     if (!this.#deps.isLeader() && this.last !== undefined) {
-      if (silenceMs >= overdueMs) await this.#within(touchTimeoutMs, this.#requestStatus());
+      // Servers up to 0.4.0 depose a leader that they can't reach, unless a follower reports less than 500 ms.
+      if (silenceMs >= (hasOldPeers ? reachableMs : overdueMs))
+        await this.#within(touchTimeoutMs, this.#requestStatus());
       return this.silenceMs;
     }
     if (silenceMs < freshMs) return silenceMs;
@@ -176,6 +185,7 @@ export class LeaderContact {
   #onNewLeader(): void {
     this.#endForwardedCalls(this.#failedSearches > 0 ? 0 : replacedLeaderGraceMs);
     this.#respondedMs = -Infinity;
+    this.#leaderSinceMs = this.#deps.clock.monotonicMs();
   }
 
   #endForwardedCalls(afterMs: number): void {

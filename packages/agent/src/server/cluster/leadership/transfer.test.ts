@@ -8,6 +8,7 @@ import { AppError, nullLogger } from '#base';
 import type { SharedEngine } from '#engine';
 import { FakeRpc, VirtualClock } from '#testing';
 import type { Peer } from '../peers.ts';
+import type { PeerLink } from '../server-reports.ts';
 import { LeadershipTransfer } from './transfer.ts';
 
 const full: HealthCondition = { Stops: true, Text: 'the disk is full' };
@@ -24,6 +25,8 @@ class Stage {
   /** The health conditions of each other server, or undefined if it does not respond. */
   others: Record<string, readonly HealthCondition[] | undefined> = { b: [], c: [] };
   recentChanges = 0;
+  readonly links: Record<string, PeerLink> = {};
+  readonly reports = { unaskedMs: 0, linkTo: (id: string) => this.links[id] ?? {} };
   readonly handOver = new LeadershipTransfer({
     clock: this.clock,
     log: nullLogger,
@@ -31,6 +34,7 @@ class Stage {
       shared: true,
       transferLeadership: async (to?: string) => this.given.push(to ?? '') > 0,
     } as Partial<SharedEngine> as SharedEngine,
+    serverReports: this.reports,
     selfCheck: this.#selfCheck(),
     calls: { to: ({ address }) => this.#server(address) },
     servers: { livePeers: [peer('b'), peer('c')], contact: this.#contact() },
@@ -98,4 +102,30 @@ test('a transfer is delayed after frequent leader changes', async () => {
   assert.deepEqual(await stage.check(), []);
   await stage.clock.advance(8_000);
   assert.deepEqual(await stage.check(), ['b']);
+});
+
+test('a leader hands over once no follower that responds can reach it', async () => {
+  const stage = new Stage();
+  Object.assign(stage.links, { b: { failingMs: 1 }, c: { leaderSilenceMs: 11_000 } });
+  assert.deepEqual(await stage.check(), [], 'the report is about the previous leader');
+  await stage.clock.advance(11_000);
+  for (const b of [{ leaderSilenceMs: 2_000 }, {}]) {
+    Object.assign(stage.links, { b });
+    assert.deepEqual(await stage.check(), [], 'b reaches it, or is too old to say');
+  }
+  Object.assign(stage.links, { b: { failingMs: 1 } });
+  assert.deepEqual(await stage.check(), ['c']);
+});
+
+test('a leader without RPC in either direction hands over, but not in its first minute', async () => {
+  const stage = new Stage();
+  Object.assign(stage.links, { b: { failingMs: 11_000 }, c: { failingMs: 11_000 } });
+  stage.reports.unaskedMs = 11_000;
+  await stage.clock.advance(59_000);
+  assert.deepEqual(await stage.check(), []);
+  await stage.clock.advance(2_000);
+  assert.deepEqual(await stage.check(), ['']);
+  stage.reports.unaskedMs = 0;
+  await stage.clock.advance(3_000);
+  assert.deepEqual(await stage.check(), [], 'the followers still reach it');
 });

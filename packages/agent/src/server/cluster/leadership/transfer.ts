@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // An unhealthy leader transfers leadership to a healthier server. If there is none, it stays leader and logs the problem.
+// So does a leader that holds its lease, but that no follower can reach.
 
 import { type HealthCondition, make, Status_RaftStats } from '@serai/api';
 import { AppError } from '#base';
@@ -13,10 +14,15 @@ const takeOverMs = 2_000;
 const minTermMs = 5_000;
 /** Timeout for querying another server's health, in milliseconds. */
 const healthTimeoutMs = 1_000;
+/** How long the followers may fail to reach the leader before it hands over, in milliseconds. */
+const unreachableMs = 10_000;
+/** The shortest term of a leader without RPC in either direction, in milliseconds. Its successor may fare no better. */
+const isolatedTermMs = 60_000;
 
 /** Services that an automatic leadership transfer needs. */
 interface LeadershipTransferContext extends Pick<ClusterContext, 'engine' | 'clock' | 'log'> {
   readonly selfCheck: Pick<ClusterContext['selfCheck'], 'conditions'>;
+  readonly serverReports: Pick<ClusterContext['serverReports'], 'linkTo' | 'unaskedMs'>;
   readonly calls: Pick<ClusterContext['calls'], 'to'>;
   readonly servers: Pick<ClusterContext['servers'], 'livePeers'> & {
     readonly contact: Pick<ClusterContext['servers']['contact'], 'recentChanges'>;
@@ -37,6 +43,7 @@ export class LeadershipTransfer {
 
   async check(signal: AbortSignal): Promise<void> {
     const { selfCheck, engine, servers, clock, log } = this.#context;
+    if (await this.#leaveIfUnreachable()) return;
     const own = selfCheck.conditions;
     if (own.length === 0) {
       if (this.#logged !== '') log.info('this leader is healthy again');
@@ -59,6 +66,32 @@ export class LeadershipTransfer {
     });
     this.#nextMs = clock.monotonicMs() + takeOverMs;
     await engine.transferLeadership(next);
+  }
+
+  /** Returns whether leadership was transferred. */
+  async #leaveIfUnreachable(): Promise<boolean> {
+    const { engine, clock, log } = this.#context;
+    if (!isShared(engine) || clock.monotonicMs() < this.#nextMs) return false;
+    for (const to of this.#successorsIfUnreachable()) {
+      if (!(await engine.transferLeadership(to))) continue;
+      this.#nextMs = clock.monotonicMs() + takeOverMs;
+      log.warn("transferred leadership: the other servers can't reach this server's RPC port");
+      return true;
+    }
+    return false;
+  }
+
+  /** Returns the servers to try, or none if this leader should stay. Undefined stands for the next candidate. */
+  #successorsIfUnreachable(): readonly (string | undefined)[] {
+    const { servers, serverReports, clock } = this.#context;
+    const termMs = clock.monotonicMs() - this.#sinceMs;
+    const links = servers.livePeers.map(({ id }) => ({ id, ...serverReports.linkTo(id) }));
+    if (termMs <= unreachableMs || links.length === 0) return [];
+    if (links.every(({ failingMs = 0 }) => failingMs > unreachableMs))
+      return termMs > isolatedTermMs && serverReports.unaskedMs > unreachableMs ? [undefined] : [];
+    const responding = links.filter(({ failingMs }) => failingMs === undefined);
+    const isUnreachable = responding.every(({ leaderSilenceMs = 0 }) => leaderSilenceMs > unreachableMs);
+    return isUnreachable ? responding.map(({ id }) => id) : [];
   }
 
   /** Logs each distinct set of conditions once. */

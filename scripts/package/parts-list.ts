@@ -20,7 +20,8 @@ export function programParts({ work }: Release): readonly Part[] {
     readFileSync(join(work, 'bundle/parts.json'), 'utf8'),
   );
   const node = Object.entries(manifest().optionalDependencies).map(([name, version]) => ({
-    ...{ name, version },
+    name,
+    version,
     license: 'MIT',
   }));
   return [...bundled, ...node].map((part) => ({ ...part, from: 'npm' }));

@@ -242,8 +242,14 @@ test("operator api prints a context's TLS options for curl, and refers to the to
   t.after(() => rmSync(directory, { recursive: true }));
   await writeContext(
     {
-      ...{ directory, address: 'https://10.0.0.1:4646', region: 'global', serverName: 'server.global.nomad' },
-      ...{ dataDir: '', renewAtMs: 0, expiresMs: 0, token: new Secret('s3cret') },
+      directory,
+      address: 'https://10.0.0.1:4646',
+      region: 'global',
+      serverName: 'server.global.nomad',
+      dataDir: '',
+      renewAtMs: 0,
+      expiresMs: 0,
+      token: new Secret('s3cret'),
     },
     { ca: 'ca', certificate: 'certificate', key: new Secret('key') },
   );
@@ -261,13 +267,14 @@ test('an unknown token is traced to its source, and to the removal of the machin
   t.after(() => rmSync(directory, { recursive: true }));
   await writeContext(
     {
-      ...{
-        directory,
-        address: 'https://127.0.0.1:4646',
-        region: 'global',
-        serverName: 'server.global.nomad',
-      },
-      ...{ dataDir: directory, renewAtMs: 0, expiresMs: 0, token: new Secret('s3cret') },
+      directory,
+      address: 'https://127.0.0.1:4646',
+      region: 'global',
+      serverName: 'server.global.nomad',
+      dataDir: directory,
+      renewAtMs: 0,
+      expiresMs: 0,
+      token: new Secret('s3cret'),
     },
     { ca: 'ca', certificate: 'certificate', key: new Secret('key') },
   );

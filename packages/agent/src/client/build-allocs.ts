@@ -102,7 +102,12 @@ export function buildAllocs(
     { region, allocDir, stateDir, maxKillTimeoutMs, taskStateDir },
     {
       ...parts,
-      ...{ clock, random, metrics, log, drivers, hooks },
+      clock,
+      random,
+      metrics,
+      log,
+      drivers,
+      hooks,
       allocHooks: allocHooks({ ...parts, region, drivers }),
       // The servers may have given an allocation up while the machine was off, and restored its volume elsewhere.
       confirmed: (signal) => registration.untilRegistered(signal).then(() => parts.untilListed(signal)),

@@ -54,7 +54,13 @@ export function oneOffJob(
   );
   const group: TaskGroup = {
     ...plain,
-    ...{ Count: 1, Tasks, Update: null, Migrate: null, Scaling: null, Services: null, ShutdownDelay: null },
+    Count: 1,
+    Tasks,
+    Update: null,
+    Migrate: null,
+    Scaling: null,
+    Services: null,
+    ShutdownDelay: null,
     ReschedulePolicy: { ...defaultReschedulePolicy('batch'), Attempts: 0 },
     Networks: plain.Networks?.map(withoutTraffic) ?? null,
     Volumes: volumes.length > 0 ? Object.fromEntries(volumes) : null,
@@ -62,9 +68,19 @@ export function oneOffJob(
   const Images = groupRelease(parent, own.Name)?.Images;
   const job: Job = {
     ...rest,
-    ...{ ID: id, Name: id, ParentID: parent.ParentID || parent.ID, Type: 'batch', TaskGroups: [group] },
-    ...{ Stop: false, Stable: false, Periodic: null, ParameterizedJob: null, Dispatched: false },
-    ...{ DispatchIdempotencyToken: '', Payload: null, Multiregion: null },
+    ID: id,
+    Name: id,
+    ParentID: parent.ParentID || parent.ID,
+    Type: 'batch',
+    TaskGroups: [group],
+    Stop: false,
+    Stable: false,
+    Periodic: null,
+    ParameterizedJob: null,
+    Dispatched: false,
+    DispatchIdempotencyToken: '',
+    Payload: null,
+    Multiregion: null,
     Update: { ...parent.Update, Stagger: 0, MaxParallel: 0 },
     ...(Images && { Release: { StartVersion: 0, Groups: { [own.Name]: { Images } } } }),
   };
@@ -161,7 +177,11 @@ function asOneOff({ WaitForHealthy: _, ...task }: Task, readOnly: readonly strin
     ]);
   return {
     ...task,
-    ...{ Services: null, ScalingPolicies: null, CSIPluginConfig: null, Kind: '', ShutdownDelay: 0 },
+    Services: null,
+    ScalingPolicies: null,
+    CSIPluginConfig: null,
+    Kind: '',
+    ShutdownDelay: 0,
     Config: { ...task.Config, ...Object.fromEntries(mounts) },
     RestartPolicy: task.RestartPolicy && { ...task.RestartPolicy, Attempts: 0, Mode: 'fail' },
     Templates: task.Templates?.map((template) => ({ ...template, ChangeMode: 'noop' })) ?? null,

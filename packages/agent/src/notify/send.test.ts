@@ -83,7 +83,11 @@ test("a failed delivery has the webhook's reason and Retry-After, but not its se
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close());
   const receiver = {
-    ...{ Format: 'discord', From: '', To: [], CACertPEM: '', signingSecret: new Secret('') },
+    Format: 'discord',
+    From: '',
+    To: [],
+    CACertPEM: '',
+    signingSecret: new Secret(''),
     url: new Secret(`http://127.0.0.1:${(server.address() as AddressInfo).port}/hooks/s3cret`),
   };
   const notification = { ID: 'a', Region: 'global', CreateMs: 0, Alerts: [] };

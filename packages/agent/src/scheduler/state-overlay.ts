@@ -7,12 +7,27 @@ type Lookups = Omit<StateView, 'index' | 'changedNodesSince'>;
 
 /** Every lookup must be listed, because the scheduler treats a missing one as "there are none". */
 const lookups: Readonly<Record<keyof Lookups, true>> = {
-  ...{ nodes: true, node: true, nodePool: true, allocsByNode: true, nodeAllocs: true, alloc: true },
-  ...{ allocsByJob: true, job: true, jobVersion: true, latestDeployment: true, schedulerConfig: true },
-  ...{ quotaOf: true, heldPorts: true, hostVolume: true, hostVolumesOf: true, volumeClaims: true },
+  nodes: true,
+  node: true,
+  nodePool: true,
+  allocsByNode: true,
+  nodeAllocs: true,
+  alloc: true,
+  allocsByJob: true,
+  job: true,
+  jobVersion: true,
+  latestDeployment: true,
+  schedulerConfig: true,
+  quotaOf: true,
+  heldPorts: true,
+  hostVolume: true,
+  hostVolumesOf: true,
+  volumeClaims: true,
   volumeRecords: true,
   reportedChecks: true,
-  ...{ csiVolume: true, csiClaims: true, hasCsiController: true },
+  csiVolume: true,
+  csiClaims: true,
+  hasCsiController: true,
 };
 
 /** Returns the scheduler's view of a cluster state in which some lookups, such as `job`, are replaced for a dry run. */

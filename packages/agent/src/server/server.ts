@@ -379,7 +379,14 @@ export class Server {
       pki,
       { region, serverId, name },
       {
-        ...{ store, writes, sealer, clock, random, log, metrics, tls },
+        store,
+        writes,
+        sealer,
+        clock,
+        random,
+        log,
+        metrics,
+        tls,
         ...(pki.vaultPath ? { signer: vaultSigner(pki.vaultPath, () => this.#context.vaults) } : {}),
         ...(this.#deps.engine.shared
           ? {

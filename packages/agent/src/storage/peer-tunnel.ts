@@ -138,7 +138,11 @@ export class EtcdPeerTunnel {
       throw new AppError('denied', `the certificate (${names}) is not that of a server of this region`);
     }
     const session = this.#tls.sessions.track({
-      ...{ peer, generation, encrypted: true, kind: 'state', remote: socket.remoteAddress ?? '' },
+      peer,
+      generation,
+      encrypted: true,
+      kind: 'state',
+      remote: socket.remoteAddress ?? '',
       // It cannot be drained, so it is closed shortly afterward and etcd reconnects.
       drain: () => {},
       destroy: () => socket.destroy(),

@@ -40,7 +40,10 @@ export class NetworkState extends TestState {
       this.write((tx) => upsertJob(tx, { job, submission: null, evals: [], trackedVersions: 6 }));
     const alloc = mockAlloc({ Job: stored, NodeID, ClientStatus: 'running' });
     const result = {
-      ...{ nodeUpdate: new Map(), nodePreemptions: new Map(), deployment: null, deploymentUpdates: [] },
+      nodeUpdate: new Map(),
+      nodePreemptions: new Map(),
+      deployment: null,
+      deploymentUpdates: [],
       nodeAllocation: new Map([[NodeID, [alloc]]]),
     };
     this.write((tx) => upsertPlanResults(tx, { result, job: stored, evalId: '', nowNs: 1 }));

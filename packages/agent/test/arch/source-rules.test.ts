@@ -86,6 +86,7 @@ const bans: readonly Ban[] = [
       ...['backend', 'exchange', 'forwarding', 'front'].map((name) => `ingress/proxy/${name}.ts`),
     ],
   },
+  { what: 'a spread object literal (list its fields)', pattern: /\.\.\.\{/g, except: [] },
   { what: 'TypeScript enum', pattern: /\benum\s+\w+\s*\{/g, except: [] },
   { what: 'left-over mark', pattern: /\b(TODO|FIXME|XXX)\b/g, except: [] },
 ];

@@ -67,7 +67,11 @@ class Cluster {
     const isCatalog = port === 'catalog';
     const text = typeof body === 'string' ? body : JSON.stringify(body);
     const request = (isCatalog ? plainRequest : secureRequest)({
-      ...{ host: this.address, port: isCatalog ? 8500 : 4649, method, path, rejectUnauthorized: false },
+      host: this.address,
+      port: isCatalog ? 8500 : 4649,
+      method,
+      path,
+      rejectUnauthorized: false,
       headers: {
         'content-length': Buffer.byteLength(text),
         ...(token && { authorization: `Bearer ${token}` }),

@@ -103,11 +103,17 @@ export class GossipPool {
       this.nowMs,
     );
     const member: PoolMember = {
-      ...{ name, address, serf, changes },
+      name,
+      address,
+      serf,
+      changes,
       get alive() {
         return tally.alive;
       },
-      ...{ up: true, wakeAtMs: Number.POSITIVE_INFINITY, sentBytes: 0, sentPackets: 0 },
+      up: true,
+      wakeAtMs: Number.POSITIVE_INFINITY,
+      sentBytes: 0,
+      sentPackets: 0,
     };
     const old = this.members[at];
     if (old) old.up = false;

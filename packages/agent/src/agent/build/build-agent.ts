@@ -231,7 +231,9 @@ async function startCatalog(
   const { rpc, client, server } = of;
   if (!base.options.catalog) return undefined;
   const parts = {
-    ...{ ...base, rpc, resolvers: late.resolvers },
+    ...base,
+    rpc,
+    resolvers: late.resolvers,
     nodeId: () => client?.nodeId ?? server?.context.options.serverId ?? '',
     jobs: base.options.consul ? undefined : client?.services,
     regionHasAcls: () => server?.context.authorizer.enabled ?? late.authenticator?.enabled ?? true,

@@ -100,15 +100,23 @@ export async function startCatalogAgent(
   const local = new LocalCatalog(
     { node, region, datacenter, address, nodeId, path, scripts, localScripts, meta },
     {
-      ...{ rpc, clock, random, log, jobs, token: ownOrGiven },
+      rpc,
+      clock,
+      random,
+      log,
+      jobs,
+      token: ownOrGiven,
       runProgram: scripts || localScripts ? runScript : undefined,
     },
   );
   await lifecycle.start('catalog', local);
   const known = new AuthorizerCache({ region, downPolicy: catalog.downPolicy }, { rpc, clock });
   const dnsDependencies = {
-    ...{ source: rpcSource({ region, datacenter, node }, { rpc }), token: () => tokens.get('default') },
-    ...{ clock, random, log: hub.logger('dns') },
+    source: rpcSource({ region, datacenter, node }, { rpc }),
+    token: () => tokens.get('default'),
+    clock,
+    random,
+    log: hub.logger('dns'),
     onMissing: deniedLookupWarning(() => known.of(tokens.get('default')), { clock, log: hub.logger('dns') }),
   };
   let dnsOptions = catalog.dns;

@@ -21,8 +21,12 @@ runKeptWorker<DnsProxyConfig, DnsProxyQuery>(systemClock, ({ openSocket, report 
   const hub = new LogHub(systemClock);
   hub.addSink((entry) => process.stderr.write(`${formatLogText(entry)}\n`));
   const proxy = new DnsProxy({
-    ...{ clock: systemClock, random: systemRandom, log: hub.logger('dns') },
-    ...{ openSocket, askAgent: report, hostResolvers: readHostResolvers },
+    clock: systemClock,
+    random: systemRandom,
+    log: hub.logger('dns'),
+    openSocket,
+    askAgent: report,
+    hostResolvers: readHostResolvers,
   });
   return {
     apply: (config) => proxy.apply(config),

@@ -7,8 +7,12 @@ import { dnsProxySetup } from './resolver-records.ts';
 
 test("a group's names also resolve at Docker's DNS address, unless its tasks disagree about them", () => {
   const record = (id: string, netns: string, hosts: string[] | null) => ({
-    ...{ id, netns, hosts },
-    ...{ namespace: 'shop', address: `127.53.0.${id}`, source: '' },
+    id,
+    netns,
+    hosts,
+    namespace: 'shop',
+    address: `127.53.0.${id}`,
+    source: '',
   });
   const { config, sockets } = dnsProxySetup(
     [

@@ -158,7 +158,16 @@ class ServerStart {
       tasks.run('diverged states', (signal) => reportDivergedStates(directory, this.#deps, signal));
       const server = new Server(options, {
         conditions: this.#deps.conditions,
-        ...{ engine, clock, random, log, metrics, diagnostics, auditor, tlsStatus, agentFacts, recentCalls },
+        engine,
+        clock,
+        random,
+        log,
+        metrics,
+        diagnostics,
+        auditor,
+        tlsStatus,
+        agentFacts,
+        recentCalls,
         tls: tls.store,
         checkState: this.#deps.checkState,
         imageFiles: new BlobFiles(join(this.#directory, imagesDirectory)),
@@ -191,7 +200,9 @@ class ServerStart {
     lifecycle.onStop('state snapshots', () => tasks.stop());
     tasks.run('state snapshots', (signal) =>
       keepLocalSnapshots(join(this.#directory, 'snapshots'), snapshots, {
-        ...{ clock, log, signal },
+        clock,
+        log,
+        signal,
         index: () => context.store.index,
         archive: (directory) => writeArchive(context, { directory }),
       }),
@@ -221,7 +232,9 @@ class ServerStart {
     const gossip = await startGossip(
       {
         settings: settings && (await this.#introduced(settings)),
-        ...{ server, etcdAddress, directory: this.#directory },
+        server,
+        etcdAddress,
+        directory: this.#directory,
       },
       { ...this.#deps, log: log.child('gossip'), tls: tls.store },
     );

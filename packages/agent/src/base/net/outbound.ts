@@ -212,7 +212,9 @@ export class OutboundClient {
     const given = reasonOf ? reasonOf(response) : peerReasonOf(response.body);
     const reason = status >= 300 && status < 400 ? 'redirects are not followed' : this.#clean(given, request);
     throw new OutboundError(`${peer} returned ${status}${reason && `: ${reason}`}`, {
-      ...{ response, reason, isTemporary: temporaryStatuses.includes(status) },
+      response,
+      reason,
+      isTemporary: temporaryStatuses.includes(status),
       retryAfterMs: retryAfterMsOf(response, this.#clock.nowMs()),
     });
   }

@@ -102,8 +102,18 @@ async function bench(t: TestContext, { token = true } = {}): Promise<Bench> {
     return manager;
   };
   const made = {
-    ...{ manager: again(), again, files, tokenFile: joinTokenFile, clock, rpc },
-    ...{ lines, asked, failures, changes, bundle, meanwhile: async () => {} },
+    manager: again(),
+    again,
+    files,
+    tokenFile: joinTokenFile,
+    clock,
+    rpc,
+    lines,
+    asked,
+    failures,
+    changes,
+    bundle,
+    meanwhile: async () => {},
   };
   return made;
 }

@@ -9,14 +9,12 @@ import { dispatch } from '../run.ts';
 test('fmt -check checks standard input too', async (t) => {
   const check = (input: string): Promise<number> =>
     dispatch(['fmt', '-check', '-'], {
-      ...{
-        ui: new FakeTerminal(),
-        clock: systemClock,
-        env: {},
-        cwd: '/',
-        signal: t.signal,
-        stdinIsPiped: true,
-      },
+      ui: new FakeTerminal(),
+      clock: systemClock,
+      env: {},
+      cwd: '/',
+      signal: t.signal,
+      stdinIsPiped: true,
       readInput: async () => input,
       readBytes: () => assert.fail('reads no bytes'),
     });

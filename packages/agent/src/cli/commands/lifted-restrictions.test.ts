@@ -19,7 +19,11 @@ async function setUp(t: TestContext): Promise<(line: string, input?: Input) => P
   return async (line, { file = '', answer } = {}) => {
     const ui = new FakeTerminal();
     const code = await dispatch(line.split(' '), {
-      ...{ ui, cwd: '/', clock: cluster.clock, signal: t.signal, stdinIsPiped: false },
+      ui,
+      cwd: '/',
+      clock: cluster.clock,
+      signal: t.signal,
+      stdinIsPiped: false,
       env: { NOMAD_ADDR: `http://127.0.0.1:${port}`, NOMAD_TOKEN: root },
       ...(answer !== undefined && { ask: async () => answer }),
       readInput: async () => file,

@@ -18,7 +18,11 @@ test('status finds a job for a token that may not read nodes', async (t) => {
   const status = async (id: string): Promise<string> => {
     const ui = new FakeTerminal();
     const code = await dispatch(['status', '-short', id], {
-      ...{ ui, clock: systemClock, cwd: '/', signal: t.signal, stdinIsPiped: false },
+      ui,
+      clock: systemClock,
+      cwd: '/',
+      signal: t.signal,
+      stdinIsPiped: false,
       env: { NOMAD_ADDR: `http://127.0.0.1:${port}`, NOMAD_TOKEN: SecretID },
       readInput: () => assert.fail('reads no file'),
       readBytes: () => assert.fail('reads no file'),

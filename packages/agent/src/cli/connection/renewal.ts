@@ -143,7 +143,10 @@ async function verifyAndWriteContext(
   const transport = new NodeTransport({
     address,
     tls: async () => ({
-      ...{ ca, cert, key: key.reveal(), servername: serverName },
+      ca,
+      cert,
+      key: key.reveal(),
+      servername: serverName,
       allowPartialTrustChain: true,
     }),
   });

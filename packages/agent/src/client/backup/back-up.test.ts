@@ -57,7 +57,9 @@ function scene(Mode: string) {
   ];
   const during = { read: async (_signal: AbortSignal): Promise<void> => {} };
   const deps: Parameters<typeof backUpVolumes>[2] = {
-    ...{ clock, gate, runners },
+    clock,
+    gate,
+    runners,
     freezer: {
       whileFrozen: async (_files, _limit, work) => {
         steps.push('freeze');

@@ -94,13 +94,11 @@ export class ConsulReader {
     const target = new URL(`${server.address.replace(/(?<!\/)\/+$/, '')}/v1/${path}?${search}`);
     const { status, headers, body } = await fetchHttp(
       {
-        ...{
-          target,
-          signal,
-          connection: this.#pool,
-          headers: consulHeaders(this.#options, token),
-          retryStale: true,
-        },
+        target,
+        signal,
+        connection: this.#pool,
+        headers: consulHeaders(this.#options, token),
+        retryStale: true,
         timeout: {
           clock: this.#clock,
           ms: timeoutMs + (index > 0 ? waitMs * (1 + waitJitter) : 0),

@@ -47,8 +47,13 @@ test('the pause between checks follows the free space', async (t) => {
     const evictor = new Evictor(
       { allocDir: '/alloc', options: {} },
       {
-        ...{ clock, log: nullLogger, metrics: nullMetrics, conditions: new Conditions(clock) },
-        ...{ host: { ...systemHost, usage }, allocs: { runners: () => [] }, events: { add: () => {} } },
+        clock,
+        log: nullLogger,
+        metrics: nullMetrics,
+        conditions: new Conditions(clock),
+        host: { ...systemHost, usage },
+        allocs: { runners: () => [] },
+        events: { add: () => {} },
       },
     );
     await evictor.start();

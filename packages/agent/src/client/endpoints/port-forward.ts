@@ -50,7 +50,10 @@ export async function openPortSession(
   const closed = new Promise<boolean>((resolve) => socket.once('close', resolve));
   socket.on('error', () => stdout.end());
   return {
-    ...{ stdin: socket, stdout, stderr: Readable.from([]), resize: () => {} },
+    stdin: socket,
+    stdout,
+    stderr: Readable.from([]),
+    resize: () => {},
     kill: () => {
       socket.destroy();
       stdout.end();

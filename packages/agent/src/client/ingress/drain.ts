@@ -31,7 +31,11 @@ export async function awaitIngressDrain(
   if (!first || timeoutMs === 0) return;
   const { NodeID, AllocID } = first;
   const args = make(Ingress_AwaitDrained.request, {
-    ...{ Region: node.region, AuthToken: node.secretId, NodeID, AllocID, MaxQueryTime: timeoutMs * 1e6 },
+    Region: node.region,
+    AuthToken: node.secretId,
+    NodeID,
+    AllocID,
+    MaxQueryTime: timeoutMs * 1e6,
     Ports: services.map(({ Port }) => Port),
   });
   const late = new AbortController();

@@ -249,26 +249,22 @@ export class NodeIngress {
     this.#applied.atMs = this.#deps.clock.nowMs();
     const config: IngressProxyConfig = {
       listeners: usable.map(([kind, port]) => ({ kind, port, sockets: grantsOf(port).map(socketGrantName) })),
-      ...{
-        trustedProxies: options.trustedProxies,
-        proxyProtocolFrom: options.proxyProtocolFrom,
-        accessLog: options.accessLog,
-        nodeName: this.#deps.node().Name,
-        view: { ...view, Routes: routes },
-        backendsExpireAtMs: this.#applied.atMs + maxIngressRouteAgeMs,
-        agentTls: ui && { ca: ui.ca, servername: ui.servername },
-        keyPairs: KeyPairs?.Items ?? [],
-        challengeKeyPairs: await acmeTlsCertificates(view.Challenges ?? {}, this.#deps),
-      },
+      trustedProxies: options.trustedProxies,
+      proxyProtocolFrom: options.proxyProtocolFrom,
+      accessLog: options.accessLog,
+      nodeName: this.#deps.node().Name,
+      view: { ...view, Routes: routes },
+      backendsExpireAtMs: this.#applied.atMs + maxIngressRouteAgeMs,
+      agentTls: ui && { ca: ui.ca, servername: ui.servername },
+      keyPairs: KeyPairs?.Items ?? [],
+      challengeKeyPairs: await acmeTlsCertificates(view.Challenges ?? {}, this.#deps),
       mesh:
         MeshTrust && credential
           ? {
               rootsPem: (MeshTrust.Roots ?? []).map(({ CertificatePEM }) => CertificatePEM).join(''),
-              ...{
-                trustDomain: MeshTrust.TrustDomain,
-                cert: credential.leaf.CertificatePEM,
-                key: credential.keyPem,
-              },
+              trustDomain: MeshTrust.TrustDomain,
+              cert: credential.leaf.CertificatePEM,
+              key: credential.keyPem,
             }
           : undefined,
     };
@@ -304,7 +300,9 @@ export class NodeIngress {
       ([key, why]) => [key, String(why)] as const,
     );
     this.#workers.set(pid, {
-      ...{ draining: draining.map(String), connections: Number(connections), atMs },
+      draining: draining.map(String),
+      connections: Number(connections),
+      atMs,
       unreachable: Object.fromEntries(failures),
     });
     for (const [target, error] of failures)

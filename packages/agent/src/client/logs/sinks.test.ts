@@ -59,8 +59,12 @@ test('OTLP is sent as protobuf, with a time for each line', async (t) => {
   const attribute = (number: number, key: string, value: string) =>
     field(number, field(1, key), field(2, field(1, value)));
   const resource = Object.entries({
-    ...{ 'service.namespace': 's', 'service.name': 'j', 'service.instance.id': 'a' },
-    ...{ 'host.name': 'n', 'serai.group': 'g', 'serai.task': 't' },
+    'service.namespace': 's',
+    'service.name': 'j',
+    'service.instance.id': 'a',
+    'host.name': 'n',
+    'serai.group': 'g',
+    'serai.task': 't',
   }).map(([key, value]) => attribute(1, key, value));
   const records = ['09e803000000000000', '09d007000000000000'].map((time) =>
     field(

@@ -150,7 +150,10 @@ export class NodeMesh {
     this.#traffic = new NodeMeshTraffic(dependencies);
     this.#flush = new ProxyFlush(clock, () => this.#update());
     this.natives = new NativeServices({
-      ...{ rpc: dependencies.rpc, clock, region, changed: this.#changed },
+      rpc: dependencies.rpc,
+      clock,
+      region,
+      changed: this.#changed,
       state: () => this.#state,
       onTasksChanged: () => this.#onAllocsChanged(),
       count: (traffic) => {

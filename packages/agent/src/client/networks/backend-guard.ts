@@ -155,8 +155,11 @@ export class NodeAddresses implements NodeAddressFeed {
     for (let [Digest, failures] = ['', 0]; isNeeded(); ) {
       try {
         const args = make(Ingress_GetNodeAddresses.request, {
-          ...{ Region: this.#region, NodeID: node().ID, AuthToken: node().SecretID },
-          ...{ Digest, MaxQueryTime: maxAddressesWaitMs * 1e6 },
+          Region: this.#region,
+          NodeID: node().ID,
+          AuthToken: node().SecretID,
+          Digest,
+          MaxQueryTime: maxAddressesWaitMs * 1e6,
         });
         const reply = await rpc.call(Ingress_GetNodeAddresses, args, {
           signal,

@@ -58,7 +58,11 @@ function serve(base: Allocation, tasks: readonly TaskView[], env?: Record<string
       envOf: () => env,
       isRecovering: () => false,
       neverHasNetwork: () => 'none',
-      ...{ restart: unused, runScript: unused, networkOf: unused, emitEvent: unused, onCheck: unused },
+      restart: unused,
+      runScript: unused,
+      networkOf: unused,
+      emitEvent: unused,
+      onCheck: unused,
     },
     {
       clock,

@@ -191,7 +191,10 @@ export class AllocServices {
     const [stage, tasks] = [this.#served.stage(), this.#served.tasks()];
     const isRestarting = isAllocRestarting(this.#served.alloc());
     const input = (each: PlannedService): ReadinessInput => ({
-      ...{ tasks, isRestarting, task: each.task, name: each.registration.ServiceName },
+      tasks,
+      isRestarting,
+      task: each.task,
+      name: each.registration.ServiceName,
       isPublished: publicationOf(each) !== undefined,
     });
     const wanted = stage === 'draining' || stage === 'stopped' ? [] : this.#planned;

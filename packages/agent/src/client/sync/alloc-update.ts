@@ -42,7 +42,12 @@ function shortened(state: TaskState): TaskState {
       .filter((event) => kept.has(event))
       .map(({ Type, Time, FailsTask, ExitCode, Signal, DisplayMessage }) =>
         make(TaskEvent, {
-          ...{ Type, Time, FailsTask, ExitCode, Signal, Details: {} },
+          Type,
+          Time,
+          FailsTask,
+          ExitCode,
+          Signal,
+          Details: {},
           DisplayMessage: DisplayMessage.slice(0, shortMessageLength).toWellFormed(),
         }),
       ),

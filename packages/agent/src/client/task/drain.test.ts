@@ -40,11 +40,17 @@ const restart = (bench: ClientHarness, { ID }: Allocation, how: object): void =>
   void bench.call(Allocations_Restart, { AllocID: ID, ...how });
 const template = make(Template, {
   EmbeddedTmpl: '{{ range nomadService "db" }}{{ .Port }}{{ end }}',
-  ...{ DestPath: 'local/db', ChangeMode: 'restart', Perms: '0644' },
+  DestPath: 'local/db',
+  ChangeMode: 'restart',
+  Perms: '0644',
 });
 // Nothing answers the script, so the check times out.
 const failing = make(ServiceCheck, {
-  ...{ Name: 'alive', Type: 'script', Command: 'true', Interval: second, Timeout: second },
+  Name: 'alive',
+  Type: 'script',
+  Command: 'true',
+  Interval: second,
+  Timeout: second,
   CheckRestart: { Limit: 1, Grace: 0, IgnoreWarnings: false },
 });
 

@@ -9,7 +9,9 @@ import { ClientVaultConfig, sharedVaults } from '#vault';
 import { InheritedVaults } from './inherited-vaults.ts';
 
 const cluster = (name: string, address: string, tls = {}) => ({
-  ...{ name, jwtMount: 'jwt', role: '' },
+  name,
+  jwtMount: 'jwt',
+  role: '',
   server: { address, namespace: '', tls: { serverName: '', skipVerify: false, ...tls } },
   auth: {
     kind: 'token',

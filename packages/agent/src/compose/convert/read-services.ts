@@ -84,7 +84,13 @@ function serviceOf(
   const ports = portMappings(section['ports']);
   const remark = (text: string): void => void remarks.push(`${name}: ${text}`);
   return {
-    ...{ name, group: owner ?? name, section, raw, build, count, hasCount: given !== undefined },
+    name,
+    group: owner ?? name,
+    section,
+    raw,
+    build,
+    count,
+    hasCount: given !== undefined,
     restart: composeRestart(section, reading.swarm === true),
     network: networkOf(section, source.services),
     networks: [],

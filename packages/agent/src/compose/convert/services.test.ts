@@ -348,7 +348,9 @@ test('the options of a volume, a tmpfs and a bind mount are converted or reporte
   const driver = [{ options: [{ type: 'nfs', device: ':/x' }] }];
   assert.deepEqual(tasks[0]?.Config?.['mount'], [
     {
-      ...{ type: 'volume', source: 'shop_data', target: '/data' },
+      type: 'volume',
+      source: 'shop_data',
+      target: '/data',
       volume_options: [{ access_mode: 'single-node-single-writer', driver_config: driver }],
     },
     { type: 'bind', source: '/srv/nas', target: '/d' },

@@ -70,7 +70,12 @@ export async function inspectProject(
     reading.then((variable) => ({ variable })),
   );
   return {
-    ...{ ...existing, source, request, project, namespace, node },
+    ...existing,
+    source,
+    request,
+    project,
+    namespace,
+    node,
     versions: (job && (await client.value(routes.jobs.versions, ofJob)).Versions) ?? [],
     allocs: (job && (await client.value(routes.jobs.allocations, ofJob))) ?? [],
     variable: stored?.variable,

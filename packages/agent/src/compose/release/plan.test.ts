@@ -19,16 +19,14 @@ function plan(services: object, seen: object = {}): ReleasePlan {
   return planRelease({
     source: { text, files, variables: { PW: 'hunter2' } },
     request: { profiles: [], hostname: '' },
-    ...{
-      namespace: 'a',
-      versions: [],
-      allocs: [],
-      hostVolumes: [],
-      node: {},
-      volumes: 'host',
-      oversubscribes: true,
-      retagged: [],
-    },
+    namespace: 'a',
+    versions: [],
+    allocs: [],
+    hostVolumes: [],
+    node: {},
+    volumes: 'host',
+    oversubscribes: true,
+    retagged: [],
     ...seen,
   } as never);
 }

@@ -108,7 +108,9 @@ export function planRelease(
     ...stack.findings,
   ];
   return {
-    ...{ ...converted, stack, stopsFirst },
+    ...converted,
+    stack,
+    stopsFirst,
     findings: rankedFindings(findings),
     items: variableItems(stack, seen),
     pulled: [...new Set(pulled.map(({ group }) => group))],
@@ -135,14 +137,13 @@ function optionsOf(seen: Inspection): ComposeProject {
     : node.isThisMachine && node.allowsPaths === true;
   return {
     ...source,
-    ...{
-      profiles: request.profiles,
-      namespace: seen.namespace,
-      volumes,
-      earlier,
-      oversubscribes: seen.oversubscribes,
-    },
-    ...{ allowEgress: request.allowEgress, sharesData: request.sharesData },
+    profiles: request.profiles,
+    namespace: seen.namespace,
+    volumes,
+    earlier,
+    oversubscribes: seen.oversubscribes,
+    allowEgress: request.allowEgress,
+    sharesData: request.sharesData,
     ingress: request.ingress ?? meta['compose_ingress'] !== 'false',
     // A project that runs from its `image` so far keeps doing so.
     prefersBuild: request.build ?? (job ? meta['compose_build'] === 'true' : !isMigration),

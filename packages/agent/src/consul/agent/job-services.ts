@@ -71,8 +71,16 @@ export class JobServices {
     return [...this.#source.registrations.values()].flatMap(({ ID, ServiceName, Tags, Checks }) =>
       (Checks ?? []).map(({ ID: CheckID, Name, Type, Status, Output }) =>
         make(CatalogCheck, {
-          ...{ Node: this.#node, CheckID, Name, Type, Status, Output, Definition: {} },
-          ...{ ServiceID: ID, ServiceName, ServiceTags: Tags ?? [] },
+          Node: this.#node,
+          CheckID,
+          Name,
+          Type,
+          Status,
+          Output,
+          Definition: {},
+          ServiceID: ID,
+          ServiceName,
+          ServiceTags: Tags ?? [],
         }),
       ),
     );

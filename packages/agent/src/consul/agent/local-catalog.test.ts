@@ -53,7 +53,11 @@ async function stage(
   const local = new LocalCatalog(
     { ...self, path, scripts, localScripts },
     {
-      ...{ rpc, clock, log: nullLogger, random: seededRandom(1), token: async () => 'own' },
+      rpc,
+      clock,
+      log: nullLogger,
+      random: seededRandom(1),
+      token: async () => 'own',
       runProgram: async (args) => {
         ran.push(args.join(' '));
         return { exitCode: 0, output: '' };
@@ -305,7 +309,10 @@ test('the number of services, and separately of checks, is limited', async () =>
   const local = new LocalCatalog(
     { ...self, scripts: false },
     {
-      ...{ rpc: new FakeRpc(), clock: new VirtualClock(), log: nullLogger, random: seededRandom(1) },
+      rpc: new FakeRpc(),
+      clock: new VirtualClock(),
+      log: nullLogger,
+      random: seededRandom(1),
       token: async () => 'own',
       runProgram: async () => ({ exitCode: 0, output: '' }),
     },

@@ -37,12 +37,10 @@ async function waitMs(
       return [...found];
     };
     return {
-      ...{
-        resolveCname: query('CNAME'),
-        resolveNs: query('NS'),
-        resolve4: query('A'),
-        resolve6: query('AAAA'),
-      },
+      resolveCname: query('CNAME'),
+      resolveNs: query('NS'),
+      resolve4: query('A'),
+      resolve6: query('AAAA'),
       resolveTxt: async (name) => (await query('TXT')(name)).map((text) => [text]),
     };
   };

@@ -61,8 +61,11 @@ export function acmeTlsCertificates(
   const pairs = Object.entries(challenges).map(async ([path, keyAuthorization]) => {
     const [key, nowMs, Names] = [newKey(), tools.clock.nowMs(), path.split('/', 1)];
     const template = {
-      ...{ subject: { commonName: 'ACME challenge' }, publicKey: key, dnsNames: Names },
-      ...{ notBeforeMs: nowMs - backdateMs, notAfterMs: nowMs + dayMs },
+      subject: { commonName: 'ACME challenge' },
+      publicKey: key,
+      dnsNames: Names,
+      notBeforeMs: nowMs - backdateMs,
+      notAfterMs: nowMs + dayMs,
       acmeIdentifier: createHash('sha256').update(keyAuthorization).digest(),
     };
     const CertificatePEM = await signCertificate(template, { selfKey: key }, tools);

@@ -237,8 +237,16 @@ export class Front {
     const client = this.#named.size > 0 ? this.#named.get(connectionKey(socket)) : undefined;
     const address = client?.address ?? peerAddress(socket);
     const connection: Connection = {
-      ...{ socket, address, isSecure, isTrustedProxy: this.#handlers.isTrustedProxy(address) },
-      ...{ open: new Set(), isUsed: false, isLeaving: false, idleMs: 0, headerMs: 0, bytesRead: 0 },
+      socket,
+      address,
+      isSecure,
+      isTrustedProxy: this.#handlers.isTrustedProxy(address),
+      open: new Set(),
+      isUsed: false,
+      isLeaving: false,
+      idleMs: 0,
+      headerMs: 0,
+      bytesRead: 0,
     };
     this.#connections.set(socket, connection);
     socket.on('error', () => socket.destroy());

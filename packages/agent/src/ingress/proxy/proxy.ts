@@ -379,9 +379,12 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     if (usage.logged++ >= maxAccessLogRate) this.#dropped += 1;
     else
       this.#accessLog.push({
-        ...{ client: address, method: exchange.method.slice(0, 16), host: exchange.authority.slice(0, 260) },
+        client: address,
+        method: exchange.method.slice(0, 16),
+        host: exchange.authority.slice(0, 260),
         path: loggedPath(exchange.target),
-        ...{ status, duration_ms: Math.round(this.#clock.monotonicMs() - startMs) },
+        status,
+        duration_ms: Math.round(this.#clock.monotonicMs() - startMs),
         ...(route && { namespace: route.spec.Namespace, service: route.spec.Service }),
         ...(backend && { alloc_id: backend.target.AllocID }),
         ...(error !== '' && { error }),

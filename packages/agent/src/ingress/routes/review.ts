@@ -31,7 +31,11 @@ export function unservedTraefikRoutes(job: Job, settings: IngressSettings): Ingr
       .filter(({ problem, routes }) => problem !== undefined && routes.length === 0)
       .map(({ name, problem, hosts: [Host = ''] }) =>
         make(IngressRoute, {
-          ...{ Host, Path: '/', Namespace: job.Namespace, JobID: job.ID, Service: service.Name },
+          Host,
+          Path: '/',
+          Namespace: job.Namespace,
+          JobID: job.ID,
+          Service: service.Name,
           Problem: `the Traefik router ${name} is not served: ${problem}`.slice(0, 500),
         }),
       ),

@@ -41,8 +41,13 @@ export class MeshProxy implements KeptService<MeshProxyConfig> {
   readonly #listening = new Map<string, Listening>();
   readonly #tlsContexts = new Map<string, SecureContext>();
   #config: MeshProxyConfig = {
-    ...{ trustDomain: '', rootsPem: '', generation: 0 },
-    ...{ listeners: [], certificates: {}, sources: {}, endpoints: {} },
+    trustDomain: '',
+    rootsPem: '',
+    generation: 0,
+    listeners: [],
+    certificates: {},
+    sources: {},
+    endpoints: {},
   };
   #isDraining = false;
 

@@ -31,8 +31,18 @@ export class MeshTrafficTable {
     const Source = isFull && Direction === 'inbound' ? '' : source;
     const key = `${Direction} ${Source} ${Destination}`;
     const counters = peers.get(key) ?? {
-      ...{ Direction, Source, Destination, Connections: 0, Open: 0, Denied: 0, Failed: 0 },
-      ...{ BytesSent: 0, BytesReceived: 0, LastError: '', LastErrorMs: 0, LastAddress: '' },
+      Direction,
+      Source,
+      Destination,
+      Connections: 0,
+      Open: 0,
+      Denied: 0,
+      Failed: 0,
+      BytesSent: 0,
+      BytesReceived: 0,
+      LastError: '',
+      LastErrorMs: 0,
+      LastAddress: '',
     };
     peers.set(key, counters);
     return counters;

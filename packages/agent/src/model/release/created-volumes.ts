@@ -73,8 +73,13 @@ function imageVolume({ Namespace }: Job, identity: readonly string[]): VolumeReq
   const words = [...new Set(identity)].join('-').replace(/[^\w.]+/g, '-');
   const Name = `${words.slice(0, 80)}-${hash32(JSON.stringify(identity)).toString(16).padStart(8, '0')}`;
   return make(VolumeRequest, {
-    ...{ Name, Type: 'host', Source: `${Namespace}/${Name}`, AccessMode: singleWriterMode },
-    ...{ PerAlloc: true, Create: true, FromImage: true },
+    Name,
+    Type: 'host',
+    Source: `${Namespace}/${Name}`,
+    AccessMode: singleWriterMode,
+    PerAlloc: true,
+    Create: true,
+    FromImage: true,
   });
 }
 

@@ -33,9 +33,15 @@ async function memberOn(t: TestContext, { servers = [] as string[], hasIpv6 = fa
   const member = new ClusterMember(
     { directory, port: 4651, bridge: 'nomad', dynamicPorts: [20_000, 32_000] },
     {
-      ...{ machine: machine as unknown as NetworkHost, clock: new VirtualClock(), log: nullLogger },
-      ...{ nodeId: () => 'n1', privateKey: () => '', servers: async () => servers },
-      ...{ networks: () => [record as NetworkRecord], admit: async () => {}, setZones: () => {} },
+      machine: machine as unknown as NetworkHost,
+      clock: new VirtualClock(),
+      log: nullLogger,
+      nodeId: () => 'n1',
+      privateKey: () => '',
+      servers: async () => servers,
+      networks: () => [record as NetworkRecord],
+      admit: async () => {},
+      setZones: () => {},
     },
   );
   /** Applies a view, and returns what the member did to the host. */

@@ -170,7 +170,9 @@ export class ClusterMember {
     });
     return Array.from(Map.groupBy(faults, ({ id }) => id).values()).flatMap((same) =>
       same.slice(0, 1).map(({ id, what, fix }) => ({
-        ...({ kind: 'operation', id, fix } as const),
+        kind: 'operation' as const,
+        id,
+        fix,
         what: `cluster network: ${what}${same.length > 1 ? ` (and ${same.length - 1} more; see "serai network status")` : ''}`,
       })),
     );

@@ -7,7 +7,12 @@ import { describePath, planTunnel } from './paths.ts';
 
 const peer = (Name: string, block: number, Relay = false): NetworkPeer =>
   make(NetworkPeer, {
-    ...{ NodeID: Name, Name, PublicKey: Name, Relay, Up: true, Blocks: [`10.56.${block}.0/26`] },
+    NodeID: Name,
+    Name,
+    PublicKey: Name,
+    Relay,
+    Up: true,
+    Blocks: [`10.56.${block}.0/26`],
     Endpoints: [`192.168.1.${block}:4651`, `192.0.2.${block}:4651`],
   });
 const [self, relay, other] = [peer('a', 1), peer('server', 2, true), peer('b', 3)];
@@ -60,8 +65,10 @@ test('a lowered MTU also applies to relayed peers, spares the probes, and recove
     return [monitor.reports().map(({ MTU }) => MTU), Object.fromEntries(narrow)];
   };
   const routes = (mtu: number) => ({
-    ...{ '10.56.2.0/26': mtu, '10.56.2.2/32': 1_380 },
-    ...{ '10.56.3.0/26': mtu, '10.56.3.2/32': 1_380 },
+    '10.56.2.0/26': mtu,
+    '10.56.2.2/32': 1_380,
+    '10.56.3.0/26': mtu,
+    '10.56.3.2/32': 1_380,
   });
   monitor.track(self, peers);
   assert.deepEqual(await settle(), [[1_200, 0], routes(1_200)]);

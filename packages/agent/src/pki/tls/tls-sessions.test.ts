@@ -74,7 +74,11 @@ test('a connection whose handshake began before the change is drained as soon as
 test('a revoked connection that can finish its responses is closed after the grace period', async () => {
   const { clock, sessions, events } = stage();
   sessions.track({
-    ...{ encrypted: true, peer: peer('a'), generation: 1, kind: 'http', remote: 'a' },
+    encrypted: true,
+    peer: peer('a'),
+    generation: 1,
+    kind: 'http',
+    remote: 'a',
     drain: () => {},
     finish: () => events.push('finish'),
     destroy: () => events.push('cut'),

@@ -134,7 +134,12 @@ function sortByNode(
     migrate: without(migrate, stopped),
     disconnecting: without(disconnecting, stopped),
     absent: without(absent, stopped),
-    ...{ lost, canaries, lostLater: [], failedCanaries: [], rescheduleNow: [], rescheduleLater: [] },
+    lost,
+    canaries,
+    lostLater: [],
+    failedCanaries: [],
+    rescheduleNow: [],
+    rescheduleLater: [],
   };
 }
 

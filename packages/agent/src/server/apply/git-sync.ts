@@ -86,9 +86,16 @@ export class GitSourceSync {
     const { Password, SSHKey, Token, Seed } = openGitSecrets(keyring, source);
     const progress = this.#progressOf(source);
     const request = {
-      ...{ url: source.URL, branch: source.Branch, path: source.Path, signers: source.Signers },
-      ...{ username: source.Username, password: Password, caCertPem: source.CACertPEM },
-      ...{ sshKey: SSHKey, knownHosts: source.KnownHosts, knownCommit: progress.parsed?.commit ?? '' },
+      url: source.URL,
+      branch: source.Branch,
+      path: source.Path,
+      signers: source.Signers,
+      username: source.Username,
+      password: Password,
+      caCertPem: source.CACertPEM,
+      sshKey: SSHKey,
+      knownHosts: source.KnownHosts,
+      knownCommit: progress.parsed?.commit ?? '',
       appliedCommit: source.AppliedCommit,
       seed: Seed || Token,
     };

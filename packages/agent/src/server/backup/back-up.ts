@@ -138,7 +138,8 @@ async function recordBackup(
         Expired: [...stored.Expired, ...expired.map(({ ID }) => ID)],
         Spec: tx.hostVolume(row.ID) ?? stored.Spec,
         CleanedMs: stored.CleanedMs || nowMs,
-        ...{ Error: '', FailingSinceMs: 0 },
+        Error: '',
+        FailingSinceMs: 0,
       };
     });
   });

@@ -135,7 +135,13 @@ function overviewOf(state: StateReader, guard: AccessGuard, wanted: string): Bac
 function viewOf(state: StateReader, source: Source): BackupSource {
   const { ID, Kind, Namespace, Name, Repository, Backups, Copies, RepositoryError, VerifiedMs } = source.row;
   return {
-    ...{ ID, Kind, Namespace, Name, Repository, Backups, RepositoryError },
+    ID,
+    Kind,
+    Namespace,
+    Name,
+    Repository,
+    Backups,
+    RepositoryError,
     // The others are remembered only in case their machine returns.
     Copies: Copies.filter(({ NodeID }) => state.node(NodeID)),
     NodeID: source.nodeId,

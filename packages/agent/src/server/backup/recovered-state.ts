@@ -78,7 +78,9 @@ export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): N
   for (const { ID } of [...tx.list('backupOperations')]) tx.delete('backupOperations', ID);
   for (const row of [...tx.list('backupSources')])
     updateBackupSource(tx, row, ({ Pinned, Backups, NodeID }) => ({
-      ...{ HeldBy: '', Error: '', FailingSinceMs: 0 },
+      HeldBy: '',
+      Error: '',
+      FailingSinceMs: 0,
       // Its job must wait for the data, instead of starting on an empty Docker volume.
       Pinned: Pinned || (Backups.length > 0 && lost.some(({ ID }) => ID === NodeID)),
     }));

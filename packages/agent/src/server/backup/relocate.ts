@@ -88,7 +88,8 @@ async function begin(run: OperationRun, node: Node, arrival: Arrival): Promise<T
       MustBeNew: kind === 'docker' && !wasHere && !replaces,
     },
     {
-      ...{ context, signal },
+      context,
+      signal,
       onProgress: (progress) => run.report(labelOf(row), progress),
       onWaiting: () =>
         run.report(`node ${node.Name}`, {

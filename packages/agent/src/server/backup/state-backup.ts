@@ -43,7 +43,9 @@ export async function backUpState(
       Volumes: [...store.snapshot().list('backupSources')]
         .filter(({ Kind, Backups }) => Kind !== 'state' && Backups.length > 0)
         .map(({ Namespace, Name, Repository, Backups }) => ({
-          ...{ Namespace, Name, Repository },
+          Namespace,
+          Name,
+          Repository,
           Snapshots: Backups.map(({ ID }) => ID),
         })),
     };

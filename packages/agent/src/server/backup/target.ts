@@ -205,7 +205,8 @@ function keepHeldRecords(tx: Tx, { index, snapshots }: Held, isSame: boolean): v
       Repository: ids || row.Kind === 'state' ? row.Repository : '',
       Backups: row.Backups.filter(({ ID }) => ids?.includes(ID)),
       Expired: row.Expired.filter((id) => ids?.includes(id)),
-      ...{ RepositoryError: '', VerifiedMs: 0 },
+      RepositoryError: '',
+      VerifiedMs: 0,
     }));
   }
 }

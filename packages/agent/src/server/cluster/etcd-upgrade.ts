@@ -93,8 +93,10 @@ async function etcdStatus(context: ClusterContext, signal: AbortSignal): Promise
   );
   const Steps = planEtcdUpgrade(
     Servers.map((each) => ({
-      ...{ name: each.Name, version: each.Version },
-      ...{ isBundled: each.IsBundled, bundled: each.Bundled ?? [] },
+      name: each.Name,
+      version: each.Version,
+      isBundled: each.IsBundled,
+      bundled: each.Bundled ?? [],
     })),
   ).map(({ name, from, to }) => ({ Server: name, From: from, To: to }));
   const members = (await context.stateMembers?.list()) ?? [];

@@ -9,8 +9,13 @@ import type { Peer } from './peers.ts';
 import { ServerReports } from './server-reports.ts';
 
 const peer: Peer = {
-  ...{ id: 'b', name: 'b.global', region: 'global', datacenter: 'dc1' },
-  ...{ address: 'b', status: 'alive', build: '' },
+  id: 'b',
+  name: 'b.global',
+  region: 'global',
+  datacenter: 'dc1',
+  address: 'b',
+  status: 'alive',
+  build: '',
 };
 
 test("another server's conditions are collected, and its silence is noticed before gossip does", async (t) => {
@@ -24,7 +29,10 @@ test("another server's conditions are collected, and its silence is noticed befo
   const reports = new ServerReports(
     { id: 'a', name: 'a.global' },
     {
-      ...{ engine: { shared: true }, calls: { to: () => rpc }, clock, log: nullLogger },
+      engine: { shared: true },
+      calls: { to: () => rpc },
+      clock,
+      log: nullLogger,
       servers: { members: [peer], stableSince: () => '', contact: { known: undefined, onReport: () => {} } },
       conditions: new Conditions(clock),
     },

@@ -92,7 +92,15 @@ async function setUp(t: TestContext, { acls = true } = {}) {
   const policy = async (Name: string, Rules: string) =>
     (await apply({ Policy: make(CatalogPolicy, { Name, Rules }) })).Policy;
   return {
-    ...{ cluster, root, node, call, register, red, blue, apply, policy },
+    cluster,
+    root,
+    node,
+    call,
+    register,
+    red,
+    blue,
+    apply,
+    policy,
     token: async (rules: string) => {
       const Policies = [{ ID: '', Name: must(await policy('agent', rules), 'policy').Name }];
       return must((await apply({ Token: make(CatalogToken, { Policies }) })).Token, 'token');

@@ -167,15 +167,20 @@ async function recordFailure(
     const now = tx.get('ingressCertificates', row.ID) ?? row;
     const failures = (hasEnded ? now.Failures : now.Refusals) + 1;
     const delayMs = acmeRetryDelayMs({
-      ...{ failures, wasOrdered: hasEnded, hasOtherChallenge: outcome === 'invalid' && types.length > 1 },
+      failures,
+      wasOrdered: hasEnded,
+      hasOtherChallenge: outcome === 'invalid' && types.length > 1,
       retryAfterMs: error instanceof AcmeError ? error.retryAfterMs : 0,
       remainingMs: row.Directory === host.directory ? row.NotAfterMs - nowMs : 0,
     });
     if (hasEnded) dropIngressOrder(tx, row.ID);
     updateIngressCertificate(tx, row.ID, {
       ...(hasEnded ? { Failures: failures, Refusals: 0, Challenge: '' } : { Refusals: failures }),
-      ...{ Problem, ChallengeProblems: problems, NextChallenge: nextChallenge(row, attempt) },
-      ...{ RetryAtMs: nowMs + delayMs, FailingSinceMs: now.FailingSinceMs || nowMs },
+      Problem,
+      ChallengeProblems: problems,
+      NextChallenge: nextChallenge(row, attempt),
+      RetryAtMs: nowMs + delayMs,
+      FailingSinceMs: now.FailingSinceMs || nowMs,
     });
   });
 }

@@ -78,7 +78,10 @@ export function secureHosts(
     const directory = insistsOnLocal || isPrivateHost(Host) ? '' : Settings.ACMEDirectory;
     const needsDns = directory !== '' && Host.startsWith('*.') && !canPublishDnsRecords(Settings);
     hosts.set(Host, {
-      ...{ namespace, directory, insistsOnLocal, ...alone },
+      namespace,
+      directory,
+      insistsOnLocal,
+      ...alone,
       supplied: insistsOnLocal ? undefined : (supplied.get(Host) ?? supplied.get(wildcardOfHost(Host))),
       obstacle: needsDns
         ? 'a wildcard needs the DNS-01 challenge: run "serai ingress configure" with -dns-provider or -dns-hook, or supply a certificate'

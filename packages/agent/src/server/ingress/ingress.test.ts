@@ -91,7 +91,10 @@ async function start(t: TestContext) {
   const served = async (): Promise<string> =>
     ((await view()).View.Routes ?? []).map((route) => `${route.Namespace} ${route.Host}`).join();
   return {
-    ...{ cluster, id, view, eventually },
+    cluster,
+    id,
+    view,
+    eventually,
     submit: (job: Job) => cluster.register(job, { Namespace: job.Namespace }),
     serves: (routes: string) => eventually(async () => (await served()) === routes),
     configure: (Change: IngressSettingsChange) => cluster.call(Ingress_Configure, { Change }),

@@ -86,7 +86,13 @@ async function start(t: TestContext, change: IngressSettingsChange = { TraefikTa
     return service;
   };
   return {
-    ...{ cluster, NodeID, configure, view, find, route, run },
+    cluster,
+    NodeID,
+    configure,
+    view,
+    find,
+    route,
+    run,
     plan: async (Job: Job) => (await cluster.call(Job_Plan, { Job, Namespace: Job.Namespace })).Warnings,
     status: async () => (await cluster.call(Ingress_Status, { Namespace: '*' })).Status.Routes ?? [],
     issues: async () =>

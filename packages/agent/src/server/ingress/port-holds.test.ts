@@ -81,7 +81,14 @@ async function afterPurge(t: TestContext) {
     await cluster.advance(5_000, 1_000);
   };
   return {
-    ...{ cluster, red, blue, edge, placed, view, stale, report },
+    cluster,
+    red,
+    blue,
+    edge,
+    placed,
+    view,
+    stale,
+    report,
     takePort: (who: typeof red) => run(who, { ReservedPorts: [make(Port, { Label: 'web', Value })] }),
     collect: () => cluster.call(System_GarbageCollect, root),
   };

@@ -63,7 +63,9 @@ export async function releaseIngressPorts(context: IngressContext, signal: Abort
         });
     if (unused.length > 0) continue;
     await store.blockingQuery({
-      ...{ minIndex: state.index, maxWaitMs: idleMs, signal },
+      minIndex: state.index,
+      maxWaitMs: idleMs,
+      signal,
       run: (snapshot, watch) => {
         ingressRoutes(snapshot, watch);
         for (const { service } of ingressCanaries(snapshot, watch))

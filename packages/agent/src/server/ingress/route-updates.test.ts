@@ -20,8 +20,13 @@ import { mockJob, mockRegistration, mockService, mockTask, mockTaskGroup, TestCl
 
 const tagsOf = (text: string): string[] => text.split(' ').map((tag) => `ingress.${tag}`);
 const Update = make(UpdateStrategy, {
-  ...{ Canary: 1, MaxParallel: 1, HealthCheck: 'checks', Stagger: 30e9 },
-  ...{ MinHealthyTime: 1e9, HealthyDeadline: 300e9, ProgressDeadline: 600e9 },
+  Canary: 1,
+  MaxParallel: 1,
+  HealthCheck: 'checks',
+  Stagger: 30e9,
+  MinHealthyTime: 1e9,
+  HealthyDeadline: 300e9,
+  ProgressDeadline: 600e9,
 });
 
 function jobWith(services: readonly string[], release = '1', ID = 'app'): Job {

@@ -21,7 +21,16 @@ export function logSearchEndpoint(context: AskNodesContext): Endpoint {
     const namespace = state.namespace(Namespace);
     if (!namespace) throw new AppError('not-found', `namespace ${JSON.stringify(Namespace)} not found`);
     const query = make(ClientLogs_Search.request, {
-      ...{ JobID, Group, Task, Stream, Text, SinceMs, UntilMs, Cursor, Limit, Namespace },
+      JobID,
+      Group,
+      Task,
+      Stream,
+      Text,
+      SinceMs,
+      UntilMs,
+      Cursor,
+      Limit,
+      Namespace,
       NamespaceCreateIndex: namespace.CreateIndex,
       Region: context.options.region,
     });

@@ -82,8 +82,15 @@ test("each instance follows its own job version's mesh_allow", async (t) => {
       'allocation',
     );
     const registration = make(ServiceRegistration, {
-      ...{ ID: alloc.ID, ServiceName: 'api-sidecar-proxy', Namespace: 'default', NodeID, Datacenter: 'dc1' },
-      ...{ JobID: 'app', AllocID: alloc.ID, Address: '10.0.0.1', Port: 20_000 },
+      ID: alloc.ID,
+      ServiceName: 'api-sidecar-proxy',
+      Namespace: 'default',
+      NodeID,
+      Datacenter: 'dc1',
+      JobID: 'app',
+      AllocID: alloc.ID,
+      Address: '10.0.0.1',
+      Port: 20_000,
       Mesh: { Service: 'api', ServiceID: '', Native: false },
     });
     await call(ServiceRegistration_Upsert, { ...asNode, Services: [registration] });

@@ -107,7 +107,9 @@ test('the tags of job versions are kept', async (t) => {
   const own = await TestCluster.start(t);
   const version = (Version: number, Name: string) => ({
     ...mockJob({ ID: 'web' }),
-    ...{ Version, CreateIndex: 1, VersionTag: { Name, Description: '', TaggedTime: 1 } },
+    Version,
+    CreateIndex: 1,
+    VersionTag: { Name, Description: '', TaggedTime: 1 },
   });
   await send(own, [
     ['cluster', { Region: 'global', Index: 5_000 }],

@@ -25,7 +25,12 @@ export function peerOf(state: StateReader, nodeId: string): NetworkPeer | undefi
   if (!row || !node || !isNetworkMember(state, row)) return undefined;
   const { PublicKey, Blocks, Relay, Endpoints, Observed } = row;
   return {
-    ...{ NodeID: nodeId, Name: node.Name, PublicKey, Blocks, Relay, Up: node.Status === 'ready' },
+    NodeID: nodeId,
+    Name: node.Name,
+    PublicKey,
+    Blocks,
+    Relay,
+    Up: node.Status === 'ready',
     Endpoints: [...new Set([...Endpoints, Observed])].filter((each) => each !== ''),
     Ingress: node.Attributes?.[ingressNodeAttribute] === 'true',
   };
@@ -46,7 +51,12 @@ export function endpointOf(
   const names = alloc.DesiredTransition.AwaitsDump ? [] : namesOf(row);
   const hasIntentions = state.count('meshIntentions') > 0;
   return {
-    ...{ Address, AllocID, Namespace: namespace, NodeID, Networks, Services },
+    Address,
+    AllocID,
+    Namespace: namespace,
+    NodeID,
+    Networks,
+    Services,
     Names: names,
     ...servedNames(state, row),
     Index: allocIndex(alloc.Name),

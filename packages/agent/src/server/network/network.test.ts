@@ -267,7 +267,10 @@ test('aliases change in place, unless a node must interpolate one', async () => 
       upsertJob(tx, { job: version(aliases), submission: null, evals: [], trackedVersions: 6 }),
     );
     const result = {
-      ...{ nodeUpdate: new Map(), nodePreemptions: new Map(), deployment: null, deploymentUpdates: [] },
+      nodeUpdate: new Map(),
+      nodePreemptions: new Map(),
+      deployment: null,
+      deploymentUpdates: [],
       nodeAllocation: new Map([['n1', [{ ...alloc, Job: job }]]]),
     };
     state.write((tx) => upsertPlanResults(tx, { result, job, evalId: '', nowNs: 2 }));

@@ -62,7 +62,11 @@ export function networkStatus(state: StateReader): NetworkStatus {
   return {
     Range: plannedNetworkRange(state),
     Nodes: Array.from(peers.values(), ({ NodeID: ID, Name, Blocks, PublicKey, Relay }) => ({
-      ...{ ID, Name, PublicKey, Relay, Address: nodeAddressesOf(Blocks).node },
+      ID,
+      Name,
+      PublicKey,
+      Relay,
+      Address: nodeAddressesOf(Blocks).node,
       Allocations: state.byIndex('networkAddresses', 'node', ID).filter((row) => isAddressInUse(state, row))
         .length,
     })).sort((a, b) => a.Name.localeCompare(b.Name)),

@@ -54,9 +54,16 @@ function toApi(
   started: ReadonlySet<string>,
 ): RebalanceGroup {
   return {
-    ...{ Namespace: job.Namespace, JobID: job.ID, Group: group.Name, Status: status, Reason: reason },
+    Namespace: job.Namespace,
+    JobID: job.ID,
+    Group: group.Name,
+    Status: status,
+    Reason: reason,
     Moves: moves.map(({ alloc: { ID: AllocID, Name, NodeName: From }, to }) => ({
-      ...{ AllocID, Name, From, To: to.Name },
+      AllocID,
+      Name,
+      From,
+      To: to.Name,
       Started: started.has(AllocID),
     })),
   };

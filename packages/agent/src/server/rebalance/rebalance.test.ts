@@ -47,7 +47,10 @@ async function start(t: TestContext, job: Job, nodes: readonly Partial<Node>[] =
   await cluster.settle();
   const groups = async () => (await cluster.call(Rebalance_Plan, { Namespace: '*' })).Groups ?? [];
   return {
-    ...{ cluster, first, second, groups },
+    cluster,
+    first,
+    second,
+    groups,
     plan: async () =>
       (await groups()).map(({ Status, Reason }) => (Reason ? `${Status}: ${Reason}` : Status)),
     /** Returns the number of moves that it started. */

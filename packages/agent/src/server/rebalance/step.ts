@@ -34,7 +34,10 @@ function markMoves(tx: Tx, plan: readonly GroupPlan[], stamp: Stamp): Set<string
     for (const { alloc, to } of dueMoves(tx, each)) {
       jobs.add(each.job);
       transitions.set(alloc.ID, {
-        ...{ Migrate: true, Reschedule: null, ForceReschedule: null, NoShutdownDelay: null },
+        Migrate: true,
+        Reschedule: null,
+        ForceReschedule: null,
+        NoShutdownDelay: null,
         Surge: Boolean(each.group.Migrate?.Surge),
         MoveTo: to.ID,
       });

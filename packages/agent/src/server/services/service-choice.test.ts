@@ -67,7 +67,10 @@ test('the selection matches that of Nomad 1.11.3 for the same instances', () => 
       ServiceName: 'svc',
       Tags: ['t1'],
     }),
-    ...{ AllocID, Port, Namespace: 'default', Address: '127.0.0.1' },
+    AllocID,
+    Port,
+    Namespace: 'default',
+    Address: '127.0.0.1',
   }));
   assert.deepEqual(
     ['k1', 'k2', 'k3', 'k4', 'k5'].map((key) =>

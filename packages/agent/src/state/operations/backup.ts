@@ -30,8 +30,19 @@ export function newBackupSource(
 ): BackupSourceRow {
   return {
     ...identity,
-    ...{ Spec: null, Repository: '', Backups: [], Expired: [], Copies: [], Error: '', RepositoryError: '' },
-    ...{ FailingSinceMs: 0, VerifiedMs: 0, CleanedMs: 0, HeldBy: '', Pinned: false, AwaitsDump: false },
+    Spec: null,
+    Repository: '',
+    Backups: [],
+    Expired: [],
+    Copies: [],
+    Error: '',
+    RepositoryError: '',
+    FailingSinceMs: 0,
+    VerifiedMs: 0,
+    CleanedMs: 0,
+    HeldBy: '',
+    Pinned: false,
+    AwaitsDump: false,
     ModifyIndex: 0,
   };
 }

@@ -314,8 +314,12 @@ export function attachToNetwork(tx: Tx, alloc: Allocation, attachment: NetworkAt
   // The node may not have seen an in-place update yet.
   const aliases = literalAliasesOf(group) ?? attachment.aliases;
   const row: NetworkAddressRow = {
-    ...{ AllocID, Namespace, NodeID, Networks: namedNetworksOf(group) },
-    ...{ Services: cleanNames(attachment.services), Aliases: cleanNames(aliases) },
+    AllocID,
+    Namespace,
+    NodeID,
+    Networks: namedNetworksOf(group),
+    Services: cleanNames(attachment.services),
+    Aliases: cleanNames(aliases),
     Address: known?.Address ?? freeAddress(tx, member, { ...attachment, Namespace }),
     CreateIndex: known?.CreateIndex ?? tx.index,
   };

@@ -27,10 +27,18 @@ const service = {
 };
 
 const consulConfig = (place: Place, members: Members, share: string): object => ({
-  ...{ server: true, bootstrap_expect: members.length, node_name: place.name, data_dir: '/var/lib/consul' },
-  ...{ bind_addr: place.address, disable_update_check: true, encrypt: gossipKey, primary_datacenter: 'dc1' },
+  server: true,
+  bootstrap_expect: members.length,
+  node_name: place.name,
+  data_dir: '/var/lib/consul',
+  bind_addr: place.address,
+  disable_update_check: true,
+  encrypt: gossipKey,
+  primary_datacenter: 'dc1',
   retry_join: members.filter((each) => each !== place).map(({ address }) => address),
-  ...{ verify_incoming: true, verify_outgoing: true, verify_server_hostname: true },
+  verify_incoming: true,
+  verify_outgoing: true,
+  verify_server_hostname: true,
   ca_file: `${share}/consul-agent-ca.pem`,
   cert_file: `${share}/dc1-server-consul-0.pem`,
   key_file: `${share}/dc1-server-consul-0-key.pem`,

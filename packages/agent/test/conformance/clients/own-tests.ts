@@ -116,8 +116,12 @@ async function said(
   const path = `${join(directory, 'bin')}:/usr/sbin:/usr/bin:/sbin:/bin`;
   const env = { HOME: directory, TMPDIR: directory, PATH: path };
   const { stdout } = await run('unshare', all, {
-    ...{ cwd: join(directory, 'source'), env, maxBuffer: outputBytes },
-    ...{ timeout: limitMs, killSignal: 'SIGKILL', ...(signal ? { signal } : {}) },
+    cwd: join(directory, 'source'),
+    env,
+    maxBuffer: outputBytes,
+    timeout: limitMs,
+    killSignal: 'SIGKILL',
+    ...(signal ? { signal } : {}),
   }).catch((error: { stdout?: string }) => ({ stdout: `${error.stdout ?? ''}` }));
   return stdout;
 }

@@ -64,7 +64,10 @@ function render(text: string): Facts {
     denied: [],
   }).render({
     recall: (of) => ({ value: dataOf(of), last: dataOf(of) }),
-    ...{ namespace: 'default', region: 'global', env: templateEnv, nowMs: Date.now() },
+    namespace: 'default',
+    region: 'global',
+    env: templateEnv,
+    nowMs: Date.now(),
     sockaddr: (template) => renderSockaddrTemplate(template, systemNetwork()),
     nextBytes: (count) => new Uint8Array(count),
   });
@@ -104,9 +107,15 @@ async function download(artifact: object, root: string): Promise<Facts> {
   await allocDir.build(['t']);
   const paths = allocDir.taskPaths('t');
   const context = {
-    ...{ allocDir, paths, driver: new FakeDriver(), node: make(Node, {}), region: 'global' },
+    allocDir,
+    paths,
+    driver: new FakeDriver(),
+    node: make(Node, {}),
+    region: 'global',
     job: {},
-    ...{ alloc: { Namespace: 'default' }, signal: new AbortController().signal, emit: () => {} },
+    alloc: { Namespace: 'default' },
+    signal: new AbortController().signal,
+    emit: () => {},
     task: mockTask({ Name: 't', Artifacts: [decode(TaskArtifact, artifact)] }),
   } as unknown as TaskContext;
   const env = { NOMAD_TASK_NAME: 't', NOMAD_TASK_DIR: paths.localDir, NOMAD_ALLOC_DIR: paths.sharedDir };

@@ -52,8 +52,11 @@ spawn(program, ['agent', '-config', '/run/nomad.hcl'], { stdio: ['ignore', log, 
 
 const http = httpOn(4646);
 const pool = new ConnectionPool(clientPool, {
-  ...{ clock: systemClock, log: nullLogger, metrics: nullMetrics },
-  ...{ dial: tcpDial(systemClock), reverse: new Router() },
+  clock: systemClock,
+  log: nullLogger,
+  metrics: nullMetrics,
+  dial: tcpDial(systemClock),
+  reverse: new Router(),
 });
 
 async function idle(): Promise<void> {

@@ -31,9 +31,15 @@ function equippedNode(datacenter: string): Node {
   return largeNode(datacenter, 'a', {
     Attributes: {
       ...Object.fromEntries(versions.map((name) => [name, '1.20.0'])),
-      ...{ 'driver.docker': '1', 'driver.podman': '1', 'consul.connect': 'true', 'consul.grpc': '8502' },
-      ...{ 'consul.dns.port': '8600', 'os.signals': 'SIGHUP,SIGUSR1', 'mesh.builtin': 'true' },
-      ...{ 'plugins.secrets.nomad.version': '1.0.0', 'plugins.secrets.vault.version': '1.0.0' },
+      'driver.docker': '1',
+      'driver.podman': '1',
+      'consul.connect': 'true',
+      'consul.grpc': '8502',
+      'consul.dns.port': '8600',
+      'os.signals': 'SIGHUP,SIGUSR1',
+      'mesh.builtin': 'true',
+      'plugins.secrets.nomad.version': '1.0.0',
+      'plugins.secrets.vault.version': '1.0.0',
     },
     Drivers: { docker: driver, podman: driver },
     HostVolumes: Object.fromEntries(volumes),

@@ -125,8 +125,10 @@ const constraints = {
 
 /** Breaks ties between the nodes, which both products would break at random. */
 const affinities = Object.entries({ a: 100, b: 23, c: -59 }).map(([RTarget, Weight]) => ({
-  ...{ LTarget: '${meta.name}', Operand: '=' },
-  ...{ RTarget, Weight },
+  LTarget: '${meta.name}',
+  Operand: '=',
+  RTarget,
+  Weight,
 }));
 
 /** Returns the job file of a spec. The job runs in the datacenter of its own name. */
@@ -139,16 +141,23 @@ export function jobOf(name: string, spec: Spec): Input<JobSpec> {
     ProgressDeadline: spec.failFast ? 0 : 2 * hour,
   };
   const ReschedulePolicy = {
-    ...{ Attempts: spec.attempts ?? 0, Unlimited: false, Interval: 24 * hour },
-    ...{ DelayFunction: 'constant', Delay: spec.longDelay ? 2 * hour : 5 * second },
+    Attempts: spec.attempts ?? 0,
+    Unlimited: false,
+    Interval: 24 * hour,
+    DelayFunction: 'constant',
+    Delay: spec.longDelay ? 2 * hour : 5 * second,
   };
   const task = {
-    ...{ Name: 't', Driver: 'raw_exec', Config: { command: '/bin/true' } },
+    Name: 't',
+    Driver: 'raw_exec',
+    Config: { command: '/bin/true' },
     Env: { RELEASE: String(spec.env ?? 0), BEHAVIOR: spec.behavior ?? 'run' },
     KillTimeout: (5 + (spec.killTimeout ?? 0)) * second,
   };
   const group = {
-    ...{ Name: 'g', Count: spec.count, Tasks: [task] },
+    Name: 'g',
+    Count: spec.count,
+    Tasks: [task],
     Constraints: constraints[spec.constraint ?? 'none'],
     ...(!isPerNode(spec) && { ReschedulePolicy, Affinities: affinities }),
   };

@@ -38,7 +38,10 @@ export function largeNode(datacenter: string, name: string, more: Partial<Node> 
   const random = seededRandom(`${datacenter}/${name}`);
   const { Attributes } = mockNode();
   return mockNode({
-    ...{ ID: random.uuid(), SecretID: random.uuid(), Name: name, Datacenter: datacenter },
+    ID: random.uuid(),
+    SecretID: random.uuid(),
+    Name: name,
+    Datacenter: datacenter,
     Status: 'initializing',
     Meta: { name, rack: name === 'c' ? 'r2' : 'r1' },
     NodeResources: mockNodeResources({

@@ -122,8 +122,15 @@ test('lists and reports contain only what the caller may read', async (t) => {
     const Namespace = 'other';
     tx.put('gitSources', gitSource({ Name: `${canary}-source`, Namespace, Paused: true }));
     tx.put('images', {
-      ...{ Namespace, ID: 'sha256:1', Names: [], LastName: `${canary}:1`, Platform: 'files', Blobs: [] },
-      ...{ ModifyTime: 0, CreateIndex: tx.index, ModifyIndex: tx.index },
+      Namespace,
+      ID: 'sha256:1',
+      Names: [],
+      LastName: `${canary}:1`,
+      Platform: 'files',
+      Blobs: [],
+      ModifyTime: 0,
+      CreateIndex: tx.index,
+      ModifyIndex: tx.index,
     });
     const Periodic = api.make(api.PeriodicConfig, { Enabled: true, SpecType: 'cron', Spec: '0 0 * * *' });
     tx.put('jobs', mockBatchJob({ Namespace, ID: `${canary}-nightly`, Periodic }));
@@ -173,10 +180,25 @@ test('searches and variables reveal only what the caller may read', async (t) =>
 });
 
 const certificate = (ID: string, fields: Partial<IngressCertificateRow>): IngressCertificateRow => ({
-  ...{ ID, Source: 'local', Directory: '', Names: [], CertificatePEM: '', SealedKey: '', Serial: '01' },
-  ...{ NotBeforeMs: 0, NotAfterMs: Date.UTC(2100, 0), RenewAtMs: 0, CheckAtMs: 0, RetryAtMs: 0 },
-  ...{ Failures: 0, Refusals: 0, Problem: '', FailingSinceMs: 0, Challenge: '' },
-  ...{ CreateIndex: 1, ModifyIndex: 1 },
+  ID,
+  Source: 'local',
+  Directory: '',
+  Names: [],
+  CertificatePEM: '',
+  SealedKey: '',
+  Serial: '01',
+  NotBeforeMs: 0,
+  NotAfterMs: Date.UTC(2100, 0),
+  RenewAtMs: 0,
+  CheckAtMs: 0,
+  RetryAtMs: 0,
+  Failures: 0,
+  Refusals: 0,
+  Problem: '',
+  FailingSinceMs: 0,
+  Challenge: '',
+  CreateIndex: 1,
+  ModifyIndex: 1,
   ...fields,
 });
 const UIHost = 'ui.example.com';
@@ -200,9 +222,25 @@ test('the ingress status contains only the routes, certificates and nodes that t
 });
 
 const callInOther = (operation: string, object: string, time: string): LoggedCall => ({
-  ...{ id: operation, time, operation, object, namespace: 'other', status: 200, error: '' },
-  ...{ stage: '', accessorId: '', name: '', certificate: '', address: '', verb: '', endpoint: '' },
-  ...{ capability: '', job: '', program: '', explanationId: '', rights: [] },
+  id: operation,
+  time,
+  operation,
+  object,
+  namespace: 'other',
+  status: 200,
+  error: '',
+  stage: '',
+  accessorId: '',
+  name: '',
+  certificate: '',
+  address: '',
+  verb: '',
+  endpoint: '',
+  capability: '',
+  job: '',
+  program: '',
+  explanationId: '',
+  rights: [],
 });
 
 test('the overview names only the nodes, hosts and changes that the caller may read', async (t) => {
@@ -283,7 +321,9 @@ const volumeCases: readonly Case[] = [
   shows(api.Backup_GetOperation, { ID: 'all' }, [canary, [may('*', 'host-volume-read'), readOperator]]),
   ...[api.Backup_Run, api.Backup_Verify].flatMap((method: api.RpcMethod): Case[] => {
     const of = (VolumeIDs: string[], rules: Rules): Case => ({
-      ...{ method, rules, marker: 'has no backup target' },
+      method,
+      rules,
+      marker: 'has no backup target',
       args: { Selection: { VolumeIDs } },
     });
     return [
@@ -320,8 +360,15 @@ test('volumes, their claims and their allocations need a permission in their own
     tx.put('nodes', { ...must(tx.node(nodeId), 'node'), CSINodePlugins, HostVolumes });
     putCsiVolume(tx, { Namespace, ID: disk.ID, Volume: disk, SealedSecrets: '' });
     tx.put('csiClaims', {
-      ...{ ...mode, ReadOnly: false, Namespace, VolumeID: disk.ID, AllocID, NodeID: nodeId },
-      ...{ ExternalNodeID: '', CreateIndex: tx.index, ModifyIndex: tx.index },
+      ...mode,
+      ReadOnly: false,
+      Namespace,
+      VolumeID: disk.ID,
+      AllocID,
+      NodeID: nodeId,
+      ExternalNodeID: '',
+      CreateIndex: tx.index,
+      ModifyIndex: tx.index,
       State: 'published',
     });
     tx.put('hostVolumes', api.make(api.HostVolume, { Namespace, ID, Name: canary, NodeID: 'removed' }));
@@ -349,7 +396,12 @@ const applying = (Source: string, object: Partial<api.ApplyObject>, DryRun = tru
 const createdByFirst = (
   object: Pick<AppliedObjectRow, 'Kind' | 'Namespace' | 'ID' | 'CreatedAt'>,
 ): AppliedObjectRow => ({
-  ...{ Owner: 'own/first', Declared: true, RanDigest: '', RolledBack: [], CreateIndex: 1, ModifyIndex: 1 },
+  Owner: 'own/first',
+  Declared: true,
+  RanDigest: '',
+  RolledBack: [],
+  CreateIndex: 1,
+  ModifyIndex: 1,
   ...object,
 });
 
@@ -473,8 +525,14 @@ test("the cluster network explains another namespace's names only to its readers
     });
     for (const [at, Namespace] of ['own', 'other'].entries())
       tx.put('networkAddresses', {
-        ...{ Namespace, AllocID: ids(Namespace).AllocID, NodeID: nodeId, Address: `10.56.0.${at + 5}` },
-        ...{ Networks: ['default'], Services: [], Aliases: [`db-of-${Namespace}`], CreateIndex: 1 },
+        Namespace,
+        AllocID: ids(Namespace).AllocID,
+        NodeID: nodeId,
+        Address: `10.56.0.${at + 5}`,
+        Networks: ['default'],
+        Services: [],
+        Aliases: [`db-of-${Namespace}`],
+        CreateIndex: 1,
       });
   });
   const question = { AllocID: ids('own').AllocID, Target: 'db-of-other' };

@@ -30,8 +30,11 @@ describe('bundled etcd', { skip: skipUnlessNightly() || skipWithoutMachines() },
     if (isInstalled) install();
     const serai = ({ home, machine }: Newcomer, args: readonly string[]) =>
       runProgram(args, {
-        ...{ env: { HOME: home }, cwd: home, enter: [...machine.enter(), 'env', '-C', home] },
-        ...{ program: join(copy, 'serai'), timeoutMs: 3 * waitTimeoutMs },
+        env: { HOME: home },
+        cwd: home,
+        enter: [...machine.enter(), 'env', '-C', home],
+        program: join(copy, 'serai'),
+        timeoutMs: 3 * waitTimeoutMs,
       });
     const ok = async (on: Newcomer, args: readonly string[]): Promise<string> => {
       const { code, stdout, stderr } = await serai(on, args);

@@ -16,14 +16,13 @@ export async function serveGit(
       return void response.writeHead(401, { 'WWW-Authenticate': 'Basic realm="git"' }).end();
     const [PATH_INFO, QUERY_STRING = ''] = (request.url ?? '').split('?');
     const env = {
-      ...{
-        PATH: process.env['PATH'],
-        GIT_PROJECT_ROOT: root,
-        GIT_HTTP_EXPORT_ALL: '1',
-        PATH_INFO,
-        QUERY_STRING,
-      },
-      ...{ REQUEST_METHOD: request.method, CONTENT_TYPE: request.headers['content-type'] },
+      PATH: process.env['PATH'],
+      GIT_PROJECT_ROOT: root,
+      GIT_HTTP_EXPORT_ALL: '1',
+      PATH_INFO,
+      QUERY_STRING,
+      REQUEST_METHOD: request.method,
+      CONTENT_TYPE: request.headers['content-type'],
     };
     const backend = spawn('git', ['http-backend'], { env, stdio: ['pipe', 'pipe', 'ignore'] });
     request.pipe(backend.stdin.on('error', () => {}));

@@ -153,7 +153,11 @@ test('login uses a spare port if the default is taken, but never instead of a gi
   const listen = t.mock.method(OidcCallback, 'listen', (_: string) => Promise.reject(new Error('taken')));
   for (const flags of [[], ['-oidc-callback-addr=localhost:4649']]) {
     const code = await dispatch(['login', ...flags], {
-      ...{ ui: new FakeTerminal(), cwd: '/', signal: t.signal, stdinIsPiped: false, clock: systemClock },
+      ui: new FakeTerminal(),
+      cwd: '/',
+      signal: t.signal,
+      stdinIsPiped: false,
+      clock: systemClock,
       env: { NOMAD_ADDR: `http://127.0.0.1:${port}` },
       readInput: () => assert.fail('reads no file'),
       readBytes: () => assert.fail('reads no file'),

@@ -16,8 +16,17 @@ import { DownloadBudget } from '../../../src/artifact/fetch/budget.ts';
 import { type FetchRequest, fetchCommitName } from '../../../src/artifact/protocol.ts';
 
 const source = {
-  ...{ url: 'https://git.test/jobs.git', path: '', branch: 'main', seed: '', knownCommit: 'abc' },
-  ...{ username: '', password: '', sshKey: '', knownHosts: '', caCertPem: '', signers: '' },
+  url: 'https://git.test/jobs.git',
+  path: '',
+  branch: 'main',
+  seed: '',
+  knownCommit: 'abc',
+  username: '',
+  password: '',
+  sshKey: '',
+  knownHosts: '',
+  caCertPem: '',
+  signers: '',
   appliedCommit: '',
 };
 

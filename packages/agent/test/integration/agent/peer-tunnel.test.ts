@@ -86,11 +86,19 @@ async function realEtcd(t: TestContext, name: string) {
   const shared = { clock: systemClock, random: systemRandom, log: nullLogger };
   const managed = new ManagedEtcd(
     {
-      ...{ binary: 'etcd', directory, name, peerUrl, listenUrl, peerName: 'server.global.nomad' },
-      ...{ quotaBytes: 1024 ** 3, outlivesAgent: false },
+      binary: 'etcd',
+      directory,
+      name,
+      peerUrl,
+      listenUrl,
+      peerName: 'server.global.nomad',
+      quotaBytes: 1024 ** 3,
+      outlivesAgent: false,
     },
     {
-      ...{ ...shared, metrics: nullMetrics, certificate: () => certificate },
+      ...shared,
+      metrics: nullMetrics,
+      certificate: () => certificate,
       tunnelPeers: (peers) => carrier.carry(peers),
     },
   );

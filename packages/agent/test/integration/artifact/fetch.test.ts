@@ -370,8 +370,12 @@ test('the proxy of a confined clone passes allowed addresses, and checks those o
     const [site, folder] = [await openSite(t), makeFolder(t)];
     makeRepository(t, site, submoduleUrl);
     const request = {
-      ...{ source: parseArtifactSource(`git::${site.url}/repo.git`), knownHosts: '', insecure: false },
-      ...{ into: join(folder, 'content'), privateDir: join(folder, 'private'), onSize: () => {} },
+      source: parseArtifactSource(`git::${site.url}/repo.git`),
+      knownHosts: '',
+      insecure: false,
+      into: join(folder, 'content'),
+      privateDir: join(folder, 'private'),
+      onSize: () => {},
       denied: addressCheck(undefined, ['127.0.0.2']),
       budget: new DownloadBudget({ downloadBytes: mib, unpackedBytes: 0, files: 0 }),
     };

@@ -283,13 +283,12 @@ test('after a snapshot restore, a context is saved only once the agent serves th
   const clock = new VirtualClock(systemClock.nowMs());
   const context = { ui: new FakeTerminal(), env, clock, signal: t.signal } as unknown as CommandContext;
   const agent = {
-    ...{
-      role: 'server',
-      region: 'global',
-      ownCa: true,
-      config: { acl: { enabled: false }, advertised: { rpc: '127.0.0.1:4647' } },
-    },
-    ...{ address: server.address, serverName: 'server.global.nomad' },
+    role: 'server',
+    region: 'global',
+    ownCa: true,
+    config: { acl: { enabled: false }, advertised: { rpc: '127.0.0.1:4647' } },
+    address: server.address,
+    serverName: 'server.global.nomad',
   } as unknown as LocalAgent;
   const saving = saveAgentContext(context, dataDirLayout(dataDir), agent);
   await clock.waitForTimers(1);
@@ -317,13 +316,11 @@ async function withSavedToken(t: TestContext) {
       } as unknown as CommandContext,
       dataDirLayout(dataDir),
       {
-        ...{
-          role: 'server',
-          region: 'global',
-          ownCa: true,
-          address: server.address,
-          serverName: 'server.global.nomad',
-        },
+        role: 'server',
+        region: 'global',
+        ownCa: true,
+        address: server.address,
+        serverName: 'server.global.nomad',
         config: { acl: { enabled: true }, advertised: { rpc: '127.0.0.1:4647' } },
         files: { caCert: pki('ca.pem'), clientCert: pki('certificate.pem'), clientKey: pki('key.pem') },
       } as unknown as LocalAgent,

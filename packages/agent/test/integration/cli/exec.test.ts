@@ -262,8 +262,15 @@ test('a session goes to another server if that of the saved context is unreachab
   const later = '2999-01-01T00:00:00Z';
   await save('servers.json', { others: [context.env['NOMAD_ADDR']], at: later });
   await save('context.json', {
-    ...{ address: `http://127.0.0.1:${await freePort()}`, region: 'global', server_name: '', data_dir: '' },
-    ...{ ca_cert: '', client_cert: '', client_key: '', renew_after: later, expires: later },
+    address: `http://127.0.0.1:${await freePort()}`,
+    region: 'global',
+    server_name: '',
+    data_dir: '',
+    ca_cert: '',
+    client_cert: '',
+    client_key: '',
+    renew_after: later,
+    expires: later,
   });
   terminal.input.end();
   const env = { SERAI_CONTEXT: directory, NOMAD_TOKEN: 'secret' };

@@ -44,7 +44,12 @@ async function machine(t: TestContext, name: string, region: string): Promise<Ma
     const ui = new FakeTerminal();
     const env = { NOMAD_ADDR: `http://127.0.0.1:${http?.port}` };
     const code = await dispatch(line.split(' '), {
-      ...{ ui, env, cwd: directory, clock: systemClock, signal: t.signal, stdinIsPiped: false },
+      ui,
+      env,
+      cwd: directory,
+      clock: systemClock,
+      signal: t.signal,
+      stdinIsPiped: false,
       readInput: async () => '',
       readBytes: async () => new Uint8Array(),
     });

@@ -78,7 +78,10 @@ class ScriptedCa {
     if (kind === 'authorization') {
       order.status = sent.status ?? order.status;
       const challenges = ['http-01', 'tls-alpn-01', 'dns-01'].map((type) => ({
-        ...{ type, url: link(type), token: `token-${id}`, status: order.status },
+        type,
+        url: link(type),
+        token: `token-${id}`,
+        status: order.status,
         ...(type === order.failed && { error: { detail: `${type} timed out` } }),
       }));
       return reply({ status: order.status, challenges });
@@ -135,7 +138,8 @@ async function start(t: TestContext) {
   });
   const configure = (Change: IngressSettingsChange) => cluster.call(Ingress_Configure, { Change });
   await configure({
-    ...{ ACMEDirectory: `${ca.url}/dir`, ACMERootsPEM: authority.CertificatePEM },
+    ACMEDirectory: `${ca.url}/dir`,
+    ACMERootsPEM: authority.CertificatePEM,
     Reservations: { 'example.com': 'default' },
     // Nothing listens there, so no record is awaited.
     DNSResolvers: '127.0.0.1:1',
@@ -148,7 +152,13 @@ async function start(t: TestContext) {
     response.writeHead(fqdn === `_acme-challenge.${hook.failsFor}.` ? 404 : 200).end('no such zone');
   });
   return {
-    ...{ cluster, ca, metrics, configure, view, hook, DNSHook: `http://127.0.0.1:${hookPort}` },
+    cluster,
+    ca,
+    metrics,
+    configure,
+    view,
+    hook,
+    DNSHook: `http://127.0.0.1:${hookPort}`,
     row: (name = host) => cluster.state.get('ingressCertificates', name),
     status: async (name = host) =>
       (await cluster.call(Ingress_Status, {})).Status.Certificates?.find(({ Name }) => Name === name),

@@ -210,8 +210,14 @@ test('the ingress responds as Traefik does for the same tags and definitions', {
 `;
   // Traefik reads the tags itself, from the two routes of Nomad's API that it needs.
   const registrations = Object.entries(services).map(([ServiceName, { tags: Tags, backends }]) => ({
-    ...{ ID: ServiceName, ServiceName, Namespace: 'default', NodeID: 'node', Datacenter: 'dc1', Tags },
-    ...{ Address: '127.0.0.1', Port: backends[0]?.Port },
+    ID: ServiceName,
+    ServiceName,
+    Namespace: 'default',
+    NodeID: 'node',
+    Datacenter: 'dc1',
+    Tags,
+    Address: '127.0.0.1',
+    Port: backends[0]?.Port,
   }));
   const api = await serve(t, ({ url = '' }, response) => {
     const name = /^\/v1\/service\/([^?]+)/.exec(url)?.[1];

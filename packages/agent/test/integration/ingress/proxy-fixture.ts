@@ -47,7 +47,13 @@ function boundSocket(port: string): number {
 
 /** Returns the backend for a loopback port. */
 export const backendAt = (Port: number, Protocol = 'http'): IngressBackend => ({
-  ...{ AllocID: 'alloc', NodeID: 'node', Address: '127.0.0.1', Port, Weight: 1, Protocol, Problem: '' },
+  AllocID: 'alloc',
+  NodeID: 'node',
+  Address: '127.0.0.1',
+  Port,
+  Weight: 1,
+  Protocol,
+  Problem: '',
 });
 
 /** Starts a server on loopback until the test ends, and returns it as a backend. */

@@ -35,15 +35,20 @@ test('requests go to the longest path prefix, and HTTP redirects to HTTPS', asyn
     return status === 200 ? `${JSON.parse(body).name} ${JSON.parse(body).url}` : String(status);
   };
   const expected = {
-    ...{
-      '/': 'web /',
-      '/apix': 'web /apix',
-      '/api': 'api /',
-      '/api?q': 'api /?q',
-      '/api/a%20b?c': 'api /a%20b?c',
-    },
-    ...{ '/empty/x': '503', '//empty': '503', '/%65mpty': '503', '/empty;x': '503', '/%61pi/x': '400' },
-    ...{ '/x/../empty': '400', '/x/%2e%2E/empty': '400', '/x/..;/empty': '400', '/x\\..\\empty': '400' },
+    '/': 'web /',
+    '/apix': 'web /apix',
+    '/api': 'api /',
+    '/api?q': 'api /?q',
+    '/api/a%20b?c': 'api /a%20b?c',
+    '/empty/x': '503',
+    '//empty': '503',
+    '/%65mpty': '503',
+    '/empty;x': '503',
+    '/%61pi/x': '400',
+    '/x/../empty': '400',
+    '/x/%2e%2E/empty': '400',
+    '/x/..;/empty': '400',
+    '/x\\..\\empty': '400',
   };
   for (const [path, result] of Object.entries(expected)) assert.equal(await reached(path), result, path);
   assert.match(

@@ -32,7 +32,9 @@ async function startCa(t: TestContext, cluster: TestCluster) {
     random: systemRandom,
   });
   const ca = {
-    ...{ url: '', chain: '', retryAfterSeconds: 0 },
+    url: '',
+    chain: '',
+    retryAfterSeconds: 0,
     window: undefined as { start: string; end: string } | undefined,
     orders: [] as { atMs: number; replaces?: string }[],
     asked: [] as string[],

@@ -13,8 +13,12 @@ import { authority, TestIngress } from './proxy-fixture.ts';
 
 async function negotiate(ingress: TestIngress, options: ConnectionOptions): Promise<unknown> {
   const socket = connect({
-    ...{ host: '127.0.0.1', port: ingress.ports.https, servername: 'shop.test' },
-    ...{ ca: authority.CertificatePEM, ALPNProtocols: ['h2', 'http/1.1'], ...options },
+    host: '127.0.0.1',
+    port: ingress.ports.https,
+    servername: 'shop.test',
+    ca: authority.CertificatePEM,
+    ALPNProtocols: ['h2', 'http/1.1'],
+    ...options,
   });
   try {
     await once(socket, 'secureConnect');

@@ -47,7 +47,7 @@ test('the mesh proxy', { timeout: 300_000 }, async (t) => {
   };
   await listen(createServer({ allowHalfOpen: true }, echo), app);
   const dial = (port = upstream): Socket =>
-    connect({ ...{ host: '127.0.0.1', port }, allowHalfOpen: true }).on('error', () => {});
+    connect({ host: '127.0.0.1', port, allowHalfOpen: true }).on('error', () => {});
   let ca = await testMeshCa();
   const exposed = [
     { path: '/health', http2: false, listen: at(exposed1), local: at(http1) },

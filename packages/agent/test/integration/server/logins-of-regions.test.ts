@@ -35,7 +35,9 @@ const common = { MaxTokenTTL: 1800e9, TokenLocality: 'local' };
 const jwt = (Name: string, TokenLocality: string): ACLAuthMethod =>
   make(ACLAuthMethod, {
     ...common,
-    ...{ Name, Type: 'JWT', TokenLocality },
+    Name,
+    Type: 'JWT',
+    TokenLocality,
     Config: make(ACLAuthMethodConfig, {
       JWTValidationPubKeys: [pem],
       BoundIssuer: ['ci'],
@@ -45,9 +47,12 @@ const jwt = (Name: string, TokenLocality: string): ACLAuthMethod =>
 const oidc = (OIDCClientSecret: string): ACLAuthMethod =>
   make(ACLAuthMethod, {
     ...common,
-    ...{ Name: 'sso', Type: 'OIDC' },
+    Name: 'sso',
+    Type: 'OIDC',
     Config: make(ACLAuthMethodConfig, {
-      ...{ OIDCDiscoveryURL: 'https://sso.example.com', OIDCClientID: 'serai', OIDCClientSecret },
+      OIDCDiscoveryURL: 'https://sso.example.com',
+      OIDCClientID: 'serai',
+      OIDCClientSecret,
       AllowedRedirectURIs: ['http://localhost:4649/oidc/callback'],
     }),
   });

@@ -113,7 +113,12 @@ async function scene(t: TestContext) {
   const live = (name: string): Allocation[] =>
     cluster.live('shop').filter(({ TaskGroup }) => TaskGroup === name);
   return {
-    ...{ cluster, registry, imageVolumes, addNode, pass, live },
+    cluster,
+    registry,
+    imageVolumes,
+    addNode,
+    pass,
+    live,
     node: await addNode(),
     one: (name: string): Allocation => must(live(name)[0], `allocation of ${name}`),
     starts: (name: string): number => [...started.values()].filter((each) => each === name).length,

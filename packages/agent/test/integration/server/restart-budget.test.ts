@@ -45,7 +45,9 @@ async function start(t: TestContext, type: JobType = 'service') {
   const now = ({ ID }: Allocation): Allocation => must(cluster.state.alloc(ID), ID);
   const [first, second] = cluster.live('web');
   return {
-    ...{ cluster, first: must(first, 'first'), second: must(second, 'second') },
+    cluster,
+    first: must(first, 'first'),
+    second: must(second, 'second'),
     status: (alloc: Allocation) =>
       `${now(alloc).DesiredStatus} ${now(alloc).DesiredTransition.Restart?.Status ?? '-'}`,
     update: () => cluster.run(web(type, 'two', 2)),

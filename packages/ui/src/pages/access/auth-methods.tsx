@@ -39,7 +39,12 @@ const methodKind: RecordKind<Method> = {
   idOf: ({ Name }) => Name,
   permission: () => 'management',
   blank: {
-    ...{ Name: '', Type: 'OIDC', TokenLocality: 'local', MaxTokenTTL: '8h', Default: false, ModifyIndex: 0 },
+    Name: '',
+    Type: 'OIDC',
+    TokenLocality: 'local',
+    MaxTokenTTL: '8h',
+    Default: false,
+    ModifyIndex: 0,
     Config: {
       OIDCDiscoveryURL: '',
       OIDCClientID: '',

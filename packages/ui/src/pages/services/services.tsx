@@ -143,8 +143,15 @@ function OutsideJobs({ name }: { readonly name: string }): JSX.Element {
 function shownInstance({ Node, Service, Checks }: CatalogInstance): ShownInstance {
   const checks = (Checks ?? []).map((check) => ({ ...check, ID: check.CheckID }));
   return {
-    ...{ ID: Service.ID, ServiceName: Service.Service, Tags: Service.Tags, Port: Service.Port },
-    ...{ Namespace: '', JobID: '', AllocID: '', NodeID: '', NodeName: Node.Node },
+    ID: Service.ID,
+    ServiceName: Service.Service,
+    Tags: Service.Tags,
+    Port: Service.Port,
+    Namespace: '',
+    JobID: '',
+    AllocID: '',
+    NodeID: '',
+    NodeName: Node.Node,
     Address: Service.Address || Node.Address,
     Status:
       ['critical', 'warning'].find((status) => checks.some(({ Status }) => Status === status)) ?? 'passing',

@@ -76,7 +76,9 @@ async function save(
     RecoveryKey: key?.reveal() ?? '',
     TakeOver: flags.bool('take-over'),
     Interval: flags.has('interval') ? flags.durationMs('interval') * 1e6 : null,
-    ...{ KeepLast: count('keep-last'), KeepDaily: count('keep-daily'), KeepWeekly: count('keep-weekly') },
+    KeepLast: count('keep-last'),
+    KeepDaily: count('keep-daily'),
+    KeepWeekly: count('keep-weekly'),
   };
   try {
     return await api.client.value(routes.backup.setup, { body });

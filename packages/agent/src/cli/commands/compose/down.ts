@@ -44,13 +44,11 @@ no Compose file, it deletes all of the project's.`,
       );
     const { project, job: id } = await selectedComposeNames(context, flags);
     await composeDown(composeSession(connect(context, flags), context), {
-      ...{
-        project,
-        id,
-        isNamed: flags.has('project-name'),
-        purge: flags.bool('purge'),
-        rollback: flags.bool('rollback'),
-      },
+      project,
+      id,
+      isNamed: flags.has('project-name'),
+      purge: flags.bool('purge'),
+      rollback: flags.bool('rollback'),
       read: async () =>
         (await hasComposeFile(context, flags))
           ? {

@@ -142,7 +142,13 @@ export async function selectedComposeNames(
 /** Returns the session in which the `compose` module works, and which prints what it reports. */
 export function composeSession(api: Api, { ui, cwd, env, clock, signal }: CommandContext): ComposeSession {
   return {
-    ...{ client: api.client, namespace: api.namespace, address: api.address(), cwd, env, clock, signal },
+    client: api.client,
+    namespace: api.namespace,
+    address: api.address(),
+    cwd,
+    env,
+    clock,
+    signal,
     step: (text) => ui.output(`==> ${text}`),
     note: (text) => ui.output(`note  ${text}`),
     warn: (text) => ui.warn(text),

@@ -88,15 +88,19 @@ async function release(context: CommandContext, flags: FlagsOf<typeof command>):
   const chosen = (name: 'ingress' | 'swarm' | 'build'): boolean | undefined =>
     flags.has(name) ? flags.bool(name) : undefined;
   const { plan, outcome } = await composeUp(session, source, {
-    ...{
-      profiles: flags.list('profile'),
-      envFiles: flags.list('env-file'),
-      isNamed: flags.has('project-name'),
-    },
-    ...{ hostname: flags.text('hostname'), volumes: flags.text('volumes') },
-    ...{ ingress: chosen('ingress'), swarm: chosen('swarm'), build: chosen('build') },
-    ...{ migrate: flags.bool('migrate'), pull: flags.bool('pull'), detach: detaches(flags) },
-    ...{ sharesData: flags.bool('share-data'), allowEgress: flags.bool('open-internal-networks') },
+    profiles: flags.list('profile'),
+    envFiles: flags.list('env-file'),
+    isNamed: flags.has('project-name'),
+    hostname: flags.text('hostname'),
+    volumes: flags.text('volumes'),
+    ingress: chosen('ingress'),
+    swarm: chosen('swarm'),
+    build: chosen('build'),
+    migrate: flags.bool('migrate'),
+    pull: flags.bool('pull'),
+    detach: detaches(flags),
+    sharesData: flags.bool('share-data'),
+    allowEgress: flags.bool('open-internal-networks'),
   });
   const { ID: id } = plan.job;
   switch (outcome.kind) {

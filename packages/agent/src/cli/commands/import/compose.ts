@@ -58,8 +58,12 @@ use "serai compose up".`,
     const secretsFile = join(dirname(flags.text('out')), `${job}.secrets.json`);
     const stack = convertCompose({
       ...source,
-      ...{ name: job, secretsFile, profiles: flags.list('profile'), portHost: flags.text('hostname') },
-      ...{ ingress: flags.bool('ingress'), allowEgress: flags.bool('open-internal-networks') },
+      name: job,
+      secretsFile,
+      profiles: flags.list('profile'),
+      portHost: flags.text('hostname'),
+      ingress: flags.bool('ingress'),
+      allowEgress: flags.bool('open-internal-networks'),
       node: { hostname: flags.text('hostname') || hostname() },
     });
     const { hcl, requirements, job: parsed } = composeJobOf(stack, context.cwd);

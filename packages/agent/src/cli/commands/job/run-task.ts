@@ -40,11 +40,9 @@ for a terminal, use "serai alloc exec".`,
     if (input === undefined) throw new UsageError('this command takes a job, and optionally a command');
     const api = connect(context, flags);
     const target = {
-      ...{
-        Group: flags.text('group'),
-        Task: flags.text('task'),
-        PolicyOverride: flags.bool('policy-override'),
-      },
+      Group: flags.text('group'),
+      Task: flags.text('task'),
+      PolicyOverride: flags.bool('policy-override'),
       VaultToken: flags.text('vault-token') || (context.env['VAULT_TOKEN'] ?? ''),
     };
     const job = await findJobId(api, input);

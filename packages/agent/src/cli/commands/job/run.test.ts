@@ -30,7 +30,11 @@ test('a denied job names the host_volume rules that the token lacks, and no othe
   await value(root, 'PUT /v1/acl/policy/deployer', { Name: 'deployer', Rules });
   const ui = new FakeTerminal();
   const code = await dispatch(['job', 'run', '-detach', '-'], {
-    ...{ ui, cwd: '/', signal: t.signal, stdinIsPiped: true, clock: systemClock },
+    ui,
+    cwd: '/',
+    signal: t.signal,
+    stdinIsPiped: true,
+    clock: systemClock,
     env: { NOMAD_ADDR: `http://127.0.0.1:${port}`, NOMAD_TOKEN: (await token('deployer')).SecretID },
     readInput: async () => job,
     readBytes: async () => Buffer.from(job),

@@ -54,7 +54,9 @@ test('mesh commands and jobs', async (t) => {
     const { Networks, Services } = group;
     const TaskGroups = (job.TaskGroups ?? []).map((each) => ({
       ...each,
-      ...{ Networks, Services, Constraints: group.Constraints },
+      Networks,
+      Services,
+      Constraints: group.Constraints,
       Tasks: (each.Tasks ?? []).map((task) => ({ ...task, Services: null })),
     }));
     return cluster.register({ ...job, TaskGroups });

@@ -13,7 +13,10 @@ test('node drain -monitor returns when the drain has ended and left allocations 
   const http = await testHttp(t, { dependencies: { rpc: cluster.rpc } });
   const ui = new FakeTerminal();
   const code = await dispatch(['node', 'drain', '-monitor', cluster.live('web')[0]?.NodeID ?? ''], {
-    ...{ ui, cwd: '/', signal: t.signal, stdinIsPiped: false },
+    ui,
+    cwd: '/',
+    signal: t.signal,
+    stdinIsPiped: false,
     env: { NOMAD_ADDR: `http://127.0.0.1:${http.port}` },
     clock: Object.create(systemClock, { sleep: { value: () => assert.fail('keeps waiting') } }),
     readInput: () => assert.fail('reads no file'),
@@ -33,7 +36,12 @@ test('a drain without capacity elsewhere names the job, and is canceled on a ter
     const code = await dispatch(
       ['node', 'drain', '-enable', '-detach', cluster.live('web')[0]?.NodeID ?? ''],
       {
-        ...{ ui, ask, cwd: '/', signal: t.signal, stdinIsPiped: false, clock: systemClock },
+        ui,
+        ask,
+        cwd: '/',
+        signal: t.signal,
+        stdinIsPiped: false,
+        clock: systemClock,
         env: { NOMAD_ADDR: `http://127.0.0.1:${http.port}` },
         readInput: () => assert.fail('reads no file'),
         readBytes: () => assert.fail('reads no file'),

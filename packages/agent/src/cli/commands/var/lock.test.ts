@@ -13,7 +13,12 @@ import { dispatch } from '../../run.ts';
 function lock(args: readonly string[], statusOf: (path: string) => number) {
   const [ui, clock] = [new FakeTerminal(), new VirtualClock()];
   const code = dispatch(['var', 'lock', ...args], {
-    ...{ ui, clock, env: {}, cwd: '/', stdinIsPiped: false, program: 'serai' },
+    ui,
+    clock,
+    env: {},
+    cwd: '/',
+    stdinIsPiped: false,
+    program: 'serai',
     signal: new AbortController().signal,
     readInput: () => assert.fail('reads no file'),
     readBytes: () => assert.fail('reads no file'),

@@ -36,7 +36,12 @@ test("vault setup asks before it changes or deletes an auth method with another 
   const setUp = async (...flags: readonly string[]): Promise<string> => {
     const ui = new FakeTerminal();
     const code = await dispatch(['vault', 'setup', ...flags], {
-      ...{ ui, env, cwd: '/', signal: t.signal, stdinIsPiped: false, clock: systemClock },
+      ui,
+      env,
+      cwd: '/',
+      signal: t.signal,
+      stdinIsPiped: false,
+      clock: systemClock,
       ask: async () => 'n',
       readInput: () => assert.fail('reads no file'),
       readBytes: () => assert.fail('reads no file'),

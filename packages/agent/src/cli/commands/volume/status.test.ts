@@ -11,7 +11,11 @@ async function run(line: string): Promise<{ out: string; paths: string[] }> {
   const [ui, paths] = [new FakeTerminal(), [] as string[]];
   const headers: ApiResponse['headers'] = { 'x-nomad-nexttoken': 'next' };
   const code = await dispatch(line.split(' '), {
-    ...{ ui, clock: new VirtualClock(), env: {}, cwd: '/', stdinIsPiped: false },
+    ui,
+    clock: new VirtualClock(),
+    env: {},
+    cwd: '/',
+    stdinIsPiped: false,
     signal: new AbortController().signal,
     readInput: () => assert.fail('reads no file'),
     readBytes: () => assert.fail('reads no file'),

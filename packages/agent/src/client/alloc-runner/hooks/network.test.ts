@@ -31,8 +31,12 @@ async function run(upMs: number, restored: boolean, context = { daemonUnreachabl
   };
   const outcome = await hook
     .prerun?.({
-      ...{ alloc, job: alloc.Job, group: alloc.Job?.TaskGroups?.[0], restored },
-      ...{ clock: { monotonicMs: () => nowMs, sleep }, emit: () => events++ },
+      alloc,
+      job: alloc.Job,
+      group: alloc.Job?.TaskGroups?.[0],
+      restored,
+      clock: { monotonicMs: () => nowMs, sleep },
+      emit: () => events++,
     } as unknown as AllocHookContext)
     .then(
       () => 'ready',

@@ -40,7 +40,11 @@ function nativeService({ group, task }: TaskContext): string | undefined {
 function recordOf({ alloc, group, task }: TaskContext): NativeTaskRecord {
   const { ID: AllocID, Namespace, JobID, TaskGroup } = alloc;
   return {
-    ...{ AllocID, Task: task.Name, Namespace, Token: '', TokenExpiresMs: 0 },
+    AllocID,
+    Task: task.Name,
+    Namespace,
+    Token: '',
+    TokenExpiresMs: 0,
     Name: [Namespace, JobID, TaskGroup, task.Name].join('/'),
     Identities: meshServicesOf(group)
       .filter(({ Connect }) => Connect?.Native)

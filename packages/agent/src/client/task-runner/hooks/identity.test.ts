@@ -46,7 +46,10 @@ test('a withdrawal replaces even an identity that never expires, once, and resta
     return [{ name: 'x', token: 'a.b.c', expiresMs: undefined }];
   };
   const context = {
-    ...{ alloc: { ID: 'a' }, node: {}, job: { Type: 'service' }, signal: ended.signal },
+    alloc: { ID: 'a' },
+    node: {},
+    job: { Type: 'service' },
+    signal: ended.signal,
     task: { Name: 't', Identities: [{ Name: 'x', Env: true, ChangeMode: 'signal' }] },
   } as unknown as TaskContext;
   const process = {

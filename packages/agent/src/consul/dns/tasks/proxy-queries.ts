@@ -132,8 +132,11 @@ export class ProxyQueries {
     const { clock, hostResolvers } = this.#deps;
     const nowMs = clock.monotonicMs();
     const tenant = this.#tenants.get(namespace) ?? {
-      ...{ recursors: new Recursors(hostResolvers(), this.#deps), resolversReadMs: nowMs },
-      ...{ kept: new Map(), keptBytes: 0, atAgent: 0 },
+      recursors: new Recursors(hostResolvers(), this.#deps),
+      resolversReadMs: nowMs,
+      kept: new Map(),
+      keptBytes: 0,
+      atAgent: 0,
     };
     this.#tenants.set(namespace, tenant);
     if (nowMs - tenant.resolversReadMs > hostResolversMs) {

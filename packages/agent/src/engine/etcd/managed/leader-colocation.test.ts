@@ -25,8 +25,11 @@ function stage(t: TestContext, leads: bigint) {
     status: async () => ({ memberId: 1n, leaderId: state.leaderId }) as EtcdStatus,
     list: async () =>
       ['a', 'b', 'c'].map((name, i) => ({
-        ...{ id: BigInt(i + 1), name, learner: name === 'c' },
-        ...{ peerUrls: [], clientUrls: [] },
+        id: BigInt(i + 1),
+        name,
+        learner: name === 'c',
+        peerUrls: [],
+        clientUrls: [],
       })),
     moveLeader: async (to: bigint) => {
       moved.push(to);

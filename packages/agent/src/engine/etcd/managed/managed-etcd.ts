@@ -136,7 +136,9 @@ export class ManagedEtcd {
     const carry: TunnelPeers = async (peers) => dependencies.tunnelPeers?.({ ...peers, route });
     this.#routes = new PeerRoutes(options, { clock, log, members, carry });
     this.#addresses = new PeerAddresses(options, {
-      ...{ clock, log, members },
+      clock,
+      log,
+      members,
       locate: (name) => dependencies.locatePeer?.(name),
       isLone: () => this.#member?.peerUrl === lonePeerUrl,
       ownUrl: () => (this.#mayMove ? this.#urlHere() : undefined),

@@ -277,14 +277,15 @@ export const aclEntries: readonly Entry[] = [
     await requireAclsEnabled(call);
     const never = '0001-01-01T00:00:00Z';
     return json({
-      ...{ Enabled: false, Running: false, SourceDatacenter: '', ReplicationType: '' },
-      ...{
-        ReplicatedIndex: 0,
-        ReplicatedRoleIndex: 0,
-        ReplicatedTokenIndex: 0,
-        LastSuccess: never,
-        LastError: never,
-      },
+      Enabled: false,
+      Running: false,
+      SourceDatacenter: '',
+      ReplicationType: '',
+      ReplicatedIndex: 0,
+      ReplicatedRoleIndex: 0,
+      ReplicatedTokenIndex: 0,
+      LastSuccess: never,
+      LastError: never,
     });
   }),
   // Not Consul's.

@@ -191,7 +191,10 @@ async function register(call: Call): Promise<Outcome> {
   const { ID, Node: name, Address, TaggedAddresses, NodeMeta, SkipNodeUpdate } = body;
   const { datacenter } = agentOf(call).local.options;
   const Node = make(CatalogNode, {
-    ...{ ID, Node: name, Address, TaggedAddresses },
+    ID,
+    Node: name,
+    Address,
+    TaggedAddresses,
     Datacenter: body.Datacenter || datacenter,
     Meta: NodeMeta,
   });

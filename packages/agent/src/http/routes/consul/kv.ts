@@ -146,7 +146,9 @@ async function putKey(call: Call): Promise<Outcome> {
   const body = await rawBody(call);
   const Op = call.search.has('cas') ? 'cas' : acquire !== null ? 'lock' : release !== null ? 'unlock' : 'set';
   const Pair = make(KvPair, {
-    ...{ Key, ...flagsOf(call), ModifyIndex },
+    Key,
+    ...flagsOf(call),
+    ModifyIndex,
     Value: body.length === 0 ? null : body.toString('base64'),
     Session: acquire ?? release ?? '',
   });
@@ -167,8 +169,17 @@ async function deleteKey(call: Call): Promise<Outcome> {
 }
 
 const nodeBody = struct('Node', {
-  ...{ ID: str, Node: str, Address: str, Datacenter: str, TaggedAddresses: map(str), Meta: map(str) },
-  ...{ CreateIndex: uint, ModifyIndex: uint, Partition: str, PeerName: str, Locality: any },
+  ID: str,
+  Node: str,
+  Address: str,
+  Datacenter: str,
+  TaggedAddresses: map(str),
+  Meta: map(str),
+  CreateIndex: uint,
+  ModifyIndex: uint,
+  Partition: str,
+  PeerName: str,
+  Locality: any,
 });
 
 function nodeFrom(body: Static<typeof nodeBody>, datacenter: string): CatalogNode {
@@ -180,8 +191,14 @@ const txnBody = list(
   struct('TxnOp', {
     KV: ptr(
       struct('KVTxnOp', {
-        ...{ Verb: str, Key: str, Value: base64, Flags: any, Index: uint, Session: str },
-        ...{ Namespace: str, Partition: str },
+        Verb: str,
+        Key: str,
+        Value: base64,
+        Flags: any,
+        Index: uint,
+        Session: str,
+        Namespace: str,
+        Partition: str,
       }),
     ),
     Node: ptr(struct('NodeTxnOp', { Verb: str, Node: nodeBody })),
@@ -218,7 +235,8 @@ async function transaction(call: Call): Promise<Outcome> {
   const Results =
     reply.Results?.map((each) => (each.KV ? { ...each, KV: shownPair(each.KV) } : each)) ?? null;
   const value = {
-    ...{ Results, Errors: Errors?.length ? Errors : null },
+    Results,
+    Errors: Errors?.length ? Errors : null,
     ...(isRead ? { Index: 0, LastContact: 0, KnownLeader: true, ConsistencyLevel: '' } : {}),
   };
   const headers = isRead ? { 'X-Consul-KnownLeader': 'true', 'X-Consul-LastContact': '0' } : {};

@@ -144,8 +144,12 @@ async function configuration(call: Call): Promise<Outcome> {
 }
 
 const configurationBody = struct('CAConfiguration', {
-  ...{ Provider: str, Config: map(any), State: any },
-  ...{ ForceWithoutCrossSigning: bool, CreateIndex: int, ModifyIndex: int },
+  Provider: str,
+  Config: map(any),
+  State: any,
+  ForceWithoutCrossSigning: bool,
+  CreateIndex: int,
+  ModifyIndex: int,
 });
 
 async function configure(call: Call): Promise<Outcome> {

@@ -32,24 +32,29 @@ import { requestedNamespace } from './scope.ts';
 import { filtered } from './select.ts';
 
 const intentionBody = struct('Intention', {
-  ...{ ID: str, Description: str, SourceNS: str, SourceName: str, DestinationNS: str, DestinationName: str },
-  ...{
-    SourcePartition: str,
-    DestinationPartition: str,
-    SourcePeer: str,
-    SourceSamenessGroup: str,
-    SourceType: str,
-  },
-  ...{
-    Action: str,
-    Permissions: list(any),
-    JWT: any,
-    Meta: map(str),
-    Precedence: int,
-    DefaultAddr: str,
-    DefaultPort: int,
-  },
-  ...{ CreatedAt: any, UpdatedAt: any, Hash: any, CreateIndex: int, ModifyIndex: int },
+  ID: str,
+  Description: str,
+  SourceNS: str,
+  SourceName: str,
+  DestinationNS: str,
+  DestinationName: str,
+  SourcePartition: str,
+  DestinationPartition: str,
+  SourcePeer: str,
+  SourceSamenessGroup: str,
+  SourceType: str,
+  Action: str,
+  Permissions: list(any),
+  JWT: any,
+  Meta: map(str),
+  Precedence: int,
+  DefaultAddr: str,
+  DefaultPort: int,
+  CreatedAt: any,
+  UpdatedAt: any,
+  Hash: any,
+  CreateIndex: int,
+  ModifyIndex: int,
 });
 
 /** Rejects the fields of a Consul intention that the mesh does not implement, since ignoring one would allow too much. */
@@ -127,8 +132,10 @@ function required(call: Call, name: string): string {
 }
 
 const pairOf = (call: Call) => ({
-  ...{ SourceNS: '', SourceName: required(call, 'source') },
-  ...{ DestinationNS: '', DestinationName: required(call, 'destination') },
+  SourceNS: '',
+  SourceName: required(call, 'source'),
+  DestinationNS: '',
+  DestinationName: required(call, 'destination'),
 });
 
 async function one(call: Call, isIt: (intention: MeshIntention, home: string) => boolean): Promise<Outcome> {

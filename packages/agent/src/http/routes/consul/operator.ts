@@ -93,8 +93,11 @@ const autopilotBody = struct('AutopilotConfiguration', {
   MaxTrailingLogs: uint,
   MinQuorum: uint,
   ServerStabilizationTime: duration,
-  ...{ RedundancyZoneTag: str, DisableUpgradeMigration: bool, UpgradeVersionTag: str },
-  ...{ CreateIndex: uint, ModifyIndex: uint },
+  RedundancyZoneTag: str,
+  DisableUpgradeMigration: bool,
+  UpgradeVersionTag: str,
+  CreateIndex: uint,
+  ModifyIndex: uint,
 });
 
 async function setAutopilot(call: Call): Promise<Outcome> {
@@ -143,10 +146,14 @@ async function state(call: Call): Promise<Outcome> {
     Version: consulVersion,
     LastContact: formatDuration(server.Leader ? 0 : server.LastContact),
     Status: server.Leader ? 'leader' : 'voter',
-    ...{ ReadReplica: false, Meta: {}, NodeType: 'voter' },
+    ReadReplica: false,
+    Meta: {},
+    NodeType: 'voter',
   }));
   return json({
-    ...{ Healthy, FailureTolerance, OptimisticFailureTolerance: FailureTolerance },
+    Healthy,
+    FailureTolerance,
+    OptimisticFailureTolerance: FailureTolerance,
     Servers: Object.fromEntries(all.map((server) => [server.ID, server])),
     Leader: all.find(({ Leader }) => Leader)?.ID ?? '',
     Voters: all.map(({ ID }) => ID),

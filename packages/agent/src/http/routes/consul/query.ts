@@ -25,7 +25,10 @@ import { boolParam } from './parameters.ts';
 import { agentOf, done, json, read, readResponse, writeArgs } from './rpc-call.ts';
 
 const queryBody = struct('PreparedQuery', {
-  ...{ ID: str, Name: str, Session: str, Token: str },
+  ID: str,
+  Name: str,
+  Session: str,
+  Token: str,
   Template: struct('Template', { Type: str, Regexp: str, RemoveEmptyTags: bool }),
   Service: struct('Service', {
     Service: str,
@@ -37,10 +40,14 @@ const queryBody = struct('PreparedQuery', {
     NodeMeta: map(str),
     ServiceMeta: map(str),
     Connect: bool,
-    ...{ SamenessGroup: str, Namespace: str, Partition: str, Peer: str },
+    SamenessGroup: str,
+    Namespace: str,
+    Partition: str,
+    Peer: str,
   }),
   DNS: struct('DNS', { TTL: str }),
-  ...{ CreateIndex: uint, ModifyIndex: uint },
+  CreateIndex: uint,
+  ModifyIndex: uint,
 });
 
 async function queryIn(call: Call): Promise<PreparedQuery> {
@@ -54,7 +61,12 @@ async function queryIn(call: Call): Promise<PreparedQuery> {
   const { SamenessGroup: _s, Namespace: _n, Partition: _p, Peer: _r, ...rest } = service;
   const { NearestN, Datacenters } = service.Failover;
   return make(PreparedQuery, {
-    ...{ ID, Name, Session, Token, Template, DNS },
+    ID,
+    Name,
+    Session,
+    Token,
+    Template,
+    DNS,
     Service: { ...rest, Failover: { NearestN, Datacenters } },
   });
 }
@@ -85,7 +97,9 @@ const executed =
     if (limit !== '' && !/^\d{1,9}$/.test(limit)) throw new AppError('invalid', 'Invalid limit');
     const own = {
       QueryIDOrName: pathParam(call, 'id'),
-      ...{ Explain, Limit: Number(limit), Connect: boolParam(call, 'connect') },
+      Explain,
+      Limit: Number(limit),
+      Connect: boolParam(call, 'connect'),
       Near: call.search.get('near') ?? '',
       Agent: agentOf(call).local.options.node,
       Address: (call.head.headers['x-forwarded-for'] as string | undefined) ?? call.head.remoteAddress,
@@ -93,7 +107,9 @@ const executed =
     const found = await read(call, PreparedQuery_Execute, own, { cacheable: !Explain });
     const { Query, Result } = found.reply;
     const meta = {
-      ...{ Index: 0, LastContact: 0, KnownLeader: true },
+      Index: 0,
+      LastContact: 0,
+      KnownLeader: true,
       ConsistencyLevel: found.headers['X-Consul-Effective-Consistency'],
     };
     return readResponse(Explain ? { Query, ...meta } : { ...Result, ...meta }, found);

@@ -35,7 +35,9 @@ async function fire(call: Call): Promise<Outcome> {
   const Event = make(UserEvent, {
     Name,
     Payload: payload.length === 0 ? null : payload.toString('base64'),
-    ...{ NodeFilter: filter('node'), ServiceFilter: filter('service'), TagFilter: filter('tag') },
+    NodeFilter: filter('node'),
+    ServiceFilter: filter('service'),
+    TagFilter: filter('tag'),
     Version: 1,
   });
   if (Event.TagFilter !== '' && Event.ServiceFilter === '')
@@ -94,7 +96,10 @@ async function coordinates(call: Call, Node: string): Promise<Outcome> {
 }
 
 const updateBody = struct('Coordinate', {
-  ...{ Node: str, Segment: str, Datacenter: str, Partition: str },
+  Node: str,
+  Segment: str,
+  Datacenter: str,
+  Partition: str,
   Coord: Coordinate,
 });
 

@@ -23,22 +23,30 @@ import { agentOf, readArgs } from './rpc-call.ts';
 
 const meshGateway = struct('MeshGateway', { Mode: str });
 const upstream = struct('Upstream', {
-  ...{ DestinationType: str, DestinationNamespace: str, DestinationName: str, Datacenter: str },
-  ...{ LocalBindAddress: str, LocalBindPort: int, MeshGateway: meshGateway, Config: any },
+  DestinationType: str,
+  DestinationNamespace: str,
+  DestinationName: str,
+  Datacenter: str,
+  LocalBindAddress: str,
+  LocalBindPort: int,
+  MeshGateway: meshGateway,
+  Config: any,
 });
 
 /** The fields of a Consul service that a filter can select. The stored `Proxy` and `Connect` omit zero values. */
 export const serviceSelectors = struct('CatalogService', {
   ...CatalogService.fields,
   Proxy: struct('Proxy', {
-    ...{
-      DestinationServiceName: str,
-      DestinationServiceID: str,
-      LocalServiceAddress: str,
-      LocalServicePort: int,
-    },
-    ...{ Mode: str, MeshGateway: meshGateway, Upstreams: list(upstream) },
-    ...{ Config: any, Expose: any, TransparentProxy: any },
+    DestinationServiceName: str,
+    DestinationServiceID: str,
+    LocalServiceAddress: str,
+    LocalServicePort: int,
+    Mode: str,
+    MeshGateway: meshGateway,
+    Upstreams: list(upstream),
+    Config: any,
+    Expose: any,
+    TransparentProxy: any,
   }),
   Connect: struct('Connect', { Native: bool }),
 });

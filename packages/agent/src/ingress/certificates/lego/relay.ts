@@ -58,8 +58,11 @@ export class LegoRelay {
   ): Promise<LegoRelay> {
     const [key, nowMs] = [newKey(), tools.clock.nowMs()];
     const template = {
-      ...{ subject: { commonName: 'Serai' }, publicKey: key, ipAddresses: ['127.0.0.1'] },
-      ...{ notBeforeMs: nowMs - dayMs, notAfterMs: nowMs + rootLifetimeMs },
+      subject: { commonName: 'Serai' },
+      publicKey: key,
+      ipAddresses: ['127.0.0.1'],
+      notBeforeMs: nowMs - dayMs,
+      notAfterMs: nowMs + rootLifetimeMs,
     };
     const cert = await signCertificate(template, { selfKey: key }, tools);
     const relay = new LegoRelay(challenge, tools.clock, { cert, key: keyPem(key).reveal() });

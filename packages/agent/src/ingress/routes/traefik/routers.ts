@@ -193,7 +193,12 @@ function readHttpRouter<Source extends TraefikSource>(
   const isGuarded = references.length > 0 || guardProblem !== undefined;
   const isSecure = routerHasTls(router) || (kinds.has('https') && !kinds.has('http'));
   return {
-    ...{ source, name, chain, problem, backend: backend.backend, tags: backend.tags },
+    source,
+    name,
+    chain,
+    problem,
+    backend: backend.backend,
+    tags: backend.tags,
     hosts: matches.flatMap(({ host }) => host ?? []),
     matches: problem === undefined || (isGuarded && unreachable === undefined) ? matches : [],
     priority: Number(router.get('priority')) || rule.length,
@@ -237,7 +242,14 @@ function readTcpRouter<Source extends TraefikSource>(
     backend.problem ??
     parseIngressTags(['ingress.tcp=1', ...tags]).errors[0];
   return {
-    ...{ source, name, problem, tags, backend: backend.backend, hosts: [], chain: [], priority: 0 },
+    source,
+    name,
+    problem,
+    tags,
+    backend: backend.backend,
+    hosts: [],
+    chain: [],
+    priority: 0,
     matches: problem === undefined ? ports.map((host) => ({ host })) : [],
     scheme: 'either',
     notes: [
@@ -253,8 +265,17 @@ export const unservedRouter = <Source>(
   name: string,
   problem: string,
 ): RouterDraft<Source> => ({
-  ...{ source, name, problem, backend: noLabels, hosts: [], matches: [], priority: 0 },
-  ...{ scheme: 'either' as const, chain: [], tags: [], notes: [] },
+  source,
+  name,
+  problem,
+  backend: noLabels,
+  hosts: [],
+  matches: [],
+  priority: 0,
+  scheme: 'either' as const,
+  chain: [],
+  tags: [],
+  notes: [],
 });
 
 /** Reads the routers of a service. As in Traefik, one that defines no router and no TCP or UDP backend gets an HTTP router. */

@@ -35,7 +35,9 @@ export function providerFetch(roots: readonly string[], clock: Clock): ProviderF
     const text = body === undefined || body === null ? undefined : String(body);
     const client = new OutboundClient(
       {
-        ...{ peer: JSON.stringify(url), roots, timeoutMs: providerTimeoutMs },
+        peer: JSON.stringify(url),
+        roots,
+        timeoutMs: providerTimeoutMs,
         rootsAdvice: "install its CA on the servers, or add it to the auth method's configuration",
         secrets: new URLSearchParams(text).getAll('client_secret'),
       },

@@ -14,8 +14,13 @@ import { LeadershipTransfer } from './transfer.ts';
 const full: HealthCondition = { Stops: true, Text: 'the disk is full' };
 const region = 'global';
 const peer = (id: string): Peer => ({
-  ...{ id, name: `${id}.${region}`, region, datacenter: 'dc1' },
-  ...{ address: id, status: 'alive', build: '' },
+  id,
+  name: `${id}.${region}`,
+  region,
+  datacenter: 'dc1',
+  address: id,
+  status: 'alive',
+  build: '',
 });
 
 class Stage {

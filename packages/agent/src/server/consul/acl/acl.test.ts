@@ -320,8 +320,11 @@ test('the built-in read-only policy allows reads, denies writes and cannot be mo
 
 test('before bootstrap, a request with a token is told to bootstrap the ACL system', async (t) => {
   const catalogAcl = {
-    ...{ enabled: true, allowByDefault: false, datacenter: 'dc1' },
-    ...{ initialManagement: null, resetFile: '' },
+    enabled: true,
+    allowByDefault: false,
+    datacenter: 'dc1',
+    initialManagement: null,
+    resetFile: '',
   };
   const bench = new Bench(await TestCluster.start(t, { options: { catalog: true, catalogAcl } }));
   const read = bench.call(KVS_Read, { Key: 'a' }, 'somebody');

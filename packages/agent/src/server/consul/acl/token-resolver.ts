@@ -255,12 +255,10 @@ export class CatalogTokenResolver {
     const management = policies.has(managementPolicyId);
     const principal: Principal = {
       ...this.#deps.authorizer.resolve(''),
-      ...{
-        kind: id === consulAnonymousTokenId ? 'anonymous' : 'catalog-token',
-        id,
-        name,
-        managesCatalog: management,
-      },
+      kind: id === consulAnonymousTokenId ? 'anonymous' : 'catalog-token',
+      id,
+      name,
+      managesCatalog: management,
       expiresMs: expires ? Date.parse(expires) : undefined,
     };
     const authorizer = management ? unrestricted.authorizer : { ...this.#compile(ruleSets), accessorId: id };

@@ -81,7 +81,9 @@ export function dnsProviderIssues(provider: string, rows: readonly IngressCertif
   const more = failing.length > 1 ? ` and ${failing.length - 1} more` : '';
   return [
     {
-      ...{ kind: 'ingress-dns-provider', id: provider, name: provider },
+      kind: 'ingress-dns-provider',
+      id: provider,
+      name: provider,
       object: 'ingress',
       severity: 'medium',
       what: `The DNS provider ${provider} fails, so no certificate is issued for ${first.ID}${more}`,
@@ -143,7 +145,10 @@ export function suppliedCertificateIssues(state: StateReader): readonly Issue[] 
   return [...state.list('ingressCertificates', { prefix: suppliedCertificateId('') })].flatMap((row) => {
     const name = row.ID.slice(suppliedCertificateId('').length);
     const issue: Omit<Issue, 'severity'> = {
-      ...{ kind: 'ingress-certificate-expires', object: 'certificate', id: row.Serial, name },
+      kind: 'ingress-certificate-expires',
+      object: 'certificate',
+      id: row.Serial,
+      name,
       what: `The ingress certificate ${name} expires soon`,
       why: 'it was supplied by an operator, so it is not renewed automatically',
       next: 'supply a new one, or delete it so that its hosts get managed certificates',

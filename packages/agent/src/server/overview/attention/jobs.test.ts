@@ -185,11 +185,14 @@ test('a rollback stays an issue when the job is scaled, and ends with its next r
   const base = mockJob();
   const version = (Version: number, Count: number, release: string): Job => ({
     ...base,
-    ...{ Version, Meta: { release } },
+    Version,
+    Meta: { release },
     TaskGroups: (base.TaskGroups ?? []).map((group) => ({ ...group, Count })),
   });
   const failed = {
-    ...{ Status: 'failed', JobCreateIndex: base.CreateIndex, JobVersion: 1 },
+    Status: 'failed',
+    JobCreateIndex: base.CreateIndex,
+    JobVersion: 1,
     StatusDescription: 'Failed due to unhealthy allocations - rolling back to job version 0',
   };
   const versions = [version(1, 1, 'bad'), version(0, 1, 'good')];

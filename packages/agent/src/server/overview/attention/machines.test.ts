@@ -35,7 +35,10 @@ async function machine(t: TestContext) {
   );
   const issues = (ofNode: Partial<Node>, ofServer: Partial<ServerReport>): Issue[] => {
     const reports = ['1', '2', '3'].map((id) => ({
-      ...{ id, name: `m${id}`, conditions: [], downSinceMs: undefined },
+      id,
+      name: `m${id}`,
+      conditions: [],
+      downSinceMs: undefined,
       ...(id === '3' ? ofServer : {}),
     }));
     const view = { region: 'west', runsEtcd: true, noQuorumSinceMs: undefined, isRevoked: () => false };

@@ -30,7 +30,10 @@ function lines(
   more: Partial<Parameters<typeof serverIssues>[0]> = {},
 ): string[] {
   const reports = servers.map((each, at) => ({
-    ...{ id: `${at + 1}`, name: `m${at + 1}.west`, conditions: [], downSinceMs: undefined },
+    id: `${at + 1}`,
+    name: `m${at + 1}.west`,
+    conditions: [],
+    downSinceMs: undefined,
     ...each,
   }));
   const view = {

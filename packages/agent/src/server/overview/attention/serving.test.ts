@@ -13,7 +13,8 @@ async function start(t: TestContext, ...groups: readonly Partial<TaskGroup>[]) {
   const items = async () =>
     (await cluster.call(Overview_Attention, { Namespace: '*' })).Attention?.Items ?? [];
   return {
-    ...{ cluster, items },
+    cluster,
+    items,
     node: await cluster.addNode(),
     run: () => cluster.run(mockJob({ ID: 'shop', TaskGroups })),
     issues: async () => (await items()).map(({ Kind, Severity }) => `${Kind} ${Severity}`).sort(),

@@ -80,7 +80,11 @@ export function notServingIssues(
     return [
       {
         ...jobIssueSubject(job),
-        ...{ kind: 'job-down', severity, why, sinceMs, fromMs: sinceMs + outageGraceMs },
+        kind: 'job-down',
+        severity,
+        why,
+        sinceMs,
+        fromMs: sinceMs + outageGraceMs,
         what: `${groups} no running allocation`,
         next: "check the job's allocations and evaluations",
         command: jobCommand('job status', job),

@@ -64,8 +64,15 @@ test('changes, denials and secret reads are recorded, but other reads are not', 
     const caller = { accessorId: 'a1', address: '' };
     const verb = weight === 'read' ? 'GET' : 'PUT';
     const record = recent.begin({
-      ...{ entry: 'http', weight, operation, verb, caller },
-      ...{ capability: '', endpoint: '', object: '', namespace: 'default' },
+      entry: 'http',
+      weight,
+      operation,
+      verb,
+      caller,
+      capability: '',
+      endpoint: '',
+      object: '',
+      namespace: 'default',
     });
     record.end(status === 200 ? { status } : { status, failure: 'denied' });
   };

@@ -178,8 +178,11 @@ function putEntry(tx: Tx, member: CatalogMember, nowMs: number): void {
 
 /** The metadata of a Consul server's `consul` service. */
 const serverMeta = {
-  ...{ version: consulVersion, raft_version: '3' },
-  ...{ serf_protocol_current: '2', serf_protocol_min: '1', serf_protocol_max: '5' },
+  version: consulVersion,
+  raft_version: '3',
+  serf_protocol_current: '2',
+  serf_protocol_min: '1',
+  serf_protocol_max: '5',
 };
 
 /** Whether a client uses the built-in catalog and has a task driver, which a `consul agent` does not. */

@@ -77,7 +77,13 @@ export function revokeUnknownHolder(
 ): void {
   tx.put('pkiHolders', {
     ...of,
-    ...{ KeyID: '', Serial: '', RootID: '', NodeName: '', NodePool: '', DNSNames: [], IPAddresses: [] },
+    KeyID: '',
+    Serial: '',
+    RootID: '',
+    NodeName: '',
+    NodePool: '',
+    DNSNames: [],
+    IPAddresses: [],
     ID: certSubjectKey(of.Role, of.Holder),
     NotAfter: new Date(Date.parse(why.at) + unknownHolderMs).toISOString(),
     Joined: zeroTime,

@@ -51,16 +51,17 @@ export function recordCreatedVolumes(tx: Tx, alloc: Allocation): void {
     putHostVolume(
       tx,
       make(HostVolume, {
-        ...{
-          ID: derivedId(alloc.ID, Name),
-          Name,
-          Namespace,
-          NodeID,
-          NodePool: tx.node(NodeID)?.NodePool ?? '',
-        },
+        ID: derivedId(alloc.ID, Name),
+        Name,
+        Namespace,
+        NodeID,
+        NodePool: tx.node(NodeID)?.NodePool ?? '',
         // The mode of a new Docker volume. Other users of the node can't enter the directory above it.
-        ...{ PluginID: 'mkdir', Parameters: { mode: '0755' } },
-        ...{ State: hostVolumeStates.pending, CreateTime, ModifyTime: CreateTime },
+        PluginID: 'mkdir',
+        Parameters: { mode: '0755' },
+        State: hostVolumeStates.pending,
+        CreateTime,
+        ModifyTime: CreateTime,
       }),
     );
   }

@@ -43,7 +43,11 @@ function parseLine(line: string, place: string): TableRequest {
   const [, token, method = '', path = '', headers = '', body = ''] = parts;
   const words = (list: string): string[] => list.split(' ').filter((word) => word !== '');
   return {
-    ...{ place, text, token, method, body },
+    place,
+    text,
+    token,
+    method,
+    body,
     target: method === 'DIG' ? `${path} ${body}` : path,
     headers: Object.fromEntries([...headers.matchAll(/\[([\w-]+): ([^\]]*)\]/g)].map(([, k, v]) => [k, v])),
     saves: words(saves).map((word) => [word.split('=')[0] ?? '', word.split('=')[1] ?? 'ID']),
@@ -62,7 +66,8 @@ function readTable(name: string): TableRequest[] {
 }
 
 const scenario = (name: string, acls: boolean, tables: readonly string[]): Scenario => ({
-  ...{ name, acls },
+  name,
+  acls,
   requests: tables.flatMap(readTable),
 });
 

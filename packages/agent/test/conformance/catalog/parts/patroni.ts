@@ -22,8 +22,11 @@ function memberConfig(ip: string, directory: string, binaries: string): object {
       initdb: [{ encoding: 'UTF8' }, 'no-sync'],
     },
     postgresql: {
-      ...{ listen: `${ip}:5432`, connect_address: `${ip}:5432`, bin_dir: binaries },
-      ...{ data_dir: `${directory}/data`, pgpass: `${directory}/pgpass` },
+      listen: `${ip}:5432`,
+      connect_address: `${ip}:5432`,
+      bin_dir: binaries,
+      data_dir: `${directory}/data`,
+      pgpass: `${directory}/pgpass`,
       parameters: { unix_socket_directories: directory },
       pg_hba: ['host replication replicator 127.0.0.0/8 md5', 'host all all 127.0.0.0/8 md5'],
       authentication: {

@@ -102,8 +102,11 @@ export function artifactCaseName({ source, ...rest }: ArtifactCase): string {
 /** Converts a case to the API's `TaskArtifact`, for a file server at `host`. */
 export function taskArtifact(of: ArtifactCase, host: string): object {
   const artifact = {
-    ...{ GetterSource: of.source, GetterOptions: of.options, GetterHeaders: of.headers },
-    ...{ GetterMode: of.mode ?? 'any', RelativeDest: of.destination ?? 'local/' },
+    GetterSource: of.source,
+    GetterOptions: of.options,
+    GetterHeaders: of.headers,
+    GetterMode: of.mode ?? 'any',
+    RelativeDest: of.destination ?? 'local/',
   };
   return JSON.parse(JSON.stringify(artifact).replaceAll('@/', `${host}/`));
 }

@@ -22,8 +22,12 @@ export async function observeArtifacts(): Promise<Observations> {
   await eachLimited([...artifactCases.entries()], async ([i, of]) => {
     const ID = `artifact-${i}`;
     const task = {
-      ...{ Name: 't', Driver: 'raw_exec', Config: { command: '/bin/true' }, LogConfig: { Disabled: true } },
-      ...{ Artifacts: [taskArtifact(of, '127.0.0.1:8080')], Templates: [waitingTemplate] },
+      Name: 't',
+      Driver: 'raw_exec',
+      Config: { command: '/bin/true' },
+      LogConfig: { Disabled: true },
+      Artifacts: [taskArtifact(of, '127.0.0.1:8080')],
+      Templates: [waitingTemplate],
     };
     const never = { Attempts: 0 };
     const group = { Name: 'g', Tasks: [task], ReschedulePolicy: never, RestartPolicy: never };

@@ -36,7 +36,10 @@ let jobs = 0;
 async function renderAll(texts: readonly string[], seen: Map<string, Facts>): Promise<void> {
   const ID = `templates-${jobs++}`;
   const task = {
-    ...{ Name: 't', Driver: 'raw_exec', Config: { command: '/bin/true' }, Env: templateEnv },
+    Name: 't',
+    Driver: 'raw_exec',
+    Config: { command: '/bin/true' },
+    Env: templateEnv,
     LogConfig: { Disabled: true },
     Templates: [{ DestPath: 'local/all', EmbeddedTmpl: texts.join(separator) + separator }],
   };

@@ -67,7 +67,10 @@ export class Api {
       const call = request(
         {
           socketPath: this.#socket,
-          ...{ method, path, agent: this.#connections, signal: AbortSignal.timeout(this.#answerMs) },
+          method,
+          path,
+          agent: this.#connections,
+          signal: AbortSignal.timeout(this.#answerMs),
         },
         (response) => {
           let text = '';

@@ -116,10 +116,17 @@ export class Cluster {
       : undefined;
     const place = {
       ...this.#of,
-      ...{ name, number, etcd: flushes?.program ?? 'etcd' },
+      name,
+      number,
+      etcd: flushes?.program ?? 'etcd',
     };
     return new Host(this, {
-      ...{ name, address, flushes, program, isPatient, clock: this.#clock(name) },
+      name,
+      address,
+      flushes,
+      program,
+      isPatient,
+      clock: this.#clock(name),
       config: leafTtl === '' ? memberConfig(place) : ownCaMember(place, leafTtl),
       pki: leafTtl === '' ? undefined : pkiOf.server,
       hasSmallDisk: this.#of.hasSmallDisk === true && number === servers,
@@ -131,7 +138,10 @@ export class Cluster {
     const name = `c${number}`;
     const tls = leafTtl === '' ? filesTls(directory, 'client') : ownCaTls({ directory, name }, leafTtl);
     return new Host(this, {
-      ...{ name, address: addressOf(10 + number), isPatient, clock: this.#clock(name) },
+      name,
+      address: addressOf(10 + number),
+      isPatient,
+      clock: this.#clock(name),
       program: this.#of.program,
       config: `${clientConfig(servers)}\n${servers > 1 ? tls : ''}`,
       pki: leafTtl === '' ? undefined : pkiOf.client,

@@ -104,7 +104,8 @@ export class Host {
     // Allow shorter certificate lifetimes than are safe in production.
     const env = { SERAI_TEST_MIN_LEAF_TTL: '10s', ...this.clock?.env };
     this.#agent = new Running(['agent', '-config', this.#config], {
-      ...{ env, program: this.program },
+      env,
+      program: this.program,
       enter: this.machine.enter(),
     });
     await this.#agent.until(/agent started!/);

@@ -88,7 +88,10 @@ export class Place {
     const child = spawn(command, [...words, '/bin/sh', '-c', `cd "$HOME" && ${line}`], {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: {
-        ...{ PATH, HOME: home, TZ: 'UTC', SHARE: join(this.#room.directory, 'share') },
+        PATH,
+        HOME: home,
+        TZ: 'UTC',
+        SHARE: join(this.#room.directory, 'share'),
         // Allow shorter certificate lifetimes than are safe in production.
         SERAI_TEST_MIN_LEAF_TTL: '10s',
       },

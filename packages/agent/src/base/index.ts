@@ -32,6 +32,7 @@ export * from './net/port-probe.ts';
 export * from './net/request-path.ts';
 export * from './net/system-cas.ts';
 export * from './platform.ts';
+export * from './program.ts';
 export * from './random.ts';
 export * from './safe-dir/index.ts';
 export * from './secret.ts';

@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // Runs host commands to completion: CNI plugins, ip, iptables and nft.
 
-import { spawn } from 'node:child_process';
-import { AppError, commandSearchPath } from '#base';
+import { AppError, commandSearchPath, type ProgramResult, runProgram } from '#base';
 
 /** Timeout in milliseconds for a networking command or CNI plugin. After it, the process is killed. */
 const commandTimeoutMs = 60_000;
 /**
- * Maximum number of bytes kept of each output stream of a networking command. The rest is dropped. A large machine's
+ * Maximum number of characters kept of each output stream of a networking command. The rest is dropped. A large machine's
  * firewall rules take a few megabytes.
  */
-const maxCommandOutputBytes = 32 * 1024 * 1024;
+const maxCommandOutputLength = 32 * 1024 * 1024;
 
 /**
  * A networking command to run on a client's host, such as `ip` or `iptables`, with its arguments, environment and
@@ -27,20 +26,12 @@ export interface HostCommand {
   readonly input?: string;
 }
 
-/** The exit code and output of a networking command that ran on a client's host. */
-export interface HostCommandResult {
-  /** -1 if it was killed. */
-  readonly exitCode: number;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
 /**
  * A function that runs a networking command, such as `ip` or a CNI plugin, on a client's host and resolves when it
  * exits, with any code.
  * @throws AppError `not-found` if it is not installed
  */
-export type RunHostCommand = (hostCommand: HostCommand) => Promise<HostCommandResult>;
+export type RunHostCommand = (hostCommand: HostCommand) => Promise<ProgramResult>;
 
 /** Runs a networking command on the host, with a timeout and bounded output. */
 export const runHostCommand: RunHostCommand = ({
@@ -50,35 +41,17 @@ export const runHostCommand: RunHostCommand = ({
   input = '',
   timeoutMs = commandTimeoutMs,
 }) =>
-  new Promise((resolve, reject) => {
-    const child = spawn(file, args, {
-      env: { PATH: commandSearchPath(), ...env },
-      timeout: timeoutMs,
-      killSignal: 'SIGKILL',
-      stdio: 'pipe',
-    });
-    const stdout = collect(child.stdout);
-    const stderr = collect(child.stderr);
-    child.once('error', (cause: NodeJS.ErrnoException) => {
-      const missing = cause.code === 'ENOENT';
-      const reason = missing ? 'the command is not installed on this host' : cause.message;
-      reject(new AppError(missing ? 'not-found' : 'internal', `can't run ${file}: ${reason}`, { cause }));
-    });
-    child.once('close', (code) => resolve({ exitCode: code ?? -1, stdout: stdout(), stderr: stderr() }));
-    // It may exit without reading its input.
-    child.stdin.on('error', () => {});
-    child.stdin.end(input);
+  runProgram(file, args, {
+    env: { PATH: commandSearchPath(), ...env },
+    input,
+    timeoutMs,
+    killSignal: 'SIGKILL',
+    keptLength: maxCommandOutputLength,
+  }).catch((cause: NodeJS.ErrnoException) => {
+    const missing = cause.code === 'ENOENT';
+    const reason = missing ? 'the command is not installed on this host' : cause.message;
+    throw new AppError(missing ? 'not-found' : 'internal', `can't run ${file}: ${reason}`, { cause });
   });
-
-function collect(stream: NodeJS.ReadableStream): () => string {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  stream.on('data', (chunk: Buffer) => {
-    bytes += chunk.length;
-    if (bytes <= maxCommandOutputBytes) chunks.push(chunk);
-  });
-  return () => Buffer.concat(chunks).toString('utf8');
-}
 
 /**
  * Runs a networking command, such as `ip` or `iptables`, on a client's host and returns its standard output.

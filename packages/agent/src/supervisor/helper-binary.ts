@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds the native helper for this machine: prebuilt where we have it, else compiled once from its source.
 
-import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { constants } from 'node:fs';
 import { access, mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { AppError, installPaths, writeFileAtomic } from '#base';
+import { AppError, installPaths, mustRunProgram, writeFileAtomic } from '#base';
 
 /** The helper's sources. The first is compiled and includes the others. */
 const sources = [
@@ -77,7 +75,7 @@ async function compileHelper(nativeDir: string, cacheDir: string, arch: string):
     const scratch = await mkdtemp(join(cacheDir, 'build-'));
     const path = join(scratch, 'supervisor');
     try {
-      await promisify(execFile)('cc', [...compileFlags, '-o', path, source], { timeout: compileTimeoutMs });
+      await mustRunProgram('cc', [...compileFlags, '-o', path, source], { timeoutMs: compileTimeoutMs });
       return await readFile(path);
     } catch (error) {
       throw new AppError(

@@ -74,6 +74,7 @@ const bans: readonly Ban[] = [
     ],
   },
   { what: 'V8 flags changed at run time', pattern: /\bsetFlagsFromString\b/g, except: [] },
+  { what: 'execFile (use runProgram)', pattern: /\bexecFile(Sync)?\b/g, except: [] },
   { what: 'eval', pattern: /\beval\(|\bnew Function\(/g, except: [] },
   { what: 'global fetch', pattern: /(?<![.\w])fetch\(/g, except: [] },
   {

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Checks out the newest commit of a branch for a Git source, without history or submodules, and verifies its signature.
 
-import { execFile } from 'node:child_process';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { AppError, type Clock } from '#base';
+import { AppError, type Clock, mustRunProgram } from '#base';
 import {
   type BranchCheckout,
   type FetchRequest,
@@ -141,7 +139,7 @@ async function configure(
       '--import',
       await file('signers.asc', `${pgpKeys.join('\n')}\n`),
     ];
-    await promisify(execFile)('gpg', args, { env }).catch((cause: unknown) => {
+    await mustRunProgram('gpg', args, { env }).catch((cause: unknown) => {
       throw new AppError(
         'unavailable',
         "gpg is not installed on this server, or could not import the signers' keys",

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Clones Git repositories with the host's git binary.
 
-import { spawn } from 'node:child_process';
-import { AppError, type Clock } from '#base';
+import { AppError, type Clock, runProgram } from '#base';
 import type { ArtifactSource } from '../source/artifact-source.ts';
 import { redactedSource } from '../source/detect.ts';
 import { walkTree } from '../tree.ts';
@@ -88,32 +87,20 @@ export function checkGitAuthority({ protocol, username, hostname, href }: URL): 
 }
 
 /** Runs git for a repository and returns the beginning of its output. @throws AppError with advice for common causes */
-export function runGit(
+export async function runGit(
   args: readonly string[],
   { source, env, signal }: { source: ArtifactSource; env: NodeJS.ProcessEnv; signal: AbortSignal },
 ): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const child = spawn('git', args, { env, signal, stdio: ['ignore', 'pipe', 'pipe'] });
-    let output = '';
-    child.stdout.setEncoding('utf8').on('data', (text: string) => {
-      if (output.length < maxErrorOutputLength) output += text;
-    });
-    let errorOutput = '';
-    child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      if (errorOutput.length < maxErrorOutputLength * 4) errorOutput += text;
-    });
-    child.on('error', (error: NodeJS.ErrnoException) =>
-      reject(
-        error.code === 'ENOENT'
-          ? new AppError(
-              'unavailable',
-              'git is not installed on this node: apt install git, or publish an archive',
-            )
-          : error,
-      ),
+  const run = runProgram('git', args, { env, signal, keptLength: maxErrorOutputLength * 4 });
+  const { exitCode, stdout, stderr } = await run.catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw error;
+    throw new AppError(
+      'unavailable',
+      'git is not installed on this node: apt install git, or publish an archive',
     );
-    child.on('close', (code) => (code === 0 ? resolve(output) : reject(gitError(source, errorOutput))));
   });
+  if (exitCode !== 0) throw gitError(source, stderr);
+  return stdout;
 }
 
 function gitError(source: ArtifactSource, errorOutput: string): AppError {

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Talks to systemd through its commands.
 
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { promisify } from 'node:util';
-import { AppError } from '#base';
+import { AppError, mustRunProgram, type ProgramError, runProgram } from '#base';
 
 /** Time that `systemd-notify` may take, in milliseconds. */
 const systemdNotifyTimeoutMs = 10_000;
@@ -20,9 +18,9 @@ export const hasSystemd = (): boolean => existsSync('/run/systemd/system');
 /** Runs systemctl and returns its output. @throws AppError with its message */
 export async function systemctl(...args: readonly string[]): Promise<string> {
   try {
-    return (await promisify(execFile)('systemctl', args)).stdout;
+    return (await mustRunProgram('systemctl', args)).stdout;
   } catch (error) {
-    const { stderr, message } = error as Error & { stderr?: string };
+    const { stderr, message } = error as ProgramError;
     throw new AppError('unavailable', `systemctl ${args.join(' ')} failed: ${stderr?.trim() || message}`);
   }
 }
@@ -38,8 +36,9 @@ export async function unitProperties(
 
 /** Runs a command that only reports, and returns its output whatever its exit code. */
 function query(command: string, args: readonly string[]): Promise<string> {
-  return new Promise((resolve) =>
-    execFile(command, args, { timeout: queryTimeoutMs }, (_, stdout) => resolve(stdout)),
+  return runProgram(command, args, { timeoutMs: queryTimeoutMs }).then(
+    ({ stdout }) => stdout,
+    () => '',
   );
 }
 
@@ -71,9 +70,9 @@ export function takeSystemdNotifier(env: NodeJS.ProcessEnv): () => Promise<void>
   delete env['NOTIFY_SOCKET'];
   return async () => {
     if (NOTIFY_SOCKET)
-      await promisify(execFile)('systemd-notify', ['--ready'], {
+      await mustRunProgram('systemd-notify', ['--ready'], {
         env: { NOTIFY_SOCKET, PATH },
-        timeout: systemdNotifyTimeoutMs,
+        timeoutMs: systemdNotifyTimeoutMs,
       });
   };
 }

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Detects this node's devices: GPUs and accelerators automatically, and those under /dev that the operator configures.
 
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { AppError, Glob, type Logger } from '#base';
+import { AppError, Glob, type Logger, mustRunProgram } from '#base';
 import { boolField, parseDriverConfig, stringListField } from '#model';
 import type { PluginConfig } from '../driver-factory.ts';
 import { detectKernelDevices, detectNvidiaGpus } from './cards.ts';
@@ -110,9 +108,9 @@ const deviceHost: DeviceHost = {
     const env = { PATH: process.env['PATH'] ?? '' };
     // Failing to start a program costs as much as starting it.
     if (!env.PATH.split(':').some((directory) => existsSync(join(directory, 'nvidia-smi')))) return undefined;
-    const run = promisify(execFile)('nvidia-smi', args, {
+    const run = mustRunProgram('nvidia-smi', args, {
       env,
-      timeout: nvidiaTimeoutMs,
+      timeoutMs: nvidiaTimeoutMs,
       killSignal: 'SIGKILL',
     });
     return await run.then(

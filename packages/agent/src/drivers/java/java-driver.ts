@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // The java driver: runs a class or JAR file with the host's Java, in a sandbox.
 
-import { execFile } from 'node:child_process';
 import { realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { promisify } from 'node:util';
-import { AppError } from '#base';
+import { AppError, mustRunProgram } from '#base';
 import { type JavaConfig, javaTaskSchema, parseTaskConfig } from '#model';
 import type { Mount } from '../contract.ts';
 import type { DriverFactory } from '../driver-factory.ts';
@@ -77,7 +75,7 @@ export class JavaDriver extends IsolatedDriver {
       );
     const path = await realpath(found);
     if (this.#java?.path === path) return this.#java;
-    const run = promisify(execFile)(path, ['-version'], { timeout: versionTimeoutMs });
+    const run = mustRunProgram(path, ['-version'], { timeoutMs: versionTimeoutMs });
     const { stdout, stderr } = await run.catch((cause: unknown) => {
       throw new AppError('unavailable', `${path} -version failed: ${String(cause).split('\n')[0]}`, {
         cause,

@@ -2,12 +2,10 @@
 // Lets the Podman of another user mount a task's directories, whose parents only the agent may enter. While the container
 // starts, they are also mounted below a read-only directory that belongs to that user. Needs root.
 
-import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { chown, mkdir, readdir, rmdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { AppError } from '#base';
+import { AppError, mustRunProgram } from '#base';
 import type { TaskStart } from '../contract.ts';
 import type { BindMount } from '../docker/container/mounts.ts';
 
@@ -18,7 +16,7 @@ const mountTimeoutMs = 30_000;
 const digest = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 16);
 
 async function run(command: string, ...args: readonly string[]): Promise<void> {
-  await promisify(execFile)(command, args, { timeout: mountTimeoutMs });
+  await mustRunProgram(command, args, { timeoutMs: mountTimeoutMs });
 }
 
 /** The temporary mounts through which one rootless Podman reaches the directories of starting tasks. */

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds the host's QEMU binary, reads its version, and tests whether KVM works.
 
-import { execFile, spawn } from 'node:child_process';
-import { promisify } from 'node:util';
-import { AppError, type Clock } from '#base';
+import { spawn } from 'node:child_process';
+import { AppError, type Clock, mustRunProgram } from '#base';
 import { findInPath } from '../supervised/command-path.ts';
 
 /** Timeout in milliseconds for QEMU's `--version`. After it, the command is killed. */
@@ -37,7 +36,7 @@ export async function findEmulator(name: string): Promise<string> {
 
 /** Returns the version that a QEMU binary reports, or '' if it prints none. */
 export async function emulatorVersion(path: string): Promise<string> {
-  const { stdout } = await promisify(execFile)(path, ['--version'], { timeout: versionTimeoutMs });
+  const { stdout } = await mustRunProgram(path, ['--version'], { timeoutMs: versionTimeoutMs });
   return /version (\d[\w.]*)/.exec(stdout)?.[1] ?? '';
 }
 

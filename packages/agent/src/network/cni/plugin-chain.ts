@@ -2,13 +2,8 @@
 // Runs the plugins of a network for one allocation: in order to add it, in reverse order to remove it (sections 2 and 3
 // of the CNI specification).
 
-import { AppError } from '#base';
-import {
-  type HostCommand,
-  type HostCommandResult,
-  type RunHostCommand,
-  summarizeOutput,
-} from '../host-command.ts';
+import { AppError, type ProgramResult } from '#base';
+import { type HostCommand, type RunHostCommand, summarizeOutput } from '../host-command.ts';
 import {
   type CniCapabilityArgs,
   type CniNetwork,
@@ -129,7 +124,7 @@ function parseAnswer({ type }: CniPluginConfig, text: string): unknown {
   }
 }
 
-function pluginFailure(network: string, { type }: CniPluginConfig, end: HostCommandResult): AppError {
+function pluginFailure(network: string, { type }: CniPluginConfig, end: ProgramResult): AppError {
   const { code, words } = failureWords(end);
   return new AppError(
     code === tryAgainCode ? 'unavailable' : 'internal',
@@ -137,7 +132,7 @@ function pluginFailure(network: string, { type }: CniPluginConfig, end: HostComm
   );
 }
 
-function failureWords({ exitCode, stdout, stderr }: HostCommandResult): {
+function failureWords({ exitCode, stdout, stderr }: ProgramResult): {
   code: number | undefined;
   words: string;
 } {

@@ -2,18 +2,14 @@
 // Stands in for the supervisor of tasks that Nomad started, so that the agent finds the same files as for its own tasks.
 // The process that runs this must live until the last of them exits.
 
-import { execFile } from 'node:child_process';
 import { closeSync, constants, openSync, readFileSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { type Clock, writeFileAtomic } from '#base';
+import { type Clock, mustRunProgram, writeFileAtomic } from '#base';
 import { descendantsOf, isRunning, processesOfSession, readBootId, readStat } from '../system/proc.ts';
 import { ExecutorClient } from './executor-client.ts';
 import { processesOfCgroup } from './nomad-cgroup.ts';
-
-const run = promisify(execFile);
 
 /**
  * A task that Nomad started and Serai took over during a migration. Its parent process is still a Nomad executor. It is
@@ -111,7 +107,7 @@ async function openPipes(stateDir: string): Promise<[alive: number, control: num
   await mkdir(stateDir, { recursive: true, mode: 0o700 });
   for (const name of ['alive', 'ctl', 'pid', 'exit']) await rm(join(stateDir, name), { force: true });
   const paths = [join(stateDir, 'alive'), join(stateDir, 'ctl')] as const;
-  await run('mkfifo', ['-m', '600', ...paths]);
+  await mustRunProgram('mkfifo', ['-m', '600', ...paths]);
   const flags = constants.O_RDWR | constants.O_NONBLOCK | constants.O_NOFOLLOW;
   return [openSync(paths[0], flags), openSync(paths[1], flags)];
 }

@@ -2,8 +2,7 @@
 // Converts a task's CPU shares to a cgroup v2 weight as the host's container runtime does, so that a task without a
 // container competes on equal terms.
 
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
+import { mustRunProgram } from '#base';
 
 /** Timeout in milliseconds for a runtime to print its version. After it, the runtime counts as absent. */
 const versionTimeoutMs = 10_000;
@@ -24,7 +23,7 @@ export function cpuWeight(shares: number, runtimeVersion: string): number {
 /** Returns the `--version` output of runc, or else of crun. Empty if the host has neither. */
 export async function readRuntimeVersion(): Promise<string> {
   for (const name of Object.keys(logarithmicSince)) {
-    const run = promisify(execFile)(name, ['--version'], { timeout: versionTimeoutMs });
+    const run = mustRunProgram(name, ['--version'], { timeoutMs: versionTimeoutMs });
     const result = await run.catch(() => undefined);
     if (result) return result.stdout;
   }

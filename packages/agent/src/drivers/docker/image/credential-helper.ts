@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Docker credential helpers, which read a registry address on standard input and return credentials as JSON.
 
-import { execFile } from 'node:child_process';
 import { decode, type Schema, type Static, str, struct } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, mustRunProgram, type ProgramError } from '#base';
 
 /** Timeout in milliseconds for a Docker credential helper. After it, the helper is killed. */
 const helperTimeoutMs = 30_000;
@@ -51,7 +50,13 @@ export async function runCredentialHelper(name: string, server: string): Promise
       'denied',
       `a credential helper has a name like "ecr-login", not ${JSON.stringify(name)}`,
     );
-  const { output, error } = await run(program, server);
+  const { output, error } = await mustRunProgram(program, ['get'], {
+    input: server,
+    timeoutMs: helperTimeoutMs,
+  }).then(
+    ({ stdout }) => ({ output: stdout, error: undefined }),
+    ({ stdout = '', message }: ProgramError) => ({ output: stdout, error: message }),
+  );
   if (error !== undefined) {
     if (/credentials not found/i.test(output)) return undefined;
     throw new AppError(
@@ -64,14 +69,4 @@ export async function runCredentialHelper(name: string, server: string): Promise
   return Username === tokenUser
     ? { identitytoken: Secret, serveraddress: server }
     : { username: Username, password: Secret, serveraddress: server };
-}
-
-async function run(program: string, server: string): Promise<{ output: string; error: string | undefined }> {
-  const done = Promise.withResolvers<{ output: string; error: string | undefined }>();
-  const child = execFile(program, ['get'], { timeout: helperTimeoutMs }, (error, stdout) => {
-    done.resolve({ output: stdout, error: error?.message });
-  });
-  child.stdin?.on('error', () => {}); // It may exit without reading its input.
-  child.stdin?.end(server);
-  return await done.promise;
 }

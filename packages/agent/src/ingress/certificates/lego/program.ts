@@ -2,13 +2,12 @@
 // Runs the lego program, versions 4 and 5: in a directory of its own, without root, and with nothing of the agent's
 // environment but its proxies and CAs.
 
-import { spawn } from 'node:child_process';
 import type { KeyObject } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { chown, mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { AppError, cleanPeerText, commandSearchPath } from '#base';
+import { AppError, cleanPeerText, commandSearchPath, runProgram } from '#base';
 import { keyPem } from '#pki';
 import type { DnsProvider } from './provider.ts';
 import type { LegoRelay } from './relay.ts';
@@ -124,7 +123,8 @@ export class Lego {
 
   #run(args: readonly string[], variables?: Readonly<Record<string, string>>): Promise<LegoExit> {
     const inherited = Object.entries(process.env).filter(([name]) => inheritedVariable.test(name));
-    const child = spawn('lego', args, {
+    let output = '';
+    const exit = runProgram('lego', args, {
       // Help needs no files, and the directory is not lego's yet. Its own paths are relative, since it may lack access
       // to the directories above.
       cwd: variables ? this.#directory : '/',
@@ -135,21 +135,21 @@ export class Lego {
         HOME: this.#directory,
         LEGO_PATH: '.',
       },
-      stdio: ['ignore', 'pipe', 'pipe'],
+      keptLength: 0,
       signal: this.#signal,
       killSignal: 'SIGKILL',
       ...this.#owner,
-    });
-    let output = '';
-    for (const stream of [child.stdout, child.stderr])
-      stream.setEncoding('utf8').on('data', (text: string) => {
-        output = (output + text).slice(-keptOutputLength);
-      });
-    const exit = new Promise<LegoExit>((resolve, reject) => {
-      child.on('close', (code) => resolve({ code, output }));
-      child.on('error', (error: NodeJS.ErrnoException) => reject(this.#signal.reason ?? notStarted(error)));
-    });
-    this.#kill = () => void child.kill('SIGKILL');
+      onSpawn: (child) => {
+        this.#kill = () => void child.kill('SIGKILL');
+        for (const stream of [child.stdout, child.stderr])
+          stream?.on('data', (text: string) => {
+            output = (output + text).slice(-keptOutputLength);
+          });
+      },
+    }).then(
+      ({ exitCode }) => ({ code: exitCode < 0 ? null : exitCode, output }),
+      (error: NodeJS.ErrnoException) => Promise.reject(this.#signal.reason ?? notStarted(error)),
+    );
     this.#exited = exit.catch(() => {});
     return exit;
   }

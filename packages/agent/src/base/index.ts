@@ -5,6 +5,7 @@
 export * from './async/backoff.ts';
 export * from './async/event-loop-budget.ts';
 export { Notifier } from './async/notifier.ts';
+export * from './async/poll.ts';
 export * from './async/rate-limiter.ts';
 export * from './async/resource-exhaustion.ts';
 export * from './async/semaphore.ts';

@@ -4,7 +4,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ApiClient, decode, routes, str, struct } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, poll } from '#base';
 import type { ConnectToAgent } from './agent-access.ts';
 import { readAgentStatus } from './agent-status.ts';
 import type { BootstrapDependencies } from './dependencies.ts';
@@ -83,13 +83,12 @@ export async function whyServerMustStay(
       transport.close();
     }
   };
-  const untilMs = clock.monotonicMs() + settleMs;
-  for (let copies = stateCopies(layout); copies > 0; copies = stateCopies(layout)) {
-    const obstacle = await ask(copies).catch(
-      (error: unknown) => `its agent does not respond: ${AppError.from(error).message}`,
-    );
-    if (obstacle === undefined || copies === 1 || clock.monotonicMs() > untilMs) return obstacle;
-    await clock.sleep(pollMs, signal);
-  }
-  return undefined;
+  const unreachable = (error: unknown) => `its agent does not respond: ${AppError.from(error).message}`;
+  let obstacle: string | undefined;
+  await poll({ clock, signal }, { everyMs: pollMs, forMs: settleMs }, async () => {
+    const copies = stateCopies(layout);
+    obstacle = copies > 0 ? await ask(copies).catch(unreachable) : undefined;
+    return obstacle === undefined || copies === 1;
+  });
+  return obstacle;
 }

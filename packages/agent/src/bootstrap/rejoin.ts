@@ -3,7 +3,7 @@
 // token it keeps its node ID.
 
 import { readFile } from 'node:fs/promises';
-import { AppError, UsageError, writeFileAtomic } from '#base';
+import { AppError, poll, UsageError, writeFileAtomic } from '#base';
 import { chainsToOtherCa, parseJoinToken } from '#pki';
 import type { BootstrapDependencies } from './dependencies.ts';
 import type { DataDirLayout } from './layout.ts';
@@ -58,17 +58,9 @@ export async function rejoinWithToken(
   }
   await writeFileAtomic(agent.config.tls.joinTokenFile, `${invitation.token}\n`);
   if (!(await runningProcess(layout.pidFile))) return;
-  const { clock, signal, ui } = context;
-  ui.output('==> The running agent is rejoining with this token');
-  const untilMs = clock.monotonicMs() + joinMs;
-  while (await isOutside()) {
-    if (clock.monotonicMs() > untilMs)
-      throw new AppError(
-        'timeout',
-        `the agent has not joined after ${joinMs / 1000} s: see ${layout.logFile}`,
-      );
-    await clock.sleep(pollMs, signal);
-  }
+  context.ui.output('==> The running agent is rejoining with this token');
+  if (!(await poll(context, { everyMs: pollMs, forMs: joinMs }, async () => !(await isOutside()))))
+    throw new AppError('timeout', `the agent has not joined after ${joinMs / 1000} s: see ${layout.logFile}`);
 }
 
 /** Returns the agent of the data directory if its configuration is valid and it joined with a token. */

@@ -4,8 +4,7 @@
 import { existsSync } from 'node:fs';
 import { chmod } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Clock } from '#base';
-import { AppError } from '#base';
+import { AppError, type Clock, retry } from '#base';
 import type { ConnectToAgent } from './agent-access.ts';
 import { agentProcess, readAgentStatus, runsOwnFile } from './agent-status.ts';
 import type { DataDirLayout } from './layout.ts';
@@ -153,15 +152,13 @@ async function untilReady(
   agent: LocalAgent,
   deadline: ReadinessDeadline,
 ): Promise<Readiness> {
-  for (;;) {
-    try {
-      return await checkReadiness(agent, connect, clock.nowMs());
-    } catch (error) {
-      deadline.recordFailure(error);
-      if (deadline.hasPassed || signal.aborted) throw error;
-    }
-    await clock.sleep(200, signal);
-  }
+  const when = (error: unknown): boolean => {
+    deadline.recordFailure(error);
+    return !deadline.hasPassed && !signal.aborted;
+  };
+  return await retry({ clock, signal }, { everyMs: 200, when }, () =>
+    checkReadiness(agent, connect, clock.nowMs()),
+  );
 }
 
 /** What `startAgent` needs from the calling process. */

@@ -2,7 +2,7 @@
 // Runs a command for `var lock` and `consul lock`, and terminates it when the lock is lost or the user interrupts.
 
 import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';
-import type { Timer } from '#base';
+import { poll, type Timer } from '#base';
 import type { CommandContext } from './command.ts';
 
 /** Maximum number of child processes that are terminated with a locked command. Further ones keep running. */
@@ -64,7 +64,7 @@ export async function runLocked(
       child.once('error', (error) => resolve({ error }));
       child.once('exit', (code, by) => resolve(by === null ? { code: code ?? 1 } : { signal: by }));
     });
-    while (terminated.some((isRunning) => isRunning())) await clock.sleep(exitPollMs);
+    await poll({ clock }, { everyMs: exitPollMs }, async () => !terminated.some((isRunning) => isRunning()));
     return exit;
   } finally {
     killing?.cancel();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Polls until a condition holds.
 
-import { AppError, type Clock } from '#base';
+import { AppError, type Clock, retry } from '#base';
 
 /** Polling interval in milliseconds. */
 const pollMs = 250;
@@ -22,11 +22,9 @@ export async function pollUntil<T>(
   { clock, signal, forMs }: PollOptions,
   look: () => Promise<T | string>,
 ): Promise<Exclude<T, string>> {
-  const endMs = clock.monotonicMs() + forMs;
-  for (;;) {
+  return await retry({ clock, signal }, { everyMs: pollMs, forMs, when: () => true }, async () => {
     const seen = await look().catch((error: unknown) => AppError.from(error).message);
-    if (typeof seen !== 'string') return seen as Exclude<T, string>;
-    if (clock.monotonicMs() >= endMs) throw new AppError('timeout', `${what}: ${seen}`);
-    await clock.sleep(pollMs, signal);
-  }
+    if (typeof seen === 'string') throw new AppError('timeout', `${what}: ${seen}`);
+    return seen as Exclude<T, string>;
+  });
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // What "serai down" and "serai reset" share: finding the agent of this machine, and stopping it.
 
-import { AppError } from '#base';
+import { AppError, poll } from '#base';
 import {
   AgentService,
   currentDataDirectory,
@@ -55,15 +55,11 @@ export async function stopAgent(
     if (code !== 'ESRCH')
       throw new AppError('denied', `can't stop the agent with pid ${running.pid}: ${reason}`);
   }
-  const deadlineMs = clock.monotonicMs() + limitMs;
-  while (processIdentity(running.pid) === running.identity) {
-    if (clock.monotonicMs() > deadlineMs) {
-      throw new AppError(
-        'timeout',
-        `the agent with pid ${running.pid} is still running ${limitMs / 1000} s after it was signaled to stop; check its log`,
-      );
-    }
-    await clock.sleep(pollMs, signal);
-  }
+  const hasExited = async () => processIdentity(running.pid) !== running.identity;
+  if (!(await poll({ clock, signal }, { everyMs: pollMs, forMs: limitMs }, hasExited)))
+    throw new AppError(
+      'timeout',
+      `the agent with pid ${running.pid} is still running ${limitMs / 1000} s after it was signaled to stop; check its log`,
+    );
   await removePidFile(pidFile, running);
 }

@@ -24,6 +24,7 @@ import {
   AppError,
   LogHub,
   nullMetrics,
+  poll,
   Secret,
   Semaphore,
   systemRandom,
@@ -286,12 +287,12 @@ async function restoreVolumes(context: CommandContext, api: Api): Promise<boolea
 
 /** A new agent can be ready before its driver is. Without Docker, the restore of each Docker volume says so. */
 async function untilDocker({ ui, clock, signal }: CommandContext, { client }: Api): Promise<void> {
-  for (let waitedMs = 0; waitedMs < dockerWaitMs; waitedMs += 500) {
-    const nodes = (await client.value(routes.nodes.list, {})) ?? [];
-    if (nodes.some(({ Status, Drivers }) => Status === 'ready' && Drivers?.['docker']?.Healthy)) return;
-    if (waitedMs === 0) ui.output('==> Waiting for Docker, which some volumes need');
-    await clock.sleep(500, signal);
-  }
+  const onWait = (waits: number) =>
+    waits === 0 && ui.output('==> Waiting for Docker, which some volumes need');
+  await poll({ clock, signal }, { everyMs: 500, retries: dockerWaitMs / 500, onWait }, async () => {
+    const nodes = await client.value(routes.nodes.list, {});
+    return nodes?.some(({ Status, Drivers }) => Status === 'ready' && Drivers?.['docker']?.Healthy);
+  });
 }
 
 async function restoreVolume(

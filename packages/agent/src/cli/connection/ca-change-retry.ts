@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Retries across a CA change. After a snapshot restore changes the CA, an agent briefly serves its old certificate.
 
-import { AppError, type Clock } from '#base';
+import { AppError, type Clock, retry } from '#base';
 import { explainTlsError } from './tls-error.ts';
 
 /** How long to retry, in milliseconds. A follower must first get its new certificate from the leader. */
@@ -14,15 +14,7 @@ const retryDelayMs = 200;
  * restore changes the cluster's CA. Other errors are thrown immediately.
  */
 export async function retryDuringCaChange<T>(clock: Clock, work: () => Promise<T>): Promise<T> {
-  const deadlineMs = clock.monotonicMs() + retryWindowMs;
-  for (;;) {
-    try {
-      return await work();
-    } catch (error) {
-      if (!isTlsFailure(error) || clock.monotonicMs() >= deadlineMs) throw error;
-    }
-    await clock.sleep(retryDelayMs);
-  }
+  return await retry({ clock }, { everyMs: retryDelayMs, forMs: retryWindowMs, when: isTlsFailure }, work);
 }
 
 function isTlsFailure(error: unknown): boolean {

@@ -2,6 +2,7 @@
 // Monitors an evaluation and the deployment that it starts.
 
 import { type AllocListStub, type Evaluation, routes } from '@serai/api';
+import { poll } from '#base';
 import type { CommandContext } from '../command.ts';
 import type { Api } from '../connection/api.ts';
 import { shortId } from '../output/format.ts';
@@ -109,11 +110,8 @@ export class EvaluationMonitor {
     await this.#timeline.follow(this.#api, { route: routes.jobs.allocations, input }, async (allocs) =>
       allocs?.some(isStopping) ? undefined : true,
     );
-    for (let waitedMs = 0; waitedMs < unblockTimeoutMs; waitedMs += unblockPollMs) {
-      if (await isUnblocked()) return true;
-      await clock.sleep(unblockPollMs, signal);
-    }
-    return false;
+    const schedule = { everyMs: unblockPollMs, retries: unblockTimeoutMs / unblockPollMs };
+    return (await poll({ clock, signal }, schedule, isUnblocked)) ?? false;
   }
 
   /** Continues with the next evaluation of a rolling update, or with the deployment. */

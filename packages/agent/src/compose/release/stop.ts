@@ -2,7 +2,7 @@
 // Stops the job of a Compose project.
 
 import { type AllocListStub, routes } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, poll } from '#base';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
 import type { ComposeSession } from './session.ts';
 
@@ -14,7 +14,7 @@ export async function stopComposeJob(session: ComposeSession, id: string): Promi
 }
 
 /** How often, and how many times, Docker is asked again whether a stopped job's containers are gone. */
-const teardownPoll = { intervalMs: 250, attempts: 80 };
+const teardownPoll = { everyMs: 250, retries: 80 };
 
 /**
  * Throws if Docker keeps running a container of a stopped job. The servers count the job as stopped once its node is down,
@@ -26,13 +26,11 @@ export async function checkNoTaskRuns(
   id: string,
 ): Promise<void> {
   const allocs = await client.value(routes.jobs.allocations, { params: { id }, query: { all: true } });
-  const remaining = async () =>
-    (await local.jobContainers()).filter(({ project }) => allocs?.some(({ ID }) => ID === project));
-  let running = await remaining();
-  for (let attempt = 0; running.length > 0 && attempt < teardownPoll.attempts; attempt++) {
-    await clock.sleep(teardownPoll.intervalMs);
-    running = await remaining();
-  }
+  let running: Awaited<ReturnType<typeof local.jobContainers>> = [];
+  await poll({ clock }, teardownPoll, async () => {
+    running = (await local.jobContainers()).filter(({ project }) => allocs?.some(({ ID }) => ID === project));
+    return running.length === 0;
+  });
   if (running.length > 0)
     throw new AppError(
       'conflict',

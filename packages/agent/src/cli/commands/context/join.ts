@@ -6,6 +6,7 @@ import {
   joinHostPort,
   localPlatform,
   makeDurableDirectory,
+  retry,
   splitHostPort,
   UsageError,
 } from '#base';
@@ -86,18 +87,11 @@ export async function waitForRestart(
   address: string,
   request: () => Promise<unknown>,
 ): Promise<void> {
-  const deadlineMs = clock.monotonicMs() + serverRestartTimeoutMs;
-  for (let isFirst = true; ; isFirst = false) {
-    try {
-      await request();
-      return;
-    } catch (error) {
-      if (!mayBeRestarting(error) || clock.monotonicMs() >= deadlineMs) throw error;
-    }
-    if (isFirst)
-      ui.warn(`==> ${address} may be restarting: waiting up to ${serverRestartTimeoutMs / 1000} seconds`);
-    await clock.sleep(retryMs, signal);
-  }
+  const onWait = (waits: number) =>
+    waits === 0 &&
+    ui.warn(`==> ${address} may be restarting: waiting up to ${serverRestartTimeoutMs / 1000} seconds`);
+  const schedule = { everyMs: retryMs, forMs: serverRestartTimeoutMs, when: mayBeRestarting, onWait };
+  await retry({ clock, signal }, schedule, request);
 }
 
 function mayBeRestarting(error: unknown): boolean {

@@ -2,6 +2,7 @@
 // The `namespace` commands that need no specification file.
 
 import { ApiError, type Namespace, routes } from '@serai/api';
+import { poll } from '#base';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
@@ -114,26 +115,17 @@ VAULT_TOKEN. Volumes are never deleted: delete them yourself, and run it again.`
     const { api, argument: name, clock, signal, ui } = call;
     const cascade = call.flags.bool('cascade');
     const impact = await guardDeletion(call, 'namespace', name, cascade);
-    const endMs = clock.monotonicMs() + stopTimeoutMs;
+    const input = { params: { name }, query: { ...(cascade && { cascade }) } };
+    const onWait = (waits: number) =>
+      waits === 0 && ui.warn('Its tokens and policies are deleted. Waiting for its allocations to stop.');
     let failure: unknown;
-    for (let attempt = 0; ; attempt++) {
-      try {
-        await api.client.value(routes.namespaces.delete, {
-          params: { name },
-          query: { ...(cascade && { cascade }) },
-        });
-        break;
-      } catch (error) {
-        const isStopping = cascade && error instanceof ApiError && error.text.includes('has non-terminal');
-        if (!isStopping || clock.monotonicMs() > endMs) {
-          failure = error;
-          break;
-        }
-        if (attempt === 0)
-          ui.warn('Its tokens and policies are deleted. Waiting for its allocations to stop.');
-        await clock.sleep(1_000, signal);
-      }
-    }
+    await poll({ clock, signal }, { everyMs: 1_000, forMs: stopTimeoutMs, onWait }, async () => {
+      failure = await api.client.value(routes.namespaces.delete, input).then(
+        () => undefined,
+        (error: unknown) => error,
+      );
+      return !(cascade && failure instanceof ApiError && failure.text.includes('has non-terminal'));
+    });
     // Also while a volume keeps the namespace, since the team is locked out by now.
     const isLockedOut = !failure || (failure instanceof ApiError && failure.text.includes(' in regions: '));
     const mounts = cascade ? (impact?.VaultMounts ?? []) : [];

@@ -3,7 +3,7 @@
 
 import { resolve } from 'node:path';
 import { type EtcdStatus, routes } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, poll } from '#base';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { exactArgs, jsonFlag } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
@@ -87,18 +87,17 @@ async function takeStep({ clock }: CommandContext, client: Client, stepsLeft: nu
   await client.value(routes.operator.etcdUpgrade, {}).catch((error: unknown) => {
     failure = error;
   });
-  const endMs = clock.monotonicMs() + settleTimeoutMs;
-  for (;;) {
+  let blocked: string | undefined;
+  const settled = await poll({ clock }, { everyMs: 1_000, forMs: settleTimeoutMs }, async () => {
     const found = await client.value(routes.operator.etcdStatus, {}).catch(() => undefined);
-    if (found?.Blocked === '') {
-      if ((found.Steps?.length ?? 0) < stepsLeft) return found;
-      throw failure ?? new AppError('conflict', 'the server still runs its old etcd: see its log');
-    }
-    if (clock.monotonicMs() > endMs)
-      throw new AppError(
-        'unavailable',
-        `the upgrade stopped: ${found?.Blocked ?? 'the servers do not respond'}. Run it again once "serai operator etcd status" shows all servers as healthy`,
-      );
-    await clock.sleep(1_000);
-  }
+    blocked = found?.Blocked;
+    return blocked === '' && found;
+  });
+  if (!settled)
+    throw new AppError(
+      'unavailable',
+      `the upgrade stopped: ${blocked ?? 'the servers do not respond'}. Run it again once "serai operator etcd status" shows all servers as healthy`,
+    );
+  if ((settled.Steps?.length ?? 0) < stepsLeft) return settled;
+  throw failure ?? new AppError('conflict', 'the server still runs its old etcd: see its log');
 }

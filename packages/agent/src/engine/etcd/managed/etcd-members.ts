@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Manages the members of an etcd cluster, and makes maintenance calls to individual members.
 
-import type { Clock } from '#base';
+import { type Clock, retry } from '#base';
 import { GrpcError } from '#grpc';
 import type { CallOptions, EtcdClient } from '../client/etcd-client.ts';
 import { compact } from '../compaction.ts';
@@ -93,17 +93,11 @@ export class EtcdMembers {
 
   /** Applies a membership change, retrying while etcd rejects it because a member is new or was recently down. */
   async #change(method: string, message: Buffer): Promise<void> {
-    const endMs = this.#clock.monotonicMs() + settleTimeoutMs;
-    for (;;) {
-      try {
-        await this.#client.call(`${service}/${method}`, message, { repeat: false });
-        return;
-      } catch (error) {
-        const settles = error instanceof GrpcError && /unhealthy cluster|learner/.test(error.message);
-        if (!settles || this.#clock.monotonicMs() > endMs) throw error;
-        await this.#clock.sleep(settleDelayMs);
-      }
-    }
+    const when = (error: unknown) =>
+      error instanceof GrpcError && /unhealthy cluster|learner/.test(error.message);
+    await retry({ clock: this.#clock }, { everyMs: settleDelayMs, forMs: settleTimeoutMs, when }, () =>
+      this.#client.call(`${service}/${method}`, message, { repeat: false }),
+    );
   }
 
   /** Transfers etcd's Raft leadership, which is separate from the region's. */

@@ -5,7 +5,7 @@ import { ApiError } from '@serai/api';
 import { retryAfterLeaderChange } from './restore-retry.ts';
 
 const context = {
-  clock: { sleep: async (): Promise<void> => {} },
+  clock: { monotonicMs: () => 0, sleep: async (): Promise<void> => {} },
   signal: new AbortController().signal,
   ui: { warn: (): void => {} },
 };

@@ -2,6 +2,7 @@
 // Repeats a snapshot restore that a leader change interrupted.
 
 import { ApiError, hasApiReason } from '@serai/api';
+import { retry } from '#base';
 import type { CommandContext } from '../../../command.ts';
 
 /** Maximum number of times that a snapshot is sent again after a leader change. After that, the restore fails. */
@@ -10,7 +11,7 @@ const maxRestoreRetries = 4;
 const retryDelayMs = 2_000;
 
 interface RetryContext extends Pick<CommandContext, 'signal'> {
-  readonly clock: Pick<CommandContext['clock'], 'sleep'>;
+  readonly clock: Pick<CommandContext['clock'], 'sleep' | 'monotonicMs'>;
   readonly ui: Pick<CommandContext['ui'], 'warn'>;
 }
 
@@ -19,16 +20,12 @@ export async function retryAfterLeaderChange(
   { clock, signal, ui }: RetryContext,
   restore: () => Promise<unknown>,
 ): Promise<void> {
-  for (let retries = 0; ; retries++) {
-    try {
-      await restore();
-      return;
-    } catch (error) {
-      const isUnchanged =
-        hasApiReason(error, 'no-leader') || (error instanceof ApiError && error.status === 409);
-      if (!isUnchanged || retries === maxRestoreRetries) throw error;
-    }
-    ui.warn('The leader changed or is not known, and nothing was restored: retrying');
-    await clock.sleep(retryDelayMs, signal);
-  }
+  const when = (error: unknown) =>
+    hasApiReason(error, 'no-leader') || (error instanceof ApiError && error.status === 409);
+  const onWait = () => ui.warn('The leader changed or is not known, and nothing was restored: retrying');
+  await retry(
+    { clock, signal },
+    { everyMs: retryDelayMs, retries: maxRestoreRetries, when, onWait },
+    restore,
+  );
 }

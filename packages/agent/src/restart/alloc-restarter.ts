@@ -8,6 +8,7 @@ import {
   type ApiClient,
   ApiError,
   allocRestartStatus,
+  hasApiReason,
   type Job,
   type RouteInput,
   routes,
@@ -234,6 +235,7 @@ function isUnsupported(error: unknown): boolean {
   if (!(error instanceof ApiError)) return false;
   return (
     [404, 405, 501].includes(error.status) ||
-    /Job must be specified|can't find (method|service)/.test(error.text)
+    hasApiReason(error, 'job-missing') ||
+    hasApiReason(error, 'unknown-method')
   );
 }

@@ -22,6 +22,8 @@ const codeOfStatus: Readonly<Record<number, ErrorCode>> = {
 
 /** The error with which a stopping server ends its blocking queries. They can be retried on any other server. */
 export const serverStoppingMessage = 'this server is stopping';
+/** The error of an RPC that was abandoned because the server stopped answering liveness probes. */
+export const serverSilentMessage = 'the server gives no sign of life';
 
 /**
  * The failures that callers tell apart, each with the text that identifies it. The wire has no field for a reason, and
@@ -34,6 +36,7 @@ const reasonTexts = {
   'no-path-to-datacenter': /No path to datacenter/,
   'no-path-to-node': /No path to node/,
   'server-stopping': new RegExp(serverStoppingMessage),
+  'server-silent': new RegExp(`${serverSilentMessage}$`),
   'dial-failed': /failed to get conn/,
   'connection-refused': /ECONNREFUSED/,
   'unknown-method': /rpc: can't find|Unknown rpc method/,
@@ -42,6 +45,7 @@ const reasonTexts = {
   'token-expired': /ACL token expired/,
   'consul-acl-not-found': /ACL not found/,
   'consul-token-denied': /Permission denied: .{0,200}token.{0,200} lacks permission '/,
+  'join-token-invalid': /the join token is not valid/,
   'node-not-found': /node not found/i,
   'unknown-node': /Unknown node "/,
   'node-secret-mismatch': /node secret ID does not match/i,

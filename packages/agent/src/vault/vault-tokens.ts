@@ -2,6 +2,7 @@
 // Operations on Vault tokens.
 
 import { AppError, type Secret } from '#base';
+import { hasVaultReason } from './error-reason.ts';
 import {
   numberOrZero,
   stringOrEmpty,
@@ -17,9 +18,7 @@ export function isVaultRejection(error: unknown): boolean {
 
 /** Whether Vault rejected a JWT login because it does not know the key that signed the JWT. */
 export function isUnknownKeyError(error: unknown): boolean {
-  const { code, message } = AppError.from(error);
-  // Vault has no error codes.
-  return code === 'invalid' && /signature|no known key/.test(message);
+  return AppError.from(error).code === 'invalid' && hasVaultReason(error, 'unknown-key');
 }
 
 /** The result of a Vault token lookup. */
@@ -146,7 +145,7 @@ export async function revokeByAccessor(vault: VaultCaller, token: Secret, access
   try {
     await vault.call({ path: 'auth/token/revoke-accessor', token, body: { accessor } });
   } catch (error) {
-    if (!/invalid accessor/.test(AppError.from(error).message)) throw error;
+    if (!hasVaultReason(error, 'unknown-accessor')) throw error;
   }
 }
 

@@ -75,6 +75,12 @@ const bans: readonly Ban[] = [
   },
   { what: 'V8 flags changed at run time', pattern: /\bsetFlagsFromString\b/g, except: [] },
   { what: 'execFile (use runProgram)', pattern: /\bexecFile(Sync)?\b/g, except: [] },
+  {
+    what: "a search in an error's text (add a reason to the table of its source)",
+    pattern:
+      /\b(error|failure|cause)\)?\.(message|text)\.(includes|endsWith)\(|\.test\((AppError\.from\()?(error|failure|cause)\)?\.(message|text)\)/g,
+    except: ['audit/sinks/sink-queue.ts', 'engine/etcd/client/etcd-errors.ts', 'vault/error-reason.ts'],
+  },
   { what: 'eval', pattern: /\beval\(|\bnew Function\(/g, except: [] },
   { what: 'global fetch', pattern: /(?<![.\w])fetch\(/g, except: [] },
   {

@@ -12,7 +12,7 @@ import {
 } from '@serai/api';
 import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';
 import type { CallOptions, RpcCaller, RpcStream } from '../caller.ts';
-import { isUnresponsiveError, probeIntervalFactor } from '../wire/liveness-probe.ts';
+import { probeIntervalFactor } from '../wire/liveness-probe.ts';
 import { connectionFailure, hasReason, isForwardingDialFailure } from '../wire-error.ts';
 import type { ConnectionPool } from './connection-pool.ts';
 import { ServerList } from './server-list.ts';
@@ -207,7 +207,7 @@ export class ServersCaller implements RpcCaller {
     const isLate = failoverAfterMs !== undefined && error.code === 'timeout';
     if (!connection && !noLeader && !stranded && !leaves && !isLate) return undefined;
     this.#dependencies.log.debug('rpc to server failed', { server, method: method.name, error });
-    if (isUnresponsiveError(error)) this.#timeoutBackoff.silent(server, this.servers.addresses);
+    if (hasReason(error, 'server-silent')) this.#timeoutBackoff.silent(server, this.servers.addresses);
     this.servers.failed(server);
     if (connection === 'dial' || stranded || leaves || isLate) return 'now';
     return noLeader || canFailOver ? 'pause' : undefined;

@@ -3,7 +3,7 @@
 // stays open, so a server that was only busy can finish its work.
 
 import type { AppError, Clock, Timer } from '#base';
-import { connectionError } from '../wire-error.ts';
+import { connectionError, serverSilentMessage } from '../wire-error.ts';
 import type { YamuxSession } from '../yamux/session.ts';
 
 /** Interval in milliseconds between liveness probes of a server while calls that could fail over are waiting. */
@@ -33,13 +33,6 @@ export function probeIntervalFactor({
   readonly servers: number;
 }): number {
   return Math.max(1, nodes / Math.max(1, servers) / maxProbingClients);
-}
-
-const silenceText = 'the server gives no sign of life';
-
-/** Whether an error means that an RPC was abandoned because the server stopped answering liveness probes. */
-export function isUnresponsiveError(error: AppError): boolean {
-  return error.message.endsWith(silenceText);
 }
 
 /** Probes a server while RPCs are waiting on it, and fails those RPCs if it is unresponsive. */
@@ -75,7 +68,7 @@ export class LivenessProbe {
     if (!isSilent) return;
     const waiting = [...this.#waiting];
     this.#waiting.clear();
-    const reason = connectionError('lost', silenceText);
+    const reason = connectionError('lost', serverSilentMessage);
     for (const onSilent of waiting) onSilent(reason);
   }
 }

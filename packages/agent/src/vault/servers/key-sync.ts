@@ -4,6 +4,7 @@
 
 import { createPublicKey, type JsonWebKey } from 'node:crypto';
 import { AppError, type Secret } from '#base';
+import { hasVaultReason } from '../error-reason.ts';
 import { stringOrEmpty, stringsOrEmpty, type VaultCaller } from '../vault-client.ts';
 import { isUnknownKeyError, isVaultRejection, loginByJwt, revokeSelf } from '../vault-tokens.ts';
 
@@ -110,9 +111,6 @@ async function logIn(vault: VaultCaller, { mount, jwts, signal }: VaultKeySync):
 
 /** Whether a login failed because the auth method or the role does not exist. */
 function isNotSetUp(error: unknown): boolean {
-  const { code, message } = AppError.from(error);
-  return (
-    isVaultRejection(error) &&
-    (code !== 'invalid' || /could not be found|missing client token|could not load conf/.test(message))
-  );
+  const { code } = AppError.from(error);
+  return isVaultRejection(error) && (code !== 'invalid' || hasVaultReason(error, 'login-not-set-up'));
 }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Revokes the Vault tokens that jobs got by logging in, with an operator's token. That includes tokens that no client knows.
 
-import { AppError, type Secret } from '#base';
+import type { Secret } from '#base';
+import { hasVaultReason } from '../error-reason.ts';
 import type { VaultClusterOptions } from '../servers/options.ts';
 import { stringOrEmpty, stringsOrEmpty, type VaultCaller } from '../vault-client.ts';
 import { revokeByAccessor } from '../vault-tokens.ts';
@@ -39,7 +40,7 @@ export async function revokeVaultLogins(
       .call({ path: 'auth/token/lookup-accessor', token, body: { accessor } })
       .catch((error: unknown) => {
         // It has expired since it was listed.
-        if (!/invalid accessor/.test(AppError.from(error).message)) throw error;
+        if (!hasVaultReason(error, 'unknown-accessor')) throw error;
       });
     const meta = (found?.data['meta'] ?? {}) as Readonly<Record<string, unknown>>;
     if (!mounts.some((mount) => found?.data['path'] === `auth/${mount}/login`)) return;

@@ -2,6 +2,7 @@
 // Renews the leases and tokens that templates have obtained, and checks whether they or certificates were revoked.
 
 import { AppError, type Secret } from '#base';
+import { hasVaultReason } from '../error-reason.ts';
 import { numberOrZero, stringOrEmpty, type VaultCaller, type VaultResponse } from '../vault-client.ts';
 import { isVaultRejection, renewSelf } from '../vault-tokens.ts';
 
@@ -47,9 +48,9 @@ export async function leaseStatus(
     return leaseSeconds > 0 ? { kind: 'renewed', leaseSeconds, renewable } : { kind: 'dead' };
   } catch (error) {
     if (!isVaultRejection(error)) throw error;
-    const { code, message } = AppError.from(error);
+    const { code } = AppError.from(error);
     // Vault denies every request of a dead token. One without the default policy is denied this request anyway.
-    const isDeadToken = auth && (auth.policies.includes('default') || message.includes('invalid token'));
+    const isDeadToken = auth && (auth.policies.includes('default') || hasVaultReason(error, 'invalid-token'));
     return { kind: code === 'denied' && !isDeadToken ? 'denied' : 'dead' };
   }
 }

@@ -11,6 +11,7 @@ import {
   UsageError,
 } from '#base';
 import { type JoinToken, keyPem, newKey, parseJoinToken, roleName } from '#pki';
+import { hasReason } from '#rpc';
 import { apiFlags } from '../../api-flags.ts';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
@@ -140,7 +141,7 @@ function invitationToken(text: string): JoinToken {
 
 /** Rewords the refusal of an invitation. A server can't tell an unknown one from a machine's join token. */
 export function asInvitationError(error: unknown): unknown {
-  if (!(error instanceof Error && error.message.includes('the join token is not valid'))) return error;
+  if (!hasReason(error, 'join-token-invalid')) return error;
   return new AppError(
     'denied',
     'the invitation is not valid: it was already used, has expired or is unknown. Create a new one with "serai context invite"',

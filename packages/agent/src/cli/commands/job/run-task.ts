@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { ApiError, routes } from '@serai/api';
+import { ApiError, hasApiReason, routes } from '@serai/api';
 import { AppError, UsageError } from '#base';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { policyOverrideFlag } from '../../common-flags.ts';
@@ -120,7 +120,7 @@ export async function runOneOff(
 /** Whether a request failed on its way, so that the servers may have carried it out. */
 function isResponseLost(error: unknown): boolean {
   if (error instanceof ApiError)
-    return [502, 504].includes(error.status) || /session shutdown/.test(error.text);
+    return [502, 504].includes(error.status) || hasApiReason(error, 'session-lost');
   return error instanceof AppError && error.code === 'unavailable' && !connectionProblem(error);
 }
 

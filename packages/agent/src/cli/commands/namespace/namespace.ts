@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `namespace` commands that need no specification file.
 
-import { ApiError, type Namespace, routes } from '@serai/api';
+import { hasApiReason, type Namespace, routes } from '@serai/api';
 import { poll } from '#base';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
@@ -124,10 +124,10 @@ VAULT_TOKEN. Volumes are never deleted: delete them yourself, and run it again.`
         () => undefined,
         (error: unknown) => error,
       );
-      return !(cascade && failure instanceof ApiError && failure.text.includes('has non-terminal'));
+      return !(cascade && hasApiReason(failure, 'namespace-has-workloads'));
     });
     // Also while a volume keeps the namespace, since the team is locked out by now.
-    const isLockedOut = !failure || (failure instanceof ApiError && failure.text.includes(' in regions: '));
+    const isLockedOut = !failure || hasApiReason(failure, 'namespace-in-use');
     const mounts = cascade ? (impact?.VaultMounts ?? []) : [];
     if (!isLockedOut) throw mounts.length > 0 ? unfinishedCascade(failure) : failure;
     for (const line of restartLines(impact?.Restarts)) ui.output(line);

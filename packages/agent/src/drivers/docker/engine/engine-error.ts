@@ -94,3 +94,11 @@ export function connectionError(error: unknown, { text, isPodman }: DockerEndpoi
 export function hasErrorCode(error: unknown, ...codes: readonly ErrorCode[]): error is AppError {
   return error instanceof AppError && codes.includes(error.code);
 }
+
+/** Converts an error in the progress stream of an image pull, which has no status. */
+export function pullError(name: string, error: string): AppError {
+  const isDenied = /denied|unauthorized|authentication required/i.test(error);
+  const isMissing = /not found|manifest unknown/i.test(error);
+  const code = isDenied ? 'denied' : isMissing ? 'not-found' : 'unavailable';
+  return new AppError(code, `pulling ${name} failed: ${error}`);
+}

@@ -3,6 +3,7 @@
 
 import { AppError, type Clock } from '#base';
 import type { EngineClient } from '../engine/engine-client.ts';
+import { pullError } from '../engine/engine-error.ts';
 import { jsonLines } from '../engine/frames.ts';
 import { authHeader, type RegistryLogin } from './credential-helper.ts';
 import { dockerHubHost, type ImageReference } from './image-reference.ts';
@@ -150,11 +151,4 @@ function pullRoute({ image, skipsTlsVerification }: PullRequest): {
   }
   const query = digest === '' ? { fromImage: repository, tag } : { fromImage: `${repository}@${digest}` };
   return { route: '/images/create', query };
-}
-
-function pullError(name: string, error: string): AppError {
-  const isDenied = /denied|unauthorized|authentication required/i.test(error);
-  const isMissing = /not found|manifest unknown/i.test(error);
-  const code = isDenied ? 'denied' : isMissing ? 'not-found' : 'unavailable';
-  return new AppError(code, `pulling ${name} failed: ${error}`);
 }

@@ -11,6 +11,10 @@ export function isTransientEtcdError({ grpc, message }: GrpcError): boolean {
   return grpc === grpcStatus.unavailable || grpc === grpcStatus.deadlineExceeded;
 }
 
+/** Whether etcd rejected a change of members because an earlier one has not settled. */
+export const isSettling = (error: unknown): boolean =>
+  error instanceof GrpcError && /unhealthy cluster|learner/.test(error.message);
+
 /** Whether an etcd call failed because its revision has been compacted. */
 export const isCompacted = (error: unknown): boolean =>
   error instanceof GrpcError && error.grpc === grpcStatus.outOfRange;

@@ -2,8 +2,8 @@
 // Manages the members of an etcd cluster, and makes maintenance calls to individual members.
 
 import { type Clock, retry } from '#base';
-import { GrpcError } from '#grpc';
 import type { CallOptions, EtcdClient } from '../client/etcd-client.ts';
+import { isSettling } from '../client/etcd-errors.ts';
 import { compact } from '../compaction.ts';
 import {
   decodeAlarms,
@@ -93,9 +93,8 @@ export class EtcdMembers {
 
   /** Applies a membership change, retrying while etcd rejects it because a member is new or was recently down. */
   async #change(method: string, message: Buffer): Promise<void> {
-    const when = (error: unknown) =>
-      error instanceof GrpcError && /unhealthy cluster|learner/.test(error.message);
-    await retry({ clock: this.#clock }, { everyMs: settleDelayMs, forMs: settleTimeoutMs, when }, () =>
+    const schedule = { everyMs: settleDelayMs, forMs: settleTimeoutMs, when: isSettling };
+    await retry({ clock: this.#clock }, schedule, () =>
       this.#client.call(`${service}/${method}`, message, { repeat: false }),
     );
   }

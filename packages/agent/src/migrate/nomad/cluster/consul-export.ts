@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Exports the keys, services, intentions and ACLs of the Consul beside a Nomad cluster. It only reads.
 
-import { ApiError, type ImportKind } from '@serai/api';
+import { ApiError, type ApiReason, hasApiReason, type ImportKind } from '@serai/api';
 import { AppError, counted } from '#base';
 import { catalogSettings } from './consul-agent-settings.ts';
 import { note, noteOn, ok, type PreflightFinding } from './finding.ts';
@@ -81,7 +81,7 @@ export async function exportConsul(
   });
   if (acls) await addAcls(api, out);
   const entries = await inParallel(entryKinds, (kind) =>
-    api.list(`config/${kind}`).catch(emptyIf(/invalid config entry kind/)),
+    api.list(`config/${kind}`).catch(emptyIf('consul-unknown-config-kind')),
   );
   const names = entries.flat().map(({ Kind, Name }) => `${stringOf(Kind)}/${stringOf(Name)}`);
   const datacenters = (await api.find<readonly string[]>('catalog/datacenters')) ?? [];
@@ -103,9 +103,9 @@ export async function exportConsul(
 
 /** Returns an error handler that yields an empty list if Consul's response says that it lacks a feature. */
 const emptyIf =
-  (message: RegExp) =>
+  (reason: ApiReason) =>
   (error: unknown): readonly Json[] => {
-    if (error instanceof ApiError && message.test(error.message)) return [];
+    if (hasApiReason(error, reason)) return [];
     throw error;
   };
 
@@ -200,7 +200,7 @@ async function addIntentions(
   { objects, findings }: ConsulExport,
   { jobs, needsDefault }: Pick<NomadInventory, 'jobs'> & { readonly needsDefault: 'allow' | 'deny' | false },
 ): Promise<void> {
-  const all = await api.list('connect/intentions').catch(emptyIf(/Connect must be enabled/));
+  const all = await api.list('connect/intentions').catch(emptyIf('consul-connect-disabled'));
   const nameOf = ({ SourceName, DestinationName }: Json): string =>
     `${stringOf(SourceName)} => ${stringOf(DestinationName)}`;
   const isForeign = ({ SourcePeer, SourceSamenessGroup }: Json): boolean =>

@@ -136,7 +136,8 @@ test('only the listed modules start processes', () => {
     (s) =>
       !s.isTest &&
       !processModules.includes(s.module) &&
-      s.imports.some((i) => i.specifier === 'node:child_process') &&
+      s.path !== 'base/program.ts' &&
+      /'node:child_process'|\b(run|mustRun)Program\b[^;]*from '#base'/.test(s.code) &&
       // The CLI starts an editor, a pager or the agent in the background, never a task.
       s.module !== 'cli',
   );

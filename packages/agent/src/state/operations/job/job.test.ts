@@ -170,6 +170,13 @@ describe('versions', () => {
     assert.equal(state.snapshot.jobSubmission('default', 'web', 1), undefined);
   });
 
+  test('a stopped version keeps the source of the version before it', () => {
+    const state = new TestState();
+    put(state, {}, { submission: make(JobSubmission, { Source: 'job "web" {}' }) });
+    state.write((tx) => stopJob(tx, { namespace: 'default', jobId: 'web', nowNs: 5 }));
+    assert.equal(state.snapshot.jobSubmission('default', 'web', 1)?.Source, 'job "web" {}');
+  });
+
   test('setStable returns whether the version exists', () => {
     const state = new TestState();
     put(state);

@@ -135,6 +135,7 @@ export function stopJob(tx: Tx, input: StopJob): Job {
   const { Origin: _, ...existing } = found(tx, input.namespace, input.jobId);
   return upsertJob(tx, {
     job: { ...existing, Stop: true, SubmitTime: input.nowNs, NomadTokenID: input.accessorId ?? '' },
+    submission: tx.jobSubmission(input.namespace, input.jobId, existing.Version) ?? null,
     ...(input.evals ? { evals: input.evals } : {}),
     ...(input.trackedVersions === undefined ? {} : { trackedVersions: input.trackedVersions }),
   });

@@ -117,6 +117,19 @@ describe('quota files', () => {
     assert.deepEqual(validateQuota(quota), []);
   });
 
+  test('limits on node pools get a warning', () => {
+    const warnings: string[] = [];
+    for (const NodePools of [null, [{ NodePool: 'gpu' }]]) {
+      const source = JSON.stringify({
+        Name: 'q',
+        Limits: [{ Region: 'global', RegionLimit: { NodePools } }],
+      });
+      parseQuota({ ...json(source), warn: (text) => warnings.push(text) }, random);
+    }
+    assert.equal(warnings.length, 1);
+    assert.match(warnings.join(), /NodePools is not enforced/);
+  });
+
   test('storage is given in MiB, or with a unit', () => {
     const storage = (text: string): unknown =>
       parseQuota(

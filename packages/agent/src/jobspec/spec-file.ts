@@ -29,7 +29,7 @@ import {
   schemaOf,
   standardFunctions,
 } from '#hcl';
-import { namespaceWarnings } from '#model';
+import { namespaceWarnings, quotaWarnings } from '#model';
 import { type BlockSpec, blockSpec, type Fields, many, one } from './decode/block-spec.ts';
 import { Decoder } from './decode/decoder.ts';
 
@@ -160,8 +160,11 @@ export function parseNamespace(input: SpecFileInput, random: Random): Namespace 
 
 /** Parses a quota specification, which has `name = "small"` at the top level and one `limit` block per region. */
 export function parseQuota(input: SpecFileInput, random: Random): QuotaSpec {
-  if (isApiForm(input)) return named(fromJson(QuotaSpec, input), input);
-  return fromHcl(QuotaSpec, { input, random }, (root) => new Decoder().body(root, quotaSpec));
+  const quota = isApiForm(input)
+    ? named(fromJson(QuotaSpec, input), input)
+    : fromHcl(QuotaSpec, { input, random }, (root) => new Decoder().body(root, quotaSpec));
+  for (const warning of quotaWarnings(quota)) input.warn?.(`${input.filename}: ${warning}`);
+  return quota;
 }
 
 /** Whether a source is the API's JSON, whose keys are capitalized, unlike those of HCL's JSON syntax. */

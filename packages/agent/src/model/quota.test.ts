@@ -20,10 +20,10 @@ test('a stopping allocation counts against its quota only while its job can keep
   assert.equal(counted({ ShutdownDelay: 3_600e9 }, 'complete'), 0);
 });
 
-test('limits on storage are accepted, and those on node pools are rejected instead of dropped', () => {
+test('limits on storage are accepted, and so are those on node pools', () => {
   const errors = (RegionLimit: object): string =>
     validateQuota(decode(QuotaSpec, { Name: 'q', Limits: [{ Region: 'global', RegionLimit }] })).join();
   assert.equal(errors({ Storage: { VariablesMB: 10, HostVolumesMB: -1 } }), '');
-  assert.match(errors({ NodePools: [{ NodePool: 'gpu' }] }), /node_pools is not supported/);
+  assert.equal(errors({ NodePools: [{ NodePool: 'gpu' }] }), '');
   assert.equal(errors({ CPU: 100, Storage: { VariablesMB: 0 }, NodePools: null }), '');
 });

@@ -119,8 +119,17 @@ export function validateQuota(quota: QuotaSpec): string[] {
     regions.add(limit.Region);
     if (limit.VariablesLimit)
       errors.push('variables_limit is not supported: set "variables" in the storage block of region_limit');
-    if (limit.RegionLimit?.NodePools?.length) errors.push('node_pools is not supported: leave it out');
   }
   if (regions.size === 0) errors.push('a quota needs at least one limit');
   return errors;
+}
+
+/** Returns a warning for each limit of a quota that is accepted but has no effect. */
+export function quotaWarnings({ Limits }: QuotaSpec): string[] {
+  return (Limits ?? [])
+    .filter(({ RegionLimit }) => RegionLimit?.NodePools?.length)
+    .map(
+      ({ Region }) =>
+        `NodePools is not enforced: only the limits of the whole region ${JSON.stringify(Region)} apply`,
+    );
 }

@@ -22,7 +22,7 @@ export const QuotaResources = struct('Resources', {
 /** The resource limits of a quota in one region. */
 export const QuotaLimit = struct('QuotaLimit', {
   Region: str,
-  /** CPU in MHz, Cores, MemoryMB, MemoryMaxMB and Storage; 0: no limit, below 0: nothing. NodePools is rejected. */
+  /** CPU in MHz, Cores, MemoryMB, MemoryMaxMB and Storage; 0: no limit, below 0: nothing. NodePools has no effect. */
   RegionLimit: ptr(QuotaResources),
   VariablesLimit: opt(ptr(int)),
   /** Serai extension: the maximum number of concurrent allocations. 0 is unlimited, and a negative value allows none. */

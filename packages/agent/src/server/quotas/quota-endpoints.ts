@@ -15,7 +15,7 @@ import {
   Resources,
 } from '@serai/api';
 import { AppError } from '#base';
-import { formatErrors, noQuotaUsage, quotaLimitOf, validateQuota } from '#model';
+import { formatErrors, noQuotaUsage, quotaLimitOf, quotaWarnings, validateQuota } from '#model';
 import { deleteQuotas, type StateReader, upsertQuotas } from '#state';
 import { storageTables, storageUsage } from '../admission/storage-quota.ts';
 import type { AccessGuard } from '../authz/guard.ts';
@@ -125,6 +125,9 @@ async function upsert(
   const quotas = requireBatch(args.Quotas ?? [], 'quota', 'upsert').map(admitted);
   for (const quota of quotas) checkRegions(quota, context);
   const { index } = await context.writes.write('upsert quotas', (tx) => upsertQuotas(tx, quotas));
+  // Nomad's response has no body that could carry a warning.
+  for (const quota of quotas)
+    for (const warning of quotaWarnings(quota)) context.log.warn(warning, { quota: quota.Name });
   return { Index: index };
 }
 

@@ -9,7 +9,7 @@ import {
   STATUS_CODES,
 } from 'node:http';
 import { constants, type ServerHttp2Stream } from 'node:http2';
-import type { Duplex, Readable, Writable } from 'node:stream';
+import { type Duplex, type Readable, Writable } from 'node:stream';
 
 /** A client's request to the ingress and the means to respond to it. */
 export interface Exchange {
@@ -111,7 +111,9 @@ export function upgradeExchange(request: IncomingMessage, socket: Duplex): Excha
 export function http2Exchange(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): Exchange {
   const text = (name: string): string => String(headers[name] ?? '');
   let waitForTrailers = false;
-  return {
+  /** The head of a 205 whose body is being discarded. */
+  let heldHead: OutgoingHttpHeaders | undefined;
+  const exchange: Exchange & { output: Writable } = {
     method: text(':method'),
     target: text(':path'),
     authority: text(':authority') || text('host'),
@@ -120,10 +122,17 @@ export function http2Exchange(stream: ServerHttp2Stream, headers: IncomingHttpHe
     output: stream,
     respond(status, sent, isComplete) {
       sent[':status'] = status;
+      // A 205 must have no body (RFC 9110 15.3.6), so Node ends the stream with its head.
+      if (status === 205 && !isComplete) {
+        heldHead = { ...sent, 'content-length': 0 };
+        exchange.output = new Writable({ write: (_chunk, _encoding, done) => done() });
+        return;
+      }
       waitForTrailers = !isComplete && sent['content-length'] === undefined;
       stream.respond(sent, { endStream: isComplete, waitForTrailers });
     },
     finish(trailers, last) {
+      if (heldHead) return stream.respond(heldHead, { endStream: true });
       if (waitForTrailers)
         stream.once('wantTrailers', () => {
           try {
@@ -137,6 +146,7 @@ export function http2Exchange(stream: ServerHttp2Stream, headers: IncomingHttpHe
     // `close` would end the body first, which looks like a complete response.
     abort: () => void stream.destroy(new Error('the response is incomplete')),
   };
+  return exchange;
 }
 
 /** A response that the ingress generates itself. */

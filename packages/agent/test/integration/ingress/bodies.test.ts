@@ -75,3 +75,16 @@ test('a client may pause a download for minutes, and one that never resumes is l
     ],
   );
 });
+
+test('a 205 with a body reaches an HTTP/2 client without it', async (t) => {
+  const web = await serve(t, ({ url }, response) => {
+    response.writeHead(205, url === '/length' ? { 'content-length': 4 } : {});
+    response.write('ab', () => response.end('cd'));
+  });
+  const ingress = await TestIngress.start(t, routesOf('host=shop.test', [web]));
+  for (const path of ['/length', '/chunks']) {
+    const { status, body } = await ingress.get(path);
+    assert.deepEqual([status, body], [205, '']);
+  }
+  assert.match(await ingress.raw('https', ['GET /length HTTP/1.1', 'Host: shop.test']), / 205 .*abcd$/s);
+});

@@ -40,7 +40,9 @@ const chunked = `${ok}Transfer-Encoding: chunked\r\n\r\n`;
 test('a response has the same result however its bytes are split', () => {
   for (const [text, body, isReusable] of [
     [`${ok}Content-Length: 5\r\n\r\nhello`, 'hello', true],
-    ['HTTP/1.1 200\nContent-Length: 5\nContent-Length: 5\n\nhello', 'hello', true],
+    ['HTTP/1.1 200\nContent-Length: 5\nContent-Length: 5\n\nhello', 'hello', false],
+    [`${ok}Content-Length: 5\r\nContent-Length: 5\r\n\r\nhello`, 'hello', true],
+    [`${chunked}2\r\na\r\n0\r\n\r\n`, 'a\r', false],
     [`HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n${ok}Content-Length: 0\r\n\r\n`, '', true],
     [`${chunked}2;x=y\r\nhe\r\nA\r\n0123456789\r\n0\r\nSum: 1\r\n\r\n`, 'he0123456789', true],
     [`${ok}\r\nuntil\r\n\r\nthe end`, 'until\r\n\r\nthe end', false],
@@ -130,16 +132,19 @@ const validResponse = fc
       ...interim.flatMap((each) => [`HTTP/1.1 ${each} Wait`, '']),
       ...[`HTTP/1.1 ${status} Text`, status === 204 ? 'A: 1' : framing, '', ''],
     ].join(eol);
-    if (isHead || status === 204 || status === 304) return { text: head, status, isHead, body: '' };
+    if (isHead || status === 204 || status === 304) return { text: head, status, isHead, eol, body: '' };
     const framed = [...chunks, ''].map((chunk) => `${chunk.length.toString(16)}${eol}${chunk}${eol}`);
-    return { text: head + (isChunked ? framed.join('') : content), status, isHead, body: content };
+    return { text: head + (isChunked ? framed.join('') : content), status, isHead, eol, body: content };
   });
 
 test('any valid response ends exactly at its last byte, whatever its body looks like', () => {
   fc.assert(
-    fc.property(validResponse, partSizes, fc.nat(), ({ text, status, isHead, body }, sizes, cut) => {
+    fc.property(validResponse, partSizes, fc.nat(), ({ text, status, isHead, eol, body }, sizes, cut) => {
       const got = parse(text, sizes, isHead);
-      assert.deepEqual([got.status, got.body, got.isComplete, got.isReusable], [status, body, true, true]);
+      assert.deepEqual(
+        [got.status, got.body, got.isComplete, got.isReusable],
+        [status, body, true, eol === '\r\n'],
+      );
       assert.equal(parse(text.slice(0, cut % text.length), sizes, isHead).isComplete, false);
       const followed = parse(text + text, 2 * text.length, isHead);
       assert.deepEqual([followed.body, followed.isReusable], [body, false]);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Parses one HTTP/1.1 response of a backend. Like other proxies it accepts bare LF line ends and a repeated length, but
-// nothing that leaves the end of the response in doubt. Pure.
+// nothing that leaves the end of the response in doubt. Irregular framing may be a miscount, so it ends the connection. Pure.
 
 import type { IncomingHttpHeaders } from 'node:http';
 
@@ -26,6 +26,10 @@ const singular: ReadonlySet<string> = new Set(
 const forbidden = /[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]|\r(?!\n)/;
 const fieldName = /^[a-z0-9!#$%&'*+.^_`|~-]+$/;
 const statusLine = /^HTTP\/1\.[01] \d{3}[ \r\n]/;
+const bareLineFeed = /(?<!\r)\n/;
+const framingField = /^(content-length|transfer-encoding|(proxy-)?connection):/im;
+const regularInterim = /^HTTP\/1\.1 [ -~]+\r\n([\w-]+:[\t -~]*\r\n)*\r\n$/;
+const regularChunkSize = /^\w+(;[\w-]+(=[\w.-]+|="[ !#-[\]-~]*")?)*\r$/;
 const [lineFeed, carriageReturn] = [10, 13];
 
 const invalid = (what: string): Error => new Error(`the response has ${what}`);
@@ -102,6 +106,8 @@ export class ResponseParser {
   #fields: IncomingHttpHeaders | undefined;
   /** Whether the connection can carry another request after this response. */
   isReusable = false;
+  /** Whether all heads so far had the standard form. */
+  #isRegular = true;
 
   /** @param isHead whether the request's method was HEAD */
   constructor(events: ResponseEvents, isHead: boolean) {
@@ -154,6 +160,7 @@ export class ResponseParser {
       if (state === 'head') this.#onHead(text);
       else {
         if (text.length > 2) this.#fields = parseFields(text, 0);
+        if (bareLineFeed.test(text) || framingField.test(text)) this.isReusable = false;
         // Clients reject a length among the trailers.
         delete this.#fields?.['content-length'];
         this.#state = 'done';
@@ -179,11 +186,13 @@ export class ResponseParser {
   #onChunkLine(line: string): void {
     if (this.#state === 'chunk end') {
       if (line !== '' && line !== '\r') throw invalid('a chunk that is longer than its size');
+      if (line === '') this.isReusable = false;
       this.#state = 'size';
       return;
     }
     const size = /^([0-9a-f]{1,12})[ \t]*(;[^\r]*)?\r?$/i.exec(line)?.[1];
     if (size === undefined) throw invalid('an invalid chunk size');
+    if (!regularChunkSize.test(line)) this.isReusable = false;
     this.#left = Number.parseInt(size, 16);
     this.#state = this.#left === 0 ? 'trailers' : 'chunk';
   }
@@ -191,9 +200,11 @@ export class ResponseParser {
   #onHead(text: string): void {
     const isEmpty = text === '\r\n' || text === '\n';
     if (!isEmpty && !statusLine.test(text)) throw invalid('no valid status line');
+    if (bareLineFeed.test(text)) this.#isRegular = false;
     const status = isEmpty ? 100 : Number(text.slice(9, 12));
     if (status >= 100 && status < 200 && status !== 101) {
       if (++this.#interim > maxInterimResponses) throw invalid('too many informational responses');
+      if (!isEmpty && (!regularInterim.test(text) || framingField.test(text))) this.#isRegular = false;
       return;
     }
     const headers = parseFields(text, text.indexOf('\n') + 1);
@@ -213,7 +224,8 @@ export class ResponseParser {
     // A 204 that announces a body may still send it, and the next request would get that as its response.
     const mayHaveSurplus = status === 204 && (coding !== undefined || Number(length) > 0);
     if (status === 204) delete headers['content-length'];
-    this.isReusable = isDelimited && !mayHaveSurplus && keepsAlive(text[7] === '1', headers);
+    this.isReusable =
+      this.#isRegular && isDelimited && !mayHaveSurplus && keepsAlive(text[7] === '1', headers);
     this.#events.onHead(status, headers, hasBody);
   }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The result of a search in a job's task logs.
 
-import { bool, int, list, type Static, str, struct } from '../schema.ts';
+import { bool, int, list, opt, ptr, type Static, str, struct } from '../schema.ts';
 import { JobLogLine } from './changes.ts';
 
 /** A line of a job's task logs that matches a search. */
@@ -19,5 +19,7 @@ export const LogSearchResult = struct('LogSearchResult', {
   Truncated: bool,
   /** Number of nodes that are down, did not respond, or could not search all of their logs. */
   MissingNodes: int,
+  /** How many of those nodes only ran out of time, and the cursor that continues the search. It may repeat lines. */
+  Unfinished: opt(ptr(struct('UnfinishedLogSearch', { Nodes: int, Cursor: str }))),
 });
 export interface LogSearchResult extends Static<typeof LogSearchResult> {}

@@ -52,6 +52,7 @@ export const logSearchStrings = {
   search: 'Search',
   noMatch: logStrings.noMatch,
   truncated: 'Older lines match too.',
+  unfinished: 'The search ran out of time before it reached older lines.',
   older: 'Show older lines',
   missing: (count: number): string =>
     `Lines may be missing: ${pluralize(count, 'node')} could not be fully searched`,

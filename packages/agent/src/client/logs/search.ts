@@ -13,29 +13,96 @@ import { timeMarksOf } from './time-index.ts';
 const chunkBytes = 64 * 1024;
 /** Milliseconds by which a line's own timestamp may precede its writing, since many are rounded down to seconds. */
 const roundingMs = 1_000;
+/** The latest time that a cursor can hold, in Unix milliseconds. */
+const lastCursorMs = 2 ** 48 - 1;
 const newline = 0x0a;
 
 /** A running search in the task logs of one node. */
 export interface LogSearch {
   readonly query: RequestOf<typeof ClientLogs_Search>;
   readonly found: NewestLogLines;
-  /** Throws once the search has used up its time. */
-  readonly checkDeadline: () => void;
 }
 
-/** Adds the matching lines of one allocation's logs to a search. */
-export async function searchAllocLogs(search: LogSearch, Alloc: string, logs: AllocLogs): Promise<void> {
-  const { Group, Task, Stream } = search.query;
-  if (Group !== '' && Group !== logs.group) return;
-  for (const stream of logs.streams) {
-    if ((Task !== '' && Task !== stream.task) || (Stream !== '' && Stream !== stream.type)) continue;
-    const of = { Alloc, Group: logs.group, Task: stream.task, Stream: stream.type, Node: '', Error: '' };
-    await searchStream(search, { logs, stream, of });
-  }
+/** The rest of a search in one stream, or in an allocation whose logs are not open yet. */
+export interface LogScan {
+  readonly allocId: string;
+  /** A cursor. The lines that are still to be searched come before it. */
+  readonly before: string;
+  /** Does a short piece of the work, and returns what is left of it. */
+  readonly step: () => Promise<readonly LogScan[]>;
 }
+
+/** Returns the search in the logs of an allocation. A running one has no `endedMs`. */
+export function scanOfAlloc(
+  search: LogSearch,
+  { allocId, endedMs = lastCursorMs }: { readonly allocId: string; readonly endedMs?: number },
+  open: () => Promise<AllocLogs | undefined>,
+): LogScan {
+  const { Group, Task, Stream } = search.query;
+  const end = formatLogCursor({
+    timeMs: Math.ceil(endedMs),
+    streamId: 'f'.repeat(16),
+    fileIndex: 0,
+    offset: 0,
+  });
+  const scanOf = (positions: AsyncGenerator<string>, before: string): LogScan => ({
+    allocId,
+    before,
+    step: async () => {
+      const { done, value } = await positions.next();
+      return done ? [] : [scanOf(positions, value)];
+    },
+  });
+  const step = async (): Promise<LogScan[]> => {
+    const logs = endedMs < oldestWantedMs(search) ? undefined : await open();
+    if (!logs || (Group !== '' && Group !== logs.group)) return [];
+    return logs.streams
+      .filter(({ task, type }) => ['', task].includes(Task) && ['', type].includes(Stream))
+      .map((stream) => {
+        const of = {
+          Alloc: allocId,
+          Group: logs.group,
+          Task: stream.task,
+          Stream: stream.type,
+          Node: '',
+          Error: '',
+        };
+        return scanOf(searchStream(search, { logs, stream, of }), end);
+      });
+  };
+  return { allocId, before: end, step };
+}
+
+/**
+ * Runs log scans, always the one with the newest lines, so that one cursor can tell how far all of them are.
+ * @returns that cursor if time ran out
+ */
+export async function runLogScans(
+  scans: readonly LogScan[],
+  {
+    hasTime,
+    onError,
+  }: { readonly hasTime: () => boolean; readonly onError: (allocId: string, error: unknown) => void },
+): Promise<string | undefined> {
+  const queue = scans.toSorted((a, b) => (a.before < b.before ? -1 : 1));
+  for (let scan = queue.pop(); scan; scan = queue.pop()) {
+    if (!hasTime()) return scan.before;
+    try {
+      for (const rest of await scan.step())
+        queue.splice(queue.findLastIndex(({ before }) => before <= rest.before) + 1, 0, rest);
+    } catch (error) {
+      onError(scan.allocId, error);
+    }
+  }
+  return undefined;
+}
+
+/** Whether a log search that stopped at a cursor got anywhere, so that repeating it from there helps. */
+export const hasAdvanced = ({ query }: LogSearch, cursor: string): boolean =>
+  query.Cursor === '' ? parseLogCursor(cursor)?.timeMs !== lastCursorMs : cursor < query.Cursor;
 
 /** Returns the time in Unix milliseconds before which no line can be part of a log search's result anymore. */
-export function oldestWantedMs({ query, found }: LogSearch): number {
+function oldestWantedMs({ query, found }: LogSearch): number {
   const oldest = found.isTruncated ? found.lines[0] : undefined;
   return oldest ? Date.parse(oldest.Time) : query.SinceMs;
 }
@@ -46,7 +113,8 @@ interface Source {
   readonly of: Omit<LogSearchLine, 'Time' | 'Text' | 'Cursor'>;
 }
 
-async function searchStream(search: LogSearch, { logs, stream, of }: Source): Promise<void> {
+/** Adds a stream's matches to a search. Before each chunk, it yields the cursor of the chunk's end. */
+async function* searchStream(search: LogSearch, { logs, stream, of }: Source): AsyncGenerator<string> {
   const { query, found } = search;
   const wanted = query.Text.toLowerCase();
   const streamId = createHash('sha256')
@@ -61,15 +129,19 @@ async function searchStream(search: LogSearch, { logs, stream, of }: Source): Pr
   let timeMs = resume?.timeMs ?? Infinity;
   for (const [at, file] of [...stream.files.entries()].reverse()) {
     if (resume && file.index > resume.fileIndex) continue;
-    const end = file.index === resume?.fileIndex ? Math.min(file.end, resume.offset) : file.end;
+    let end = file.index === resume?.fileIndex ? Math.min(file.end, resume.offset) : file.end;
     const openedMs = stream.files[at - 1]?.modifiedMs ?? Math.min(logs.createdMs, file.modifiedMs);
     if (at > 0 && openedMs - roundingMs > untilMs) continue;
     const marks = timeMarksOf(logs.timeIndex, file);
+    // What was written after a mark is not older than the mark. One more chunk completes a line that spans it.
+    const tooNew = marks.find(({ modifiedMs }) => modifiedMs - roundingMs > untilMs);
+    if (tooNew) end = Math.min(end, tooNew.end + chunkBytes);
     for await (const { from, bytes } of chunksBackward(logs.directory, { ...file, end })) {
-      search.checkDeadline();
-      const sinceMs = oldestWantedMs(search);
       while ((marks.at(-2)?.end ?? -1) >= from + bytes.length) marks.pop();
-      if (Math.min(timeMs, marks.at(-1)?.modifiedMs ?? 0) < sinceMs) return;
+      timeMs = Math.floor(Math.min(timeMs, marks.at(-1)?.modifiedMs ?? 0));
+      yield formatLogCursor({ timeMs, streamId, fileIndex: file.index, offset: from + bytes.length });
+      const sinceMs = oldestWantedMs(search);
+      if (timeMs < sinceMs) return;
       if (!bytes.toString().toLowerCase().includes(wanted)) continue;
       const lines: LogSearchLine[] = [];
       for (const { start, Text } of linesBackward(bytes)) {

@@ -167,6 +167,34 @@ test('a search that runs out of time is marked as incomplete', async (t) => {
   assert.equal((await search()).MissingNodes, 1);
 });
 
+test('a search that runs out of time returns a cursor, which leads to every match in all streams', async (t) => {
+  const { time, add, search } = setUp(t);
+  const [retained, running] = [add(), add()];
+  const filler = `${'x'.repeat(999)}\n`.repeat(100);
+  const written: string[] = [];
+  for (let second = 1; second <= 8; second++)
+    for (const [alloc, name] of [
+      [retained, 'app.stdout.0'],
+      [running, 'app.stdout.0'],
+      [running, `app.stderr.${second}`],
+    ] as const) {
+      written.push(`match ${written.length}`);
+      await alloc.write(`${written.at(-1)}\n${alloc === running ? filler : ''}`, second * 10, name);
+    }
+  await retained.collect();
+  time.stepMs = 200;
+  const found = new Set<string>();
+  let pages = 0;
+  for (let Cursor: string | undefined = ''; Cursor !== undefined && pages < 50; pages++) {
+    const { Lines, MissingNodes, Unfinished } = await search({ Text: 'match', Cursor });
+    assert.equal(MissingNodes, Unfinished?.Nodes ?? 0);
+    for (const { Text } of Lines ?? []) found.add(Text);
+    Cursor = Unfinished?.Cursor;
+  }
+  assert.deepEqual(found, new Set(written));
+  assert.ok(pages > 2 && pages < 50, `${pages} pages`);
+});
+
 /** Follows the cursor through all pages, merging the nodes' results as a server does. Returns the lines, oldest first. */
 async function readPages(nodes: ReturnType<typeof setUp>[], Limit: number, betweenPages = async () => {}) {
   const texts: string[] = [];

@@ -4,20 +4,12 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ClientLogs_Search, make, type ReplyOf, type RequestOf } from '@serai/api';
-import {
-  AppError,
-  type Clock,
-  type Conditions,
-  KeyedSemaphore,
-  type Logger,
-  type Metrics,
-  TaskSet,
-} from '#base';
+import { type Clock, type Conditions, KeyedSemaphore, type Logger, type Metrics, TaskSet } from '#base';
 import { NewestLogLines } from '#model';
 import type { HostReader } from '../host/host-reader.ts';
 import { type AllocLogs, currentLogsOf, LogArchive, namesIn } from './archive.ts';
 import type { LogRetentionOptions } from './retention-plan.ts';
-import { type LogSearch, oldestWantedMs, searchAllocLogs } from './search.ts';
+import { hasAdvanced, type LogScan, type LogSearch, runLogScans, scanOfAlloc } from './search.ts';
 import type { LogShipper } from './shipper.ts';
 import type { LogSinkOptions } from './sink-options.ts';
 import { type LoggedAlloc, listLogStreams } from './stream-files.ts';
@@ -27,7 +19,7 @@ import { extendTimeIndex, readTimeIndex, unindexedLogStreams } from './time-inde
 const indexIntervalMs = 10_000;
 /** Retention limits are applied after this many rounds of indexing. */
 const roundsPerPruning = 6;
-/** Time in milliseconds that a node spends on one log search. It then returns what it has, marked as incomplete. */
+/** Time in milliseconds that a node spends on one log search. It then returns what it has, with a cursor for the rest. */
 const logSearchTimeoutMs = 3_500;
 /** Maximum number of log searches that run on a node at the same time. One namespace gets half. Others wait. */
 const maxLogSearchesAtOnce = 4;
@@ -99,19 +91,28 @@ export class TaskLogs {
   async search(query: RequestOf<typeof ClientLogs_Search>): Promise<ReplyOf<typeof ClientLogs_Search>> {
     const { clock } = this.#deps;
     const deadlineMs = clock.monotonicMs() + logSearchTimeoutMs;
-    const checkDeadline = (): void => {
-      if (clock.monotonicMs() > deadlineMs) throw new AppError('limit', 'the log search took too long');
-    };
     const found = new NewestLogLines(query.Limit);
-    const isComplete = await this.#searches
-      .for(query.Namespace)
-      .run(this.#work.signal, () => this.#search({ query, found, checkDeadline }));
-    const Result = { Lines: found.lines, Truncated: found.isTruncated, MissingNodes: isComplete ? 0 : 1 };
+    const search = { query, found };
+    let hasFailed = false;
+    const Cursor = await this.#searches.for(query.Namespace).run(this.#work.signal, async () =>
+      runLogScans(await this.#scans(search), {
+        hasTime: () => clock.monotonicMs() <= deadlineMs,
+        onError: (allocId, error) => {
+          if (!hasFailed) this.#log.debug('a log search is incomplete', { alloc_id: allocId, error });
+          hasFailed = true;
+        },
+      }),
+    );
+    const Result = {
+      Lines: found.lines,
+      Truncated: found.isTruncated,
+      MissingNodes: hasFailed || Cursor ? 1 : 0,
+      ...(Cursor && !hasFailed && hasAdvanced(search, Cursor) ? { Unfinished: { Nodes: 1, Cursor } } : {}),
+    };
     return make(ClientLogs_Search.reply, { Result });
   }
 
-  /** Returns whether all logs were searched. */
-  async #search(search: LogSearch): Promise<boolean> {
+  async #scans(search: LogSearch): Promise<LogScan[]> {
     const { Namespace, JobID, NamespaceCreateIndex } = search.query;
     const current = this.#deps
       .runners()
@@ -119,29 +120,18 @@ export class TaskLogs {
         ({ alloc }) => alloc.Namespace === Namespace && [alloc.JobID, alloc.Job?.ParentID].includes(JobID),
       );
     const retained = (await this.#archive?.ofJob(Namespace, JobID)) ?? [];
-    let isComplete = true;
-    const read = async (allocId: string, open: () => Promise<AllocLogs | undefined>): Promise<void> => {
-      try {
-        search.checkDeadline();
-        const logs = await open();
-        if (logs) await searchAllocLogs(search, allocId, logs);
-      } catch (error) {
-        if (isComplete) this.#log.debug('a log search is incomplete', { alloc_id: allocId, error });
-        isComplete = false;
-      }
-    };
-    // An allocation that is being removed is in both lists.
-    for (const runner of current.toReversed())
-      if (!retained.some(({ allocId }) => allocId === runner.id))
-        await read(runner.id, () => this.#indexed(runner));
-    for (const each of retained.sort((a, b) => b.endedMs - a.endedMs)) {
-      if (each.endedMs < oldestWantedMs(search)) break;
-      await read(each.allocId, async () => {
-        const logs = await this.#archive?.open(each);
-        return logs && logs.createIndex >= NamespaceCreateIndex ? logs : undefined;
-      });
-    }
-    return isComplete;
+    return [
+      ...current
+        // An allocation that is being removed is in both lists.
+        .filter(({ id }) => !retained.some(({ allocId }) => allocId === id))
+        .map((runner) => scanOfAlloc(search, { allocId: runner.id }, () => this.#indexed(runner))),
+      ...retained.map((each) =>
+        scanOfAlloc(search, each, async () => {
+          const logs = await this.#archive?.open(each);
+          return logs && logs.createIndex >= NamespaceCreateIndex ? logs : undefined;
+        }),
+      ),
+    ];
   }
 
   async #startShipper(name: string, options: LogSinkOptions): Promise<void> {

@@ -16,7 +16,7 @@ test('a log search merges the newest lines of all nodes, and reports an unrespon
   ] as const) {
     const { id: NodeID } = await cluster.addNode({ Attributes, Name });
     const client = new FakeRpc();
-    client.on(ClientLogs_Search, ({ AuthToken, Namespace }) => {
+    client.on(ClientLogs_Search, ({ AuthToken, Namespace, Text }) => {
       assert.deepEqual([AuthToken, Namespace], ['', 'default']);
       const Lines = seconds.map((at) =>
         make(LogSearchLine, {
@@ -26,6 +26,12 @@ test('a log search merges the newest lines of all nodes, and reports an unrespon
           Cursor: formatLogCursor({ timeMs: at * 1000, streamId: Name.repeat(16), fileIndex: 0, offset: 0 }),
         }),
       );
+      if (Text === 'slow') {
+        const Unfinished = { Nodes: 1, Cursor: Lines[0]?.Cursor ?? '' };
+        return make(ClientLogs_Search.reply, {
+          Result: { Lines, Truncated: false, MissingNodes: 1, Unfinished },
+        });
+      }
       return make(ClientLogs_Search.reply, { Result: { Lines, Truncated: false, MissingNodes: 0 } });
     });
     const caller = cluster.server.localCaller({ reverse: client });
@@ -42,6 +48,17 @@ test('a log search merges the newest lines of all nodes, and reports an unrespon
     ['b2', 'a3', 'b4'],
   );
   assert.deepEqual(rest, { Truncated: true, MissingNodes: 1 });
+  // The next page starts where the slowest node stopped, unless newer matches were left out.
+  for (const [Limit, line] of [
+    [4, 0],
+    [1, 2],
+  ] as const) {
+    const { Result } = await cluster.call(Logs_Search, { ...search, Text: 'slow', Limit });
+    assert.deepEqual(
+      [Result.MissingNodes, Result.Unfinished],
+      [3, { Nodes: 2, Cursor: Lines?.[line]?.Cursor }],
+    );
+  }
   await assert.rejects(cluster.call(Logs_Search, { ...search, Limit: 5001 }), /between 1 and 5000/);
   await assert.rejects(cluster.call(Logs_Search, { ...search, SinceMs: 2, UntilMs: 1 }), /before since/);
   await assert.rejects(cluster.call(Logs_Search, { ...search, Namespace: '*' }), /namespace/);

@@ -40,6 +40,7 @@ export function logSearchEndpoint(context: AskNodesContext): Endpoint {
     const nodeIds = ViaNodeID === '' ? [...all] : [ViaNodeID];
     const found = new NewestLogLines(Limit);
     let MissingNodes = nodeIds.length;
+    const stoppedAt: string[] = [];
     await askNodes(context, nodeIds, {
       method: Logs_Search,
       args,
@@ -56,10 +57,22 @@ export function logSearchEndpoint(context: AskNodesContext): Endpoint {
           Result.Truncated,
         );
         if (Result.MissingNodes === 0) MissingNodes -= 1;
+        else if (Result.Unfinished && parseLogCursor(Result.Unfinished.Cursor))
+          stoppedAt.push(Result.Unfinished.Cursor);
       },
     });
+    const leftOutBefore = (found.isTruncated && found.lines[0]?.Cursor) || '';
+    const Unfinished = {
+      Nodes: stoppedAt.length,
+      Cursor: [leftOutBefore, ...stoppedAt].sort().at(-1) ?? '',
+    };
     return make(Logs_Search.reply, {
-      Result: { Lines: found.lines, Truncated: found.isTruncated, MissingNodes },
+      Result: {
+        Lines: found.lines,
+        Truncated: found.isTruncated,
+        MissingNodes,
+        ...(Unfinished.Nodes > 0 && { Unfinished }),
+      },
     });
   });
 }

@@ -39,13 +39,18 @@ export function Page({ query }: PageProps): JSX.Element {
         {result && result.MissingNodes > 0 && (
           <Notice tone="warn" title={strings.missing(result.MissingNodes)} />
         )}
-        {result?.Truncated && (
+        {(result?.Unfinished || result?.Truncated) && (
           <Notice
             tone="off"
-            title={strings.truncated}
+            title={result.Unfinished ? strings.unfinished : strings.truncated}
             actions={
               <Button
-                onClick={() => setQuery({ cursor: result.Lines?.[0]?.Cursor ?? '' }, { replace: false })}
+                onClick={() =>
+                  setQuery(
+                    { cursor: (result.Unfinished ?? result.Lines?.[0])?.Cursor ?? '' },
+                    { replace: false },
+                  )
+                }
               >
                 {strings.older}
               </Button>

@@ -95,18 +95,21 @@ async function search(
   if (conflict)
     throw new UsageError(`-${conflict} can't be combined with -since, -until, -grep, -limit or -cursor`);
   const range = { since: flags.text('since'), until: flags.text('until'), limit: flags.int('limit') };
-  const { Lines, Truncated, MissingNodes } = await api.client.value(routes.overview.searchLogs, {
+  const { Lines, Truncated, MissingNodes, Unfinished } = await api.client.value(routes.overview.searchLogs, {
     params: { id },
     query: { ...filterOf(flags), ...range, text: flags.text('grep'), cursor: flags.text('cursor') },
     options: { namespace: api.namespace },
   });
   for (const line of Lines ?? [])
     ui.output(flags.bool('json') ? JSON.stringify(line) : `${line.Time} ${formatJobLogLine(ui, line)}`);
-  if (!Lines?.length)
+  if (Unfinished)
+    ui.warn(`The search ran out of time. To search older lines, repeat it with -cursor ${Unfinished.Cursor}`);
+  else if (!Lines?.length)
     ui.warn(`No matching lines for job ${JSON.stringify(id)} in namespace "${api.namespace}".`);
-  if (Truncated)
+  else if (Truncated)
     ui.warn(`Older lines match too. To see them, repeat the search with -cursor ${Lines?.[0]?.Cursor}`);
-  if (MissingNodes === 0) return 0;
-  ui.warn(`Lines may be missing: ${MissingNodes} node(s) are down, did not respond or ran out of time.`);
-  return 2;
+  const missing = MissingNodes - (Unfinished?.Nodes ?? 0);
+  if (missing > 0)
+    ui.warn(`Lines may be missing: ${missing} node(s) are down, did not respond or ran out of time.`);
+  return MissingNodes === 0 ? 0 : 2;
 }

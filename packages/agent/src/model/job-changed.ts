@@ -14,6 +14,7 @@ const bookkeeping: ReadonlySet<string> = new Set([
   'VersionTag',
   'Origin',
   'ConfinedAs',
+  'OneOff',
   'Release',
   'SubmitTime',
   'CreateIndex',

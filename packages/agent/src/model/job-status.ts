@@ -165,6 +165,7 @@ export function jobListStub(job: Job, summary: JobSummary | null): JobListStub {
   return {
     ID: job.ID,
     ParentID: job.ParentID,
+    ...(job.OneOff && { OneOff: true }),
     Name: job.Name,
     Namespace: job.Namespace,
     Datacenters: job.Datacenters,

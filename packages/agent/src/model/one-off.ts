@@ -81,6 +81,7 @@ export function oneOffJob(
     DispatchIdempotencyToken: '',
     Payload: null,
     Multiregion: null,
+    OneOff: true,
     Update: { ...parent.Update, Stagger: 0, MaxParallel: 0 },
     ...(Images && { Release: { StartVersion: 0, Groups: { [own.Name]: { Images } } } }),
   };
@@ -90,9 +91,14 @@ export function oneOffJob(
   return { job, task: task.Name, warnings };
 }
 
-/** Whether a job is a one-off run of another, rather than a periodic or dispatched launch. */
-export const isOneOffJob = ({ ID, ParentID, Dispatched }: Job): boolean =>
-  ParentID !== '' && !Dispatched && /\/run-\d+-\w+$/.test(ID);
+/** Whether a job is a one-off run of another. Servers of 0.4.0 don't set `OneOff`, so their runs are known by their ID. */
+export const isOneOffJob = ({
+  OneOff,
+  ID,
+  ParentID,
+  Dispatched,
+}: Pick<Job, 'OneOff' | 'ID' | 'ParentID'> & { readonly Dispatched?: boolean }): boolean =>
+  OneOff || (ParentID !== '' && !Dispatched && /\/run-\d+-\w+$/.test(ID));
 
 function findTask(job: Job, { Group, Task: name }: OneOffRequest): { group: TaskGroup; task: Task } {
   const all = (job.TaskGroups ?? []).flatMap((group) =>

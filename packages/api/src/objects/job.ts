@@ -798,6 +798,8 @@ export const Job = struct('Job', {
    * A job that is submitted with any value stays confined.
    */
   ConfinedAs: opt(uint),
+  /** Whether it runs one task of its parent once, as for `job run-task`. Set by the servers. */
+  OneOff: opt(bool),
   /** Set by the servers, which ignore a submitted value. */
   Release: opt(ptr(JobRelease)),
   VersionTag: opt(ptr(JobVersionTag)),
@@ -868,6 +870,7 @@ export const JobListStub = struct('JobListStub', {
   Priority: int,
   Periodic: bool,
   ParameterizedJob: bool,
+  OneOff: opt(bool),
   Stop: bool,
   Status: str,
   StatusDescription: str,

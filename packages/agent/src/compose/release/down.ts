@@ -3,6 +3,7 @@
 
 import { type HostVolumeStub, type Job, routes, unlessStatus } from '@serai/api';
 import { AppError } from '#base';
+import { isOneOffJob } from '#model';
 import { type ComposeProject, convertCompose } from '../convert/convert.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
 import { LocalComposeProject } from '../docker/local-docker.ts';
@@ -134,13 +135,13 @@ async function purge(
 
 /** Deletes the jobs that `compose run` has left, if the token may list them. */
 export async function purgeEndedRuns(client: ComposeSession['client'], id: string): Promise<void> {
-  const runs = await unlessStatus(
+  const children = await unlessStatus(
     [403],
-    client.value(routes.jobs.list, { options: { prefix: `${id}/run-` } }),
+    client.value(routes.jobs.list, { options: { prefix: `${id}/` } }),
   );
-  for (const { ID, ParentID, Status } of runs ?? []) {
-    if (ParentID !== id || Status !== 'dead') continue;
-    await client.value(routes.jobs.deregister, { params: { id: ID }, query: { purge: true } });
+  for (const job of children ?? []) {
+    if (job.ParentID !== id || !isOneOffJob(job) || job.Status !== 'dead') continue;
+    await client.value(routes.jobs.deregister, { params: { id: job.ID }, query: { purge: true } });
   }
 }
 

@@ -230,3 +230,8 @@ test('validation reports group and canary counts above job_max_count', async (t)
   const canaries = await checkJob(server.context, mockJob({ TaskGroups: [group] }));
   assert.match(canaries.errors.join(), /^total canary count was greater .* 2147483647 > 1$/);
 });
+
+test('a submitted job can neither become a one-off run nor stop being one', () => {
+  assert.equal(withServerFields(mockJob({ OneOff: true }), undefined).OneOff, undefined);
+  assert.equal(withServerFields(mockJob(), mockJob({ OneOff: true })).OneOff, true);
+});

@@ -24,13 +24,14 @@ export function checkEvalPriority(priority: number): void {
  * groups lose their pinned images.
  */
 export function withServerFields(
-  { Origin: _, ...job }: Job,
+  { Origin: _origin, OneOff: _oneOff, ...job }: Job,
   existing: Job | undefined,
   pulled: readonly string[] = [],
 ): Job {
   return {
     ...withRelease(job, existing, pulled),
     ParentID: existing?.ParentID ?? '',
+    ...(existing?.OneOff && { OneOff: true }),
     Dispatched: existing?.Dispatched ?? false,
     DispatchIdempotencyToken: existing?.DispatchIdempotencyToken ?? '',
     Status: '',

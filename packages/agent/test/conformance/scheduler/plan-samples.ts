@@ -15,7 +15,7 @@ export const baseJob: Data = {
 
 /** Fields that Nomad lacks, and those that identify the job. */
 export const notCompared: ReadonlySet<string> = new Set([
-  ...['Job.ID', 'Job.Namespace', 'Job.Region', 'Job.DependsOn', 'Job.Origin', 'Port.Protocol'],
+  ...['Job.ID', 'Job.Namespace', 'Job.Region', 'Job.DependsOn', 'Job.Origin', 'Job.OneOff', 'Port.Protocol'],
   ...['UpdateStrategy.Surge', 'MigrateStrategy.Surge', 'Task.PreStop', 'Task.WaitForHealthy', 'Task.Backup'],
   ...['Job.ConfinedAs', 'NetworkResource.Networks', 'NetworkResource.Aliases', 'NetworkResource.Internal'],
   ...['TaskLifecycleConfig.After', 'TaskLifecycleConfig.IgnoreFailure', 'Task.Healthcheck'],

@@ -460,6 +460,7 @@ test('a one-off run is a batch job with another command, and does not become a s
   assert.deepEqual(Tasks?.[0]?.Config, { image: 'db:1', command: 'ls', args: ['-l'] });
   assert.deepEqual([Volumes?.['data']?.ReadOnly, pinnedReference(run.Job, 'db', 'web')], [true, digest(8)]);
   assert.match(Warnings, /read-only in this run/);
+  assert.equal(run.Job?.OneOff, true);
 });
 
 test('a node of an earlier release gets no group that may finish', async (t) => {

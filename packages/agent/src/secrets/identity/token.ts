@@ -50,7 +50,7 @@ export function looksLikeToken(text: string): boolean {
   return text.length <= maxTokenLength && /^[\w-]+\.[\w-]+\.[\w-]+$/.test(text);
 }
 
-/** Returns a JWT's key ID and claims without verifying it, or undefined if it is malformed. */
+/** Returns a JWT's key ID and claims without verifying it, or undefined if it is malformed. Never grant anything because of them. */
 export function readUnverifiedJwt(
   token: string,
 ): { readonly keyId: string; readonly claims: Claims } | undefined {
@@ -79,13 +79,6 @@ export function verifyJwt(token: string, rules: JwtVerifyOptions): Claims | stri
   if (header['alg'] !== key.algorithm) return "its algorithm does not match its key's";
   const claims = signedClaims(token, key);
   return typeof claims === 'string' ? claims : (wrongClaim(claims, rules) ?? claims);
-}
-
-/** Returns a JWT's key ID and claims without verifying it. Never grant anything because of them. */
-export function peekJwt(token: string): { readonly keyId: string; readonly claims: Claims } {
-  const [head = '', body = ''] = looksLikeToken(token) ? token.split('.') : [];
-  const keyId = parsed(head)?.['kid'];
-  return { keyId: typeof keyId === 'string' ? keyId : '', claims: parsed(body) ?? {} };
 }
 
 /** Returns the claims if `key` signed the token, or else the reason for rejection. */

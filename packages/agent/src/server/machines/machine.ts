@@ -26,7 +26,7 @@ export const machineOf = (state: StateReader, node: Node): Machine => ({
 });
 
 /** Lists the region's machines that have any record other than a revoked certificate. */
-function listMachines({ store, servers, options }: MachineContext): Machine[] {
+export function listMachines({ store, servers, options }: MachineContext): Machine[] {
   const state = store.snapshot();
   const holders = [...state.list('pkiHolders')].filter(({ Revoked }) => Revoked === zeroTime);
   const nodes = [...state.nodes()];
@@ -48,9 +48,12 @@ function listMachines({ store, servers, options }: MachineContext): Machine[] {
 }
 
 /** Returns the machines with this name, or else those whose node ID or server ID starts with it. */
-export function matchingMachines(context: MachineContext, input: string): Machine[] {
-  const machines = listMachines(context);
-  const named = machines.filter(({ name }) => [name, `${name}.${context.options.region}`].includes(input));
+export function matchingMachines<M extends Machine>(
+  machines: readonly M[],
+  input: string,
+  region: string,
+): M[] {
+  const named = machines.filter(({ name }) => [name, `${name}.${region}`].includes(input));
   if (named.length > 0 || input.length < 2) return named;
   return machines.filter(({ nodeId, serverId }) => nodeId?.startsWith(input) || serverId?.startsWith(input));
 }

@@ -18,7 +18,7 @@ import type { Args, Reply } from '../core/endpoint.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { purgeNodes } from '../nodes/node-status.ts';
 import type { MachineContext } from './context.ts';
-import { type Machine, machineId, matchingMachines } from './machine.ts';
+import { listMachines, type Machine, machineId, matchingMachines } from './machine.ts';
 import { pingNodes, pingServer } from './probes.ts';
 
 /** Maximum number of machines that a name or prefix may match before they are checked for which ones have stopped. */
@@ -43,7 +43,7 @@ async function stoppedMachine(context: MachineContext, input: string, signal: Ab
     const ids = machines.slice(0, maxMatches).map(machineId).join(', ');
     return new AppError('invalid', `${quoted} matches several machines; use one of their IDs: ${ids}`);
   };
-  const found = matchingMachines(context, input);
+  const found = matchingMachines(listMachines(context), input, context.options.region);
   if (found.length === 0)
     throw new AppError(
       'not-found',

@@ -14,6 +14,7 @@ import {
   variableKey,
 } from '#state';
 import { literalSecretPaths } from '#vault';
+import { type Machine, matchingMachines } from '../machines/machine.ts';
 import { nodeOfServer } from '../nodes/node-server.ts';
 import type { StolenContext } from './context.ts';
 
@@ -21,37 +22,36 @@ import type { StolenContext } from './context.ts';
 const maxListedSecrets = 1_000;
 
 /** A machine with a certificate of the built-in CA. */
-export interface Machine {
+interface CertifiedMachine {
   readonly holder: CertSubjectRow;
   readonly name: string;
   readonly node: Node | undefined;
 }
 
 /** Finds a machine by its name, its holder, or a prefix of its node or server ID. @throws AppError unless exactly one matches */
-export function findMachine({ store, gossip, options }: StolenContext, input: string): Machine {
+export function findMachine({ store, gossip, options }: StolenContext, input: string): CertifiedMachine {
   const state = store.snapshot();
   const members = gossip?.membership.members() ?? [];
   const holders = [...state.list('pkiHolders')].filter(({ Role, Serial }) => Role !== 'cli' && Serial !== '');
-  const machines = holders.map((holder): Machine => {
+  const machines = holders.map((holder): CertifiedMachine & Machine => {
     const { Role, Holder, Theft: theft, NodeName } = holder;
-    if (theft) return { holder, name: theft.Name, node: state.node(theft.NodeID) };
-    if (Role === 'client')
-      return { holder, name: state.node(Holder)?.Name ?? NodeName, node: state.node(Holder) };
-    const name =
-      members.find(({ tags }) => tags['id'] === Holder)?.name.slice(0, -`.${options.region}`.length) ??
-      NodeName;
-    return { holder, name, node: nodeOfServer(state, { id: Holder, name }) };
+    if (Role === 'client') {
+      const node = state.node(Holder);
+      return {
+        holder,
+        name: theft?.Name ?? node?.Name ?? NodeName,
+        node,
+        serverId: undefined,
+        nodeId: Holder,
+      };
+    }
+    const member = members.find(({ tags }) => tags['id'] === Holder);
+    const name = theft?.Name ?? member?.name.slice(0, -`.${options.region}`.length) ?? NodeName;
+    const node = theft ? state.node(theft.NodeID) : nodeOfServer(state, { id: Holder, name });
+    return { holder, name, node, serverId: Holder, nodeId: node?.ID };
   });
-  const named = machines.filter(({ name, holder }) =>
-    [name, `${name}.${options.region}`, holder.ID].includes(input),
-  );
-  const found =
-    named.length > 0
-      ? named
-      : machines.filter(
-          ({ holder, node }) =>
-            input.length >= 2 && [holder.Holder, node?.ID].some((id) => id?.startsWith(input)),
-        );
+  const held = machines.filter(({ holder }) => holder.ID === input);
+  const found = held.length > 0 ? held : matchingMachines(machines, input, options.region);
   const [only, other] = found;
   if (only && !other) return only;
   if (!only)
@@ -130,7 +130,10 @@ const backupCredentials = (state: StateReader): string[] =>
   );
 
 /** Works out the steps that replace what a machine held, and the secrets that the operator has to replace. */
-export function exposureOf({ store, vaults }: StolenContext, { holder, name, node }: Machine): Theft {
+export function exposureOf(
+  { store, vaults }: StolenContext,
+  { holder, name, node }: CertifiedMachine,
+): Theft {
   const state = store.snapshot();
   const isServer = holder.Role === 'server';
   const allocs = node ? state.allocsByNode(node.ID) : [];

@@ -5,7 +5,7 @@
 import type { Node } from '@serai/api';
 import { AppError } from '#base';
 import { isNomadNode } from '#model';
-import { peekJwt } from '#secrets';
+import { readUnverifiedJwt } from '#secrets';
 import { clusterMetadata, type StateReader, type Tx } from '#state';
 import type { CoreContext } from '../../core/context.ts';
 import { findPublicKey } from '../../keyring/workload-identities.ts';
@@ -47,9 +47,9 @@ const foreignNodeError = (why: string): AppError =>
  * @throws AppError `conflict`
  */
 export function rejectForeignNode(state: StateReader, node: Node, token: string): void {
-  const { keyId, claims } = peekJwt(token);
+  const jwt = readUnverifiedJwt(token);
   // Not "permission denied": a Nomad 1.11 client would drop its identity, and retry as a new node.
-  if (isNomadNode(node) && claims['nomad_node_id'] === node.ID && !findPublicKey(state, keyId))
+  if (isNomadNode(node) && jwt?.claims['nomad_node_id'] === node.ID && !findPublicKey(state, jwt.keyId))
     throw foreignNodeError(`node "${node.Name}" has an identity from another cluster`);
   const ranUnderNomad = isNomadNode(node) ? token === node.SecretID : node.Imported === true;
   if (!ranUnderNomad || state.count('jobs') > 0 || state.count('allocs') > 0) return;

@@ -50,7 +50,7 @@ export const repeatedStringField = (number: number): FieldCodec<readonly string[
   number,
   zero: [],
   write: (writer, values) => {
-    for (const value of values.toReversed()) writer.bytes(number, value);
+    for (const value of values) writer.bytes(number, value);
   },
   read: ({ bytes }, before) => [...before, bytes.toString('utf8')],
 });
@@ -95,7 +95,7 @@ export const repeatedMessageField = <S extends MessageSchema>(
   number,
   zero: [],
   write: (writer, values) => {
-    for (const value of values.toReversed()) writer.message(number, () => writeFields(writer, shape, value));
+    for (const value of values) writer.message(number, () => writeFields(writer, shape, value));
   },
   read: ({ bytes }, before) => [...before, decodeMessage(shape, bytes)],
 });
@@ -122,13 +122,12 @@ export function decodeMessage<S extends MessageSchema>(shape: S, message: Buffer
   return value as MessageValue<S>;
 }
 
-/** Writes the fields in reverse order, as `ProtoWriter` requires. */
 function writeFields<S extends MessageSchema>(
   writer: ProtoWriter,
   shape: S,
   value: Partial<MessageValue<S>>,
 ): void {
   const given = value as Readonly<Record<string, unknown>>;
-  for (const [name, field] of Object.entries(shape).toReversed())
+  for (const [name, field] of Object.entries(shape))
     if (given[name] !== undefined) field.write(writer, given[name]);
 }

@@ -75,6 +75,7 @@ export const layers: Readonly<Record<string, Imports>> = {
     ],
     client: [
       'base',
+      'grpc',
       'model',
       'template',
       'rpc',

@@ -67,7 +67,7 @@ class FakeEtcd {
   }
 
   #writeRows(writer: ProtoWriter, found: readonly string[]): void {
-    for (const key of found.toReversed())
+    for (const key of found)
       writer.message(2, () => {
         writer.bytes(5, this.rows.get(key) ?? '');
         writer.bytes(1, key);

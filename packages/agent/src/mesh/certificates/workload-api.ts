@@ -24,24 +24,24 @@ const derOf = (pem: string): Buffer =>
 const bundleOf = ({ Roots }: MeshTrust): Buffer =>
   derOf((Roots ?? []).map(({ CertificatePEM }) => CertificatePEM).join(''));
 
-/** The response of each method. `ProtoWriter` takes the last field first. */
+/** The response of each method. */
 const encoders = new Map<string, (writer: ProtoWriter, svid: WorkloadSvid) => void>([
   [
     '/SpiffeWorkloadAPI/FetchX509SVID',
     (writer, { trust, credential: { leaf, keyPem } }) =>
       writer.message(1, () => {
-        writer.bytes(4, bundleOf(trust));
-        writer.bytes(3, createPrivateKey(keyPem).export({ type: 'pkcs8', format: 'der' }));
-        writer.bytes(2, derOf(leaf.CertificatePEM));
         writer.bytes(1, leaf.URI);
+        writer.bytes(2, derOf(leaf.CertificatePEM));
+        writer.bytes(3, createPrivateKey(keyPem).export({ type: 'pkcs8', format: 'der' }));
+        writer.bytes(4, bundleOf(trust));
       }),
   ],
   [
     '/SpiffeWorkloadAPI/FetchX509Bundles',
     (writer, { trust }) =>
       writer.message(2, () => {
-        writer.bytes(2, bundleOf(trust));
         writer.bytes(1, `spiffe://${trust.TrustDomain}`);
+        writer.bytes(2, bundleOf(trust));
       }),
   ],
 ]);

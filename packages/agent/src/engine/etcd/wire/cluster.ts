@@ -16,8 +16,8 @@ export interface EtcdMember {
 /** Encodes an etcd LeaseGrant request. */
 export function encodeLease(lease: { readonly ttlSeconds: number; readonly id: bigint }): Buffer {
   const writer = new ProtoWriter();
-  writer.number(2, lease.id);
   writer.number(1, lease.ttlSeconds);
+  writer.number(2, lease.id);
   return writer.finish();
 }
 
@@ -26,8 +26,8 @@ export function encodeLease(lease: { readonly ttlSeconds: number; readonly id: b
  */
 export function encodeCompaction(revision: number): Buffer {
   const writer = new ProtoWriter();
-  writer.flag(2, true);
   writer.number(1, revision);
+  writer.flag(2, true);
   return writer.finish();
 }
 
@@ -52,8 +52,8 @@ export function encodeMemberAdd(member: {
   readonly learner: boolean;
 }): Buffer {
   const writer = new ProtoWriter();
+  for (const url of member.peerUrls) writer.bytes(1, url);
   writer.flag(2, member.learner);
-  for (const url of member.peerUrls.toReversed()) writer.bytes(1, url);
   return writer.finish();
 }
 
@@ -63,8 +63,8 @@ export function encodeMemberUpdate(member: {
   readonly peerUrls: readonly string[];
 }): Buffer {
   const writer = new ProtoWriter();
-  for (const url of member.peerUrls.toReversed()) writer.bytes(2, url);
   writer.number(1, member.id);
+  for (const url of member.peerUrls) writer.bytes(2, url);
   return writer.finish();
 }
 
@@ -158,9 +158,9 @@ const alarmNumbers: Readonly<Record<AlarmKind, number>> = { nospace: 1, corrupt:
 export function encodeAlarm(clear?: EtcdAlarm): Buffer {
   const writer = new ProtoWriter();
   if (!clear) return writer.finish();
-  writer.number(3, alarmNumbers[clear.kind]);
-  writer.number(2, clear.memberId);
   writer.number(1, 2);
+  writer.number(2, clear.memberId);
+  writer.number(3, alarmNumbers[clear.kind]);
   return writer.finish();
 }
 

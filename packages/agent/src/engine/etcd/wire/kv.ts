@@ -50,15 +50,12 @@ export interface TransactionResult {
   readonly found: readonly (readonly KeyValue[])[];
 }
 
-/** Encodes an etcd transaction request. Fields are written in descending order. */
+/** Encodes an etcd transaction request. */
 export function encodeTransaction({ guards, operations, otherwise = [] }: Transaction): Buffer {
-  let size = 1024;
-  for (const operation of operations)
-    if ('put' in operation) size += 64 + operation.put.length + operation.value.length;
-  const writer = new ProtoWriter(size);
-  for (const operation of otherwise.toReversed()) writeOperation(writer, 3, operation);
-  for (const operation of operations.toReversed()) writeOperation(writer, 2, operation);
-  for (const guard of guards.toReversed()) writer.message(1, () => writeGuard(writer, guard));
+  const writer = new ProtoWriter();
+  for (const guard of guards) writer.message(1, () => writeGuard(writer, guard));
+  for (const operation of operations) writeOperation(writer, 2, operation);
+  for (const operation of otherwise) writeOperation(writer, 3, operation);
   return writer.finish();
 }
 
@@ -66,14 +63,14 @@ function writeOperation(writer: ProtoWriter, field: number, operation: KeyOperat
   writer.message(field, () => {
     if ('put' in operation) {
       writer.message(2, () => {
-        writer.number(3, operation.lease ?? 0);
-        writer.bytes(2, operation.value);
         writer.bytes(1, operation.put);
+        writer.bytes(2, operation.value);
+        writer.number(3, operation.lease ?? 0);
       });
     } else if ('delete' in operation) {
       writer.message(3, () => {
-        if (operation.end !== undefined) writer.bytes(2, operation.end);
         writer.bytes(1, operation.delete);
+        if (operation.end !== undefined) writer.bytes(2, operation.end);
       });
     } else {
       writer.message(1, () => writeRange(writer, operation.range));
@@ -86,16 +83,16 @@ const compareAs = { equal: 0, greater: 1, less: 2 };
 
 function writeGuard(writer: ProtoWriter, guard: EtcdCompare): void {
   if ('than' in guard) {
-    writer.bytes(7, guard.than);
-    writer.bytes(3, guard.key);
-    writer.number(2, compareTo.value);
     writer.number(1, compareAs[guard.value]);
+    writer.number(2, compareTo.value);
+    writer.bytes(3, guard.key);
+    writer.bytes(7, guard.than);
     return;
   }
-  writer.number(5, guard.createRevision);
-  writer.bytes(3, guard.key);
-  writer.number(2, compareTo.create);
   writer.number(1, compareAs.equal);
+  writer.number(2, compareTo.create);
+  writer.bytes(3, guard.key);
+  writer.number(5, guard.createRevision);
 }
 
 /** Encodes an etcd Range request. */
@@ -106,11 +103,11 @@ export function encodeRange(range: KeyRange): Buffer {
 }
 
 function writeRange(writer: ProtoWriter, range: KeyRange): void {
-  writer.flag(8, range.keysOnly ?? false);
-  writer.number(4, range.revision ?? 0);
-  writer.number(3, range.limit ?? 0);
-  if (range.end !== undefined) writer.bytes(2, range.end);
   writer.bytes(1, range.key);
+  if (range.end !== undefined) writer.bytes(2, range.end);
+  writer.number(3, range.limit ?? 0);
+  writer.number(4, range.revision ?? 0);
+  writer.flag(8, range.keysOnly ?? false);
 }
 
 /** The response to an etcd Range request. */
@@ -190,9 +187,9 @@ interface WatchStart {
 export function encodeWatchStart({ key, end, revision }: WatchStart): Buffer {
   const writer = new ProtoWriter();
   writer.message(1, () => {
-    writer.number(3, revision);
-    writer.bytes(2, end);
     writer.bytes(1, key);
+    writer.bytes(2, end);
+    writer.number(3, revision);
   });
   return writer.finish();
 }

@@ -13,14 +13,14 @@ test('fields round-trip, including in nested messages', () => {
       fc.uint8Array({ maxLength: 400 }),
       fc.string(),
       (id, bytes, text) => {
-        const writer = new ProtoWriter(1);
-        writer.message(9, () => {
-          writer.bytes(2, text);
-          writer.number(1, id);
-        });
-        writer.bytes(3, bytes);
-        writer.number(2, 0);
+        const writer = new ProtoWriter();
         writer.number(1, 300);
+        writer.number(2, 0);
+        writer.bytes(3, bytes);
+        writer.message(9, () => {
+          writer.number(1, id);
+          writer.bytes(2, text);
+        });
         const [number, raw, inner] = [...protoFields(writer.finish())];
         assert.deepEqual([number?.number, number?.value], [1, 300n]);
         assert.deepEqual([raw?.number, Buffer.from(bytes)], [3, raw?.bytes]);

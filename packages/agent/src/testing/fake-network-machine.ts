@@ -59,7 +59,12 @@ export class FakeNetworkMachine implements NetworkHost {
     if (name.startsWith('ip') && name.endsWith('-save')) throw new AppError('not-found', `no ${name}`);
     if (args.includes('list')) return done(this.rules);
     // our table is deleted first
-    if (name === 'nft') this.rules = input.split('\n').slice(2).join('\n');
+    if (name === 'nft')
+      this.rules = input
+        .split('\n')
+        .slice(2)
+        .join('\n')
+        .replace(/^add (table .*)/, '$1 {');
     if (args.length === 0 && file.startsWith(this.cniPath)) return done(`CNI ${name} plugin v1.1.1\n`);
     return done();
   };

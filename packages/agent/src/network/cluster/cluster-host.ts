@@ -11,7 +11,8 @@ import { interfaceName } from '../cni/plugin-chain.ts';
 import { enableSetting, forwardingSettings } from '../forwarding.ts';
 import { mustRun } from '../host-command.ts';
 import type { NetworkHost } from '../network-host.ts';
-import { isTableListed, type NftTable, nftChanges, nftRemoval } from './nft-table.ts';
+import { HostNftTable, nftCommand } from '../nft.ts';
+import { type NftTable, nftRemoval } from '../nft-table.ts';
 import { clusterMtu, type TunnelPlan } from './paths.ts';
 import { allocInterface, clusterTable, filteredMark, interfacePrefixes } from './rules.ts';
 
@@ -53,13 +54,14 @@ export class ClusterHost {
   readonly #machine: NetworkHost;
   /** wireguard-go keeps its socket under this name in a directory that network namespaces may share. */
   readonly #tunnel: string;
-  #table: NftTable | undefined;
+  readonly #table: HostNftTable;
   #routing = '';
   #identity = '';
   #plan: TunnelPlan | undefined;
 
   constructor(machine: NetworkHost) {
     this.#machine = machine;
+    this.#table = new HostNftTable(machine.run, clusterTable);
     const namespace = statSync('/proc/self/ns/net', { throwIfNoEntry: false })?.ino ?? 0;
     this.#tunnel = interfacePrefixes.tunnel + namespace.toString(16).slice(-8);
   }
@@ -89,8 +91,8 @@ export class ClusterHost {
     addresses: readonly string[],
   ): Promise<{ parts: string[]; detached: string[] }> {
     const { run } = this.#machine;
-    const [table, listing] = await Promise.all([
-      run({ file: 'nft', args: [`list table ${clusterTable}`] }),
+    const [rules, listing] = await Promise.all([
+      this.#table.isIntact(),
       mustRun(run, {
         file: 'ip',
         args: ['-4', '-oneline', '-batch', '-'],
@@ -105,7 +107,7 @@ export class ClusterHost {
       routes.every((to) => hasLine(`${to.replace('/32', '')} dev ${name}`));
     const detached = addresses.filter((address) => !hasLink(allocInterface(address), [node], [address]));
     const intact = {
-      rules: this.#table !== undefined && isTableListed(this.#table, table.stdout),
+      rules,
       routes:
         rulePriorities.every((priority) => hasLine(`${priority}:`)) &&
         [range, ...(Blocks ?? [])].every((network) => hasLine(`unreachable ${network}`)),
@@ -113,24 +115,19 @@ export class ClusterHost {
         !this.#plan?.peers.size || hasLink(this.#tunnel, [node, link], [range, ...this.#plan.narrow.keys()]),
       interfaces: detached.length === 0,
     };
-    if (!intact.rules) this.#table = undefined;
+    if (!intact.rules) this.#table.forget();
     if (!intact.routes) this.#routing = '';
     if (!intact.tunnel) this.#identity = '';
     return { parts: Object.entries(intact).flatMap(([part, isIntact]) => (isIntact ? [] : part)), detached };
   }
 
   async applyRules(table: NftTable): Promise<void> {
-    const before = this.#table;
-    const input = nftChanges(clusterTable, before, table);
-    this.#table = undefined;
-    try {
-      if (input !== '') await mustRun(this.#machine.run, { file: 'nft', args: ['-f', '-'], input });
-      this.#table = table;
-    } catch (error) {
+    const isChange = this.#table.isApplied;
+    await this.#table.apply(table).catch((error: unknown) => {
       // Another program may have changed the table, so it is replaced whole.
-      if (!before) throw error;
-      await this.applyRules(table);
-    }
+      if (!isChange) throw error;
+      return this.#table.apply(table);
+    });
   }
 
   /**
@@ -328,8 +325,9 @@ export class ClusterHost {
       ),
     ];
     await this.#machine.run({ file: 'ip', args: ['-force', '-batch', '-'], input: `${lines.join('\n')}\n` });
-    await mustRun(this.#machine.run, { file: 'nft', args: ['-f', '-'], input: nftRemoval(clusterTable) });
-    [this.#table, this.#plan, this.#routing, this.#identity] = [undefined, undefined, '', ''];
+    await mustRun(this.#machine.run, nftCommand(nftRemoval(clusterTable)));
+    this.#table.forget();
+    [this.#plan, this.#routing, this.#identity] = [undefined, '', ''];
   }
 
   async #ip(lines: readonly string[]): Promise<void> {

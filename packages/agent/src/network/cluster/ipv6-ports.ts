@@ -10,8 +10,9 @@ import { mustRun } from '../host-command.ts';
 import { setNamespaceSysctls } from '../namespaces.ts';
 import type { NetworkHost } from '../network-host.ts';
 import type { NetworkRecord } from '../network-record.ts';
+import { HostNftTable, nftCommand } from '../nft.ts';
+import { type NftTable, nftChain, nftRemoval } from '../nft-table.ts';
 import { type HostPort, isLoopback } from '../ports.ts';
-import { isTableListed, type NftTable, nftChanges, nftRemoval } from './nft-table.ts';
 import { allocInterface, filteredMark, interfacePrefixes } from './rules.ts';
 
 const table = 'ip6 serai_cluster';
@@ -68,17 +69,14 @@ function planTable(ports: ReadonlyMap<string, readonly HostPort[]>): NftTable {
   const elements = [...ports.keys()].map((address) => `"${allocInterface(address)}" . ${ipv6Of(address)}`);
   return {
     sets: new Map([['sources', { type: 'ifname . ipv6_addr', elements }]]),
-    chains: new Map<string, { hook?: string; rules: string[] }>([
-      ['ports', { rules: translations }],
-      ['guard', { hook: 'filter hook prerouting priority -300', rules: guard }],
-      [
-        'translate',
-        { hook: 'nat hook prerouting priority -101', rules: [`iifname != ${allocs} ${toPorts}`] },
-      ],
-      ['translate_local', { hook: 'nat hook output priority -101', rules: [toPorts] }],
-      ['seen', { hook: 'filter hook prerouting priority 10', rules: seen }],
-      ['forward', { hook: 'filter hook forward priority -10', rules: forward }],
-      ['input', { hook: 'filter hook input priority -10', rules: input }],
+    chains: new Map([
+      nftChain('ports', '', translations),
+      nftChain('guard', 'filter hook prerouting priority -300', guard),
+      nftChain('translate', 'nat hook prerouting priority -101', [`iifname != ${allocs} ${toPorts}`]),
+      nftChain('translate_local', 'nat hook output priority -101', [toPorts]),
+      nftChain('seen', 'filter hook prerouting priority 10', seen),
+      nftChain('forward', 'filter hook forward priority -10', forward),
+      nftChain('input', 'filter hook input priority -10', input),
     ]),
   };
 }
@@ -86,12 +84,14 @@ function planTable(ports: ReadonlyMap<string, readonly HostPort[]>): NftTable {
 /** The IPv6 rules and routes of one host's cluster network. A host without such ports has none. */
 export class Ipv6Ports {
   readonly #machine: NetworkHost;
-  /** Undefined if it is unknown what the host has, and null if it has nothing. */
-  #table: NftTable | null | undefined;
+  readonly #table: HostNftTable;
+  /** Whether the host has the rules and routes. */
+  #state: 'unknown' | 'absent' | 'present' = 'unknown';
   #addresses: ReadonlySet<string> = new Set();
 
   constructor(machine: NetworkHost) {
     this.#machine = machine;
+    this.#table = new HostNftTable(machine.run, table);
   }
 
   /** Applies the rules for the networks that need them. Returns whether there are any. */
@@ -99,33 +99,29 @@ export class Ipv6Ports {
     const ports = new Map<string, readonly HostPort[]>();
     for (const { cluster, ports: own } of networks)
       if (cluster?.hasIpv6) ports.set(cluster.address, own.filter(isOnIpv6));
-    const before = this.#table;
-    this.#table = undefined;
+    const before = this.#state;
+    if (before !== 'present') this.#table.forget();
+    this.#state = 'unknown';
     this.#addresses = new Set(ports.keys());
     if (ports.size === 0) {
-      if (before !== null) await this.#remove();
-      this.#table = null;
+      if (before !== 'absent') await this.#remove();
+      this.#state = 'absent';
       return false;
     }
-    const wanted = planTable(ports);
-    const input = nftChanges(table, before ?? undefined, wanted);
-    if (input !== '') await mustRun(this.#machine.run, { file: 'nft', args: ['-f', '-'], input });
-    if (!before) await this.#route();
-    this.#table = wanted;
+    await this.#table.apply(planTable(ports));
+    if (before !== 'present') await this.#route();
+    this.#state = 'present';
     return true;
   }
 
   /** Whether the host still has the table that was applied, if any. */
   async isIntact(): Promise<boolean> {
-    const applied = this.#table;
-    if (!applied) return true;
-    const { stdout } = await this.#machine.run({ file: 'nft', args: [`list table ${table}`] });
-    return isTableListed(applied, stdout);
+    return this.#state !== 'present' || (await this.#table.isIntact());
   }
 
   /** Makes the next `apply` replace everything, after another program has removed rules. */
   forget(): void {
-    this.#table = undefined;
+    this.#state = 'unknown';
   }
 
   /** Gives an allocation's interface its IPv6 address, if `apply` has added rules for it. */
@@ -170,7 +166,7 @@ export class Ipv6Ports {
       ([priority]) => `rule delete priority ${priority} to ${allocIpv6Network}\n`,
     );
     await Promise.all([
-      run({ file: 'nft', args: ['-f', '-'], input: nftRemoval(table) }),
+      run(nftCommand(nftRemoval(table))),
       run({ file: 'ip', args: ['-6', '-force', '-batch', '-'], input: rules.join('') }),
     ]);
   }

@@ -14,8 +14,8 @@ import type { NetworkEndpoint, NetworkPeer } from '@serai/api';
 import { splitHostPort } from '#base';
 import { ipv4Number, ipv4Text, nodeAddressesOf, rangeLayout } from '#model';
 import { protocolsOf } from '../firewall/bridge-traffic.ts';
+import { type NftTable, nftChain } from '../nft-table.ts';
 import { type HostPort, isLoopback } from '../ports.ts';
-import type { NftTable } from './nft-table.ts';
 import { mayConnect, type NamePlan, networkZone } from './policy.ts';
 import type { NetworkView } from './view.ts';
 
@@ -231,17 +231,14 @@ function filterChains({ view, self, bridge, port }: RuleInput): Entries<'chains'
     (name) => `oifname "${name}" ct status & dnat == 0 reject`,
   );
   return [
-    ['guard', { hook: 'filter hook prerouting priority -300', rules: guard }],
-    ['leaving', { hook: 'filter hook prerouting priority -140', rules: leaving }],
-    [
-      'seen',
-      {
-        hook: 'filter hook prerouting priority 10',
-        rules: [`ip saddr ${range} ${mark}`, `ip daddr ${range} ${mark}`],
-      },
-    ],
-    ['forward', { hook: 'filter hook forward priority -10', rules: [...forward, ...containers] }],
-    ['input', { hook: 'filter hook input priority -10', rules: input }],
+    nftChain('guard', 'filter hook prerouting priority -300', guard),
+    nftChain('leaving', 'filter hook prerouting priority -140', leaving),
+    nftChain('seen', 'filter hook prerouting priority 10', [
+      `ip saddr ${range} ${mark}`,
+      `ip daddr ${range} ${mark}`,
+    ]),
+    nftChain('forward', 'filter hook forward priority -10', [...forward, ...containers]),
+    nftChain('input', 'filter hook input priority -10', input),
   ];
 }
 
@@ -284,14 +281,12 @@ function natChains({ view, self, local }: RuleInput): Entries<'chains'> {
   ];
   return [
     ['ports', { rules: ports }],
-    [
-      'translate',
-      {
-        hook: 'nat hook prerouting priority -101',
-        rules: [`iifname ${allocs} ip daddr vmap @services`, unserved, `ip daddr != 127.0.0.0/8 ${toPorts}`],
-      },
-    ],
-    ['translate_local', { hook: 'nat hook output priority -101', rules: [toPorts] }],
-    ['translate_source', { hook: 'nat hook postrouting priority 99', rules: masquerade }],
+    nftChain('translate', 'nat hook prerouting priority -101', [
+      `iifname ${allocs} ip daddr vmap @services`,
+      unserved,
+      `ip daddr != 127.0.0.0/8 ${toPorts}`,
+    ]),
+    nftChain('translate_local', 'nat hook output priority -101', [toPorts]),
+    nftChain('translate_source', 'nat hook postrouting priority 99', masquerade),
   ];
 }

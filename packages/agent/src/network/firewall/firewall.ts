@@ -4,6 +4,7 @@
 
 import { AppError } from '#base';
 import { mustRun, type RunHostCommand } from '../host-command.ts';
+import { nftCommand } from '../nft.ts';
 import type { BridgeTraffic, IpFamily } from './bridge-traffic.ts';
 import type { FirewallListing } from './host-firewall.ts';
 import { nftChains } from './host-rules.ts';
@@ -132,7 +133,7 @@ export class Firewall {
       if (input !== '') await mustRun(run, { file: `${name}-restore`, args: restoreArgs, input });
     } else {
       const input = nftInput(family, owner, traffic, access);
-      const done = await ifThere(mustRun(run, { file: 'nft', args: ['-f', '-'], input }));
+      const done = await ifThere(mustRun(run, nftCommand(input)));
       if (done === undefined && needsTable) throw noFirewall();
     }
     if (needsRules(policy)) this.#applied.set(family, text);
@@ -150,7 +151,7 @@ export class Firewall {
       access,
       hasIptables: iptables !== undefined,
     });
-    if (input !== '') await mustRun(run, { file: 'nft', args: ['-f', '-'], input });
+    if (input !== '') await mustRun(run, nftCommand(input));
     // firewalld's table may be locked against other programs. Docker and Podman give their bridges a zone themselves.
     const bridge = policies.find(({ traffic }) => traffic)?.traffic?.bridge;
     const zones = chains.filter(({ table }) => table === 'inet firewalld').flatMap(({ rules }) => rules);

@@ -5,6 +5,8 @@
 import { type HostCommand, mustRun } from '../host-command.ts';
 import { setNamespaceSysctls } from '../namespaces.ts';
 import type { NetworkHost } from '../network-host.ts';
+import { nftCommand } from '../nft.ts';
+import { nftChain, nftReplacement } from '../nft-table.ts';
 
 /** Which TCP connections of a network namespace go to a transparent proxy, and which may enter the namespace. */
 export interface TrafficInterception {
@@ -65,27 +67,17 @@ function iptablesInput(
 
 function nftInput({ network, proxyPort, excludedUids, openPorts }: TrafficInterception): string {
   const virtual = `ip daddr ${network} meta l4proto tcp`;
-  const lines = [
-    ...['table inet serai_mesh', 'delete table inet serai_mesh', 'table inet serai_mesh {'],
-    ...[
-      'chain to_proxy {',
-      'type nat hook output priority -100;',
-      `${virtual} dnat ip to ip daddr : ${proxyPort}`,
-      '}',
-    ],
-    ...['chain outbound {', 'type filter hook output priority 0;'],
-    ...excludedUids.map((uid) => `${virtual} meta skuid ${uid} reject with tcp reset`),
-    ...[
-      '}',
-      'chain inbound {',
-      'type filter hook input priority 0;',
+  const excluded = excludedUids.map((uid) => `${virtual} meta skuid ${uid} reject with tcp reset`);
+  return nftReplacement('inet serai_mesh', [
+    nftChain('to_proxy', 'nat hook output priority -100', [`${virtual} dnat ip to ip daddr : ${proxyPort}`]),
+    nftChain('outbound', 'filter hook output priority 0', excluded),
+    nftChain('inbound', 'filter hook input priority 0', [
       'iif lo accept',
       `ip daddr ${network} drop`,
-    ],
-    ...openPorts.map((port) => `tcp dport ${port} accept`),
-    ...['tcp flags & (syn | ack) == syn reject with tcp reset', '}', '}'],
-  ];
-  return `${lines.join('\n')}\n`;
+      ...openPorts.map((port) => `tcp dport ${port} accept`),
+      'tcp flags & (syn | ack) == syn reject with tcp reset',
+    ]),
+  ]);
 }
 
 /**
@@ -104,7 +96,7 @@ export async function interceptTraffic(
       const input = iptablesInput(interception, name === 'iptables');
       await inside({ file: `${name}-restore`, args: ['--noflush', '--wait=30'], input });
     }
-  } else await inside({ file: 'nft', args: ['-f', '-'], input: nftInput(interception) });
+  } else await inside(nftCommand(nftInput(interception)));
   await setNamespaceSysctls(host.run, netns, halfClosedTimeouts);
   // The loopback source lets the proxy tell the allocation's own connections from any other.
   await inside({
@@ -136,15 +128,11 @@ export async function redirectPorts(
     ];
     await inside({ file: 'iptables-restore', args: ['--noflush', '--wait=30'], input: lines.join('\n') });
   } else {
-    const lines = [
-      ...['table ip serai_upstreams', 'delete table ip serai_upstreams', 'table ip serai_upstreams {'],
-      ...['chain to_proxy {', 'type nat hook output priority -100;'],
-      ...redirects.map(
-        ({ address, from, to }) => `ip daddr ${address} tcp dport ${from} dnat to ${address}:${to}`,
-      ),
-      ...['}', '}\n'],
-    ];
-    await inside({ file: 'nft', args: ['-f', '-'], input: lines.join('\n') });
+    const rules = redirects.map(
+      ({ address, from, to }) => `ip daddr ${address} tcp dport ${from} dnat to ${address}:${to}`,
+    );
+    const chains = [nftChain('to_proxy', 'nat hook output priority -100', rules)];
+    await inside(nftCommand(nftReplacement('ip serai_upstreams', chains)));
   }
   await setNamespaceSysctls(host.run, netns, halfClosedTimeouts);
 }

@@ -2,6 +2,7 @@
 // Renders the agent's firewall policy for `nft -f -`, for hosts without iptables. Pure. The agent owns one table and
 // replaces it atomically.
 
+import { type NftChain, nftChain, nftReplacement } from '../nft-table.ts';
 import { type BridgeTraffic, type IpFamily, protocolsOf } from './bridge-traffic.ts';
 import type { NodePort, TaskAccess } from './task-access.ts';
 
@@ -18,14 +19,10 @@ export function nftInput(
   traffic?: BridgeTraffic,
   access?: TaskAccess,
 ): string {
-  const table = tableName(family, owner);
-  // Deleting a missing table would fail.
-  const removal = [`add table ${table}`, `delete table ${table}`];
-  const chains = [
+  return nftReplacement(tableName(family, owner), [
     ...(traffic ? bridgeChains(traffic) : []),
     ...(access ? [...limitChains(access), ...guardChains(access)] : []),
-  ];
-  return `${[...removal, ...(chains.length > 0 ? [`table ${table} {`, ...chains, '}'] : [])].join('\n')}\n`;
+  ]);
 }
 
 /** Whether the output of `nft list ruleset` has an agent's table. */
@@ -52,62 +49,57 @@ export function nftPortMatch(family: IpFamily, { hostAddress, hostPort }: NodePo
 }
 
 /** The allow list applies before any address translation, so it doesn't matter which program publishes a port. */
-function limitChains({ family, interfaces, engineInterfaces, limit }: TaskAccess): string[] {
+function limitChains({ family, interfaces, engineInterfaces, limit }: TaskAccess): NftChain[] {
   if (!limit) return [];
   const names = (list: readonly string[]): string => nftSet(list.map((name) => `"${name}"`));
   return [
-    ...chain('sources', '', [
+    nftChain('sources', '', [
       'ct direction reply return',
       ...interfaceMatches(['lo', ...interfaces]).map((match) => `iifname ${match} return`),
       ...limit.allowFrom.map((network) => `${keywordOf(family)} saddr ${network} return`),
       'drop',
     ]),
-    ...chain(
+    nftChain(
       'published',
-      'type filter hook prerouting priority -150',
+      'filter hook prerouting priority -150',
       limit.ports.map((port) => `${nftPortMatch(family, port)} jump sources`),
     ),
-    ...chain('routed', 'type filter hook forward priority -150', [
+    nftChain('routed', 'filter hook forward priority -150', [
       `oifname ${names(engineInterfaces)} ct state new ct status & dnat == 0 jump sources`,
     ]),
   ];
 }
 
-function guardChains({ family, interfaces, guard }: TaskAccess): string[] {
+function guardChains({ family, interfaces, guard }: TaskAccess): NftChain[] {
   if (!guard) return [];
   return [
-    ...chain('nodes', '', [
+    nftChain('nodes', '', [
       'ct state established,related return',
       ...interfaceMatches(['lo', ...interfaces]).map((match) => `iifname ${match} return`),
       ...guard.allowFrom.map((network) => `${keywordOf(family)} saddr ${network} return`),
       'drop',
     ]),
-    ...chain(
+    nftChain(
       'guarded',
-      'type filter hook prerouting priority -150',
+      'filter hook prerouting priority -150',
       guard.ports.map((port) => `${nftPortMatch(family, port)} jump nodes`),
     ),
   ];
 }
 
-function bridgeChains(traffic: BridgeTraffic): string[] {
+function bridgeChains(traffic: BridgeTraffic): NftChain[] {
   return [
-    ...chain(
+    nftChain(
       'ports',
       '',
       traffic.published.flatMap((port) => portRules(port, traffic.family)),
     ),
-    ...chain('prerouting', 'type nat hook prerouting priority -100', ['fib daddr type local jump ports']),
-    ...chain('output', 'type nat hook output priority -100', ['fib daddr type local jump ports']),
-    ...chain('postrouting', 'type nat hook postrouting priority 100', masqueradeRules(traffic)),
-    ...chain('forward', 'type filter hook forward priority 0', forwardRules(traffic)),
-    ...chain('input', 'type filter hook input priority 0', inputRules(traffic)),
+    nftChain('prerouting', 'nat hook prerouting priority -100', ['fib daddr type local jump ports']),
+    nftChain('output', 'nat hook output priority -100', ['fib daddr type local jump ports']),
+    nftChain('postrouting', 'nat hook postrouting priority 100', masqueradeRules(traffic)),
+    nftChain('forward', 'filter hook forward priority 0', forwardRules(traffic)),
+    nftChain('input', 'filter hook input priority 0', inputRules(traffic)),
   ];
-}
-
-function chain(name: string, hook: string, rules: readonly string[]): string[] {
-  const lines = [...(hook === '' ? [] : [`${hook};`]), ...rules];
-  return [`  chain ${name} {`, ...lines.map((line) => `    ${line}`), '  }'];
 }
 
 function portRules(

@@ -124,9 +124,9 @@ test('with nft the agent owns its table and replaces it atomically', () => {
   const text = nftInput('ipv4', owner, traffic);
   assert.match(
     text,
-    new RegExp(`^add table ip serai_${owner}\ndelete table ip serai_${owner}\ntable ip serai_${owner} {`),
+    new RegExp(`^add table ip serai_${owner}\ndelete table ip serai_${owner}\nadd table ip serai_${owner}\n`),
   );
-  assert.match(text, /^ {4}tcp dport 8080 dnat to 172\.26\.64\.2:80 comment "a1"$/m);
+  assert.match(text, /^add rule ip serai_\w+ ports tcp dport 8080 dnat to 172\.26\.64\.2:80 comment "a1"$/m);
   assert.equal(nftInput('ipv6', owner), `add table ip6 serai_${owner}\ndelete table ip6 serai_${owner}\n`);
 });
 

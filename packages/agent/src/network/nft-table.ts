@@ -1,11 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
 // An nftables table as data, and the script that turns one version of it into another. Pure.
 
+/** A chain's name and content. A base chain has a hook, such as `filter hook input priority 0`. */
+export type NftChain = [string, { readonly hook?: string; readonly rules: readonly string[] }];
+
+/** Declares an nftables chain. Its hook is '' if only jumps reach it. */
+export const nftChain = (name: string, hook: string, rules: readonly string[]): NftChain => [
+  name,
+  { hook, rules },
+];
+
 /** The named sets and chains of an nftables table. */
 export interface NftTable {
   /** A set whose type has a colon is a map, and its elements are `key : value`. */
   readonly sets: ReadonlyMap<string, { readonly type: string; readonly elements: readonly string[] }>;
-  readonly chains: ReadonlyMap<string, { readonly hook?: string; readonly rules: readonly string[] }>;
+  readonly chains: ReadonlyMap<string, NftChain[1]>;
 }
 
 const empty: NftTable = { sets: new Map(), chains: new Map() };
@@ -57,6 +66,10 @@ export function nftChanges(table: string, before: NftTable | undefined, after: N
     .join('');
   return before ? script : `${nftRemoval(table)}add table ${table}\n${script}`;
 }
+
+/** Returns the script that replaces a table with these chains, or removes it if there are none. */
+export const nftReplacement = (table: string, chains: readonly NftChain[]): string =>
+  chains.length > 0 ? nftChanges(table, undefined, { ...empty, chains: new Map(chains) }) : nftRemoval(table);
 
 /** Whether the output of `nft list table` has all sets and chains of a table, each with its number of elements or rules. */
 export function isTableListed({ sets, chains }: NftTable, listing: string): boolean {

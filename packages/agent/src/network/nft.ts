@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: MPL-2.0
+// Applies nftables tables to a host, and reads them back.
+
+import { type HostCommand, mustRun, type RunHostCommand } from './host-command.ts';
+import { isTableListed, type NftTable, nftChanges } from './nft-table.ts';
+
+/** Returns the command that runs an nftables script as one transaction. */
+export const nftCommand = (input: string): HostCommand => ({ file: 'nft', args: ['-f', '-'], input });
+
+/** One of the agent's nftables tables on a host. It applies only the changes while it knows what the host has. */
+export class HostNftTable {
+  readonly #run: RunHostCommand;
+  readonly #name: string;
+  #applied: NftTable | undefined;
+
+  constructor(run: RunHostCommand, name: string) {
+    this.#run = run;
+    this.#name = name;
+  }
+
+  get isApplied(): boolean {
+    return this.#applied !== undefined;
+  }
+
+  async apply(table: NftTable): Promise<void> {
+    const input = nftChanges(this.#name, this.#applied, table);
+    this.forget();
+    if (input !== '') await mustRun(this.#run, nftCommand(input));
+    this.#applied = table;
+  }
+
+  async isIntact(): Promise<boolean> {
+    const { stdout } = await this.#run({ file: 'nft', args: [`list table ${this.#name}`] });
+    return this.#applied !== undefined && isTableListed(this.#applied, stdout);
+  }
+
+  /** Makes the next `apply` replace the whole table. */
+  forget(): void {
+    this.#applied = undefined;
+  }
+}

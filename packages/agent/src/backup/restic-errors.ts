@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Turns restic's error output into errors that name the cause. Versions before 0.17 exit with 1 for nearly all. Pure.
 
+import { decode, ptr, str, struct } from '@serai/api';
 import { AppError } from '#base';
 import type { CommandResult } from './command.ts';
 
@@ -39,15 +40,17 @@ const causes: readonly (readonly [RegExp, ResticFault, string])[] = [
 export const hasResticFault = (error: unknown, fault: ResticFault): boolean =>
   error instanceof AppError && error.context['restic'] === fault;
 
+const ErrorLine = struct('ErrorLine', {
+  message: ptr(str),
+  error: struct('Error', { message: ptr(str) }),
+  item: ptr(str),
+});
+
 /** Returns the text of a line that restic printed, which may be JSON. */
 function textOf(line: string): string {
   try {
-    const { message, error, item } = JSON.parse(line) as {
-      message?: string;
-      error?: { message?: string };
-      item?: string;
-    };
-    return (message ?? error?.message ?? item ?? line).replaceAll('\n', ' ');
+    const { message, error, item } = decode(ErrorLine, JSON.parse(line));
+    return (message ?? error.message ?? item ?? line).replaceAll('\n', ' ');
   } catch {
     return line;
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The client for Vault and OpenBao, which share an API. Errors name the path and status, never a token or a value.
 
+import { any, decode, list, struct } from '@serai/api';
 import { AppError, type Clock, type Random, Secret } from '#base';
 import {
   type RawHttpResponse,
@@ -177,7 +178,7 @@ const withoutQuery = (path: string): string => path.split('?')[0] ?? '';
 /** Extracts the messages from a Vault error response. */
 function reasonOf(text: string): string {
   try {
-    const { errors } = JSON.parse(text) as { errors?: readonly unknown[] };
+    const { errors } = decode(struct('VaultErrors', { errors: list(any) }), JSON.parse(text));
     const words = (errors ?? [])
       .filter((each) => typeof each === 'string')
       // Vault formats even one error as a multi-line list.
@@ -222,7 +223,7 @@ function exactData(text: string): Pick<VaultResponse, 'dataJson'> {
     isLossy = true;
     return rawJSON(context.source);
   };
-  const { data } = JSON.parse(text, exact) as Fields;
+  const data = fieldsOf(JSON.parse(text, exact))?.['data'];
   return isLossy && fieldsOf(data) ? { dataJson: JSON.stringify(data) } : {};
 }
 

@@ -43,3 +43,13 @@ export const ExecInput = struct('ExecStreamingRequestInput', {
 });
 /** A frame that the caller sends to a command running in a task: setup, stdin data or a terminal size. */
 export interface ExecInput extends Static<typeof ExecInput> {}
+
+const ExecSocketStream = struct('ExecSocketStream', { data: str, close: bool });
+/** A message from the agent on the WebSocket of an exec or port-forward session. Its data is base64. */
+export const ExecSocketOutput = struct('ExecSocketOutput', {
+  stdout: ExecSocketStream,
+  stderr: ExecSocketStream,
+  exited: bool,
+  result: struct('ExecSocketResult', { exit_code: int }),
+});
+export interface ExecSocketOutput extends Static<typeof ExecSocketOutput> {}

@@ -2,6 +2,7 @@
 // Locks and semaphores that are compatible with Consul's clients. A lock is a session that holds `<prefix>/.lock`. For a
 // semaphore, each contender has a key below the prefix, and `.lock` lists the holders.
 
+import { any, decode, float, int, list, map, opt, ptr, type Static, str, struct } from '@serai/api';
 import type { HeldLock } from '../run-locked.ts';
 import { type ConsulApi, type ConsulCall, ConsulError, encodeKeyPath } from './api.ts';
 
@@ -27,12 +28,9 @@ interface LockRequest {
   readonly retries: number;
 }
 
-interface Pair {
-  readonly Value: string | null;
-  readonly Session?: string;
-  readonly ModifyIndex: number;
-  readonly Flags: number;
-}
+const Pair = struct('Pair', { Value: ptr(str), Session: opt(str), ModifyIndex: int, Flags: float });
+type Pair = Static<typeof Pair>;
+const Semaphore = struct('Semaphore', { Limit: opt(int), Holders: map(any) });
 
 /** Acquires a Consul lock or semaphore slot. Returns undefined on timeout. */
 export async function acquireLock(call: ConsulCall, wanted: LockRequest): Promise<HeldLock | undefined> {
@@ -190,7 +188,7 @@ class LockKeys {
     try {
       const response = await this.#api.send('GET', path, { query, ...(signal ? { signal } : {}) });
       this.#index = response.headers['x-consul-index'] ?? '0';
-      return (JSON.parse(await response.text()) as readonly Pair[])[0];
+      return decode(list(Pair), JSON.parse(await response.text()))?.[0];
     } catch (error) {
       if (error instanceof ConsulError && error.status === 404) return undefined;
       throw error;
@@ -201,14 +199,11 @@ class LockKeys {
   async #semaphore(): Promise<{ pair: Pair | undefined; holders: readonly string[]; limit: number }> {
     const pair = await this.#read(this.#key, {});
     const text = Buffer.from(pair?.Value ?? '', 'base64').toString('utf8');
-    const { Limit = this.#wanted.holders, Holders = {} } = (text === '' ? {} : JSON.parse(text)) as {
-      Limit?: number;
-      Holders?: Record<string, boolean>;
-    };
+    const { Limit = this.#wanted.holders, Holders } = decode(Semaphore, JSON.parse(text || '{}'));
     const path = `kv/${encodeKeyPath(`${this.#wanted.prefix}/`)}`;
     const all = (await this.#api.get<readonly Pair[] | null>(path, { query: { recurse: true } })) ?? [];
     const alive = new Set(all.map(({ Session }) => Session ?? ''));
-    return { pair, limit: Limit, holders: Object.keys(Holders).filter((each) => alive.has(each)) };
+    return { pair, limit: Limit, holders: Object.keys(Holders ?? {}).filter((each) => alive.has(each)) };
   }
 
   async #write(holders: readonly string[], before: Pair | undefined): Promise<boolean> {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The CLI side of `alloc exec`: connects the local terminal to a process inside a task over a WebSocket.
 
+import { decode, ExecSocketOutput } from '@serai/api';
 import type { WebSocket } from 'ws';
 import type { CommandContext } from '../command.ts';
 import type { LocalTerminal } from '../terminal.ts';
@@ -25,13 +26,6 @@ export interface ExecOptions {
   /** Whether to forward standard input. */
   readonly interactive: boolean;
   readonly escapeKey: string;
-}
-
-interface Output {
-  readonly stdout?: { readonly data?: string };
-  readonly stderr?: { readonly data?: string };
-  readonly exited?: boolean;
-  readonly result?: { readonly exit_code?: number };
 }
 
 /**
@@ -115,15 +109,15 @@ function untilEnd({ ui, signal }: CommandContext, socket: WebSocket): Promise<nu
   return new Promise((resolve) => {
     let code: number | undefined;
     let printed = Promise.resolve();
-    const print = async (message: Output): Promise<void> => {
-      if (message.stdout?.data) await ui.write(Buffer.from(message.stdout.data, 'base64'));
-      if (message.stderr?.data) await ui.writeError(Buffer.from(message.stderr.data, 'base64'));
-      if (message.exited) code = message.result?.exit_code ?? 0;
+    const print = async (message: ExecSocketOutput): Promise<void> => {
+      if (message.stdout.data) await ui.write(Buffer.from(message.stdout.data, 'base64'));
+      if (message.stderr.data) await ui.writeError(Buffer.from(message.stderr.data, 'base64'));
+      if (message.exited) code = message.result.exit_code;
       socket.resume();
     };
     socket.on('message', (data) => {
       socket.pause();
-      printed = printed.then(() => print(JSON.parse(String(data)) as Output));
+      printed = printed.then(() => print(decode(ExecSocketOutput, JSON.parse(String(data)))));
       // The output is closed or the message is malformed, so the session cannot continue.
       printed.catch(() => socket.terminate());
     });

@@ -3,6 +3,7 @@
 
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { decode, ExecSocketOutput } from '@serai/api';
 import { AppError } from '#base';
 import type { CommandContext } from '../command.ts';
 import { dialWebSocket, type SocketTarget, waitUntilOpen } from './socket.ts';
@@ -57,13 +58,10 @@ async function relay({ clock }: CommandContext, socket: Socket, find: PortForwar
     closed.resolve(status === 1000 ? '' : String(reason) || 'the connection to the agent was lost'),
   );
   session.on('message', (data) => {
-    const { stdout, result } = JSON.parse(String(data)) as {
-      stdout?: { data?: string; close?: boolean };
-      result?: { exit_code?: number };
-    };
-    if (stdout?.data && !socket.write(Buffer.from(stdout.data, 'base64'))) session.pause();
-    if (stdout?.close) socket.end();
-    if (result?.exit_code) closed.resolve('the allocation reset the connection');
+    const { stdout, result } = decode(ExecSocketOutput, JSON.parse(String(data)));
+    if (stdout.data && !socket.write(Buffer.from(stdout.data, 'base64'))) session.pause();
+    if (stdout.close) socket.end();
+    if (result.exit_code) closed.resolve('the allocation reset the connection');
   });
   await waitUntilOpen(session, target.address);
   const send = (message: object): void => session.send(JSON.stringify(message), () => socket.resume());

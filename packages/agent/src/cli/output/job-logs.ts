@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Prints the merged logs of a job's allocations.
 
-import type { JobLogLine } from '@serai/api';
+import { decode, JobLogLine } from '@serai/api';
 import { AppError } from '#base';
 import type { FlagSpecs } from '../flags.ts';
 import type { Ui } from '../terminal.ts';
@@ -48,8 +48,8 @@ export async function printJobLogs(
     const lines = (rest + text).split('\n');
     rest = lines.pop() ?? '';
     for (const line of lines) {
-      const found = JSON.parse(line) as Partial<JobLogLine>;
-      if (found.Alloc === undefined || (tasks.length > 0 && !tasks.includes(found.Task ?? ''))) continue;
+      const found = decode(JobLogLine, JSON.parse(line));
+      if (found.Alloc === '' || (tasks.length > 0 && !tasks.includes(found.Task))) continue;
       if (found.Error) {
         const notice = formatJobLogLine(ui, { ...found, Error: await explainEnd(found) });
         // A task's stdout and stderr usually end for the same reason.
@@ -90,7 +90,7 @@ export async function linesBeforeTail(
     const lines = (rest + text).split('\n');
     rest = lines.pop() ?? '';
     for (const line of lines) {
-      const found = JSON.parse(line) as Partial<JobLogLine>;
+      const found = decode(JobLogLine, JSON.parse(line));
       if (!found.Error) counts.set(logOf(found), (counts.get(logOf(found)) ?? -tail) + 1);
     }
   }

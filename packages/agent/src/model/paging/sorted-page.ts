@@ -2,6 +2,7 @@
 // Pagination in a sort order that the caller chooses. A token holds a row's sort value and its key, so rows with equal
 // sort values are neither skipped nor repeated.
 
+import { any, decode, list } from '@serai/api';
 import { AppError } from '#base';
 import { applyFilter, type Page, type PageOptions, pageFilter } from './paginate.ts';
 
@@ -75,7 +76,8 @@ function tokenOf({ value, key }: Position): string {
 
 function readToken(token: string): Position {
   try {
-    const [value, key] = JSON.parse(Buffer.from(token, 'base64url').toString('utf8')) as unknown[];
+    const [value, key] =
+      decode(list(any), JSON.parse(Buffer.from(token, 'base64url').toString('utf8'))) ?? [];
     if ((typeof value === 'string' || typeof value === 'number') && typeof key === 'string')
       return { value, key };
   } catch {

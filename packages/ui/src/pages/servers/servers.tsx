@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The servers page.
 
-import { ApiError, type ResponseOf, routes } from '@serai/api';
+import { ApiError, decode, OperatorHealthResponse, type ResponseOf, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import {
   client,
@@ -107,8 +107,8 @@ export function Page(): JSX.Element {
 function healthFromError(error: unknown): Health | undefined {
   if (!(error instanceof ApiError) || error.status !== 429) return undefined;
   try {
-    const found = JSON.parse(error.text) as Partial<Health>;
-    return Array.isArray(found.Servers) ? (found as Health) : undefined;
+    const found = decode(OperatorHealthResponse, JSON.parse(error.text));
+    return found.Servers ? found : undefined;
   } catch {
     return undefined;
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Streams a job's logs from the API.
 
-import { type ApiClient, type JobLogLine, routes } from '@serai/api';
+import { type ApiClient, decode, JobLogLine, routes } from '@serai/api';
 import type { LogBuffer } from './log-buffer.ts';
 
 /** One log stream: the stdout or stderr of a task in an allocation. */
@@ -67,7 +67,7 @@ export class LogFeed {
     for await (const text of response.textChunks()) {
       const lines = (rest + text).split('\n');
       rest = lines.pop() ?? '';
-      for (const line of lines) this.#take(JSON.parse(line) as Partial<JobLogLine>);
+      for (const line of lines) this.#take(decode(JobLogLine, JSON.parse(line)));
       changed();
       if (performance.now() - restedAt < workMs) continue;
       await new Promise((resolve) => setTimeout(resolve));
@@ -76,9 +76,9 @@ export class LogFeed {
     this.open = false;
   }
 
-  #take({ Alloc, Task = '', Stream = '', Time = '', Text = '', Error: failure }: Partial<JobLogLine>): void {
+  #take({ Alloc, Task, Stream, Time, Text, Error: failure }: JobLogLine): void {
     // A heartbeat.
-    if (Alloc === undefined) return;
+    if (Alloc === '') return;
     const source = this.#indexOf({ allocation: Alloc, task: Task, type: Stream });
     if (failure) this.failures.push(failure);
     else this.#parts.buffer.add({ source, text: Text, at: Time === '' ? undefined : Date.parse(Time) });

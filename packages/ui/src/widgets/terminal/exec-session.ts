@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // The WebSocket client for running a command in a task.
 
+import { decode, ExecSocketOutput } from '@serai/api';
+
 /** Heartbeat interval in milliseconds, which keeps proxies from closing an idle connection. */
 const heartbeatMs = 10_000;
 
@@ -20,13 +22,6 @@ export interface ExecSessionOptions {
   readonly onEnd: (end: ExecResult) => void;
 }
 
-interface Message {
-  readonly stdout?: { readonly data?: string };
-  readonly stderr?: { readonly data?: string };
-  readonly exited?: boolean;
-  readonly result?: { readonly exit_code?: number };
-}
-
 /** A command running in a task, with its input, output and terminal size carried over a WebSocket. */
 export class ExecSession {
   readonly #socket: WebSocket;
@@ -38,10 +33,10 @@ export class ExecSession {
     this.#heartbeat = setInterval(() => this.#sendFrame({}), heartbeatMs);
     this.#socket.onopen = onOpen;
     this.#socket.onmessage = ({ data }: MessageEvent<string>) => {
-      const message = JSON.parse(data) as Message;
-      const text = message.stdout?.data ?? message.stderr?.data;
+      const message = decode(ExecSocketOutput, JSON.parse(data));
+      const text = message.stdout.data || message.stderr.data;
       if (text) onOutput(Uint8Array.from(atob(text), (sign) => sign.charCodeAt(0)));
-      if (message.exited) this.#exitCode = message.result?.exit_code ?? 0;
+      if (message.exited) this.#exitCode = message.result.exit_code;
     };
     this.#socket.onclose = ({ reason }) => {
       clearInterval(this.#heartbeat);

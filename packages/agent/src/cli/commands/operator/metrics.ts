@@ -32,7 +32,7 @@ export const command = defineCommand({
       options: { pretty: flags.bool('pretty') },
     });
     const text = await response.text();
-    if (flags.has('t') && (await printData(context, flags, { value: JSON.parse(text) as unknown }))) return 0;
+    if (flags.has('t') && (await printData(context, flags, { value: JSON.parse(text) }))) return 0;
     await context.ui.write(text.endsWith('\n') ? text : `${text}\n`);
     return 0;
   },

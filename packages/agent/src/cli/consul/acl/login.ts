@@ -3,12 +3,13 @@
 
 import { open } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { decode, str, struct } from '@serai/api';
 import { attempting } from '../../failure.ts';
 import type { FlagSpec, FlagSpecs } from '../../flags.ts';
 import { formatDuration } from '../../output/format.ts';
 import { type ConsulCall, consulCommand, given } from '../api.ts';
 import { type ConsulIndexes, formatFlags, metaLines, printFormatted } from '../format.ts';
-import { idByPrefix, type Token } from './objects.ts';
+import { idByPrefix } from './objects.ts';
 
 interface AuthMethod extends ConsulIndexes {
   readonly Name: string;
@@ -56,8 +57,8 @@ async function methodBody(
   { context, flags }: ConsulCall<'name' | keyof typeof methodFlags>,
   before?: AuthMethod,
 ): Promise<object> {
-  const config = flags.has('config')
-    ? (JSON.parse(await given(context, flags.text('config'))) as object)
+  const config: unknown = flags.has('config')
+    ? JSON.parse(await given(context, flags.text('config')))
     : before?.Config;
   const ttl = flags.durationMs('max-token-ttl');
   return {
@@ -299,7 +300,7 @@ export const login = consulCommand({
     const Meta = Object.fromEntries(flags.list('meta').map((each) => each.split(/=(.*)/s).slice(0, 2)));
     const body = { AuthMethod: flags.text('method'), BearerToken, Meta };
     const response = await attempting('Error logging in', api.send('POST', 'acl/login', { body }));
-    const { SecretID = '' } = JSON.parse(await response.text()) as Token;
+    const { SecretID } = decode(struct('Token', { SecretID: str }), JSON.parse(await response.text()));
     const file = await open(resolve(context.cwd, flags.text('token-sink-file')), 'w', 0o600);
     try {
       await file.chmod(0o600);

@@ -3,6 +3,7 @@
 // to load.
 
 import type { Readable } from 'node:stream';
+import { decode, list, ptr, str, struct } from '@serai/api';
 import {
   AppError,
   type Clock,
@@ -56,14 +57,14 @@ export interface EngineRequest {
   readonly responseTimeoutMs?: number;
 }
 
-interface VersionResponse {
-  readonly Version?: string;
-  readonly ApiVersion?: string;
-  readonly MinAPIVersion?: string;
-  readonly Os?: string;
-  readonly Arch?: string;
-  readonly Components?: readonly { readonly Name?: string }[] | null;
-}
+const VersionResponse = struct('Version', {
+  Version: str,
+  ApiVersion: str,
+  MinAPIVersion: str,
+  Os: ptr(str),
+  Arch: str,
+  Components: list(struct('Component', { Name: str })),
+});
 
 /** A client for the Docker Engine API. It negotiates the API version on first use. */
 export class EngineClient {
@@ -142,13 +143,13 @@ export class EngineClient {
       ? { what: 'reading the Podman version' }
       : { what: 'reading the Docker version', responseTimeoutMs: 10_000 };
     const response = await this.#answer('GET', '/version', call, false);
-    const answer = JSON.parse(await readAll(response, call.what, this.endpoint)) as VersionResponse;
+    const answer = decode(VersionResponse, JSON.parse(await readAll(response, call.what, this.endpoint)));
     return {
       api: chooseVersion(answer),
-      version: answer.Version ?? '',
+      version: answer.Version,
       os: answer.Os ?? 'linux',
-      arch: answer.Arch ?? '',
-      isPodman: (answer.Components ?? []).some(({ Name }) => /podman/i.test(Name ?? '')),
+      arch: answer.Arch,
+      isPodman: (answer.Components ?? []).some(({ Name }) => /podman/i.test(Name)),
     };
   }
 

@@ -2,6 +2,7 @@
 // Forwards a managed etcd's log to the agent's. etcd writes to a file, so that it can keep running without an agent.
 
 import { type FileHandle, open } from 'node:fs/promises';
+import { any, decode, map } from '@serai/api';
 import type { Clock, Logger, LogLevel } from '#base';
 
 /** Interval between reads of the file, in milliseconds. */
@@ -185,7 +186,7 @@ function levelOf(level: string, message: string, error: string): LogLevel {
 function parseObject(text: string): Record<string, unknown> | undefined {
   if (!text.startsWith('{')) return undefined;
   try {
-    return JSON.parse(text) as Record<string, unknown>;
+    return decode(map(any), JSON.parse(text)) ?? undefined;
   } catch {
     return undefined;
   }

@@ -1,7 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // Filters, sorts and pages the job overview.
 
-import { type JobOverview, type JobOverviewPage, jobStates, JobOverview as Schema } from '@serai/api';
+import {
+  any,
+  decode,
+  type JobOverview,
+  type JobOverviewPage,
+  jobStates,
+  list,
+  JobOverview as Schema,
+} from '@serai/api';
 import { AppError } from '#base';
 import { compileFilter } from '#model';
 
@@ -89,7 +97,7 @@ function order(a: Key, b: Key): number {
 
 function readToken(text: string): Position {
   try {
-    const [key, namespace, id] = JSON.parse(text) as Position;
+    const [key, namespace, id] = decode(list(any), JSON.parse(text)) ?? [];
     if (
       (typeof key === 'string' || typeof key === 'number') &&
       typeof namespace === 'string' &&

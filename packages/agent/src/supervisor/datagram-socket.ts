@@ -14,11 +14,11 @@ export interface DatagramSocketOptions extends HelperBinaryOptions {
 }
 
 /**
- * Maximum size in bytes of one message sent to a Unix datagram socket such as /dev/log (bufferBytes in supervisor.c).
+ * Maximum size in bytes of one message sent to a Unix datagram socket such as /dev/log (bufferBytes in native/base.h).
  * Sending a larger one fails.
  */
 export const maxDatagramBytes = 64 * 1024;
-/** Maximum size in bytes of a datagram socket's path (maxSocketPath in supervisor.c). Longer paths are rejected. */
+/** Maximum size in bytes of a datagram socket's path (maxSocketPath in native/base.h). Longer paths are rejected. */
 const maxPathBytes = 107;
 
 interface Waiter {

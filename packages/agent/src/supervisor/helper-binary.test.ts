@@ -46,8 +46,6 @@ test('an unsupported operating system is rejected and named in the error', async
 test('without a prebuilt helper or a working compiler, the error explains the fix', async (t) => {
   const options = { ...directories(t), platform: 'linux', arch: 'riscv64' };
   writeFileSync(join(options.nativeDir, 'supervisor.c'), '#error "does not compile"');
-  for (const name of ['sys.h', 'session.h', 'container.h', 'datagrams.h', 'launcher.h', 'mounts.h'])
-    writeFileSync(join(options.nativeDir, name), '');
   await assert.rejects(locateHelper(options), (error: unknown) => {
     assert.ok(error instanceof AppError);
     assert.equal(error.code, 'unsupported');

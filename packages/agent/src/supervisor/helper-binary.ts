@@ -3,20 +3,10 @@
 
 import { createHash } from 'node:crypto';
 import { constants } from 'node:fs';
-import { access, mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { access, mkdir, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { AppError, installPaths, mustRunProgram, writeFileAtomic } from '#base';
 
-/** The helper's sources. The first is compiled and includes the others. */
-const sources = [
-  'supervisor.c',
-  'session.h',
-  'container.h',
-  'datagrams.h',
-  'launcher.h',
-  'mounts.h',
-  'sys.h',
-] as const;
 /** For a build against the machine's C library, with the hardening options that are not specific to a processor. */
 const compileFlags = [
   ...['-O2', '-DSERAI_USE_LIBC', '-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2', '-fPIE', '-pie'],
@@ -58,19 +48,24 @@ async function copyHelper(prebuilt: string, cacheDir: string, arch: string): Pro
   return await intoCache(cacheDir, `${arch}-${hashOf(program)}`, async () => program);
 }
 
+/** Reads a C file and the headers beside it. */
+async function readSources(source: string): Promise<Buffer[]> {
+  const directory = dirname(source);
+  const headers = (await readdir(directory)).filter((name) => name.endsWith('.h')).sort();
+  return Promise.all([source, ...headers.map((name) => join(directory, name))].map((path) => readFile(path)));
+}
+
 async function compileHelper(nativeDir: string, cacheDir: string, arch: string): Promise<string> {
-  const source = join(nativeDir, sources[0]);
-  const texts = await Promise.all(sources.map((name) => readFile(join(nativeDir, name)))).catch(
-    (cause: unknown) => {
-      throw new AppError(
-        'unsupported',
-        `there is neither a supervisor for ${arch} nor its source in ${nativeDir}`,
-        {
-          cause,
-        },
-      );
-    },
-  );
+  const source = join(nativeDir, 'supervisor.c');
+  const texts = await readSources(source).catch((cause: unknown) => {
+    throw new AppError(
+      'unsupported',
+      `there is neither a supervisor for ${arch} nor its source in ${nativeDir}`,
+      {
+        cause,
+      },
+    );
+  });
   return await intoCache(cacheDir, `${arch}-${hashOf(...texts)}`, async () => {
     const scratch = await mkdtemp(join(cacheDir, 'build-'));
     const path = join(scratch, 'supervisor');

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // The specification that a supervisor receives, and its encoding: an eight-digit length, then NUL-terminated fields that
-// each start with a type letter (takeField in native/supervisor.c). It is sent over a socket, so arguments and environment
+// each start with a type letter (takeField in native/spec.h). It is sent over a socket, so arguments and environment
 // never appear on a command line or in a file.
 
 import { AppError } from '#base';
@@ -80,7 +80,7 @@ export interface SessionSpec extends ProcessSpec {
 
 /**
  * Maximum size in bytes of the description of a process to start, mostly arguments and environment, that the agent
- * sends to a task supervisor (maxSpecBytes in supervisor.c). Larger ones are rejected.
+ * sends to a task supervisor (maxSpecBytes in native/base.h). Larger ones are rejected.
  */
 export const maxSpecBytes = 4 * 1024 * 1024;
 /**
@@ -186,7 +186,7 @@ class Fields {
   }
 
   addProcess(spec: ProcessSpec, cgroupPath: string | undefined): this {
-    // `execute` in native/supervisor.c needs these fields to be adjacent.
+    // `execute` in native/task.h needs these fields to be adjacent.
     for (const path of [spec.command].flat()) this.addPath('c', path, 'command');
     this.addPath('d', spec.workDir, 'working directory');
     if (cgroupPath !== undefined) this.addPath('C', cgroupPath, 'cgroup');

@@ -14,7 +14,7 @@ export type StartingProcess = ProcessSpec & Partial<Pick<LaunchSpec, 'logs' | 's
 
 /** The step at which the supervisor failed to start a process, and its errno. */
 export interface StartFailure {
-  /** The step's name in native/supervisor.c. */
+  /** The step's name in the sources under native/. */
   readonly step: string;
   /** A positive error number. */
   readonly errno: number;

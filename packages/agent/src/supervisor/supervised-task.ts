@@ -14,7 +14,7 @@ import { type TreeUsage, treeUsage } from './system/usage.ts';
 
 /** Interval in milliseconds of a fallback check of /proc. Normally the kernel reports a supervisor's exit. */
 const livenessPollMs = 30_000;
-/** Tells the supervisor to kill everything (commandKillAll in native/supervisor.c). */
+/** Tells the supervisor to kill everything (commandKillAll in native/base.h). */
 const killAllCommand = 255;
 
 /** Number of polls, and the delay between them, for an exiting supervisor, whose files close before it is gone. */

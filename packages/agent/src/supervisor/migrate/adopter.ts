@@ -36,7 +36,7 @@ export interface NomadProcess {
   readonly startTicks: number;
 }
 
-/** The control commands of native/supervisor.c: signal numbers, and one that kills everything. */
+/** The control commands of native/watch.h: signal numbers, and one that kills everything. */
 const killAllCommand = 255;
 const lastSignal = 64;
 /** Time for the last output to reach the log files, in milliseconds. */

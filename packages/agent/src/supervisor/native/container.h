@@ -12,6 +12,8 @@
 #ifndef SERAI_CONTAINER_H
 #define SERAI_CONTAINER_H
 
+#include "session.h"
+
 enum { answerBytes = 64 };
 
 /* Fits what the runtime makes of its exit code into an answer; its words are in a file of its own. */
@@ -123,12 +125,6 @@ static void startContainer(const int *stdio) {
   if (status == 0 && taskPid > 1) return;
   endAll();
   failRuntime(status);
-}
-
-/* What the first process has said of the task's end; its own end counts when it was killed. */
-static int containerStatus(int status) {
-  int told;
-  return C3(read, line, &told, sizeof told) == sizeof told ? told : status;
 }
 
 /* The first process of a container. */

@@ -8,6 +8,8 @@
 #ifndef SERAI_DATAGRAMS_H
 #define SERAI_DATAGRAMS_H
 
+#include "spec.h"
+
 static long openSocket(void) {
   struct unixAddress_ address = {AF_UNIX_, {0}};
   u64 bytes = length(spec.socket);

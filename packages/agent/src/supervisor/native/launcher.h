@@ -12,6 +12,8 @@
 #ifndef SERAI_LAUNCHER_H
 #define SERAI_LAUNCHER_H
 
+#include "session.h"
+
 enum {
   backlog = 4096,       /* starts that wait for their fork; the kernel may allow fewer */
   maxHeaderBytes = 8192 /* of a helper's path and label */

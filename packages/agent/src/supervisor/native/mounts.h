@@ -8,6 +8,8 @@
 #ifndef SERAI_MOUNTS_H
 #define SERAI_MOUNTS_H
 
+#include "base.h"
+
 static __attribute__((noreturn)) void changeMount(void) {
   long r;
   if (spec.unmount) r = C2(umount2, spec.unmount, MNT_DETACH_ | UMOUNT_NOFOLLOW_);

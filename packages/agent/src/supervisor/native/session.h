@@ -11,6 +11,10 @@
 #ifndef SERAI_SESSION_H
 #define SERAI_SESSION_H
 
+#include "spec.h"
+#include "task.h"
+#include "watch.h"
+
 enum {
   relayBytes = 32 << 10,
   controlLine = 3,

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -93,15 +93,7 @@ test('a machine without a prebuilt helper compiles one', {
 }, async (t) => {
   const cacheDir = temporary(t);
   const nativeDir = temporary(t);
-  for (const name of [
-    'supervisor.c',
-    'session.h',
-    'container.h',
-    'datagrams.h',
-    'launcher.h',
-    'mounts.h',
-    'sys.h',
-  ])
+  for (const name of readdirSync(native).filter((each) => /\.[ch]$/.test(each)))
     execFileSync('cp', [join(native, name), nativeDir]);
   const path = await locateHelper({ cacheDir, nativeDir, platform: 'linux', arch: 'some-other' });
   assert.ok(path.startsWith(cacheDir));
@@ -109,6 +101,12 @@ test('a machine without a prebuilt helper compiles one', {
   await behaves(t, path);
   assert.equal(await locateHelper({ cacheDir, nativeDir, platform: 'linux', arch: 'some-other' }), path);
   assert.equal(statSync(path).mtimeMs, made, 'compiled once only');
+});
+
+test('each header compiles alone', { skip: has('cc') ? false : 'no C compiler is installed' }, () => {
+  const flags = ['-fsyntax-only', '-ffreestanding', '-Werror', '-x', 'c'];
+  for (const name of readdirSync(native).filter((each) => each.endsWith('.h')))
+    execFileSync('cc', [...flags, join(native, name)]);
 });
 
 const emulator = '/usr/bin/qemu-aarch64-static';

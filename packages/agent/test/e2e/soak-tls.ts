@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// npm run soak:tls [-- --minutes 10]: runs a server and a client with 60 s certificates under load over mTLS. Every
+// npm run scenario tls [-- --minutes 10]: runs a server and a client with 60 s certificates under load over mTLS. Every
 // request must succeed while the certificates are renewed.
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run test:vm`: the package on Debian 13 with its own kernel, Docker and ufw. The tests are steps on one machine.
+// `npm run scenario vm`: the package on Debian 13 with its own kernel, Docker and ufw. The tests are steps on one machine.
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';

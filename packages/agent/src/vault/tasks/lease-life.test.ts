@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// When leased secrets, tokens and certificates are replaced, in virtual time. `npm run conformance:vault` runs the same
+// When leased secrets, tokens and certificates are replaced, in virtual time. `npm run conformance vault` runs the same
 // cases against a real Vault.
 
 import assert from 'node:assert/strict';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run conformance:catalog [-- --only traefik,vault]`: runs real Consul clients against Serai, each with a time limit.
+// `npm run conformance catalog [-- --only traefik,vault]`: runs real Consul clients against Serai, each with a time limit.
 // Clients that can't be installed are skipped and listed at the end.
 
 import { after, test } from 'node:test';

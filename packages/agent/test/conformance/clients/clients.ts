@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run conformance:clients`: runs third-party API clients against a full agent. Each client is downloaded with its
+// `npm run conformance clients`: runs third-party API clients against a full agent. Each client is downloaded with its
 // language's tools. If a tool or the network is unavailable, the test is skipped with a message.
 
 import assert from 'node:assert/strict';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run conformance:compose -- [--schema compose-spec.json] DIRECTORY…`: converts every Compose file below the
+// `npm run conformance compose -- [--schema compose-spec.json] DIRECTORY…`: converts every Compose file below the
 // directories, has a real server validate its job, and compares its meaning with `docker compose config`. Nothing is run.
 // COMPOSE_PROGRAM names the Compose binary (default: docker-compose). --schema updates keys.txt.
 // --behavior runs behavior.ts instead.

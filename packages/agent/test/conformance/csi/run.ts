@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run conformance:csi`: runs the full suite with a minimal plugin, or with a driver whose volumes are node-local
+// `npm run conformance csi`: runs the full suite with a minimal plugin, or with a driver whose volumes are node-local
 // directories, such as the hostpath driver of kubernetes-csi. CSI_PROGRAM is the path of that driver's binary. Build it
 // with `-ldflags '-X main.version=1'`: without a version, it never reports that it is ready.
 

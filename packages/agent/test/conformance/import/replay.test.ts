@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Imports what `npm run conformance:import -- --record` read from a live Nomad 1.11.3 and Consul 1.7.3.
+// Imports what `npm run conformance import -- --record` read from a live Nomad 1.11.3 and Consul 1.7.3.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run conformance:mesh`: Consul's own proxy, Traefik and go-spiffe as peers of the built-in mesh, on `serai up` with ACLs.
+// `npm run conformance mesh`: Consul's own proxy, Traefik and go-spiffe as peers of the built-in mesh, on `serai up` with ACLs.
 // CONSUL_PROGRAM and TRAEFIK_PROGRAM name the binaries. Needs Go, and root on Linux.
 
 import assert from 'node:assert/strict';

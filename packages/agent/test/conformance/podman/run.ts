@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run conformance:podman`: tenants' jobs with the podman driver on `serai up`, against a real rootful and a real
+// `npm run conformance podman`: tenants' jobs with the podman driver on `serai up`, against a real rootful and a real
 // rootless Podman. Needs root on Linux, and podman, runc, uidmap, slirp4netns, tini, busybox and docker-registry.
 
 import assert from 'node:assert/strict';

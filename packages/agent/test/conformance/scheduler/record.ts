@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run conformance:scheduler [-- --only plans]`: records what Nomad 1.11.3 does with the generated plans and sequences.
+// `npm run conformance scheduler [-- --only plans]`: records what Nomad 1.11.3 does with the generated plans and sequences.
 // replay.test.ts compares Serai with the recording.
 
 import assert from 'node:assert/strict';

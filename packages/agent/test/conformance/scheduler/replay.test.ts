@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Serai's server against the recorded results of Nomad 1.11.3. After a change to the cases, record them again:
-// `npm run conformance:scheduler`.
+// `npm run conformance scheduler`.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // The podman driver's options, followed as far as the request that creates the container. What a real Podman does with
-// it is tested by `npm run conformance:podman`.
+// it is tested by `npm run conformance podman`.
 
 import assert from 'node:assert/strict';
 import { make, Resources } from '@serai/api';

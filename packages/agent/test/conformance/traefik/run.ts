@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run conformance:traefik -- DIRECTORY…`: counts the services with Traefik tags in the job files below each directory
+// `npm run conformance traefik -- DIRECTORY…`: counts the services with Traefik tags in the job files below each directory
 // that the ingress would serve unchanged, and lists why it would not serve the others. Nothing is run.
 //
 // Each directory counts as one namespace. What Traefik has outside the tags is assumed to be moved to the ingress settings:

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run conformance:vault`: runs the suite against your own Vault. Set VAULT_ADDR and VAULT_TOKEN, or set
+// `npm run conformance vault`: runs the suite against your own Vault. Set VAULT_ADDR and VAULT_TOKEN, or set
 // VAULT_PROGRAM to the path of a binary. The life cycle scenarios need VAULT_PROGRAM and PostgreSQL.
 
 import { systemClock, systemRandom } from '#base';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run faults`: runs three servers on separate machines, a client with tasks, and users that read and write
+// `npm run scenario faults`: runs three servers on separate machines, a client with tasks, and users that read and write
 // continuously, while machines, processes, disks, networks and clocks fail. The users' history must be linearizable,
 // and no task may be affected. A snapshot is then restored in a new region. Prints a table of the results.
 
@@ -91,7 +91,7 @@ const regions: readonly Region[] = [
 ];
 const restore = 'restore';
 
-const help = `npm run faults [-- options]
+const help = `npm run scenario faults [-- options]
 
   --rounds N      repetitions of the most frequent fault (default 50); the others run less often, but at least once
   --only A,B      run only these faults

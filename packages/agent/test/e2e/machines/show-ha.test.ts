@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Checks that the `npm run show:ha` demo passes.
+// Checks that the `npm run scenario ha` demo passes.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run show:ha`: demonstrates high availability on separate machines, with the commands that a user types. Three
+// `npm run scenario ha`: demonstrates high availability on separate machines, with the commands that a user types. Three
 // servers and three clients join with tokens, and a job runs on the clients. The cluster keeps working when the leader
 // is killed, a real Serf agent joins the gossip pool, and a snapshot is restored. Finally, the gossip key is rotated
 // while a server is down, and that server rejoins.
@@ -233,7 +233,7 @@ if (import.meta.main) {
   const reason = whyNoMachines() ?? (hasSerf() ? undefined : 'needs the program serf (Debian: serf)');
   if (reason === undefined) await showHa((line) => console.log(line));
   else {
-    console.error(`show:ha ${reason}`);
+    console.error(`this scenario ${reason}`);
     process.exitCode = 1;
   }
 }

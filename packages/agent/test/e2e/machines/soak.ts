@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run soak [-- --minutes 5] [--seed 7] [--clients 4] [--only faults|week]`: applies random machine failures,
+// `npm run scenario soak [-- --minutes 5] [--seed 7] [--clients 4] [--only faults|week]`: applies random machine failures,
 // packet loss, agent and task kills, drains, updates and stops, several at a time. After each round, all faults are
 // repaired. The cluster state must then match the running processes, and every job must have its desired count. A
 // job that has not served for a minute must be in `attention` at any time. A failure prints the seed and the actions

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The short version of `npm run year`.
+// The short version of `npm run scenario year`.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run year`: simulates a year of operating three servers and three clients on separate machines, with the commands
+// `npm run scenario year`: simulates a year of operating three servers and three clients on separate machines, with the commands
 // from the guides. After each step, it checks that each task runs exactly once and that the commands' output is
 // correct. `-- --help` lists the steps.
 
@@ -92,7 +92,7 @@ async function main(): Promise<number> {
     options: { only: { type: 'string' }, short: { type: 'boolean' }, help: { type: 'boolean' } },
   });
   if (values.help) {
-    console.log('npm run year [-- --short | --only <step>,…]\n');
+    console.log('npm run scenario year [-- --short | --only <step>,…]\n');
     for (const { name, what } of steps) console.log(`  ${name.padEnd(10)} ${what}`);
     return 0;
   }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Takes screenshots of the web UI with the tests' sample jobs. Requires a build (`node scripts/bundle.mjs`).
-// `npm run pictures` updates the guide's screenshots. `npm run pictures -- DIRECTORY [path…]` captures the given pages in light and
+// `npm run scenario pictures` updates the guide's screenshots. `npm run scenario pictures -- DIRECTORY [path…]` captures the given pages in light and
 // dark, on desktop and phone. In a path, `@web` stands for an allocation of the job web, and `@` for the node. LOOKS=two captures
 // only two of the four variants, and CLUSTER=own uses a cluster created by `serai up`.
 

@@ -61,6 +61,6 @@ export function readRecording(scenario: Scenario): Answer[] {
     }
   }
   if (titles.join('\n') !== scenario.requests.map(({ text }) => titleOf(text)).join('\n'))
-    throw new Error('the requests have changed: run `npm run conformance:consul -- --record`');
+    throw new Error('the requests have changed: run `npm run conformance consul -- --record`');
   return answers;
 }

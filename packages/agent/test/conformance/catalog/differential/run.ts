@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run conformance:consul [-- --record]`: sends the request tables to a real Consul and to Serai, and compares the
+// `npm run conformance consul [-- --record]`: sends the request tables to a real Consul and to Serai, and compares the
 // responses. `--record` also stores Consul's for recorded.test.ts.
 
 import assert from 'node:assert/strict';

@@ -1,21 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { after, test } from 'node:test';
 import { AppError, nullLogger } from '#base';
 import { Supervisor } from '#supervisor';
 import { VirtualClock } from '#testing';
 import type { DriverFingerprint, TaskPaths } from './contract.ts';
 import { DriverRegistry, type DriverRegistryOptions, reloadedPluginConfig } from './driver-registry.ts';
 
+const cacheDir = mkdtempSync(join(tmpdir(), 'serai-registry-test-'));
+after(() => rmSync(cacheDir, { recursive: true, force: true, maxRetries: 10 }));
+
 function registry(
   options: Partial<DriverRegistryOptions> = {},
   helperPath = '/no/such/helper',
 ): DriverRegistry {
   const clock = new VirtualClock();
-  const cacheDir = join(tmpdir(), `serai-registry-test-${process.getuid?.()}`);
   const supervisor = new Supervisor({ cacheDir, helperPath }, { clock, log: nullLogger });
   return new DriverRegistry(
     // Never use the daemon of the machine that runs the tests.

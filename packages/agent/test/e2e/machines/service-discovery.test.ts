@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -31,11 +31,6 @@ async function bootMachines(t: TestContext): Promise<readonly [Newcomer, Newcome
     writeFileSync(resolvers, 'nameserver 127.0.0.53\n');
     const [command = '', ...enter] = machine.enter();
     execFileSync(command, [...enter, 'mount', '--bind', resolvers, '/etc/resolv.conf']);
-    // Bridge networks keep their state in these directories.
-    for (const path of ['/run/netns', '/var/lib/cni']) {
-      mkdirSync(path, { recursive: true });
-      execFileSync(command, [...enter, 'mount', '-t', 'tmpfs', 'serai-test', path]);
-    }
     return new Newcomer({ name, address, machine, directory });
   };
   return [

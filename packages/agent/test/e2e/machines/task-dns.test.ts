@@ -85,7 +85,6 @@ job "shop" {
 
 test('a task on a bridge network resolves a service by name', { skip }, async (t) => {
   const guide = await GuideMachine.boot(t);
-  guide.keepNetworks();
   guide.file('agent.hcl', config(guide.directory));
   guide.file('shop.nomad.hcl', job);
   await guide.agent('agent.hcl');

@@ -38,7 +38,6 @@ interface Audited {
 
 async function start(t: TestContext, text: (directory: string) => string, withAcl = false): Promise<Audited> {
   const directory = mkdtempSync(join(tmpdir(), 'serai-audit-'));
-  t.after(() => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }));
   const options = testAgentOptions(directory, { client: null });
   const audit = auditOptions(configOf(text(directory), options.dataDir), options.dataDir);
   const server = testServerOptions({ acl: { ...noAcls, enabled: withAcl } });
@@ -46,6 +45,7 @@ async function start(t: TestContext, text: (directory: string) => string, withAc
   const agent = new Agent({ ...options, server, audit }, (line) => lines.push(line));
   await agent.start();
   t.after(() => agent.stop());
+  t.after(() => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }));
   const [address] = agent.httpAddresses;
   const secrets: string[] = [];
   const file = audit?.sinks[0]?.path ?? '';

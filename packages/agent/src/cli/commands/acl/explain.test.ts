@@ -27,7 +27,6 @@ async function stage(t: TestContext): Promise<Stage> {
   const Rules = 'namespace "default" {\n  policy = "read"\n}\n';
   await value(root, 'PUT /v1/acl/policy/reader', { Name: 'reader', Rules });
   const directory = await mkdtemp(join(tmpdir(), 'serai-acl-'));
-  t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   const path = join(directory, 'audit.log');
   const file = { path, mode: 0o600, rotateBytes: 0, rotateMs: 0, maxFiles: 0 };
   const auditor = new AuditLog(
@@ -40,6 +39,8 @@ async function stage(t: TestContext): Promise<Stage> {
     { clock: systemClock, random: seededRandom(1), log: nullLogger, metrics: nullMetrics },
   );
   await auditor.start();
+  t.after(() => auditor.stop());
+  t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   const authenticator: Authenticator = {
     authenticate: ({ token: secret, remoteAddress, namespace }, { name: operation }) => {
       const request = { token: secret, right: '', operation, namespace, remoteAddress } as const;

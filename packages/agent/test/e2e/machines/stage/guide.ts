@@ -3,7 +3,7 @@
 // and its agents on the guide's ports.
 
 import assert from 'node:assert/strict';
-import { execFileSync, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -82,17 +82,6 @@ export class GuideMachine {
 
   serai(words: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Result> {
     return runProgram(words, { cwd: this.directory, env, enter: this.#machine.enter('network') });
-  }
-
-  /**
-   * Mounts tmpfs on the directories where group networks keep their state, so that it is discarded with the machine.
-   */
-  keepNetworks(): void {
-    for (const path of ['/run/netns', '/var/lib/cni']) {
-      mkdirSync(path, { recursive: true });
-      const [command = '', ...args] = [...this.#machine.enter(), 'mount', '-t', 'tmpfs', 'serai-guide', path];
-      execFileSync(command, args);
-    }
   }
 
   /** Runs `nomad agent -config <file>` in the background, as if in a separate terminal. */

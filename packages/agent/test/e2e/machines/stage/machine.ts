@@ -3,8 +3,9 @@
 // that process exits, even because the test was killed, the kernel kills all of the machine's processes and removes its
 // interfaces and mounts. The namespaces are unnamed, so nothing is left behind.
 
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, rmdirSync } from 'node:fs';
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { globSync, mkdirSync, readdirSync, readFileSync, rmdirSync } from 'node:fs';
+import { rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { eventually, waitTimeoutMs } from '../../stage/program.ts';
 
@@ -41,6 +42,8 @@ export function skipWithoutMachines(): string | false {
 
 const script = [
   'ip link set lo up',
+  // Group networks keep their state here. It must be discarded with the machine.
+  'for d in /run/netns /var/lib/cni; do mkdir -p "$d" && mount -t tmpfs serai-machine "$d" || exit; done',
   // Create task cgroups below the test's own, so that tasks that outlive a killed test can be found.
   'for d in /sys/fs/cgroup/unified /sys/fs/cgroup; do',
   '  if [ -e "$d/cgroup.controllers" ] && [ -n "$1" ]; then mount --bind "$1" "$d"; break; fi',
@@ -106,12 +109,24 @@ export class Machine {
   async off(): Promise<void> {
     if (!this.alive) return;
     const ended = new Promise((resolve) => this.#holder.once('exit', resolve));
+    const cgroups = taskCgroups(this);
     this.#holder.kill('SIGKILL');
     await ended;
     await eventually(`machine ${this.name} is off`, waitTimeoutMs, () =>
       isAlive(this.#pid) ? undefined : true,
     );
+    // Cgroups outlive namespaces. A task that was just ending has removed its own.
+    await Promise.allSettled(cgroups.map((path) => rmdir(path)));
   }
+}
+
+/** Returns the cgroup directories, in all hierarchies, of a machine's tasks. */
+function taskCgroups(machine: Machine): string[] {
+  // The machine's own /proc lists exactly its processes. grep skips those that exit meanwhile.
+  const listing = "grep -hos 'serai.slice/task-[^/]*' /proc/[0-9]*/cgroup";
+  const [command = '', ...args] = [...machine.enter(), 'sh', '-c', listing];
+  const names = new Set(spawnSync(command, args, { encoding: 'utf8' }).stdout.match(/.+/g));
+  return [...names].flatMap((name) => globSync(`/sys/fs/cgroup/{,*/}${name}`));
 }
 
 /** A network switch that connects machines. A link can be cut silently: interfaces stay up, but packets are dropped. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Creates and wires a server's services.
 
-import { type Evaluation, type IssuedCertificate, make, Pki_Renew, type Static } from '@serai/api';
+import type { Evaluation } from '@serai/api';
 import { managementAcl } from '#acl';
 import { noAuditor } from '#audit';
 import { AppError, Conditions, isHostUp, Lifecycle, type Logger } from '#base';
@@ -54,8 +54,8 @@ import { awaitsItsNode } from './nodes/lost-allocs.ts';
 import { introductionDefaults, signIntroductionToken } from './nodes/node-introduction.ts';
 import { DirectNotifier } from './notify/direct-notifier.ts';
 import type { ServerDependencies, ServerOptions } from './options.ts';
-import type { ServerRenewalRequest } from './pki/options.ts';
 import { Pki } from './pki/pki.ts';
+import { renewAtLeader } from './pki/renew-at-leader.ts';
 import { registerEndpoints, registerJoin } from './register.ts';
 import { type ServerGauges, serverGauges } from './server-gauges.ts';
 import { VariableLocks } from './variables/variable-locks.ts';
@@ -393,24 +393,12 @@ export class Server {
               leader: {
                 isSelf: () => writes.accepts,
                 statePeers: this.#deps.stateMembers !== undefined,
-                renew: (request) => this.#renewAtLeader(request),
+                renew: (request) => renewAtLeader(this.#context, request),
               },
             }
           : {}),
       },
     );
-  }
-
-  async #renewAtLeader(request: ServerRenewalRequest): Promise<Static<typeof IssuedCertificate>> {
-    const { region } = this.#options;
-    const { servers, calls } = this.#context;
-    const leader = servers.contact.last;
-    if (!leader) throw noLeaderError();
-    const args = make(Pki_Renew.request, { Region: region, ...request });
-    const to = calls.to({ region, address: leader.address });
-    const { Issued: issued } = await to.call(Pki_Renew, args, { signal: this.#stopping.signal });
-    if (!issued) throw new AppError('unavailable', 'the leader returned no certificate');
-    return issued;
   }
 
   #makeListener(): RpcListener | undefined {

@@ -3,7 +3,6 @@
 // certificate, and the handling server checks the token again.
 
 import {
-  type ACLToken,
   make,
   type QueryMeta,
   type ReplyOf,
@@ -17,12 +16,11 @@ import { wasNotRecorded } from '#audit';
 import { AppError, type Clock, type Logger, type Metrics, type Random } from '#base';
 import type { Engine } from '#engine';
 import { connectionError, connectionFailure, hasReason, type NodeConnections, type RpcStream } from '#rpc';
-import { isHolderRevoked, replicationSource, type StateReader, type StateStore, wasNotWritten } from '#state';
+import { isHolderRevoked, type StateStore, wasNotWritten } from '#state';
 import type { IncomingCall } from '../authz/incoming-call.ts';
-import { tokenForSession } from '../authz/session-secret.ts';
-import type { CoreOptions } from '../core/options.ts';
 import { forwardedCall } from './forwarding.ts';
 import { LeaderContact } from './leadership/leader-contact.ts';
+import { OtherRegions, type Self } from './other-regions.ts';
 import type { Peer, Peers } from './peers.ts';
 import { pipeStreams } from './pipe.ts';
 import { noLeaderError, ReadIndex, readIndexTimeoutMs } from './read-index.ts';
@@ -59,15 +57,11 @@ interface RegionServersDependencies {
 }
 
 interface CommonFields {
-  readonly Region?: string;
   readonly AllowStale?: boolean;
   readonly Forwarded?: boolean;
-  readonly PassedOn?: boolean;
   readonly NodeID?: string;
   readonly Node?: { readonly ID: string } | null;
 }
-
-type Self = Pick<CoreOptions, 'region' | 'serverId'> & { readonly acl?: CoreOptions['acl'] };
 
 /** Tracks the region's servers and forwards calls to the leader or to another region. */
 export class RegionServers {
@@ -75,6 +69,7 @@ export class RegionServers {
   readonly #self: Self;
   readonly #deps: RegionServersDependencies;
   readonly #readIndex: ReadIndex;
+  readonly #others: OtherRegions;
   readonly #since = new Map<string, { readonly status: string; readonly sinceIso: string }>();
   #startedIso = '';
   #unsubscribe = (): void => {};
@@ -83,6 +78,7 @@ export class RegionServers {
     this.#self = self;
     this.#deps = dependencies;
     this.#readIndex = new ReadIndex(dependencies);
+    this.#others = new OtherRegions(self, dependencies);
     this.contact = new LeaderContact(self, {
       ...dependencies,
       livePeers: () => this.livePeers,
@@ -137,12 +133,12 @@ export class RegionServers {
   async dispatch(call: IncomingCall<RpcMethod>, local: () => Promise<unknown>): Promise<unknown> {
     const { method, args, rpc } = call;
     if (routingTargetOf(method) === 'self') return await local();
-    const region = this.#otherRegion(args) ?? this.#authoritativeRegionFor(method, args);
+    const region = this.#others.namedBy(args) ?? this.#others.authoritativeFor(method, args);
     if (region !== undefined)
       return await this.callRegion(
         region,
         method,
-        { ...this.#forOtherRegion(args), Region: region } as never,
+        { ...this.#others.prepare(args), Region: region } as never,
         rpc.signal,
       );
     switch (routingTargetOf(method)) {
@@ -166,7 +162,7 @@ export class RegionServers {
     signal: AbortSignal,
   ): Promise<ReplyOf<M>> {
     const passed = { ...(args as object), PassedOn: true } as RequestOf<M>;
-    return await this.#callAnyServerOf(region, (peer) =>
+    return await this.#others.callAnyServerOf(region, (peer) =>
       this.#deps.calls.to(peer).call(method, passed, { signal }),
     );
   }
@@ -177,11 +173,11 @@ export class RegionServers {
   ): Promise<void> {
     const { method, args, rpc } = call;
     const { AllowStale: stale = false, Forwarded: forwarded = false } = args as CommonFields;
-    const region = this.#otherRegion(args);
+    const region = this.#others.namedBy(args);
     const request = args as Record<string, unknown>;
     if (region !== undefined) {
-      const wanted = this.#forOtherRegion(args);
-      const remote = await this.#callAnyServerOf(region, (peer) =>
+      const wanted = this.#others.prepare(args);
+      const remote = await this.#others.callAnyServerOf(region, (peer) =>
         this.#deps.calls.to(peer).stream(method, { ...wanted, PassedOn: true }, { signal: rpc.signal }),
       );
       return await pipeStreams(method, { caller: call.stream, remote, signal: rpc.signal });
@@ -238,51 +234,6 @@ export class RegionServers {
     const sinceIso = clock.nowIso();
     for (const { id, status } of [...this.members, ...this.left]) {
       if (this.#since.get(id)?.status !== status) this.#since.set(id, { status, sinceIso });
-    }
-  }
-
-  /** Returns the authoritative region if the call must go there. */
-  #authoritativeRegionFor(method: RpcMethod, args: unknown): string | undefined {
-    const { acl, region } = this.#self;
-    if (!acl?.enabled || !method.access.global) return undefined;
-    const state = this.#deps.store.snapshot();
-    const authoritative = acl.authoritativeRegion || replicationSource(state)?.Region || region;
-    return authoritative !== region && changesGlobalAcl(method, args, state) ? authoritative : undefined;
-  }
-
-  /** Prepares a request for another region, replacing a web UI session secret with its token. */
-  #forOtherRegion(args: unknown): Record<string, unknown> {
-    const request = args as Record<string, unknown>;
-    const { AuthToken: token } = request;
-    return typeof token === 'string'
-      ? { ...request, AuthToken: tokenForSession(this.#deps.store.snapshot(), token) }
-      : request;
-  }
-
-  /** Returns the request's region, or undefined if it is this one. */
-  #otherRegion(args: unknown): string | undefined {
-    const { Region: region, PassedOn: passedOn = false } = args as CommonFields;
-    if (region === undefined || region === this.#self.region) return undefined;
-    if (region === '') throw new AppError('invalid', 'missing region for target RPC', { status: 500 });
-    // The sender still knows this server under its former region. Forwarding again would loop.
-    if (passedOn) throw noPathTo(region, `the contacted server is now in region "${this.#self.region}"`);
-    return region;
-  }
-
-  /** Calls a random server of the region, trying the next if it is unreachable. */
-  async #callAnyServerOf<T>(region: string, call: (peer: Peer) => Promise<T>): Promise<T> {
-    const { peers, random, metrics } = this.#deps;
-    const left = peers.others().filter((peer) => peer.region === region && peer.status === 'alive');
-    metrics.incr('nomad.rpc.cross-region');
-    for (;;) {
-      const [peer] = left.splice(random.int(Math.max(1, left.length)), 1);
-      if (!peer) throw new AppError('unavailable', 'No path to region');
-      try {
-        return await call(peer);
-      } catch (error) {
-        if (connectionFailure(error) !== 'dial') throw error;
-        if (left.length === 0) throw outOfReach(region, error);
-      }
     }
   }
 
@@ -424,32 +375,6 @@ function leaderLost(cause: unknown): AppError {
 
 function isMeta(reply: unknown): reply is QueryMeta {
   return typeof reply === 'object' && reply !== null && 'KnownLeader' in reply;
-}
-
-const noPathTo = (region: string, reason: string, cause?: unknown): AppError =>
-  new AppError('unavailable', `No path to region "${region}": ${reason}`, { cause });
-
-const outOfReach = (region: string, cause: unknown): AppError =>
-  noPathTo(region, AppError.from(cause).message, cause);
-
-/**
- * Whether an RPC changes ACL objects that are replicated across regions, and must therefore go to the authoritative
- * region.
- */
-function changesGlobalAcl({ access }: Pick<RpcMethod, 'access'>, args: unknown, state: StateReader): boolean {
-  const { Tokens, AccessorIDs, AuthMethodName } = args as {
-    readonly Tokens?: readonly ACLToken[] | null;
-    readonly AccessorIDs?: readonly string[] | null;
-    readonly AuthMethodName?: string;
-  };
-  if (access.global === 'by-auth-method')
-    return state.get('aclAuthMethods', AuthMethodName ?? '')?.TokenLocality === 'global';
-  if (access.global === 'by-token')
-    return (
-      (Tokens ?? []).some(({ Global }) => Global) ||
-      (AccessorIDs ?? []).some((id) => state.get('aclTokens', id)?.Global === true)
-    );
-  return access.global === 'always';
 }
 
 /**

@@ -14,8 +14,12 @@ function connect() {
   if (pki === undefined) return plainConnect({ host, port: Number(port) });
   const read = (name) => readFileSync(join(pki, name));
   return tlsConnect({
-    host, port: Number(port), servername: 'localhost', rejectUnauthorized: false,
-    cert: read('certificate.pem'), key: read('key.pem'),
+    host,
+    port: Number(port),
+    servername: 'localhost',
+    rejectUnauthorized: false,
+    cert: read('certificate.pem'),
+    key: read('key.pem'),
   });
 }
 

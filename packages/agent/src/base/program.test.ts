@@ -32,3 +32,9 @@ test('excess output is dropped', async () => {
   const { exitCode, stdout } = await runProgram('head', ['-c', '4000000', '/dev/zero']);
   assert.deepEqual([exitCode, Math.round(stdout.length / 1e6)], [0, 1]);
 });
+
+test('a program that must succeed fails if its output may be cut off', async () => {
+  const print = (bytes: number) => mustRunProgram('head', ['-c', `${bytes}`, '/dev/zero']);
+  assert.equal((await print(1_000_000)).stdout.length, 1_000_000);
+  await assert.rejects(print(3_000_000), /head printed too much/);
+});

@@ -58,9 +58,11 @@ export function runProgram(
 /** The error of `mustRunProgram`. It has output if the program started. */
 export type ProgramError = Error & Partial<ProgramResult>;
 
-/** Runs a program that must exit with 0. @throws ProgramError */
+/** Runs a program that must exit with 0, and whose standard output must be complete. @throws ProgramError */
 export const mustRunProgram: typeof runProgram = async (file, args, options) => {
   const result = await runProgram(file, args, options);
+  const limit = options?.keptLength ?? keptOutputLength;
+  if (result.stdout.length >= limit) throw new Error(`${file} printed too much: ${limit} characters or more`);
   if (result.exitCode === 0) return result;
   throw Object.assign(new Error(`Command failed: ${[file, ...args].join(' ')}\n${result.stderr}`), result);
 };

@@ -46,7 +46,6 @@ test('the cfssl guide works step by step', {
   timeout: guideMs,
 }, async (t) => {
   const guide = await GuideMachine.boot(t);
-  // The job of "nomad init" has a network of its own.
   guide.script('cfssl.sh');
   guide.config('server1.hcl', 'server1.hcl');
   guide.config('client1.hcl', 'client1.hcl');

@@ -131,8 +131,9 @@ async function* searchStream(search: LogSearch, { logs, stream, of }: Source): A
     if (resume && file.index > resume.fileIndex) continue;
     let end = file.index === resume?.fileIndex ? Math.min(file.end, resume.offset) : file.end;
     const openedMs = stream.files[at - 1]?.modifiedMs ?? Math.min(logs.createdMs, file.modifiedMs);
-    if (at > 0 && openedMs - roundingMs > untilMs) continue;
     const marks = timeMarksOf(logs.timeIndex, file);
+    // The allocation's creation time is a server's, so this node's first mark can precede it.
+    if (Math.min(openedMs, marks[0]?.modifiedMs ?? Infinity) - roundingMs > untilMs) continue;
     // What was written after a mark is not older than the mark. One more chunk completes a line that spans it.
     const tooNew = marks.find(({ modifiedMs }) => modifiedMs - roundingMs > untilMs);
     if (tooNew) end = Math.min(end, tooNew.end + chunkBytes);

@@ -264,3 +264,18 @@ test('a page that reaches the character limit skips no lines', async (t) => {
   ])
     assert.deepEqual(await readPages(nodes, 1_000), ['other node', 'same node', ...long]);
 });
+
+test('a continued search does not read the allocations again that started after its cursor', async (t) => {
+  const { time, add, search } = setUp(t);
+  const filler = `${'x'.repeat(999)}\n`.repeat(500);
+  for (let run = 0; run < 8; run++)
+    await add({ CreateTime: (startMs + run * 10_000) * 1e6 }).write(`match ${run}\n${filler}`, run * 10 + 5);
+  time.stepMs = 100;
+  const found = new Set<string>();
+  for (let Cursor: string | undefined = ''; Cursor !== undefined; ) {
+    const { Lines, Unfinished } = await search({ Text: 'match', Cursor });
+    for (const { Text } of Lines ?? []) found.add(Text);
+    Cursor = Unfinished?.Cursor;
+  }
+  assert.equal(found.size, 8);
+});

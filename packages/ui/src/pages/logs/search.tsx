@@ -57,7 +57,7 @@ export function Page({ query }: PageProps): JSX.Element {
             }
           />
         )}
-        {result && <Matches lines={result.Lines} />}
+        {result && (!result.Unfinished || Boolean(result.Lines?.length)) && <Matches lines={result.Lines} />}
       </div>
     </>
   );

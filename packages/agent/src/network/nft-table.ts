@@ -71,10 +71,16 @@ export function nftChanges(table: string, before: NftTable | undefined, after: N
 export const nftReplacement = (table: string, chains: readonly NftChain[]): string =>
   chains.length > 0 ? nftChanges(table, undefined, { ...empty, chains: new Map(chains) }) : nftRemoval(table);
 
+/** Returns one table's part of the output of `nft list ruleset`, or '' if it has none. */
+export const listedTable = (table: string, ruleset: string): string =>
+  ruleset.split(/^(?=table )/m).find((part) => part.startsWith(`table ${table} {`)) ?? '';
+
 /** Whether the output of `nft list table` has all sets and chains of a table, each with its number of elements or rules. */
 export function isTableListed({ sets, chains }: NftTable, listing: string): boolean {
   const sizes = new Map<string, number>();
-  for (const [, kind, name, body = ''] of listing.matchAll(/^\t(set|map|chain) (\S+) \{\n(.*?)^\t\}/gms)) {
+  for (const [, kind, name, body = ''] of listing.matchAll(
+    /^\t(set|map|chain) (\S+) \{[^\n]*\n(.*?)^\t\}/gms,
+  )) {
     if (kind === 'chain') sizes.set(`chain ${name}`, body.match(/^\t\t(?!type )\S/gm)?.length ?? 0);
     else sizes.set(`set ${name}`, /elements = \{(.*)/s.exec(body)?.[1]?.split(',').length ?? 0);
   }

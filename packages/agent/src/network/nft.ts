@@ -2,7 +2,7 @@
 // Applies nftables tables to a host, and reads them back.
 
 import { type HostCommand, mustRun, type RunHostCommand } from './host-command.ts';
-import { isTableListed, type NftTable, nftChanges } from './nft-table.ts';
+import { isTableListed, type NftTable, nftChanges, nftRemoval } from './nft-table.ts';
 
 /** Returns the command that runs an nftables script as one transaction. */
 export const nftCommand = (input: string): HostCommand => ({ file: 'nft', args: ['-f', '-'], input });
@@ -31,7 +31,17 @@ export class HostNftTable {
 
   async isIntact(): Promise<boolean> {
     const { stdout } = await this.#run({ file: 'nft', args: [`list table ${this.#name}`] });
-    return this.#applied !== undefined && isTableListed(this.#applied, stdout);
+    return this.matches(stdout);
+  }
+
+  /** Whether a listing of this table shows what was last applied. */
+  matches(listing: string): boolean {
+    return this.#applied !== undefined && isTableListed(this.#applied, listing);
+  }
+
+  async remove(): Promise<void> {
+    this.forget();
+    await mustRun(this.#run, nftCommand(nftRemoval(this.#name)));
   }
 
   /** Makes the next `apply` replace the whole table. */

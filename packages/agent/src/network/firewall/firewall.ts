@@ -4,13 +4,14 @@
 
 import { AppError } from '#base';
 import { mustRun, type RunHostCommand } from '../host-command.ts';
-import { nftCommand } from '../nft.ts';
+import { HostNftTable, nftCommand } from '../nft.ts';
+import { listedTable } from '../nft-table.ts';
 import type { BridgeTraffic, IpFamily } from './bridge-traffic.ts';
 import type { FirewallListing } from './host-firewall.ts';
 import { nftChains } from './host-rules.ts';
 import { hasRules, iptablesInput, leftoverRulesInput } from './iptables-rules.ts';
 import { nftAdmissionInput } from './nft-admission.ts';
-import { hasNftTable, nftInput } from './nft-rules.ts';
+import { firewallTable, firewallTableName } from './nft-rules.ts';
 import type { TaskAccess } from './task-access.ts';
 
 /** Leaves others' rules alone, and waits up to 30 s for another program that changes some. */
@@ -42,12 +43,15 @@ export class Firewall {
   #next: Promise<void> | undefined;
   /** The policy that was last applied, as JSON, for each family that may have rules. */
   readonly #applied = new Map<IpFamily, string>();
+  readonly #tables: Readonly<Record<IpFamily, HostNftTable>>;
   #listing: FirewallListing | undefined;
   #admissionError: string | undefined;
 
   constructor(owner: string, dependencies: FirewallDependencies) {
     this.#owner = owner;
     this.#deps = dependencies;
+    const table = (family: IpFamily) => new HostNftTable(dependencies.run, firewallTableName(family, owner));
+    this.#tables = { ipv4: table('ipv4'), ipv6: table('ipv6') };
   }
 
   /** The host's rules at the last sync or check. Undefined while the agent has none of its own. */
@@ -120,10 +124,9 @@ export class Firewall {
     const name = family === 'ipv4' ? 'iptables' : 'ip6tables';
     const current =
       family === 'ipv4' ? listing.iptables : await ifThere(mustRun(run, { file: `${name}-save` }));
-    const needsTable = Boolean(traffic ?? access?.limit ?? access?.guard);
     const isIntact =
       current === undefined
-        ? needsTable === hasNftTable(listing.nft ?? '', family, owner)
+        ? this.#isTableIntact(policy, listing)
         : hasRules(current, owner, traffic, access);
     const text = JSON.stringify(policy);
     if (isIntact && !isForced && this.#applied.get(family) === text) return false;
@@ -132,13 +135,23 @@ export class Firewall {
       const input = iptablesInput(current, owner, traffic, access);
       if (input !== '') await mustRun(run, { file: `${name}-restore`, args: restoreArgs, input });
     } else {
-      const input = nftInput(family, owner, traffic, access);
-      const done = await ifThere(mustRun(run, nftCommand(input)));
-      if (done === undefined && needsTable) throw noFirewall();
+      const [table, wanted] = [this.#tables[family], firewallTable(traffic, access)];
+      if (!isIntact) table.forget();
+      const done = await ifThere((wanted ? table.apply(wanted) : table.remove()).then(() => true));
+      if (!done && wanted) throw noFirewall();
     }
     if (needsRules(policy)) this.#applied.set(family, text);
     else this.#applied.delete(family);
     return !isIntact;
+  }
+
+  /** The content of an earlier agent's table is unknown, and the first `apply` replaces it. */
+  #isTableIntact({ family, traffic, access }: FirewallPolicy, { nft = '' }: FirewallListing): boolean {
+    const table = this.#tables[family];
+    const listed = listedTable(firewallTableName(family, this.#owner), nft);
+    return table.isApplied
+      ? table.matches(listed)
+      : Boolean(listed) === Boolean(firewallTable(traffic, access));
   }
 
   /** Admits tasks in the firewalls that the agent's own rules can't override. Returns whether it changed one. */
@@ -180,7 +193,7 @@ export async function listFirewall(run: RunHostCommand): Promise<FirewallListing
 }
 
 /** Returns undefined if the command is not installed. */
-async function ifThere(output: Promise<string>): Promise<string | undefined> {
+async function ifThere<T>(output: Promise<T>): Promise<T | undefined> {
   return await output.catch((error: unknown) => {
     if (error instanceof AppError && error.code === 'not-found') return undefined;
     throw error;

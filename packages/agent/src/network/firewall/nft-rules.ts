@@ -1,33 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// Renders the agent's firewall policy for `nft -f -`, for hosts without iptables. Pure. The agent owns one table and
-// replaces it atomically.
+// Renders the agent's firewall policy as an nftables table, for hosts without iptables. Pure.
 
-import { type NftChain, nftChain, nftReplacement } from '../nft-table.ts';
+import { type NftChain, type NftTable, nftChain } from '../nft-table.ts';
 import { type BridgeTraffic, type IpFamily, protocolsOf } from './bridge-traffic.ts';
 import type { NodePort, TaskAccess } from './task-access.ts';
 
 const keywordOf = (family: IpFamily): string => (family === 'ipv4' ? 'ip' : 'ip6');
-const tableName = (family: IpFamily, owner: string): string => `${keywordOf(family)} serai_${owner}`;
 
-/**
- * Returns the nftables script that replaces an agent's firewall table so that it allows `traffic` on the allocation bridge
- * and enforces the allow list of `access`. Without either, it removes the table. `owner` identifies the agent.
- */
-export function nftInput(
-  family: IpFamily,
-  owner: string,
-  traffic?: BridgeTraffic,
-  access?: TaskAccess,
-): string {
-  return nftReplacement(tableName(family, owner), [
+/** Returns the name of an agent's firewall table. `owner` identifies the agent. */
+export const firewallTableName = (family: IpFamily, owner: string): string =>
+  `${keywordOf(family)} serai_${owner}`;
+
+/** Returns the table that allows `traffic` on the allocation bridge and enforces the allow lists of `access`, if one is needed. */
+export function firewallTable(traffic?: BridgeTraffic, access?: TaskAccess): NftTable | undefined {
+  const chains = new Map([
     ...(traffic ? bridgeChains(traffic) : []),
     ...(access ? [...limitChains(access), ...guardChains(access)] : []),
   ]);
-}
-
-/** Whether the output of `nft list ruleset` has an agent's table. */
-export function hasNftTable(ruleset: string, family: IpFamily, owner: string): boolean {
-  return ruleset.includes(`table ${tableName(family, owner)} {`);
+  return chains.size > 0 ? { sets: new Map(), chains } : undefined;
 }
 
 /** Formats an anonymous nftables set. */

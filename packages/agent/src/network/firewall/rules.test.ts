@@ -3,9 +3,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { nftChanges } from '../nft-table.ts';
 import type { BridgeTraffic } from './bridge-traffic.ts';
 import { hasRules, iptablesInput, leftoverRulesInput } from './iptables-rules.ts';
-import { nftInput } from './nft-rules.ts';
+import { firewallTable, firewallTableName } from './nft-rules.ts';
 
 const owner = '0123abcd';
 const traffic: BridgeTraffic = {
@@ -17,6 +18,8 @@ const traffic: BridgeTraffic = {
   open: [{ address: '172.26.64.2', port: 80 }],
 };
 const ipv6: BridgeTraffic = { ...traffic, family: 'ipv6' };
+const nftInput = (of: BridgeTraffic): string =>
+  nftChanges(firewallTableName('ipv4', owner), undefined, firewallTable(of) ?? assert.fail());
 const saved = (filter: readonly string[], nat: readonly string[]): string =>
   ['# x', '*filter', ':FORWARD DROP [1:2]', ...filter, 'COMMIT', '*nat', ...nat, 'COMMIT', ''].join('\n');
 
@@ -121,18 +124,18 @@ test('rules that a plugin can no longer find are located by the ID in their comm
 });
 
 test('with nft the agent owns its table and replaces it atomically', () => {
-  const text = nftInput('ipv4', owner, traffic);
+  const text = nftInput(traffic);
   assert.match(
     text,
     new RegExp(`^add table ip serai_${owner}\ndelete table ip serai_${owner}\nadd table ip serai_${owner}\n`),
   );
   assert.match(text, /^add rule ip serai_\w+ ports tcp dport 8080 dnat to 172\.26\.64\.2:80 comment "a1"$/m);
-  assert.equal(nftInput('ipv6', owner), `add table ip6 serai_${owner}\ndelete table ip6 serai_${owner}\n`);
+  assert.equal(firewallTable(), undefined);
 });
 
 test('a port with a protocol is forwarded and opened only for that protocol', () => {
   const only = <T>(ports: readonly T[]): T[] => ports.map((port) => ({ ...port, protocol: 'udp' }));
   const udp = { ...traffic, published: only(traffic.published), open: only(traffic.open) };
-  for (const rules of [iptablesInput('', owner, udp), nftInput('ipv4', owner, udp)])
+  for (const rules of [iptablesInput('', owner, udp), nftInput(udp)])
     assert.deepEqual([rules.match(/udp/g)?.length, rules.includes('tcp')], [2, false]);
 });

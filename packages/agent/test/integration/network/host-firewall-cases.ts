@@ -208,6 +208,36 @@ for (const [tool, run] of Object.entries({ iptables: networkHost.run, nft: witho
     assert.deepEqual(await reached(neighbour, groupPort, containerPort), [groupPort, containerPort]);
   });
 
+test('nft: a damaged table is repaired, and an intact one is left alone', async (t) => {
+  addContainer(t);
+  const { agent } = setUp(t, { machine: { run: withoutIptables }, options: { allowFrom: [] } });
+  t.after(() => shell('nft flush ruleset'));
+  const networks = await agent();
+  await startTasks(t, networks);
+  const table = /ip serai_\w{8}$/m.exec(shell('nft list tables'))?.[0];
+  const list = (options = ''): string => shell(`nft ${options} list table ${table}`);
+  const chainsOf = (listing: string) => new Set(listing.match(/^\tchain .*?^\t\}/gms));
+  const rules = list();
+  // Another table has chains of the same names.
+  shell(`nft -f - <<'E'\n${rules.replace(/serai_\w+ \{/, 'other { flags dormant;')}E`);
+  for (const damage of [
+    `delete rule ${table} sources ${/\tdrop # (handle \d+)/.exec(list('--handle'))?.[1]}`,
+    `insert rule ${table} sources accept`,
+    `flush table ${table}`,
+    `delete table ${table}`,
+  ]) {
+    shell(`nft ${damage}`);
+    assert.deepEqual(await reached(neighbour, containerPort), [containerPort], damage);
+    await networks.firewall.repair();
+    assert.deepEqual(await reached(neighbour, containerPort), [], damage);
+    assert.deepEqual(chainsOf(list()), chainsOf(rules));
+  }
+  const withHandles = list('--handle');
+  await networks.firewall.repair();
+  await networks.firewall.sync();
+  assert.equal(list('--handle'), withHandles);
+});
+
 test('an allocation does not start if its allow list fails, and the node reports why', async (t) => {
   const run: typeof networkHost.run = async (command) =>
     command.file === 'iptables-restore'

@@ -1,7 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // Shared by the `consul` commands: Consul's connection flags and environment variables, and a client for its HTTP API.
 
-import { ApiError, type ApiRequest, type ApiResponse, type ApiTransport, hasApiReason } from '@serai/api';
+import {
+  ApiError,
+  type ApiRequest,
+  type ApiResponse,
+  type ApiTransport,
+  decode,
+  hasApiReason,
+  type Schema,
+} from '@serai/api';
 import { AppError } from '#base';
 import type { Command, CommandContext } from '../command.ts';
 import { nodeTransport } from '../connection/api.ts';
@@ -119,21 +127,39 @@ export class ConsulApi {
     throw new ConsulError(response.status, await response.text());
   }
 
-  async get<T>(path: string, sent: RequestOptions = {}): Promise<T> {
-    return await bodyOf<T>(await this.send('GET', path, sent));
+  async get(path: string, sent: RequestOptions = {}): Promise<unknown> {
+    return await bodyOf(await this.send('GET', path, sent));
   }
-  async put<T>(path: string, sent: RequestOptions = {}): Promise<T> {
-    return await bodyOf<T>(await this.send('PUT', path, sent));
+  async put(path: string, sent: RequestOptions = {}): Promise<unknown> {
+    return await bodyOf(await this.send('PUT', path, sent));
   }
-  async delete<T>(path: string, sent: RequestOptions = {}): Promise<T> {
-    return await bodyOf<T>(await this.send('DELETE', path, sent));
+  async delete(path: string, sent: RequestOptions = {}): Promise<unknown> {
+    return await bodyOf(await this.send('DELETE', path, sent));
+  }
+
+  /** Like `get`, and validates the response. */
+  async read<T>(schema: Schema<T>, path: string, sent: RequestOptions = {}): Promise<T> {
+    return validated(schema, await this.get(path, sent));
+  }
+  /** Like `put`, and validates the response. */
+  async write<T>(schema: Schema<T>, path: string, sent: RequestOptions = {}): Promise<T> {
+    return validated(schema, await this.put(path, sent));
   }
 }
 
+/**
+ * Checks the types of the fields that a JSON value has, and returns it unchanged. Commands print objects and send them
+ * back, so unknown fields and key order must survive. @throws DecodeError
+ */
+export function validated<T>(schema: Schema<T>, value: unknown): T {
+  decode(schema, value);
+  return value as T;
+}
+
 /** Parses a JSON response body. An empty body yields null. */
-async function bodyOf<T>(response: ApiResponse): Promise<T> {
+async function bodyOf(response: ApiResponse): Promise<unknown> {
   const body = await response.text();
-  return (body.trim() === '' ? null : JSON.parse(body)) as T;
+  return body.trim() === '' ? null : JSON.parse(body);
 }
 
 function queryText(query: ConsulQuery): string {

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul catalog …`
 
+import { list, map, opt, ptr, str, struct } from '@serai/api';
 import type { FlagSpecs } from '../flags.ts';
 import { consulCommand } from './api.ts';
 import { columns } from './format.ts';
 
-interface CatalogNode {
-  readonly ID: string;
-  readonly Node: string;
-  readonly Address: string;
-  readonly Datacenter: string;
-  readonly TaggedAddresses?: Readonly<Record<string, string>> | null;
-  readonly Meta?: Readonly<Record<string, string>> | null;
-  readonly NodeMeta?: Readonly<Record<string, string>> | null;
-}
+const CatalogNode = struct('CatalogNode', {
+  ID: str,
+  Node: str,
+  Address: str,
+  Datacenter: str,
+  TaggedAddresses: opt(map(str)),
+  Meta: opt(map(str)),
+  NodeMeta: opt(map(str)),
+});
 
 const nodeMeta = {
   'node-meta': { kind: 'list', hint: 'key=value', help: 'Only nodes that have this metadata.' },
@@ -32,7 +33,7 @@ export const datacenters = consulCommand({
   usage: 'catalog datacenters',
   help: 'Lists the datacenters, the nearest first.',
   run: async ({ api, print }) => {
-    print(((await api.get<string[] | null>('catalog/datacenters')) ?? []).join('\n'));
+    print(((await api.read(list(str), 'catalog/datacenters')) ?? []).join('\n'));
     return 0;
   },
 });
@@ -60,7 +61,7 @@ export const nodes = consulCommand({
       filter: flags.text('filter'),
       near: flags.text('near'),
     };
-    const found = (await api.get<CatalogNode[] | null>(path, { query })) ?? [];
+    const found = (await api.read(list(CatalogNode), path, { query })) ?? [];
     const unique = [...new Map(found.map((node) => [node.Node, node])).values()];
     if (unique.length === 0) {
       context.ui.error('No nodes match the given query - try expanding your search');
@@ -97,15 +98,13 @@ export const services = consulCommand({
     const found = new Map<string, readonly string[]>();
     if (node === '') {
       const query = { 'node-meta': flags.list('node-meta') };
-      const all = (await api.get<Record<string, string[]> | null>('catalog/services', { query })) ?? {};
-      for (const [name, tags] of Object.entries(all)) found.set(name, tags);
+      const all = (await api.read(map(list(str)), 'catalog/services', { query })) ?? {};
+      for (const [name, tags] of Object.entries(all)) found.set(name, tags ?? []);
     } else {
-      interface OnNode {
-        readonly Services: Readonly<
-          Record<string, { readonly Service: string; readonly Tags: readonly string[] | null }>
-        >;
-      }
-      const all = await api.get<OnNode | null>(`catalog/node/${encodeURIComponent(node)}`);
+      const OnNode = struct('OnNode', {
+        Services: map(struct('Services', { Service: str, Tags: list(str) })),
+      });
+      const all = await api.read(ptr(OnNode), `catalog/node/${encodeURIComponent(node)}`);
       for (const { Service, Tags } of Object.values(all?.Services ?? {}))
         found.set(Service, [...new Set([...(found.get(Service) ?? []), ...(Tags ?? [])])]);
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul config …`
 
+import { list as listOf, opt, str, struct } from '@serai/api';
 import { UsageError } from '#base';
 import { exactArgs } from '../common-flags.ts';
 import { attempting } from '../failure.ts';
@@ -97,8 +98,9 @@ export const list = consulCommand({
   help: 'Lists the names of the configuration entries of one kind.',
   flags: { kind },
   run: async (call) => {
-    const entries = call.api.get<{ Name: string; Namespace?: string }[]>(pathOf(call, ['kind']));
-    for (const { Name, Namespace } of await attempting('Error listing config entries', entries))
+    const Entry = struct('Entry', { Name: str, Namespace: opt(str) });
+    const entries = call.api.read(listOf(Entry), pathOf(call, ['kind']));
+    for (const { Name, Namespace } of (await attempting('Error listing config entries', entries)) ?? [])
       call.print(Namespace === undefined ? Name : `${Namespace}/${Name}`);
     return 0;
   },

@@ -194,3 +194,16 @@ test('setup consul writes only what is missing, and only with -y and an explicit
   assert.deepEqual(await writes([address, '-y'], existing), puts('auth-method', 'binding-rule', 'role'));
   assert.deepEqual(await writes([address, '-y', '-destroy'], existing), ['DELETE /v1/acl/policy/1']);
 });
+
+test('JSON output keeps unknown fields and their order, and a wrong type names its field', async () => {
+  const argv = ['acl', 'policy', 'list', '-format=json'];
+  const body = '[{"New":1,"Name":"a","Datacenters":null,"ID":"b"}]';
+  assert.equal((await run(argv, { body })).ui.out.replace(/\s/g, ''), body);
+  assert.match((await run(argv, { body: '[{"Name":1}]' })).ui.err, /Name: cannot use number/);
+});
+
+test('kv import writes nothing if an entry has a wrong type', async () => {
+  const { ui, requests } = await run(['kv', 'import', '[{"key":"a","value":""},{"key":"b","value":1}]']);
+  assert.match(ui.err, /\[1\]\.value: cannot use number/);
+  assert.deepEqual(requests, []);
+});

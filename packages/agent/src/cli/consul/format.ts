@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Consul's CLI output formats, which scripts parse.
 
+import { float, opt, type Static, str, struct } from '@serai/api';
 import { UsageError } from '#base';
 import type { FlagSpecs } from '../flags.ts';
 import { formatJson } from '../output/format.ts';
@@ -47,11 +48,12 @@ export function printFormatted<T>(
 }
 
 /** The hash and Raft indexes of a Consul object. */
-export interface ConsulIndexes {
-  readonly Hash?: string;
-  readonly CreateIndex: number;
-  readonly ModifyIndex: number;
-}
+export const ConsulIndexes = struct('ConsulIndexes', {
+  Hash: opt(str),
+  CreateIndex: float,
+  ModifyIndex: float,
+});
+export type ConsulIndexes = Static<typeof ConsulIndexes>;
 
 /** Formats the hash and indexes that the -meta flag adds to the output. */
 export const metaLines = ({ Hash, CreateIndex, ModifyIndex }: ConsulIndexes, indent = ''): string[] => [

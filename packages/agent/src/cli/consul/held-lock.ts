@@ -2,7 +2,7 @@
 // Locks and semaphores that are compatible with Consul's clients. A lock is a session that holds `<prefix>/.lock`. For a
 // semaphore, each contender has a key below the prefix, and `.lock` lists the holders.
 
-import { any, decode, float, int, list, map, opt, ptr, type Static, str, struct } from '@serai/api';
+import { any, bool, decode, float, int, list, map, opt, ptr, type Static, str, struct } from '@serai/api';
 import type { HeldLock } from '../run-locked.ts';
 import { type ConsulApi, type ConsulCall, ConsulError, encodeKeyPath } from './api.ts';
 
@@ -35,7 +35,7 @@ const Semaphore = struct('Semaphore', { Limit: opt(int), Holders: map(any) });
 /** Acquires a Consul lock or semaphore slot. Returns undefined on timeout. */
 export async function acquireLock(call: ConsulCall, wanted: LockRequest): Promise<HeldLock | undefined> {
   const { api, context } = call;
-  const { ID: session } = await api.put<{ ID: string }>('session/create', {
+  const { ID: session } = await api.write(struct('Response', { ID: str }), 'session/create', {
     body: { Name: wanted.name, TTL: sessionTtl },
   });
   const over = new AbortController();
@@ -124,7 +124,7 @@ class LockKeys {
 
   async take(): Promise<boolean> {
     if (this.#wanted.holders === 1)
-      return await this.#api.put<boolean>(this.#key, {
+      return await this.#api.write(bool, this.#key, {
         query: { acquire: this.#session, flags: lockFlags },
         body: '',
       });
@@ -201,7 +201,7 @@ class LockKeys {
     const text = Buffer.from(pair?.Value ?? '', 'base64').toString('utf8');
     const { Limit = this.#wanted.holders, Holders } = decode(Semaphore, JSON.parse(text || '{}'));
     const path = `kv/${encodeKeyPath(`${this.#wanted.prefix}/`)}`;
-    const all = (await this.#api.get<readonly Pair[] | null>(path, { query: { recurse: true } })) ?? [];
+    const all = (await this.#api.read(list(Pair), path, { query: { recurse: true } })) ?? [];
     const alive = new Set(all.map(({ Session }) => Session ?? ''));
     return { pair, limit: Limit, holders: Object.keys(Holders ?? {}).filter((each) => alive.has(each)) };
   }
@@ -209,6 +209,6 @@ class LockKeys {
   async #write(holders: readonly string[], before: Pair | undefined): Promise<boolean> {
     const Holders = Object.fromEntries(holders.map((each) => [each, true]));
     const query = { cas: String(before?.ModifyIndex ?? 0), flags: semaphoreFlags };
-    return await this.#api.put<boolean>(this.#key, { query, body: { Limit: this.#wanted.holders, Holders } });
+    return await this.#api.write(bool, this.#key, { query, body: { Limit: this.#wanted.holders, Holders } });
   }
 }

@@ -1,24 +1,26 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul intention …`
 
+import { bool, float, list as listOf, map, opt, type Static, str, struct } from '@serai/api';
 import { UsageError } from '#base';
 import { exactArgs } from '../common-flags.ts';
 import { attempting } from '../failure.ts';
 import { formatList } from '../output/ui.ts';
-import { type ConsulCall, consulCommand } from './api.ts';
+import { type ConsulCall, consulCommand, validated } from './api.ts';
 
-interface Intention {
-  readonly ID?: string;
-  readonly SourceNS?: string;
-  readonly SourceName: string;
-  readonly DestinationNS?: string;
-  readonly DestinationName: string;
-  readonly Action: string;
-  readonly Description?: string;
-  readonly Meta?: Readonly<Record<string, string>>;
-  readonly Precedence?: number;
-  readonly CreatedAt?: string;
-}
+const Intention = struct('Intention', {
+  ID: opt(str),
+  SourceNS: opt(str),
+  SourceName: str,
+  DestinationNS: opt(str),
+  DestinationName: str,
+  Action: str,
+  Description: opt(str),
+  Meta: opt(map(str)),
+  Precedence: opt(float),
+  CreatedAt: opt(str),
+});
+type Intention = Static<typeof Intention>;
 
 const path = 'connect/intentions';
 const named = (namespace: string | undefined, name: string): string =>
@@ -45,7 +47,9 @@ async function described({
   if (flags.bool('allow') && flags.bool('deny'))
     throw new UsageError('Only one of -allow or -deny may be specified.');
   if (flags.bool('file'))
-    return await Promise.all(args.map(async (name) => JSON.parse(await context.readInput(name))));
+    return await Promise.all(
+      args.map(async (name) => validated(Intention, JSON.parse(await context.readInput(name)))),
+    );
   exactArgs(args, 2, '<source> <destination>');
   const [SourceName = '', DestinationName = ''] = args;
   const Meta = Object.fromEntries(
@@ -97,7 +101,7 @@ export const get = consulCommand({
   help: 'Shows an intention.',
   run: async (call) => {
     const { path: at, query } = target(call);
-    const found = await attempting('Error reading the intention', call.api.get<Intention>(at, { query }));
+    const found = await attempting('Error reading the intention', call.api.read(Intention, at, { query }));
     const rows = [
       ['Source:', sourceOf(found)],
       ['Destination:', destinationOf(found)],
@@ -118,8 +122,8 @@ export const list = consulCommand({
   help: 'Lists the intentions by precedence, including those that jobs declare.',
   run: async ({ api, args, print }) => {
     exactArgs(args, 0, '');
-    const all = await attempting('Failed to retrieve the intentions list', api.get<Intention[]>(path));
-    const rows = all.map((each) => [
+    const all = await attempting('Failed to retrieve the intentions list', api.read(listOf(Intention), path));
+    const rows = (all ?? []).map((each) => [
       each.ID ?? '',
       sourceOf(each),
       each.Action,
@@ -150,9 +154,9 @@ export const match = consulCommand({
     const query = { by: flags.bool('source') ? 'source' : 'destination', name: args[0] };
     const found = await attempting(
       'Error matching the connection',
-      api.get<Record<string, Intention[] | null>>(`${path}/match`, { query }),
+      api.read(map(listOf(Intention)), `${path}/match`, { query }),
     );
-    for (const each of Object.values(found)[0] ?? []) print(summary(each));
+    for (const each of Object.values(found ?? {})[0] ?? []) print(summary(each));
     return 0;
   },
 });
@@ -166,7 +170,7 @@ export const check = consulCommand({
     const query = { source: args[0], destination: args[1] };
     const { Allowed } = await attempting(
       'Error checking the connection',
-      api.get<{ Allowed: boolean }>(`${path}/check`, { query }),
+      api.read(struct('Response', { Allowed: bool }), `${path}/check`, { query }),
     );
     print(Allowed ? 'Allowed' : 'Denied');
     return Allowed ? 0 : 1;

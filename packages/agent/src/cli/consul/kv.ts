@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul kv …`
 
+import { any, bool, float, list, opt, ptr, type Schema, type Static, str, struct } from '@serai/api';
 import { UsageError } from '#base';
 import type { FlagSpecs, Flags } from '../flags.ts';
 import {
@@ -11,11 +12,12 @@ import {
   encodeKeyPath,
   given,
   readArgumentBytes,
+  validated,
 } from './api.ts';
 import { columns } from './format.ts';
 
 /** A key's flags: an unsigned 64-bit integer, which is raw JSON if a number would round it. */
-type KeyFlags = number | { readonly rawJSON: string };
+const KeyFlags = any;
 
 /** Parses JSON, keeping all digits of `Flags` and `flags`. */
 function parseWithExactFlags(text: string): unknown {
@@ -27,17 +29,19 @@ function parseWithExactFlags(text: string): unknown {
   );
 }
 
-const digitsOf = (flags: KeyFlags): string => (typeof flags === 'object' ? flags.rawJSON : String(flags));
+const digitsOf = (flags: unknown): string =>
+  typeof flags === 'object' ? JSON.stringify(flags) : String(flags);
 
-interface Pair {
-  readonly Key: string;
-  readonly Flags: KeyFlags;
-  readonly Value: string | null;
-  readonly LockIndex: number;
-  readonly Session?: string;
-  readonly CreateIndex: number;
-  readonly ModifyIndex: number;
-}
+const Pair = struct('Pair', {
+  Key: str,
+  Flags: KeyFlags,
+  Value: ptr(str),
+  LockIndex: float,
+  Session: opt(str),
+  CreateIndex: float,
+  ModifyIndex: float,
+});
+type Pair = Static<typeof Pair>;
 
 /** Space between the columns of `kv get -detailed`. */
 const wide = 6;
@@ -45,10 +49,15 @@ const wide = 6;
 /** No key begins with a slash, but people write one. */
 const keyOf = (text: string | undefined): string => (text ?? '').replace(/^\//, '');
 
-async function pairs(api: ConsulApi, key: string, query: ConsulQuery = {}): Promise<readonly Pair[]> {
+async function read<T>(
+  of: Schema<T>,
+  api: ConsulApi,
+  key: string,
+  query: ConsulQuery = {},
+): Promise<readonly T[]> {
   try {
     const response = await api.send('GET', `kv/${encodeKeyPath(key)}`, { query });
-    return (parseWithExactFlags((await response.text()).trim() || 'null') as Pair[] | null) ?? [];
+    return validated(list(of), parseWithExactFlags((await response.text()).trim() || 'null')) ?? [];
   } catch (error) {
     if (error instanceof ConsulError && error.status === 404) return [];
     throw error;
@@ -91,12 +100,12 @@ export const get = consulCommand({
     if (args.length > 1) throw new Error(`Too many arguments (expected 1, got ${args.length})`);
     if (flags.bool('keys')) {
       const query = { keys: true, separator: flags.text('separator') };
-      const names = (await pairs(api, key, query)) as unknown as readonly string[];
+      const names = await read(str, api, key, query);
       if (names.length > 0) print(names.join('\n'));
       return 0;
     }
     if (flags.bool('recurse')) {
-      const found = await pairs(api, key, { recurse: true });
+      const found = await read(Pair, api, key, { recurse: true });
       if (flags.bool('detailed')) {
         if (found.length > 0) print(found.map((pair) => detailed(pair, flags)).join('\n\n'));
         return 0;
@@ -108,7 +117,7 @@ export const get = consulCommand({
       return 0;
     }
     if (key === '') throw new UsageError('Error! Missing KEY argument');
-    const [pair] = await pairs(api, key);
+    const [pair] = await read(Pair, api, key);
     if (!pair) throw new Error(`Error! No key exists at: ${key}`);
     if (flags.bool('detailed')) print(detailed(pair, flags));
     else await context.ui.write(Buffer.concat([bytesOf(pair, flags), Buffer.from('\n')]));
@@ -158,7 +167,7 @@ export const put = consulCommand({
       acquire: acquire ? session : undefined,
       release: release ? session : undefined,
     };
-    const done = await api.put<boolean>(`kv/${encodeKeyPath(key)}`, { query, body });
+    const done = await api.write(bool, `kv/${encodeKeyPath(key)}`, { query, body });
     if (acquire || release) {
       if (!done) throw new Error(`Error! Did not ${acquire ? 'acquire' : 'release'} lock`);
       print(`Success! Lock ${acquire ? 'acquired on' : 'released on'}: ${key}`);
@@ -183,7 +192,7 @@ export const remove = consulCommand({
     if (recurse && flags.bool('cas')) throw new Error('Cannot specify both -cas and -recurse!');
     if (flags.bool('cas') && flags.int('modify-index') === 0)
       throw new Error('Must specify -modify-index with -cas and a value > 0!');
-    const done = await api.delete<boolean>(`kv/${encodeKeyPath(key)}`, {
+    const done = await api.delete(`kv/${encodeKeyPath(key)}`, {
       query: { recurse, cas: casOf(flags) },
     });
     if (!done) throw new Error(`Error! Did not delete key ${key}: CAS failed`);
@@ -192,18 +201,15 @@ export const remove = consulCommand({
   },
 });
 
-interface Exported {
-  readonly key: string;
-  readonly flags: KeyFlags;
-  readonly value: string;
-}
+const Exported = struct('Exported', { key: str, flags: KeyFlags, value: str });
+type Exported = Static<typeof Exported>;
 
 /** The `serai consul kv export` command. */
 export const exportKeys = consulCommand({
   usage: 'kv export [prefix]',
   help: 'Prints all keys with a prefix as JSON, for "kv import".',
   run: async ({ api, args, print }) => {
-    const found = await pairs(api, keyOf(args[0]), { recurse: true });
+    const found = await read(Pair, api, keyOf(args[0]), { recurse: true });
     const written: Exported[] = found.map(({ Key, Flags: flags, Value }) => ({
       key: Key,
       flags,
@@ -221,14 +227,15 @@ export const importKeys = consulCommand({
   run: async ({ api, args, print, context }) => {
     if (args.length !== 1) throw new UsageError('Missing DATA argument');
     const text = await given(context, args[0] ?? '');
-    let entries: readonly Exported[];
+    let entries: readonly Exported[] | null;
     try {
-      entries = parseWithExactFlags(text) as readonly Exported[];
-      if (!Array.isArray(entries)) throw new Error('expected a JSON array');
+      const parsed = parseWithExactFlags(text);
+      if (!Array.isArray(parsed)) throw new Error('expected a JSON array');
+      entries = validated(list(Exported), parsed);
     } catch (error) {
       throw new Error(`Cannot unmarshal data: ${error instanceof Error ? error.message : String(error)}`);
     }
-    for (const { key, flags, value } of entries) {
+    for (const { key, flags, value } of entries ?? []) {
       const query = { flags: flags ? digitsOf(flags) : undefined };
       await api.put(`kv/${encodeKeyPath(key)}`, { query, body: Buffer.from(value, 'base64') });
       print(`Imported: ${key}`);

@@ -55,7 +55,7 @@ export async function* vaultKeySteps(vault: VaultAdmin, setup: VaultSetup): Asyn
   const kept = keptJwtSettingsOf(found);
   const step = await vault.step(what, { path, body: { ...kept, ...wanted } }, wanted);
   const note = replacedKeys(found, { url, wanted });
-  const write = (): Promise<void> => step.write().catch((error: unknown) => explainKeys(error, setup));
+  const write = (): Promise<unknown> => step.write().catch((error: unknown) => explainKeys(error, setup));
   yield { ...step, ...warning, ...(note === '' ? {} : { note }), write };
   if (keys.kind !== 'url') yield* syncSteps(vault, mount);
 }

@@ -30,7 +30,7 @@ export interface SetupStep {
   /** Empty if nothing is wrong. */
   readonly lacks: string;
   /** Undefined if the operator must fix it manually. */
-  readonly write: (() => Promise<void>) | undefined;
+  readonly write: (() => Promise<unknown>) | undefined;
   /** What the write did, if it is not "written". */
   readonly done?: string;
   /** What the operator must know after the write. */

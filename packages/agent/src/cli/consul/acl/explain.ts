@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul acl explain`, which Consul does not have.
 
+import { bool, float, list, opt, type Static, str, struct } from '@serai/api';
 import { UsageError } from '#base';
 import { attempting } from '../../failure.ts';
 import { formatJson } from '../../output/format.ts';
@@ -8,19 +9,20 @@ import { formatKeyValue } from '../../output/ui.ts';
 import { type ConsulCall, consulCommand } from '../api.ts';
 import { idByPrefix } from './objects.ts';
 
-interface Explanation {
-  readonly Allowed: boolean;
-  readonly Level: string;
-  readonly AccessorID: string;
-  readonly Description: string;
-  readonly Policies: readonly { readonly Name: string }[] | null;
+const Explanation = struct('Explanation', {
+  Allowed: bool,
+  Level: str,
+  AccessorID: str,
+  Description: str,
+  Policies: list(struct('Policies', { Name: str })),
   /** The deciding rule, such as `key_prefix "app/"`, or '' if none matches. */
-  readonly Rule: string;
-  readonly Policy: string;
-  readonly Line: number;
-  readonly Remedy: string;
-  readonly Note?: string;
-}
+  Rule: str,
+  Policy: str,
+  Line: float,
+  Remedy: str,
+  Note: opt(str),
+});
+type Explanation = Static<typeof Explanation>;
 
 /** The `serai consul acl explain` command. */
 export const explain = consulCommand({
@@ -53,7 +55,7 @@ Exits with 0 when it is allowed, with 2 when it is not.`,
     const query = { access, resource, name, accessor: await accessorOf(call) };
     const found = await attempting(
       'Error explaining the permissions',
-      api.get<Explanation>('acl/explain', { query }),
+      api.read(Explanation, 'acl/explain', { query }),
     );
     print(flags.bool('json') ? formatJson(found) : explanationText(found));
     return found.Allowed ? 0 : 2;

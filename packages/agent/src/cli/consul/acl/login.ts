@@ -3,30 +3,34 @@
 
 import { open } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { decode, str, struct } from '@serai/api';
+import { any, decode, list, map, opt, type Static, str, struct } from '@serai/api';
 import { attempting } from '../../failure.ts';
 import type { FlagSpec, FlagSpecs } from '../../flags.ts';
 import { formatDuration } from '../../output/format.ts';
 import { type ConsulCall, consulCommand, given } from '../api.ts';
-import { type ConsulIndexes, formatFlags, metaLines, printFormatted } from '../format.ts';
+import { ConsulIndexes, formatFlags, metaLines, printFormatted } from '../format.ts';
 import { idByPrefix } from './objects.ts';
 
-interface AuthMethod extends ConsulIndexes {
-  readonly Name: string;
-  readonly Type: string;
-  readonly DisplayName?: string;
-  readonly Description: string;
-  readonly MaxTokenTTL?: string;
-  readonly Config?: object | null;
-}
-interface BindingRule extends ConsulIndexes {
-  readonly ID: string;
-  readonly AuthMethod: string;
-  readonly Description: string;
-  readonly BindType: string;
-  readonly BindName: string;
-  readonly Selector: string;
-}
+const AuthMethod = struct('AuthMethod', {
+  ...ConsulIndexes.fields,
+  Name: str,
+  Type: str,
+  DisplayName: opt(str),
+  Description: str,
+  MaxTokenTTL: opt(str),
+  Config: opt(map(any)),
+});
+type AuthMethod = Static<typeof AuthMethod>;
+const BindingRule = struct('BindingRule', {
+  ...ConsulIndexes.fields,
+  ID: str,
+  AuthMethod: str,
+  Description: str,
+  BindType: str,
+  BindName: str,
+  Selector: str,
+});
+type BindingRule = Static<typeof BindingRule>;
 
 const methodLines = (method: AuthMethod, indent: string): string[] => [
   `${indent}Type:         ${method.Type}`,
@@ -91,7 +95,7 @@ export const createMethod = consulCommand({
   run: async (call) => {
     nameOf(call);
     if (call.flags.text('type') === '') throw new Error("Missing required '-type' flag");
-    const made = call.api.put<AuthMethod>('acl/auth-method', { body: await methodBody(call) });
+    const made = call.api.write(AuthMethod, 'acl/auth-method', { body: await methodBody(call) });
     printFormatted(call, await attempting('Failed to create new auth method', made), methodText);
     return 0;
   },
@@ -102,7 +106,7 @@ export const readMethod = consulCommand({
   help: 'Shows an auth method.',
   flags: { name: methodFlags['name'] as FlagSpec, ...formatFlags },
   run: async (call) => {
-    const found = call.api.get<AuthMethod>(`acl/auth-method/${encodeURIComponent(nameOf(call))}`);
+    const found = call.api.read(AuthMethod, `acl/auth-method/${encodeURIComponent(nameOf(call))}`);
     printFormatted(call, await attempting('Error reading auth method', found), methodText);
     return 0;
   },
@@ -115,7 +119,7 @@ export const listMethods = consulCommand({
   run: async (call) => {
     const found = await attempting(
       'Failed to retrieve the auth method list',
-      call.api.get<AuthMethod[] | null>('acl/auth-methods'),
+      call.api.read(list(AuthMethod), 'acl/auth-methods'),
     );
     printFormatted(call, found ?? [], (all, meta) =>
       all
@@ -136,9 +140,9 @@ export const updateMethod = consulCommand({
     const path = `acl/auth-method/${encodeURIComponent(nameOf(call))}`;
     const before = await attempting(
       'Error when retrieving current auth method',
-      call.api.get<AuthMethod>(path),
+      call.api.read(AuthMethod, path),
     );
-    const made = call.api.put<AuthMethod>(path, { body: await methodBody(call, before) });
+    const made = call.api.write(AuthMethod, path, { body: await methodBody(call, before) });
     printFormatted(call, await attempting('Error updating auth method', made), methodText);
     return 0;
   },
@@ -204,7 +208,7 @@ export const createRule = consulCommand({
       BindName: flags.text('bind-name'),
       Selector: flags.text('selector'),
     };
-    const made = api.put<BindingRule>('acl/binding-rule', { body });
+    const made = api.write(BindingRule, 'acl/binding-rule', { body });
     printFormatted(call, await attempting('Failed to create new binding rule', made), ruleText);
     return 0;
   },
@@ -215,7 +219,7 @@ export const readRule = consulCommand({
   help: 'Shows a binding rule.',
   flags: { ...ruleId, ...formatFlags },
   run: async (call) => {
-    const found = call.api.get<BindingRule>(`acl/binding-rule/${await ruleOf(call)}`);
+    const found = call.api.read(BindingRule, `acl/binding-rule/${await ruleOf(call)}`);
     printFormatted(call, await attempting('Error reading binding rule', found), ruleText);
     return 0;
   },
@@ -228,7 +232,7 @@ export const listRules = consulCommand({
   run: async (call) => {
     const found = await attempting(
       'Failed to retrieve the binding rule list',
-      call.api.get<BindingRule[] | null>('acl/binding-rules'),
+      call.api.read(list(BindingRule), 'acl/binding-rules'),
     );
     printFormatted(call, found ?? [], (all, meta) =>
       all
@@ -250,7 +254,10 @@ export const updateRule = consulCommand({
   run: async (call) => {
     const { flags, api } = call;
     const path = `acl/binding-rule/${await ruleOf(call)}`;
-    const before = await attempting('Error when retrieving current binding rule', api.get<BindingRule>(path));
+    const before = await attempting(
+      'Error when retrieving current binding rule',
+      api.read(BindingRule, path),
+    );
     const body = {
       ...before,
       Description: flags.textOr('description', before.Description),
@@ -260,7 +267,7 @@ export const updateRule = consulCommand({
     };
     printFormatted(
       call,
-      await attempting('Error updating binding rule', api.put<BindingRule>(path, { body })),
+      await attempting('Error updating binding rule', api.write(BindingRule, path, { body })),
       ruleText,
     );
     return 0;

@@ -1,58 +1,62 @@
 // SPDX-License-Identifier: MPL-2.0
 // The objects of Consul's /v1/acl API, and how commands resolve them from flags.
 
+import { bool, list, opt, ptr, type Static, str, struct } from '@serai/api';
 import type { FlagSpec, FlagSpecs, Flags } from '../../flags.ts';
 import type { ConsulApi } from '../api.ts';
-import type { ConsulIndexes } from '../format.ts';
+import { ConsulIndexes } from '../format.ts';
 
 /** A reference to a Consul ACL policy or role, by ID or name. */
-export interface AclLink {
-  readonly ID?: string;
-  readonly Name?: string;
-}
+export const AclLink = struct('AclLink', { ID: opt(str), Name: opt(str) });
+export type AclLink = Static<typeof AclLink>;
 /** A Consul ACL service identity, which lets a token register one service and discover others. */
-export interface ServiceIdentity {
-  readonly ServiceName: string;
-  readonly Datacenters?: readonly string[] | null;
-}
+export const ServiceIdentity = struct('ServiceIdentity', { ServiceName: str, Datacenters: opt(list(str)) });
+export type ServiceIdentity = Static<typeof ServiceIdentity>;
 /** A Consul ACL node identity, which lets a token register one node. */
-export interface NodeIdentity {
-  readonly NodeName: string;
-  readonly Datacenter: string;
-}
+export const NodeIdentity = struct('NodeIdentity', { NodeName: str, Datacenter: str });
+export type NodeIdentity = Static<typeof NodeIdentity>;
 
 /** The policies and identities attached to a Consul ACL token or role. */
-export interface Grants {
-  readonly Policies?: readonly AclLink[] | null;
-  readonly ServiceIdentities?: readonly ServiceIdentity[] | null;
-  readonly NodeIdentities?: readonly NodeIdentity[] | null;
-}
+export const Grants = struct('Grants', {
+  Policies: opt(list(AclLink)),
+  ServiceIdentities: opt(list(ServiceIdentity)),
+  NodeIdentities: opt(list(NodeIdentity)),
+});
+export type Grants = Static<typeof Grants>;
 
 /** A Consul ACL token as the HTTP API returns it. */
-export interface Token extends Grants, ConsulIndexes {
-  readonly AccessorID: string;
-  readonly SecretID?: string;
-  readonly Description: string;
-  readonly Roles?: readonly AclLink[] | null;
-  readonly Local: boolean;
-  readonly AuthMethod?: string;
-  readonly CreateTime: string;
-  readonly ExpirationTime?: string | null;
-}
+export const Token = struct('Token', {
+  ...Grants.fields,
+  ...ConsulIndexes.fields,
+  AccessorID: str,
+  SecretID: opt(str),
+  Description: str,
+  Roles: opt(list(AclLink)),
+  Local: bool,
+  AuthMethod: opt(str),
+  CreateTime: str,
+  ExpirationTime: opt(ptr(str)),
+});
+export type Token = Static<typeof Token>;
 /** A Consul ACL role as the HTTP API returns it. */
-export interface Role extends Grants, ConsulIndexes {
-  readonly ID: string;
-  readonly Name: string;
-  readonly Description: string;
-}
+export const Role = struct('Role', {
+  ...Grants.fields,
+  ...ConsulIndexes.fields,
+  ID: str,
+  Name: str,
+  Description: str,
+});
+export type Role = Static<typeof Role>;
 /** A Consul ACL policy as the HTTP API returns it. */
-export interface Policy extends ConsulIndexes {
-  readonly ID: string;
-  readonly Name: string;
-  readonly Description: string;
-  readonly Datacenters?: readonly string[] | null;
-  readonly Rules: string;
-}
+export const Policy = struct('Policy', {
+  ...ConsulIndexes.fields,
+  ID: str,
+  Name: str,
+  Description: str,
+  Datacenters: opt(list(str)),
+  Rules: str,
+});
+export type Policy = Static<typeof Policy>;
 
 const many = (hint: string, help: string): FlagSpec => ({ kind: 'list', hint, help });
 
@@ -133,7 +137,8 @@ const fullId = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 export async function idByPrefix(api: ConsulApi, kind: Kind, id: string): Promise<string> {
   if (fullId.test(id)) return id;
   if (id === '') throw new Error('Cannot find an empty ID');
-  const all = (await api.get<readonly { ID?: string; AccessorID?: string }[] | null>(lists[kind])) ?? [];
+  const all =
+    (await api.read(list(struct('Response', { ID: opt(str), AccessorID: opt(str) })), lists[kind])) ?? [];
   const found = all.map((each) => each.AccessorID ?? each.ID ?? '').filter((each) => each.startsWith(id));
   if (found.length === 1) return found[0] ?? '';
   const what = `${kind} ID`;
@@ -145,7 +150,7 @@ export async function idByPrefix(api: ConsulApi, kind: Kind, id: string): Promis
 }
 
 async function idByName(api: ConsulApi, kind: 'policy' | 'role', name: string): Promise<string> {
-  const all = (await api.get<readonly Role[] | null>(lists[kind])) ?? [];
+  const all = (await api.read(list(Role), lists[kind])) ?? [];
   const found = all.find(({ Name }) => Name === name);
   if (!found) throw new Error(`No such ${kind} with name ${name}`);
   return found.ID;

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul acl policy …`
 
+import { list as listOf } from '@serai/api';
 import { attempting } from '../../failure.ts';
 import type { FlagSpecs } from '../../flags.ts';
 import { type ConsulCall, consulCommand, given } from '../api.ts';
 import { formatFlags, printFormatted } from '../format.ts';
-import { idFromFlags, type Policy } from './objects.ts';
+import { idFromFlags, Policy } from './objects.ts';
 import { policiesText, policyText } from './show.ts';
 
 const contentFlags = {
@@ -55,7 +56,7 @@ export const create = consulCommand({
     };
     printFormatted(
       call,
-      await attempting('Failed to create new policy', api.put<Policy>('acl/policy', { body })),
+      await attempting('Failed to create new policy', api.write(Policy, 'acl/policy', { body })),
       policyText,
     );
     return 0;
@@ -71,7 +72,7 @@ export const read = consulCommand({
     const id = await attempting('Error determining policy ID', idFromFlags(call.api, 'policy', call.flags));
     const policy = await attempting(
       `Error reading policy ${JSON.stringify(id)}`,
-      call.api.get<Policy>(`acl/policy/${id}`),
+      call.api.read(Policy, `acl/policy/${id}`),
     );
     printFormatted(call, policy, policyText);
     return 0;
@@ -86,7 +87,7 @@ export const list = consulCommand({
   run: async (call) => {
     const policies = await attempting(
       'Failed to retrieve the policy list',
-      call.api.get<Policy[] | null>('acl/policies'),
+      call.api.read(listOf(Policy), 'acl/policies'),
     );
     printFormatted(call, policies ?? [], policiesText);
     return 0;
@@ -108,7 +109,7 @@ export const update = consulCommand({
     const ID = await attempting('Error determining policy ID', idFromFlags(api, 'policy', flags));
     const before = await attempting(
       'Error when retrieving current policy',
-      api.get<Policy>(`acl/policy/${ID}`),
+      api.read(Policy, `acl/policy/${ID}`),
     );
     const keep = !flags.bool('no-merge');
     const value = <T>(flag: keyof typeof contentFlags, now: T, old: T): T =>
@@ -120,7 +121,7 @@ export const update = consulCommand({
       Datacenters: value('valid-datacenter', flags.list('valid-datacenter'), before.Datacenters ?? []),
       Rules: flags.has('rules') || !keep ? await rulesOf(call) : before.Rules,
     };
-    const policy = await attempting('Error updating policy', api.put<Policy>(`acl/policy/${ID}`, { body }));
+    const policy = await attempting('Error updating policy', api.write(Policy, `acl/policy/${ID}`, { body }));
     printFormatted(call, policy, policyText);
     return 0;
   },

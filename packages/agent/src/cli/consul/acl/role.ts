@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul acl role …`
 
+import { list as listOf } from '@serai/api';
 import { attempting } from '../../failure.ts';
 import type { FlagSpecs } from '../../flags.ts';
 import { consulCommand } from '../api.ts';
 import { formatFlags, printFormatted } from '../format.ts';
-import { grantFlags, grantsOf, idFromFlags, type Role } from './objects.ts';
+import { grantFlags, grantsOf, idFromFlags, Role } from './objects.ts';
 import { rolesText, roleText } from './show.ts';
 
 const selectorFlags = {
@@ -33,7 +34,7 @@ export const create = consulCommand({
     const body = { Name: flags.text('name'), Description: flags.text('description'), ...grants };
     printFormatted(
       call,
-      await attempting('Failed to create new role', api.put<Role>('acl/role', { body })),
+      await attempting('Failed to create new role', api.write(Role, 'acl/role', { body })),
       roleText,
     );
     return 0;
@@ -49,7 +50,7 @@ export const read = consulCommand({
     const id = await attempting('Error determining role ID', idFromFlags(call.api, 'role', call.flags));
     printFormatted(
       call,
-      await attempting('Error reading role', call.api.get<Role>(`acl/role/${id}`)),
+      await attempting('Error reading role', call.api.read(Role, `acl/role/${id}`)),
       roleText,
     );
     return 0;
@@ -64,7 +65,7 @@ export const list = consulCommand({
   run: async (call) => {
     const roles = await attempting(
       'Failed to retrieve the role list',
-      call.api.get<Role[] | null>('acl/roles'),
+      call.api.read(listOf(Role), 'acl/roles'),
     );
     printFormatted(call, roles ?? [], rolesText);
     return 0;
@@ -85,7 +86,7 @@ export const update = consulCommand({
   run: async (call) => {
     const { api, flags } = call;
     const ID = await attempting('Error determining role ID', idFromFlags(api, 'role', flags));
-    const before = await attempting('Error when retrieving current role', api.get<Role>(`acl/role/${ID}`));
+    const before = await attempting('Error when retrieving current role', api.read(Role, `acl/role/${ID}`));
     const keep = !flags.bool('no-merge');
     const { Roles: _, ...grants } = await attempting(
       'Error updating role',
@@ -99,7 +100,7 @@ export const update = consulCommand({
     };
     printFormatted(
       call,
-      await attempting('Error updating role', api.put<Role>(`acl/role/${ID}`, { body })),
+      await attempting('Error updating role', api.write(Role, `acl/role/${ID}`, { body })),
       roleText,
     );
     return 0;

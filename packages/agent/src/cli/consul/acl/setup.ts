@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `serai setup consul`: creates the ACL objects of Nomad's command, under the same names, in an external Consul.
 
+import { any, list, map, opt, type Static, str, struct } from '@serai/api';
 import { UsageError } from '#base';
 import type { SetupStep } from '#vault';
 import type { Command } from '../../command.ts';
@@ -24,12 +25,13 @@ const bindingRules = {
 };
 const lists = { 'auth-method': 'auth-methods', policy: 'policies', role: 'roles' };
 
-interface AclObject {
-  readonly ID?: string;
-  readonly Name?: string;
-  readonly Selector?: string;
-  readonly Config?: Readonly<Record<string, unknown>>;
-}
+const AclObject = struct('AclObject', {
+  ID: opt(str),
+  Name: opt(str),
+  Selector: opt(str),
+  Config: opt(map(any)),
+});
+type AclObject = Static<typeof AclObject>;
 
 const advice = `
 Add this to the consul block of servers and clients, restart them, and run your jobs again:
@@ -103,7 +105,7 @@ only with -y. Exits with 1 if -check finds something missing.`,
 };
 
 async function find(api: ConsulApi, kind: keyof typeof lists, name: string): Promise<AclObject | undefined> {
-  return (await api.get<AclObject[] | null>(`acl/${lists[kind]}`))?.find(({ Name }) => Name === name);
+  return (await api.read(list(AclObject), `acl/${lists[kind]}`))?.find(({ Name }) => Name === name);
 }
 
 async function* setupSteps(
@@ -113,10 +115,10 @@ async function* setupSteps(
   const { api } = call;
   const create = (kind: string, exists: unknown, body: object) => ({
     lacks: exists ? '' : 'missing',
-    write: () => api.put<void>(`acl/${kind}`, { body }),
+    write: () => api.put(`acl/${kind}`, { body }),
   });
   yield await methodStep(call);
-  const rules = await api.get<AclObject[] | null>('acl/binding-rules', { query: { authmethod: method } });
+  const rules = await api.read(list(AclObject), 'acl/binding-rules', { query: { authmethod: method } });
   for (const [name, rule] of Object.entries(bindingRules)) {
     // A rule that the operator has narrowed counts, since adding the broad one would undo that.
     const exists = rules?.some(({ Selector }) => Selector?.includes(rule.Selector));
@@ -143,7 +145,7 @@ async function methodStep({
   context,
 }: ConsulCall<'jwks-ca-file' | 'jwks-url'>): Promise<SetupStep> {
   const path = `acl/auth-method/${method}`;
-  const found = (await find(api, 'auth-method', method)) && (await api.get<AclObject>(path));
+  const found = (await find(api, 'auth-method', method)) && (await api.read(AclObject, path));
   const caFile = flags.text('jwks-ca-file');
   const keys = {
     ...(!found || flags.has('jwks-url') ? { JWKSURL: flags.text('jwks-url') } : {}),
@@ -163,7 +165,7 @@ async function methodStep({
   return {
     what: `auth method ${method}${Config.JWKSURL ? ` (keys from ${Config.JWKSURL})` : ''}`,
     lacks: !found ? 'missing' : differs ? 'other JWKS settings' : '',
-    write: () => api.put<void>(found ? path : 'acl/auth-method', { body: { ...base, Config } }),
+    write: () => api.put(found ? path : 'acl/auth-method', { body: { ...base, Config } }),
   };
 }
 
@@ -179,7 +181,7 @@ async function* removalSteps(api: ConsulApi, role: string): AsyncIterable<SetupS
         what: `${kind.replace('-', ' ')} ${name}`,
         lacks: 'would be deleted',
         done: 'deleted',
-        write: () => api.delete<void>(`acl/${kind}/${found.ID ?? name}`),
+        write: () => api.delete(`acl/${kind}/${found.ID ?? name}`),
       };
   }
 }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul acl token …`, `consul acl bootstrap` and `consul acl set-agent-token`
 
-import { consulAnonymousTokenId } from '@serai/api';
+import { consulAnonymousTokenId, list as listOf } from '@serai/api';
 import { attempting } from '../../failure.ts';
 import type { FlagSpec, FlagSpecs, Flags } from '../../flags.ts';
 import { formatDuration } from '../../output/format.ts';
 import { type ConsulApi, consulCommand, given } from '../api.ts';
 import { formatFlags, printFormatted } from '../format.ts';
-import { grantFlags, grantsOf, idByPrefix, roleFlags, type Token } from './objects.ts';
+import { grantFlags, grantsOf, idByPrefix, roleFlags, Token } from './objects.ts';
 import { tokensText, tokenText } from './show.ts';
 
 const description = {
@@ -54,7 +54,7 @@ export const create = consulCommand({
     };
     printFormatted(
       call,
-      await attempting('Failed to create new token', api.put<Token>('acl/token', { body })),
+      await attempting('Failed to create new token', api.write(Token, 'acl/token', { body })),
       tokenText,
     );
     return 0;
@@ -74,7 +74,7 @@ export const read = consulCommand({
     const { api, flags } = call;
     const id = flags.bool('self') ? 'self' : await tokenId(api, flags);
     const what = id === 'self' ? 'Error reading token' : `Error reading token ${JSON.stringify(id)}`;
-    printFormatted(call, await attempting(what, api.get<Token>(`acl/token/${id}`)), tokenText);
+    printFormatted(call, await attempting(what, api.read(Token, `acl/token/${id}`)), tokenText);
     return 0;
   },
 });
@@ -87,7 +87,7 @@ export const list = consulCommand({
   run: async (call) => {
     const tokens = await attempting(
       'Failed to retrieve the token list',
-      call.api.get<Token[] | null>('acl/tokens'),
+      call.api.read(listOf(Token), 'acl/tokens'),
     );
     printFormatted(call, tokens ?? [], (all, meta) =>
       tokensText(
@@ -124,7 +124,10 @@ other -merge flags to keep them.`,
   run: async (call) => {
     const { api, flags, context } = call;
     const id = await tokenId(api, flags);
-    const before = await attempting('Error when retrieving current token', api.get<Token>(`acl/token/${id}`));
+    const before = await attempting(
+      'Error when retrieving current token',
+      api.read(Token, `acl/token/${id}`),
+    );
     const kept = {
       Policies: flags.bool('merge-policies') ? (before.Policies ?? []) : [],
       Roles: flags.bool('merge-roles') ? (before.Roles ?? []) : [],
@@ -145,7 +148,7 @@ other -merge flags to keep them.`,
     };
     printFormatted(
       call,
-      await attempting('Error updating token', api.put<Token>(`acl/token/${id}`, { body })),
+      await attempting('Error updating token', api.write(Token, `acl/token/${id}`, { body })),
       tokenText,
     );
     return 0;
@@ -163,7 +166,7 @@ export const clone = consulCommand({
     const body = { Description: flags.text('description') };
     printFormatted(
       call,
-      await attempting('Error cloning token', api.put<Token>(`acl/token/${id}/clone`, { body })),
+      await attempting('Error cloning token', api.write(Token, `acl/token/${id}/clone`, { body })),
       tokenText,
     );
     return 0;
@@ -200,7 +203,7 @@ directory, and bootstrap again.`,
     const [source] = call.args;
     const text = source === undefined ? '' : await given(call.context, source === '-' ? '-' : `@${source}`);
     const body = text === '' ? undefined : { BootstrapSecret: text.trim() };
-    const token = call.api.put<Token>('acl/bootstrap', body ? { body } : {});
+    const token = call.api.write(Token, 'acl/bootstrap', body ? { body } : {});
     printFormatted(call, await attempting('Failed ACL bootstrapping', token), tokenText);
     return 0;
   },

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul info`, `consul reload`, `consul maint`, `consul monitor`, `consul event`, `consul rtt`
 
+import { float, list, map, type Static, str, struct } from '@serai/api';
 import { UsageError } from '#base';
 import { attempting } from '../../failure.ts';
 import { consulCommand } from '../api.ts';
@@ -10,12 +11,12 @@ export const info = consulCommand({
   usage: 'info',
   help: 'Prints diagnostic information about the agent.',
   run: async ({ api, print }) => {
-    type Stats = Readonly<Record<string, Readonly<Record<string, string>>>>;
-    const { Stats } = await attempting('Error querying agent', api.get<{ Stats: Stats }>('agent/self'));
-    const lines = Object.keys(Stats)
+    const Agent = struct('Agent', { Stats: map(map(str)) });
+    const { Stats } = await attempting('Error querying agent', api.read(Agent, 'agent/self'));
+    const lines = Object.keys(Stats ?? {})
       .sort()
       .flatMap((group) => {
-        const values = Object.entries(Stats[group] ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
+        const values = Object.entries(Stats?.[group] ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
         return [`${group}:`, ...values.map(([key, value]) => `\t${key} = ${value}`)];
       });
     print(lines.join('\n'));
@@ -34,13 +35,7 @@ export const reload = consulCommand({
   },
 });
 
-interface Check {
-  readonly CheckID: string;
-  readonly Node: string;
-  readonly Notes: string;
-  readonly ServiceID: string;
-  readonly ServiceName: string;
-}
+const Check = struct('Check', { CheckID: str, Node: str, Notes: str, ServiceID: str, ServiceName: str });
 const nodeMaintenance = '_node_maintenance';
 const serviceMaintenance = '_service_maintenance:';
 
@@ -69,7 +64,7 @@ export const maint = consulCommand({
       print(`${what} is now ${enable ? 'enabled' : 'disabled'}`);
       return 0;
     }
-    const checks = Object.values((await api.get<Record<string, Check> | null>('agent/checks')) ?? {});
+    const checks = Object.values((await api.read(map(Check), 'agent/checks')) ?? {});
     for (const check of checks) {
       if (check.CheckID === nodeMaintenance)
         print(`Node:\n  Name:   ${check.Node}\n  Reason: ${check.Notes}\n`);
@@ -113,7 +108,7 @@ export const event = consulCommand({
       throw new UsageError('Cannot provide tag filter without service filter.');
     if (args.length > 1) throw new UsageError('Too many command line arguments');
     const query = { node: flags.text('node'), service: flags.text('service'), tag: flags.text('tag') };
-    const fired = api.put<{ ID: string }>(`event/fire/${encodeURIComponent(name)}`, {
+    const fired = api.write(struct('Response', { ID: str }), `event/fire/${encodeURIComponent(name)}`, {
       query,
       body: args[0] ?? '',
     });
@@ -122,15 +117,12 @@ export const event = consulCommand({
   },
 });
 
-interface Coordinate {
-  readonly Vec: readonly number[];
-  readonly Adjustment: number;
-  readonly Height: number;
-}
+const Coordinate = struct('Coordinate', { Vec: list(float), Adjustment: float, Height: float });
+type Coordinate = Static<typeof Coordinate>;
 
 /** Seconds, as Serf estimates them. */
 function distance(a: Coordinate, b: Coordinate): number {
-  const plain = Math.hypot(...a.Vec.map((each, i) => each - (b.Vec[i] ?? 0))) + a.Height + b.Height;
+  const plain = Math.hypot(...(a.Vec ?? []).map((each, i) => each - (b.Vec?.[i] ?? 0))) + a.Height + b.Height;
   const adjusted = plain + a.Adjustment + b.Adjustment;
   return adjusted > 0 ? adjusted : plain;
 }
@@ -141,14 +133,12 @@ export const rtt = consulCommand({
   help: 'Estimates the round-trip time between two nodes, or between a node and the agent.',
   run: async ({ api, args, print }) => {
     if (args.length < 1 || args.length > 2) throw new UsageError('One or two node names must be specified');
-    interface NodeCoordinate {
-      readonly Node: string;
-      readonly Coord: Coordinate;
-    }
+    const NodeCoordinate = struct('NodeCoordinate', { Node: str, Coord: Coordinate });
     const self = async (): Promise<string> =>
-      (await api.get<{ Config: { NodeName: string } }>('agent/self')).Config.NodeName;
+      (await api.read(struct('Response', { Config: struct('Config', { NodeName: str }) }), 'agent/self'))
+        .Config.NodeName;
     const names = [args[0] ?? '', args[1] ?? (await self())];
-    const all = (await api.get<NodeCoordinate[] | null>('coordinate/nodes')) ?? [];
+    const all = (await api.read(list(NodeCoordinate), 'coordinate/nodes')) ?? [];
     const [a, b] = names.map((name) => {
       const found = all.find(({ Node }) => Node === name);
       if (!found) throw new Error(`Could not find a coordinate for node ${JSON.stringify(name)}`);

@@ -1,19 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul members`, `consul join`, `consul leave`, `consul force-leave`
 
+import { float, list, map, type Static, str, struct } from '@serai/api';
 import { compileRe2, UsageError } from '#base';
 import { attempting } from '../../failure.ts';
 import { consulCommand } from '../api.ts';
 import { columns } from '../format.ts';
 
-interface Member {
-  readonly Name: string;
-  readonly Addr: string;
-  readonly Port: number;
-  readonly Tags: Readonly<Record<string, string>>;
-  readonly Status: number;
-  readonly ProtocolCur: number;
-}
+const Member = struct('Member', {
+  Name: str,
+  Addr: str,
+  Port: float,
+  Tags: map(str),
+  Status: float,
+  ProtocolCur: float,
+});
+type Member = Static<typeof Member>;
 
 const states = ['none', 'alive', 'leaving', 'left', 'failed'];
 const noMembers = 2;
@@ -22,7 +24,7 @@ const address = ({ Addr, Port }: Member): string =>
   Addr.includes(':') ? `[${Addr}]:${Port}` : `${Addr}:${Port}`;
 
 function standardRow(member: Member): string[] {
-  const { Tags: tags } = member;
+  const tags = member.Tags ?? {};
   const isServer = tags['role'] === 'consul';
   return [
     member.Name,
@@ -38,7 +40,7 @@ function standardRow(member: Member): string[] {
 }
 
 const tagText = ({ Tags: tags }: Member): string =>
-  Object.entries(tags)
+  Object.entries(tags ?? {})
     .map(([key, value]) => `${key}=${key === 'segment' && value === '' ? '<all>' : value}`)
     .sort()
     .join(',');
@@ -61,7 +63,7 @@ export const members = consulCommand({
   run: async ({ api, flags, print }) => {
     const query = { segment: flags.text('segment'), wan: flags.bool('wan') ? '1' : undefined };
     const all =
-      (await attempting('Error retrieving members', api.get<Member[] | null>('agent/members', { query }))) ??
+      (await attempting('Error retrieving members', api.read(list(Member), 'agent/members', { query }))) ??
       [];
     const state = compileRe2(flags.text('status'));
     const found = all

@@ -1,28 +1,29 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul operator …` and `consul keyring`
 
+import { any, bool, float, list, map, opt, str, struct } from '@serai/api';
 import { UsageError } from '#base';
 import { attempting } from '../../failure.ts';
 import { consulCommand } from '../api.ts';
 import { columns } from '../format.ts';
 
-interface RaftServer {
-  readonly ID: string;
-  readonly Node: string;
-  readonly Address: string;
-  readonly Leader: boolean;
-  readonly Voter: boolean;
-  readonly ProtocolVersion: string;
-}
+const RaftServer = struct('RaftServer', {
+  ID: str,
+  Node: str,
+  Address: str,
+  Leader: bool,
+  Voter: bool,
+  ProtocolVersion: str,
+});
 
 /** The `serai consul operator raft list-peers` command. */
 export const listPeers = consulCommand({
   usage: 'operator raft list-peers',
   help: 'Lists the servers that hold the state.',
   run: async ({ api, print }) => {
-    const found = api.get<{ Servers: readonly RaftServer[] }>('operator/raft/configuration');
+    const found = api.read(struct('Response', { Servers: list(RaftServer) }), 'operator/raft/configuration');
     const { Servers } = await attempting('Error getting peers', found);
-    const rows = Servers.map((each) => [
+    const rows = (Servers ?? []).map((each) => [
       each.Node,
       each.ID,
       each.Address,
@@ -64,7 +65,7 @@ export const getAutopilot = consulCommand({
   run: async ({ api, print }) => {
     const found = await attempting(
       'Error querying Autopilot configuration',
-      api.get<Record<string, unknown>>('operator/autopilot/configuration'),
+      api.read(map(any), 'operator/autopilot/configuration'),
     );
     const shown = [
       'CleanupDeadServers',
@@ -80,7 +81,7 @@ export const getAutopilot = consulCommand({
       shown
         .map(
           (name) =>
-            `${name} = ${name.endsWith('Tag') ? JSON.stringify(found[name] ?? '') : (found[name] ?? false)}`,
+            `${name} = ${name.endsWith('Tag') ? JSON.stringify(found?.[name] ?? '') : (found?.[name] ?? false)}`,
         )
         .join('\n'),
     );
@@ -88,13 +89,13 @@ export const getAutopilot = consulCommand({
   },
 });
 
-interface Ring {
-  readonly WAN: boolean;
-  readonly Datacenter: string;
-  readonly Keys: Readonly<Record<string, number>>;
-  readonly PrimaryKeys?: Readonly<Record<string, number>> | null;
-  readonly NumNodes: number;
-}
+const Ring = struct('Ring', {
+  WAN: bool,
+  Datacenter: str,
+  Keys: map(float),
+  PrimaryKeys: opt(map(float)),
+  NumNodes: float,
+});
 
 const changes = [
   { flag: 'install', method: 'POST', doing: 'Installing new gossip encryption key...' },
@@ -128,7 +129,7 @@ Manages the gossip encryption keys. To rotate the key without downtime, install 
     if (!primary && !flags.bool('list'))
       throw new UsageError('specify one of -list, -install, -use or -remove');
     print(`==> Gathering installed ${primary ? 'primary ' : ''}encryption keys...`);
-    for (const ring of (await attempting('error', api.get<Ring[] | null>('operator/keyring'))) ?? []) {
+    for (const ring of (await attempting('error', api.read(list(Ring), 'operator/keyring'))) ?? []) {
       const keys = Object.entries((primary ? ring.PrimaryKeys : ring.Keys) ?? {});
       print(`\n${ring.WAN ? 'WAN' : `${ring.Datacenter} (LAN)`}:`);
       for (const [key, count] of keys) print(`  ${key} [${count}/${ring.NumNodes}]`);

@@ -11,6 +11,7 @@ export * from './docker/docker-driver.ts';
 export { adoptedContainer } from './docker/docker-handle.ts';
 export { localEndpoint, parseDockerEndpoint } from './docker/engine/endpoint.ts';
 export { EngineClient } from './docker/engine/engine-client.ts';
+export { ContainerStats } from './docker/engine/objects.ts';
 export * from './driver-factory.ts';
 export * from './driver-registry.ts';
 export { ExecDriver, execDriver } from './exec/exec-driver.ts';

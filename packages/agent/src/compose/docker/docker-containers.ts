@@ -1,31 +1,27 @@
 // SPDX-License-Identifier: MPL-2.0
 // Describes the entries of Docker's container list in the terms of Compose. Pure.
 
+import { any, bool, float, list, map, opt, ptr, type Static, str, struct } from '@serai/api';
 import type { AnonymousVolume } from '../convert/service-context.ts';
 
 /** The label that names the Compose project of a container or volume. */
 export const composeProjectLabel = 'com.docker.compose.project';
 
 /** The fields of Docker's container list that are used here. */
-export interface ListedContainer {
-  readonly Id: string;
-  readonly ImageID?: string;
-  readonly Names?: readonly string[] | null;
-  readonly State: string;
-  readonly Labels: Readonly<Record<string, string>> | null;
-  readonly Ports?: readonly { readonly IP?: string; readonly PublicPort?: number }[] | null;
-  readonly HostConfig?: { readonly NetworkMode?: string };
-  readonly NetworkSettings?: { readonly Networks?: Readonly<Record<string, unknown>> | null } | null;
-  readonly Mounts:
-    | readonly {
-        readonly Type: string;
-        readonly Name?: string;
-        readonly Source?: string;
-        readonly Destination: string;
-        readonly RW?: boolean;
-      }[]
-    | null;
-}
+export const ListedContainer = struct('ListedContainer', {
+  Id: str,
+  ImageID: opt(str),
+  Names: opt(list(str)),
+  State: str,
+  Labels: map(str),
+  Ports: opt(list(struct('Ports', { IP: opt(str), PublicPort: opt(float) }))),
+  HostConfig: opt(struct('HostConfig', { NetworkMode: opt(str) })),
+  NetworkSettings: opt(ptr(struct('NetworkSettings', { Networks: opt(map(any)) }))),
+  Mounts: list(
+    struct('Mounts', { Type: str, Name: opt(str), Source: opt(str), Destination: str, RW: opt(bool) }),
+  ),
+});
+export type ListedContainer = Static<typeof ListedContainer>;
 
 /** A container that Docker Compose has created for a service. */
 export interface ComposeContainer {

@@ -16,7 +16,7 @@ async function projectOf(t: TestContext, answers: Readonly<Record<string, unknow
     (method: string, path: string, { body }: { body?: unknown }) => {
       if (method !== 'GET') writes.push([path, body]);
       const answer = answers[path] ?? {};
-      return answer instanceof Error ? Promise.reject(answer) : Promise.resolve(answer);
+      return answer instanceof Error ? Promise.reject(answer) : Promise.resolve(JSON.stringify(answer));
     },
   );
   const project = await LocalComposeProject.find('shop', { env: {}, clock: systemClock });

@@ -2,14 +2,22 @@
 // The containers and volumes that Docker Compose has created for a project on this machine.
 
 import { buffer } from 'node:stream/consumers';
+import { float, list, map, opt, ptr, type Static, str, struct } from '@serai/api';
 import { AppError, type Clock, readForeignTar } from '#base';
-import { allocIdLabel, containerMemoryOf, EngineClient, localEndpoint, parseDockerEndpoint } from '#drivers';
+import {
+  allocIdLabel,
+  ContainerStats,
+  containerMemoryOf,
+  EngineClient,
+  localEndpoint,
+  parseDockerEndpoint,
+} from '#drivers';
 import type { ProcessSettings } from '../convert/service-context.ts';
 import {
   type ComposeContainer,
   composeContainerOf,
   composeProjectLabel,
-  type ListedContainer,
+  ListedContainer,
   type NetworkNeighbors,
   networkNeighborsOf,
 } from './docker-containers.ts';
@@ -23,23 +31,30 @@ export interface ContainerSettings {
   readonly imageProcess: ProcessSettings;
 }
 
-interface RestartPolicy {
-  readonly Name: string;
-  readonly MaximumRetryCount?: number;
-}
+const RestartPolicy = struct('RestartPolicy', { Name: str, MaximumRetryCount: opt(float) });
+type RestartPolicy = Static<typeof RestartPolicy>;
 
 /** The fields of an inspected container or image that are used here. */
-interface Inspected {
-  readonly Id: string;
-  readonly State?: { readonly ExitCode?: number };
-  readonly HostConfig?: { readonly RestartPolicy?: RestartPolicy };
-  readonly Config?: {
-    readonly Env?: readonly string[] | null;
-    readonly Entrypoint?: readonly string[] | null;
-    readonly Cmd?: readonly string[] | null;
-    readonly User?: string;
-  } | null;
-}
+const Inspected = struct('Inspected', {
+  Id: str,
+  State: opt(struct('State', { ExitCode: opt(float) })),
+  HostConfig: opt(struct('HostConfig', { RestartPolicy: opt(RestartPolicy) })),
+  Config: opt(
+    ptr(
+      struct('Config', {
+        Env: opt(list(str)),
+        Entrypoint: opt(list(str)),
+        Cmd: opt(list(str)),
+        User: opt(str),
+      }),
+    ),
+  ),
+});
+type Inspected = Static<typeof Inspected>;
+const VolumeList = struct('VolumeList', {
+  Volumes: list(struct('Volumes', { Name: str, Labels: map(str) })),
+});
+const Change = struct('Change', { Path: str, Kind: float });
 
 /** Timeout in milliseconds for Docker to list a container's changed files. After it, `-migrate` refuses a running one. */
 const listChangesTimeoutMs = 300_000;
@@ -84,13 +99,11 @@ export class LocalComposeProject {
     const filters = JSON.stringify({
       label: [`${composeProjectLabel}=${project}`, 'com.docker.compose.oneoff=False'],
     });
-    const listed = await engine.call<readonly ListedContainer[]>('GET', '/containers/json', {
+    const listed = await engine.list(ListedContainer, '/containers/json', {
       what: 'listing the containers of the Compose project',
       query: { all: true, filters },
     });
-    const { Volumes } = await engine.call<{
-      readonly Volumes: readonly (Pick<ListedContainer, 'Labels'> & { readonly Name: string })[] | null;
-    }>('GET', '/volumes', { what: 'listing volumes' });
+    const { Volumes } = await engine.read(VolumeList, 'GET', '/volumes', { what: 'listing volumes' });
     return new LocalComposeProject(engine, {
       containers: listed.map(composeContainerOf),
       ownVolumes: (Volumes ?? [])
@@ -104,7 +117,7 @@ export class LocalComposeProject {
   /** Returns the short IDs of running containers outside the project that mount its named volumes. */
   async otherUsersOfVolumes(): Promise<string[]> {
     if (this.ownVolumes.length === 0) return [];
-    const listed = await this.#engine.call<readonly ListedContainer[]>('GET', '/containers/json', {
+    const listed = await this.#engine.list(ListedContainer, '/containers/json', {
       what: 'listing the users of volumes',
       query: { filters: JSON.stringify({ volume: this.ownVolumes }) },
     });
@@ -116,12 +129,15 @@ export class LocalComposeProject {
   /** Returns the running containers outside the project that share a network with its services. */
   async networkNeighbors(): Promise<NetworkNeighbors[]> {
     const what = 'listing the containers on the networks of the Compose project';
-    return networkNeighborsOf(this.containers, await this.#engine.call('GET', '/containers/json', { what }));
+    return networkNeighborsOf(
+      this.containers,
+      await this.#engine.list(ListedContainer, '/containers/json', { what }),
+    );
   }
 
   /** Returns the running containers of all other Compose projects. */
   async otherProjects(): Promise<ComposeContainer[]> {
-    const listed = await this.#engine.call<readonly ListedContainer[]>('GET', '/containers/json', {
+    const listed = await this.#engine.list(ListedContainer, '/containers/json', {
       what: 'listing the containers of other Compose projects',
       query: { filters: JSON.stringify({ label: [composeProjectLabel] }) },
     });
@@ -135,7 +151,7 @@ export class LocalComposeProject {
 
   /** Returns the running containers of jobs. Their `project` is the allocation's ID, and their `service` the task's name. */
   async jobContainers(): Promise<ComposeContainer[]> {
-    const listed = await this.#engine.call<readonly ListedContainer[]>('GET', '/containers/json', {
+    const listed = await this.#engine.list(ListedContainer, '/containers/json', {
       what: 'listing the containers of jobs',
       query: { filters: JSON.stringify({ label: [allocIdLabel] }) },
     });
@@ -149,7 +165,7 @@ export class LocalComposeProject {
   /** Returns an image's ID, or undefined if the daemon can't inspect it. */
   async imageId(image: string): Promise<string | undefined> {
     const inspected = await this.#engine
-      .call<Inspected>('GET', `/images/${encodeURIComponent(image)}/json`, {
+      .read(Inspected, 'GET', `/images/${encodeURIComponent(image)}/json`, {
         what: `inspecting the image ${image}`,
       })
       .catch(() => undefined);
@@ -159,7 +175,7 @@ export class LocalComposeProject {
   /** Returns what a container was started with. */
   async settingsOf({ id, imageId, service }: ComposeContainer): Promise<ContainerSettings> {
     const inspect = (path: string): Promise<Inspected> =>
-      this.#engine.call<Inspected>('GET', `${path}/json`, { what: `inspecting the container of ${service}` });
+      this.#engine.read(Inspected, 'GET', `${path}/json`, { what: `inspecting the container of ${service}` });
     const container = await inspect(`/containers/${id}`);
     // If the image was removed, any setting may have come from it.
     const image = await inspect(`/images/${imageId}`).catch(() => container);
@@ -203,14 +219,10 @@ export class LocalComposeProject {
   /** Returns the bytes of memory that a running container uses besides its file cache, or undefined if the daemon can't tell. */
   async memoryOf({ id, service }: ComposeContainer): Promise<number | undefined> {
     const stats = await this.#engine
-      .call<{ readonly memory_stats?: Parameters<typeof containerMemoryOf>[0] }>(
-        'GET',
-        `/containers/${id}/stats`,
-        {
-          what: `reading the memory usage of ${service}`,
-          query: { stream: false, 'one-shot': true },
-        },
-      )
+      .read(ContainerStats, 'GET', `/containers/${id}/stats`, {
+        what: `reading the memory usage of ${service}`,
+        query: { stream: false, 'one-shot': true },
+      })
       .catch(() => undefined);
     return containerMemoryOf(stats?.memory_stats)?.RSS;
   }
@@ -218,13 +230,11 @@ export class LocalComposeProject {
   /** Returns the paths added to or changed in a container's writable layer. */
   async writtenPaths({ id, service }: ComposeContainer): Promise<string[]> {
     const deleted = 2;
-    const changes = await this.#engine.call<
-      readonly { readonly Path: string; readonly Kind: number }[] | null
-    >('GET', `/containers/${id}/changes`, {
+    const changes = await this.#engine.list(Change, `/containers/${id}/changes`, {
       what: `listing the changed files of ${service}`,
       responseTimeoutMs: listChangesTimeoutMs,
     });
-    return (changes ?? []).filter(({ Kind }) => Kind !== deleted).map(({ Path }) => Path);
+    return changes.filter(({ Kind }) => Kind !== deleted).map(({ Path }) => Path);
   }
 
   /**
@@ -235,7 +245,7 @@ export class LocalComposeProject {
     const changed = [];
     for (const container of this.containers) {
       const { id, service } = container;
-      const { HostConfig, State } = await this.#engine.call<Inspected>('GET', `/containers/${id}/json`, {
+      const { HostConfig, State } = await this.#engine.read(Inspected, 'GET', `/containers/${id}/json`, {
         what: `reading the restart policy of the container of ${service}`,
       });
       const before = HostConfig?.RestartPolicy;

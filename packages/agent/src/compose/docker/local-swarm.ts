@@ -1,42 +1,45 @@
 // SPDX-License-Identifier: MPL-2.0
 // The containers of the Swarm stacks on this machine.
 
+import { bool, float, list, map, opt, type Static, str, struct } from '@serai/api';
 import { AppError } from '#base';
 import type { EngineClient } from '#drivers';
-import { type ComposeContainer, composeContainerOf, type ListedContainer } from './docker-containers.ts';
+import { type ComposeContainer, composeContainerOf, ListedContainer } from './docker-containers.ts';
 
 /** The fields of Docker's list of Swarm services that are used here. */
-interface ListedService {
-  readonly ID: string;
-  readonly Spec: {
-    readonly Name: string;
-    readonly Labels?: Readonly<Record<string, string>>;
-    readonly Mode?: { readonly Replicated?: { readonly Replicas?: number } };
-    readonly TaskTemplate?: {
-      readonly ContainerSpec?: {
-        readonly Mounts?: readonly {
-          readonly Type: string;
-          readonly Source?: string;
-          readonly Target: string;
-          readonly ReadOnly?: boolean;
-        }[];
-      };
-    };
-  };
-}
+const ListedService = struct('ListedService', {
+  ID: str,
+  Spec: struct('Spec', {
+    Name: str,
+    Labels: opt(map(str)),
+    Mode: opt(struct('Mode', { Replicated: opt(struct('Replicated', { Replicas: opt(float) })) })),
+    TaskTemplate: opt(
+      struct('TaskTemplate', {
+        ContainerSpec: opt(
+          struct('ContainerSpec', {
+            Mounts: opt(
+              list(struct('Mounts', { Type: str, Source: opt(str), Target: str, ReadOnly: opt(bool) })),
+            ),
+          }),
+        ),
+      }),
+    ),
+  }),
+});
+type ListedService = Static<typeof ListedService>;
 
 /** The label with the name of the Swarm stack that a container, service or volume belongs to. */
 export const stackLabel = 'com.docker.stack.namespace';
 
 /** Returns the containers that Swarm stacks run or are about to run. Their `project` is the name of the stack. */
 export async function swarmContainers(engine: EngineClient): Promise<ComposeContainer[]> {
-  const listed = await engine.call<readonly ListedContainer[]>('GET', '/containers/json', {
+  const listed = await engine.list(ListedContainer, '/containers/json', {
     what: 'listing the containers of Swarm stacks',
     query: { all: true, filters: JSON.stringify({ label: [stackLabel] }) },
   });
   // A service has no running container between two tasks. Only a manager can list services.
   const services = await engine
-    .call<readonly ListedService[]>('GET', '/services', {
+    .list(ListedService, '/services', {
       what: 'listing the services of Swarm stacks',
       query: { filters: JSON.stringify({ label: [stackLabel] }) },
     })

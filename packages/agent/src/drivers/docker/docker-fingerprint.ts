@@ -8,7 +8,7 @@ import { safeLogDrivers } from '#model';
 import type { DriverFingerprint } from '../contract.ts';
 import type { DockerPluginConfig } from './config/plugin-config.ts';
 import type { EngineClient } from './engine/engine-client.ts';
-import type { NetworkInspect, SystemInfo } from './engine/objects.ts';
+import { NetworkInspect, SystemInfo } from './engine/objects.ts';
 
 /** Reports the Docker daemon's health and node attributes. */
 export class DockerFingerprint {
@@ -29,8 +29,8 @@ export class DockerFingerprint {
       const { version, isPodman } = await this.#engine.info();
       const call = { what: 'reading Docker system information', signal };
       const [system, bridge] = await Promise.all([
-        this.#engine.call<SystemInfo>('GET', '/info', call),
-        this.#engine.call<NetworkInspect>('GET', '/networks/bridge', call).catch(() => undefined),
+        this.#engine.read(SystemInfo, 'GET', '/info', call),
+        this.#engine.read(NetworkInspect, 'GET', '/networks/bridge', call).catch(() => undefined),
       ]);
       this.#wasThere = true;
       const runtimes = Object.keys(system.Runtimes ?? {}).sort();

@@ -2,6 +2,7 @@
 // One Podman API service of a client, rootful or rootless, with the Docker driver that runs its containers.
 
 import { statSync } from 'node:fs';
+import { bool, list, opt, str, struct } from '@serai/api';
 import { AppError } from '#base';
 import type { TaskStart } from '../contract.ts';
 import type { BindMount } from '../docker/container/mounts.ts';
@@ -23,13 +24,15 @@ export interface PodmanHost {
 }
 
 /** Podman's response to `GET /libpod/info`. */
-interface InfoResponse {
-  readonly host?: {
-    readonly cgroupVersion?: string;
-    readonly cgroupControllers?: readonly string[] | null;
-    readonly security?: { readonly rootless?: boolean };
-  };
-}
+const InfoResponse = struct('InfoResponse', {
+  host: opt(
+    struct('Host', {
+      cgroupVersion: opt(str),
+      cgroupControllers: opt(list(str)),
+      security: opt(struct('Security', { rootless: opt(bool) })),
+    }),
+  ),
+});
 
 /** The Podman API service behind one socket. */
 export class PodmanService {
@@ -114,7 +117,7 @@ export class PodmanService {
 
   async #describe(version: string): Promise<PodmanHost> {
     const call = { what: 'reading Podman system information' };
-    const { host } = await this.#engine.call<InfoResponse>('GET', '/libpod/info', call);
+    const { host } = await this.#engine.read(InfoResponse, 'GET', '/libpod/info', call);
     const isRootless = host?.security?.rootless === true;
     const cgroupVersion = host?.cgroupVersion ?? '';
     const isDelegated = ['cpu', 'memory', 'pids'].every((name) => host?.cgroupControllers?.includes(name));

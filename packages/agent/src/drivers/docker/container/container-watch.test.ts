@@ -10,7 +10,7 @@ test('a container is inspected again if Podman fails while it removes the contai
   const delays: number[] = [];
   const engine = {
     info: () => new Promise(() => {}),
-    call: async () => {
+    read: async () => {
       throw responseError('inspecting', { status: statuses.shift() ?? 404, body: 'no such container' });
     },
   };

@@ -2,11 +2,12 @@
 // Reports when containers exit, using one event stream for all of them. Whenever the stream reconnects, each container
 // is inspected once, so no exit is missed.
 
+import { decode } from '@serai/api';
 import { AppError, backoffMs, type Clock, type Logger } from '#base';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
 import { jsonLines } from '../engine/frames.ts';
-import type { ContainerEvent, ContainerInspect } from '../engine/objects.ts';
+import { ContainerEvent, ContainerInspect } from '../engine/objects.ts';
 
 /** Interval in milliseconds at which containers are polled while there is no event stream. */
 const pollIntervalMs = 500;
@@ -87,7 +88,7 @@ export class ContainerWatcher {
     if (!watched) return;
     try {
       const path = `/containers/${containerId}/json`;
-      const { State } = await this.#engine.call<ContainerInspect>('GET', path, {
+      const { State } = await this.#engine.read(ContainerInspect, 'GET', path, {
         what: 'inspecting the container',
       });
       watched.failures = 0;
@@ -185,7 +186,7 @@ export class ContainerWatcher {
       looks?.cancel();
       this.#connected.resolve();
       this.#inspectAll();
-      for await (const event of jsonLines(stream)) this.#take(event as ContainerEvent);
+      for await (const event of jsonLines(stream)) this.#take(decode(ContainerEvent, event));
     } finally {
       looks?.cancel();
     }

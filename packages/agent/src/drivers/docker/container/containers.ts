@@ -2,6 +2,7 @@
 // Creates, inspects and removes containers.
 
 import { existsSync } from 'node:fs';
+import { list, opt, str, struct } from '@serai/api';
 import { AppError, type Clock, type Logger } from '#base';
 import type { DockerTaskConfig } from '#model';
 import { defaultCgroupParent, hasTaskUnit } from '#supervisor';
@@ -9,7 +10,7 @@ import type { StartContext, TaskStart } from '../../contract.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
-import type { ContainerInspect, SystemInfo } from '../engine/objects.ts';
+import { ContainerInspect, SystemInfo } from '../engine/objects.ts';
 import type { UsedImage } from '../image/image-store.ts';
 import { containerCreateRequest } from './create-request.ts';
 import { withExtraHosts } from './hosts-file.ts';
@@ -31,10 +32,7 @@ interface CreateOptions {
   readonly report?: StartContext['report'];
 }
 
-interface ContainerCreated {
-  readonly Id: string;
-  readonly Warnings?: readonly string[] | null;
-}
+const ContainerCreated = struct('ContainerCreated', { Id: str, Warnings: opt(list(str)) });
 
 /** Whether a warning of the daemon says that the kernel can't enforce one of a container's limits. */
 const isLostLimit = (warning: string): boolean =>
@@ -124,7 +122,7 @@ export class Containers {
   /** Whether the engine confines containers with SELinux. It is asked only on a host that has SELinux. */
   protected async hasSelinux(): Promise<boolean> {
     if (!existsSync('/sys/fs/selinux/enforce')) return false;
-    const info = await this.#engine.call<SystemInfo>('GET', '/info', { what: 'reading system information' });
+    const info = await this.#engine.read(SystemInfo, 'GET', '/info', { what: 'reading system information' });
     return info.SecurityOptions?.includes('name=selinux') === true;
   }
 
@@ -135,7 +133,7 @@ export class Containers {
   protected async cgroupParent(): Promise<string | undefined> {
     if (this.#engine.endpoint.at.kind !== 'socket' || !hasTaskUnit()) return undefined;
     const call = { what: 'reading Docker system information' };
-    const { CgroupDriver, SecurityOptions } = await this.#engine.call<SystemInfo>('GET', '/info', call);
+    const { CgroupDriver, SecurityOptions } = await this.#engine.read(SystemInfo, 'GET', '/info', call);
     if (SecurityOptions?.includes('name=rootless')) return undefined;
     return CgroupDriver === 'systemd' ? defaultCgroupParent : `/${defaultCgroupParent}`;
   }
@@ -177,7 +175,7 @@ export class Containers {
   ): Promise<string> {
     for (let conflicts = 0; ; conflicts++) {
       try {
-        const created = await this.#engine.call<ContainerCreated>('POST', route, {
+        const created = await this.#engine.read(ContainerCreated, 'POST', route, {
           what: 'creating the container',
           query: { name },
           body,
@@ -206,7 +204,7 @@ export class Containers {
 
   async inspect(containerId: string): Promise<ContainerInspect> {
     const what = 'inspecting the task container';
-    return await this.#engine.call<ContainerInspect>('GET', `/containers/${containerId}/json`, { what });
+    return await this.#engine.read(ContainerInspect, 'GET', `/containers/${containerId}/json`, { what });
   }
 
   /** Kills and removes a container. Succeeds if it is already gone. */

@@ -5,7 +5,7 @@ import { readdir, readlink, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { DiskFootprint } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
-import type { ContainerInspect, SystemInfo } from '../engine/objects.ts';
+import { ContainerInspect, SystemInfo } from '../engine/objects.ts';
 
 /**
  * Timeout in milliseconds for the Docker daemon to measure a container's writable layer. After it, the request fails.
@@ -14,14 +14,14 @@ const layerSizeTimeoutMs = 20_000;
 
 /** Returns a container's processes, and its writable layer and log if the daemon's data is on the file system `device`. */
 export async function containerFootprint(
-  engine: Pick<EngineClient, 'call'>,
+  engine: Pick<EngineClient, 'read'>,
   containerId: string,
   device: number,
 ): Promise<DiskFootprint> {
   const call = { what: 'measuring the container', responseTimeoutMs: layerSizeTimeoutMs };
   const path = `/containers/${containerId}/json`;
-  const { DockerRootDir: root } = await engine.call<SystemInfo>('GET', '/info', call);
-  const { State, GraphDriver, LogPath = '' } = await engine.call<ContainerInspect>('GET', path, call);
+  const { DockerRootDir: root } = await engine.read(SystemInfo, 'GET', '/info', call);
+  const { State, GraphDriver, LogPath = '' } = await engine.read(ContainerInspect, 'GET', path, call);
   const pids = await processesBeside(State.Pid);
   if (!root || (await stat(root)).dev !== device) return { pids, directories: [], devices: [], bytes: 0 };
   const layer = GraphDriver?.Data?.UpperDir;
@@ -29,7 +29,7 @@ export async function containerFootprint(
   // Only the daemon can measure the layers of other storage drivers.
   const sized = layer
     ? undefined
-    : await engine.call<ContainerInspect>('GET', path, { ...call, query: { size: 1 } });
+    : await engine.read(ContainerInspect, 'GET', path, { ...call, query: { size: 1 } });
   const own = pids.length > 0 ? await stat(`/proc/${State.Pid}/root`).catch(() => undefined) : undefined;
   return {
     pids,

@@ -5,13 +5,14 @@
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { PassThrough, Writable } from 'node:stream';
+import { bool, float, ptr, type Static, str, struct } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import { processesOfSession } from '#supervisor';
 import type { ExecSession, ExitResult, TaskExec, TerminalSize } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
 import { FrameReader } from '../engine/frames.ts';
-import type { ContainerInspect } from '../engine/objects.ts';
+import { ContainerInspect } from '../engine/objects.ts';
 
 /** Interval in milliseconds between polls of an exec process. */
 const pollIntervalMs = 10;
@@ -23,11 +24,9 @@ const maxPolls = 500;
 const killedCode = 137;
 const notStartedCode = 126;
 
-interface ExecInspect {
-  readonly Running: boolean;
-  readonly ExitCode: number | null;
-  readonly Pid: number;
-}
+const ExecCreated = struct('ExecCreated', { Id: str });
+const ExecInspect = struct('ExecInspect', { Running: bool, ExitCode: ptr(float), Pid: float });
+type ExecInspect = Static<typeof ExecInspect>;
 
 interface ExecDependencies {
   readonly engine: EngineClient;
@@ -43,7 +42,7 @@ export async function openExec(
   const { engine } = deps;
   const tty = request.terminal !== undefined;
   const what = `running ${JSON.stringify(request.command[0])}`;
-  const { Id } = await engine.call<{ Id: string }>('POST', `/containers/${containerId}/exec`, {
+  const { Id } = await engine.read(ExecCreated, 'POST', `/containers/${containerId}/exec`, {
     what,
     body: {
       AttachStdin: true,
@@ -194,7 +193,8 @@ class ExecProcess implements ExecSession {
   /** Whether the container exited while the command was starting, which looks like a failed start. */
   async #wasCut(exitCode: number): Promise<boolean> {
     if (exitCode !== notStartedCode) return false;
-    const container = await this.#deps.engine.call<ContainerInspect>(
+    const container = await this.#deps.engine.read(
+      ContainerInspect,
       'GET',
       `/containers/${this.#of.containerId}/json`,
       { what: 'inspecting the container' },
@@ -203,7 +203,7 @@ class ExecProcess implements ExecSession {
   }
 
   async #inspect(): Promise<ExecInspect> {
-    return await this.#deps.engine.call<ExecInspect>('GET', `/exec/${this.#of.id}/json`, {
+    return await this.#deps.engine.read(ExecInspect, 'GET', `/exec/${this.#of.id}/json`, {
       what: 'inspecting the exec process',
       // A command that is killed when the agent stops must still be found.
       survivesClose: true,

@@ -3,6 +3,7 @@
 
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { any, map, opt, type Static, str, struct } from '@serai/api';
 import { AppError } from '#base';
 import { containerFreezers } from '#supervisor';
 import type { NamedVolumes } from '../../contract.ts';
@@ -10,11 +11,8 @@ import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
 import type { ContainerInspect } from '../engine/objects.ts';
 
-interface VolumeInspect {
-  readonly Driver: string;
-  readonly Mountpoint: string;
-  readonly Options?: Readonly<Record<string, string>> | null;
-}
+const VolumeInspect = struct('VolumeInspect', { Driver: str, Mountpoint: str, Options: opt(map(str)) });
+type VolumeInspect = Static<typeof VolumeInspect>;
 
 /** Returns the named volumes of a Docker daemon. */
 export function dockerVolumes(engine: EngineClient): NamedVolumes {
@@ -31,7 +29,7 @@ export function dockerVolumes(engine: EngineClient): NamedVolumes {
     find: async (name) => {
       try {
         const what = 'inspecting a volume';
-        return directoryOf(name, await engine.call<VolumeInspect>('GET', pathOf(name), { what }));
+        return directoryOf(name, await engine.read(VolumeInspect, 'GET', pathOf(name), { what }));
       } catch (error) {
         if (hasErrorCode(error, 'not-found')) return undefined;
         throw error;
@@ -39,11 +37,11 @@ export function dockerVolumes(engine: EngineClient): NamedVolumes {
     },
     create: async (name) => {
       const request = { what: 'creating a volume', body: { Name: name } };
-      return directoryOf(name, await engine.call<VolumeInspect>('POST', '/volumes/create', request));
+      return directoryOf(name, await engine.read(VolumeInspect, 'POST', '/volumes/create', request));
     },
     isMounted: async (name) => {
       const request = { what: 'listing containers', query: { filters: JSON.stringify({ volume: [name] }) } };
-      return (await engine.call<readonly unknown[]>('GET', '/containers/json', request)).length > 0;
+      return (await engine.list(any, '/containers/json', request)).length > 0;
     },
     remove: async (name) => {
       await engine.call('DELETE', pathOf(name), { what: 'removing a volume' }).catch((error: unknown) => {

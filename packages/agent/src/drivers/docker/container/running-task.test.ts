@@ -12,6 +12,7 @@ test('both signals of a stop are delivered once the daemon is reachable again', 
   const exit = Promise.withResolvers<object>();
   const signals: string[] = [];
   let failures = 3;
+  const read = (_schema: unknown, ...request: Parameters<typeof call>) => call(...request);
   const call = async (method: string, _path: string, { query }: { query: { signal: string } }) => {
     if (failures-- > 0) throw new AppError('unavailable', 'down', { context: { daemonUnreachable: true } });
     if (method === 'GET') return { Config: { StopSignal: 'SIGINT' } };
@@ -21,7 +22,7 @@ test('both signals of a stop are delivered once the daemon is reachable again', 
     return undefined;
   };
   const watch = { add: () => exit.promise, hold: (held: unknown) => held, inspect() {}, noteKill() {} };
-  const deps = { clock, engine: { call }, watch } as unknown as DockerTaskDependencies;
+  const deps = { clock, engine: { call, read }, watch } as unknown as DockerTaskDependencies;
   const task = new DockerTask({ containerId: 'c', collectsLogs: false } as DockerTaskOptions, deps);
   await task.attach();
   const stopped = task.stop({ signal: '', timeoutMs: 5000 });
@@ -33,9 +34,9 @@ test('both signals of a stop are delivered once the daemon is reachable again', 
 test("a recovered container's samples omit the CPU time from before the recovery", async () => {
   const clock = new VirtualClock();
   let usedMs = 3_600_000;
-  const call = async () => ({ cpu_stats: { cpu_usage: { total_usage: usedMs * 1e6 } } });
+  const read = async () => ({ cpu_stats: { cpu_usage: { total_usage: usedMs * 1e6 } } });
   const watch = { add: () => new Promise(() => {}), inspect() {} };
-  const deps = { clock, engine: { call }, watch, coreMhz: 2_000 } as unknown as DockerTaskDependencies;
+  const deps = { clock, engine: { read }, watch, coreMhz: 2_000 } as unknown as DockerTaskDependencies;
   const task = new DockerTask({ containerId: 'c', collectsLogs: false } as DockerTaskOptions, deps);
   await task.attach();
   const percentAfterOneSecond = async (): Promise<number | undefined> => {

@@ -6,7 +6,7 @@ import { AppError, type Clock, type Logger } from '#base';
 import type { ExitResult, TaskStart } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
-import type { ContainerInspect, ContainerStats } from '../engine/objects.ts';
+import { ContainerInspect, ContainerStats } from '../engine/objects.ts';
 import type { UsedImage } from '../image/image-store.ts';
 import { LogCollector } from '../logs/log-collector.ts';
 import type { ContainerWatcher } from './container-watch.ts';
@@ -144,7 +144,7 @@ export class DockerTask {
     const { engine, clock, coreMhz } = this.#deps;
     const stats = this.#hasEnded
       ? {}
-      : await engine.call<ContainerStats>('GET', `/containers/${this.containerId}/stats`, {
+      : await engine.read(ContainerStats, 'GET', `/containers/${this.containerId}/stats`, {
           what: 'measuring the container',
           query: { stream: false, 'one-shot': true },
         });
@@ -219,7 +219,7 @@ export class DockerTask {
   async #stopSignal(): Promise<string> {
     const path = `/containers/${this.containerId}/json`;
     const found = await this.#deps.engine
-      .call<ContainerInspect>('GET', path, { what: 'inspecting the container' })
+      .read(ContainerInspect, 'GET', path, { what: 'inspecting the container' })
       .catch((error: unknown) => {
         if (isUnreachable(error)) throw error;
         return undefined;

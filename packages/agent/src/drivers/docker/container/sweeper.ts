@@ -6,7 +6,7 @@ import { AppError, type Clock, type Logger } from '#base';
 import type { IsRecorded } from '../../contract.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
-import type { ContainerSummary } from '../engine/objects.ts';
+import { ContainerSummary } from '../engine/objects.ts';
 import type { Containers } from './containers.ts';
 import { allocIdLabel, nodeIdLabel, taskIdLabel } from './labels.ts';
 
@@ -81,7 +81,7 @@ export class ContainerSweeper {
     let tasks = 0;
     try {
       const filters = JSON.stringify({ label: [`${nodeIdLabel}=${await nodeId()}`] });
-      const all = await engine.call<readonly ContainerSummary[]>('GET', '/containers/json', {
+      const all = await engine.list(ContainerSummary, '/containers/json', {
         what: 'listing the containers of this node',
         query: { all: true, filters },
       });

@@ -3,7 +3,7 @@
 // to load.
 
 import type { Readable } from 'node:stream';
-import { decode, list, ptr, str, struct } from '@serai/api';
+import { decode, list, ptr, type Schema, str, struct } from '@serai/api';
 import {
   AppError,
   type Clock,
@@ -106,11 +106,19 @@ export class EngineClient {
     this.#pool.close();
   }
 
-  /** Sends a request and returns the JSON response, or undefined if it is empty. @throws AppError */
-  async call<T>(method: 'GET' | 'POST' | 'DELETE', path: string, call: EngineRequest): Promise<T> {
-    const response = await this.#send(method, path, call);
-    const text = await readAll(response, call.what, this.endpoint);
-    return (text.trim() === '' ? undefined : JSON.parse(text)) as T;
+  /** Sends a request and returns the text of the response. @throws AppError */
+  async call(method: 'GET' | 'POST' | 'DELETE', path: string, call: EngineRequest): Promise<string> {
+    return await readAll(await this.#send(method, path, call), call.what, this.endpoint);
+  }
+
+  /** Sends a request and decodes the JSON response. @throws AppError, DecodeError */
+  async read<T>(schema: Schema<T>, method: 'GET' | 'POST', path: string, call: EngineRequest): Promise<T> {
+    return decode(schema, JSON.parse(await this.call(method, path, call)));
+  }
+
+  /** Gets a JSON list, which the daemon may send as null if it is empty. */
+  async list<T>(of: Schema<T>, path: string, call: EngineRequest): Promise<readonly T[]> {
+    return decode(list(of), JSON.parse((await this.call('GET', path, call)).trim() || 'null')) ?? [];
   }
 
   /** Opens a streaming response. The caller must read or destroy it. */

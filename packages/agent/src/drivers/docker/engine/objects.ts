@@ -1,115 +1,119 @@
 // SPDX-License-Identifier: MPL-2.0
 // The parts of Docker Engine API responses that the driver reads.
 
-import type { TaskHealthcheck } from '@serai/api';
+import { any, bool, float, list, map, opt, ptr, type Static, str, struct } from '@serai/api';
 
 /** The `State` in Docker's response to inspecting a container: whether it runs, its PID and how it exited. */
-export interface ContainerState {
-  readonly Status: string;
-  readonly Running: boolean;
-  readonly OOMKilled: boolean;
-  readonly Pid: number;
-  readonly ExitCode: number;
-  readonly Error: string;
-  readonly Health?: {
-    readonly Status: string;
-    readonly Log?: readonly { readonly Output: string }[] | null;
-  } | null;
-}
-
-/** Docker's response to `GET /containers/{id}/json`. */
-export interface ContainerInspect {
-  readonly Id: string;
-  readonly Name: string;
-  readonly Image: string;
-  readonly State: ContainerState;
-  /** bytes in the writable layer; only with the query parameter `size` */
-  readonly SizeRw?: number;
-  /** `UpperDir` is the writable layer of the overlay storage drivers. */
-  readonly GraphDriver?: { readonly Data?: { readonly UpperDir?: string } | null } | null;
-  readonly LogPath?: string;
-  readonly Config: {
-    readonly Labels: Readonly<Record<string, string>> | null;
-    readonly StopSignal?: string;
-    readonly Tty: boolean;
-  };
-  readonly NetworkSettings?: {
-    /** the path of its network namespace */
-    readonly SandboxKey?: string;
-    readonly Networks?: Readonly<Record<string, ContainerAddress>> | null;
-  } | null;
-}
+export const ContainerState = struct('ContainerState', {
+  Status: str,
+  Running: bool,
+  OOMKilled: bool,
+  Pid: float,
+  ExitCode: float,
+  Error: str,
+  Health: opt(ptr(struct('Health', { Status: str, Log: opt(list(struct('Log', { Output: str }))) }))),
+});
+export type ContainerState = Static<typeof ContainerState>;
 
 /** A container's IPv4 and IPv6 addresses in a Docker network, as the Engine API reports them. */
-export interface ContainerAddress {
-  readonly IPAddress?: string;
-  readonly GlobalIPv6Address?: string;
-}
+const ContainerAddress = struct('ContainerAddress', {
+  IPAddress: opt(str),
+  GlobalIPv6Address: opt(str),
+});
+
+/** `SandboxKey` is the path of the container's network namespace. */
+const Network = struct('Network', { SandboxKey: opt(str), Networks: opt(map(ContainerAddress)) });
+
+/** Docker's response to `GET /containers/{id}/json`. */
+export const ContainerInspect = struct('ContainerInspect', {
+  Id: str,
+  Name: str,
+  Image: str,
+  State: ContainerState,
+  /** bytes in the writable layer; only with the query parameter `size` */
+  SizeRw: opt(ptr(float)),
+  /** `UpperDir` is the writable layer of the overlay storage drivers. */
+  GraphDriver: opt(ptr(struct('GraphDriver', { Data: opt(ptr(struct('Data', { UpperDir: opt(str) }))) }))),
+  LogPath: opt(str),
+  Config: struct('Config', { Labels: map(str), StopSignal: opt(str), Tty: bool }),
+  NetworkSettings: opt(ptr(Network)),
+});
+export type ContainerInspect = Static<typeof ContainerInspect>;
 
 /** An entry of Docker's response to `GET /containers/json`. */
-export interface ContainerSummary {
-  readonly Id: string;
-  readonly Names: readonly string[] | null;
-  readonly State: string;
+export const ContainerSummary = struct('ContainerSummary', {
+  Id: str,
+  Names: list(str),
+  State: str,
   /** Unix seconds */
-  readonly Created: number;
-  readonly Labels: Readonly<Record<string, string>> | null;
-}
+  Created: float,
+  Labels: map(str),
+});
+export type ContainerSummary = Static<typeof ContainerSummary>;
+
+const Healthcheck = struct('Healthcheck', {
+  Test: opt(list(str)),
+  Interval: opt(float),
+  Timeout: opt(float),
+  StartPeriod: opt(float),
+  StartInterval: opt(float),
+  Retries: opt(float),
+});
+const ImageConfig = struct('ImageConfig', {
+  Volumes: opt(map(any)),
+  Entrypoint: opt(list(str)),
+  Cmd: opt(list(str)),
+  Shell: opt(list(str)),
+  Healthcheck: opt(ptr(Healthcheck)),
+});
 
 /** Docker's response to `GET /images/{name}/json`. */
-export interface ImageInspect {
-  readonly Id: string;
-  readonly RepoTags: readonly string[] | null;
-  readonly RepoDigests?: readonly string[] | null;
-  readonly Config?: {
-    readonly Volumes?: Readonly<Record<string, unknown>> | null;
-    readonly Entrypoint?: readonly string[] | null;
-    readonly Cmd?: readonly string[] | null;
-    readonly Shell?: readonly string[] | null;
-    readonly Healthcheck?: (Partial<TaskHealthcheck> & { readonly Test?: readonly string[] | null }) | null;
-  } | null;
-}
+export const ImageInspect = struct('ImageInspect', {
+  Id: str,
+  RepoTags: list(str),
+  RepoDigests: opt(list(str)),
+  Config: opt(ptr(ImageConfig)),
+});
+export type ImageInspect = Static<typeof ImageInspect>;
 
 /** A container event from Docker's `GET /events`. */
-export interface ContainerEvent {
-  readonly Action?: string;
-  readonly Actor?: { readonly ID?: string };
-}
+export const ContainerEvent = struct('ContainerEvent', {
+  Action: opt(str),
+  Actor: opt(struct('Actor', { ID: opt(str) })),
+});
+export type ContainerEvent = Static<typeof ContainerEvent>;
 
 /** Docker's response to `GET /info`. */
-export interface SystemInfo {
-  readonly CgroupDriver?: string;
-  readonly DockerRootDir?: string;
-  readonly OSType?: string;
-  readonly MemoryLimit?: boolean;
-  readonly CPUShares?: boolean;
-  readonly PidsLimit?: boolean;
+export const SystemInfo = struct('SystemInfo', {
+  CgroupDriver: opt(str),
+  DockerRootDir: opt(str),
+  OSType: opt(str),
+  MemoryLimit: opt(bool),
+  CPUShares: opt(bool),
+  PidsLimit: opt(bool),
   /** Such as `name=seccomp,profile=builtin`. */
-  readonly SecurityOptions?: readonly string[] | null;
-  readonly Runtimes?: Readonly<Record<string, unknown>> | null;
-}
+  SecurityOptions: opt(list(str)),
+  Runtimes: opt(map(any)),
+});
+export type SystemInfo = Static<typeof SystemInfo>;
 
 /** Docker's response to `GET /networks/{name}`. */
-export interface NetworkInspect {
-  readonly IPAM?: {
-    readonly Config?: readonly { readonly Gateway?: string; readonly Subnet?: string }[] | null;
-  };
-}
+export const NetworkInspect = struct('NetworkInspect', {
+  IPAM: opt(struct('IPAM', { Config: opt(list(struct('Config', { Gateway: opt(str), Subnet: opt(str) }))) })),
+});
+export type NetworkInspect = Static<typeof NetworkInspect>;
+
+/** In nanoseconds. */
+const CpuUsage = struct('CpuUsage', {
+  total_usage: opt(float),
+  usage_in_kernelmode: opt(float),
+  usage_in_usermode: opt(float),
+});
+const Throttling = struct('Throttling', { throttled_periods: opt(float), throttled_time: opt(float) });
 
 /** Docker's response to `GET /containers/{id}/stats`. */
-export interface ContainerStats {
-  readonly cpu_stats?: {
-    readonly cpu_usage?: {
-      /** All three are in nanoseconds. */
-      readonly total_usage?: number;
-      readonly usage_in_kernelmode?: number;
-      readonly usage_in_usermode?: number;
-    };
-    readonly throttling_data?: { readonly throttled_periods?: number; readonly throttled_time?: number };
-  };
-  readonly memory_stats?: {
-    readonly usage?: number;
-    readonly max_usage?: number;
-    readonly stats?: Readonly<Record<string, number>> | null;
-  };
-}
+export const ContainerStats = struct('ContainerStats', {
+  cpu_stats: opt(struct('Cpu', { cpu_usage: opt(CpuUsage), throttling_data: opt(Throttling) })),
+  memory_stats: opt(struct('Memory', { usage: opt(float), max_usage: opt(float), stats: opt(map(float)) })),
+});
+export type ContainerStats = Static<typeof ContainerStats>;

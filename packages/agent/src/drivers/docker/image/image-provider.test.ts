@@ -15,8 +15,7 @@ const signal = new AbortController().signal;
 
 /** A node that has these images, and can't reach a registry. */
 function nodeWith(images: readonly ImageInspect[], image = 'app:1') {
-  const call = async (_method: string, path: string): Promise<unknown> => {
-    if (path === '/images/json') return images;
+  const read = async (_schema: unknown, _method: string, path: string): Promise<unknown> => {
     const name = path.slice('/images/'.length, -'/json'.length);
     const found = images.find(({ Id, RepoTags, RepoDigests }) =>
       [Id, ...(RepoTags ?? []), ...(RepoDigests ?? [])].includes(name),
@@ -25,7 +24,7 @@ function nodeWith(images: readonly ImageInspect[], image = 'app:1') {
     return found;
   };
   const open = (): Promise<never> => Promise.reject(new AppError('unavailable', 'no route to the registry'));
-  const engine = { call, open } as unknown as EngineClient;
+  const engine = { read, list: async () => images, open } as unknown as EngineClient;
   const deps = { engine, clock: new VirtualClock(), log: nullLogger, stateDir: undefined };
   const provider = new ImageProvider(parsePluginConfig({}), deps);
   const config = parseDockerTaskConfig({ image });

@@ -15,15 +15,15 @@ test('an image that was unused when the agent stopped is removed by the next, un
   const stateDir = await mkdtemp(join(tmpdir(), 'serai-images-'));
   t.after(() => rm(stateDir, { recursive: true, maxRetries: 3 }));
   const deleted: string[] = [];
-  const call = async (method: string, path: string): Promise<object> => {
-    if (method === 'DELETE') deleted.push(path);
+  const call = async (method: string, path: string) => method === 'DELETE' && deleted.push(path);
+  const read = async (_schema: unknown, _method: string, path: string): Promise<object> => {
     return { Id: `id-${path.split('/')[2]}`, RepoTags: ['kept'] };
   };
   const open = (clock: VirtualClock): ImageStore =>
     new ImageStore(
       { removes: true, delayMs: 1_000 },
       {
-        engine: { call } as unknown as EngineClient,
+        engine: { call, read } as unknown as EngineClient,
         clock,
         log: nullLogger,
         owners: new ImageOwners(undefined),

@@ -7,7 +7,7 @@ import { decode, list, map, str } from '@serai/api';
 import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
-import type { ImageInspect } from '../engine/objects.ts';
+import { ImageInspect } from '../engine/objects.ts';
 import type { ImageOwners } from './image-owners.ts';
 
 /** The Docker image that a task's container runs from. */
@@ -70,7 +70,7 @@ export class ImageStore {
 
   async find(name: string): Promise<ImageInspect | undefined> {
     try {
-      return await this.#engine.call<ImageInspect>('GET', `/images/${name}/json`, {
+      return await this.#engine.read(ImageInspect, 'GET', `/images/${name}/json`, {
         what: `inspecting the image ${name}`,
       });
     } catch (error) {
@@ -81,7 +81,7 @@ export class ImageStore {
 
   /** IDs of all images on the node. */
   async ids(): Promise<ReadonlySet<string>> {
-    const all = await this.#engine.call<readonly ImageInspect[]>('GET', '/images/json', {
+    const all = await this.#engine.list(ImageInspect, '/images/json', {
       what: 'listing the images',
     });
     return new Set(all.map(({ Id }) => Id));

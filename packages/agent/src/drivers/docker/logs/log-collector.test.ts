@@ -76,7 +76,7 @@ test('no output is lost when Podman drops lines from the followed stream before 
     open: async (_method: string, _path: string, call: { query: { follow: number } }) =>
       call.query.follow ? followed() : Readable.from(all),
     info: async () => ({ isPodman: true }),
-    call: async () => ({ State: { Pid: container.pid } }),
+    read: async () => ({ State: { Pid: container.pid } }),
   } as unknown as EngineClient;
   const paths = { logDir: directory, stateDir: directory } as TaskPaths;
   const logs = make(LogConfig, { MaxFiles: 1, MaxFileSizeMB: 1 });

@@ -11,7 +11,7 @@ import type { TaskStart } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
 import { FrameReader, type OutputFrame } from '../engine/frames.ts';
-import type { ContainerInspect } from '../engine/objects.ts';
+import { ContainerInspect } from '../engine/objects.ts';
 import { splitTimestamp } from './log-time.ts';
 import { type ReadPosition, ReadPositionTracker, startPosition } from './read-position.ts';
 import { RepeatFilter, type StreamTimes } from './repeat-filter.ts';
@@ -249,7 +249,8 @@ export class LogCollector {
 
   /** Returns the ID of the container's process, or 0 if it has none. */
   async #pid(): Promise<number> {
-    const { State } = await this.#engine.call<ContainerInspect>(
+    const { State } = await this.#engine.read(
+      ContainerInspect,
       'GET',
       `/containers/${this.#source.containerId}/json`,
       {

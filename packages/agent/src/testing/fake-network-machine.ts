@@ -58,7 +58,7 @@ export class FakeNetworkMachine implements NetworkHost {
     if (name === 'ip') this.#ip(args);
     if (name.startsWith('ip') && name.endsWith('-save')) throw new AppError('not-found', `no ${name}`);
     if (args.includes('list')) return done(this.rules);
-    // This listing never passes for an intact table, so each script begins by deleting the table.
+    // Each script begins by deleting the table.
     if (name === 'nft')
       this.rules = input
         .split('\n')

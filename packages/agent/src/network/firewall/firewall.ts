@@ -136,7 +136,8 @@ export class Firewall {
       if (input !== '') await mustRun(run, { file: `${name}-restore`, args: restoreArgs, input });
     } else {
       const [table, wanted] = [this.#tables[family], firewallTable(traffic, access)];
-      if (!isIntact) table.forget();
+      // Reading back only counts rules, so replace the whole table.
+      table.forget();
       const done = await ifThere((wanted ? table.apply(wanted) : table.remove()).then(() => true));
       if (!done && wanted) throw noFirewall();
     }

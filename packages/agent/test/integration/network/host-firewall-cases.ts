@@ -234,8 +234,10 @@ test('nft: a damaged table is repaired, and an intact one is left alone', async 
   }
   const withHandles = list('--handle');
   await networks.firewall.repair();
-  await networks.firewall.sync();
   assert.equal(list('--handle'), withHandles);
+  shell(`nft replace rule ${table} sources ${/\tdrop # (handle \d+)/.exec(withHandles)?.[1]} accept`);
+  await networks.firewall.sync();
+  assert.deepEqual(await reached(neighbour, containerPort), [], 'a sync restores a replaced rule');
 });
 
 test('an allocation does not start if its allow list fails, and the node reports why', async (t) => {

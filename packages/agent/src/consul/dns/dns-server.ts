@@ -86,7 +86,7 @@ export class DnsServer implements Startable {
   }
 
   /** The same port for both; with port 0 the system chooses that of UDP. */
-  async #listen({ host, port }: DnsListener): Promise<void> {
+  async #listen({ host, port }: DnsListener, retries = 10): Promise<void> {
     const socketOptions = { lookup: noLookup, recvBufferSize: receiveBufferBytes };
     const reusePort = AddressSockets.areNeeded(host);
     const udp = createSocket({ ...socketOptions, type: isIPv6(host) ? 'udp6' : 'udp4', reusePort });
@@ -103,6 +103,8 @@ export class DnsServer implements Startable {
       });
     } catch (error) {
       udp.close();
+      // A port that is free for UDP may be in use for TCP.
+      if (port === 0 && retries > 0) return await this.#listen({ host, port }, retries - 1);
       throw listenFailure(error, { host, port });
     }
     udp.removeAllListeners('error');

@@ -6,7 +6,7 @@ import { execFile } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { connect } from 'node:net';
+import { type AddressInfo, connect, Server } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
@@ -152,4 +152,20 @@ test('a server bound to all addresses responds from the address that was queried
   client.send(encodeQuery(7, { name: ['web', 'service', 'consul'], type: 1, class: 1 }), port, otherAddress);
   const [, from] = await once(client, 'message');
   assert.equal(from.address, otherAddress);
+});
+
+test('with port 0, a port that is free only for UDP is skipped', async (t) => {
+  const other = new Server().listen(0, '127.0.0.1');
+  t.after(() => other.close());
+  await once(other, 'listening');
+  const taken = (other.address() as AddressInfo).port;
+  const { listen } = Server.prototype;
+  function collide(this: Server) {
+    return listen.call(this, { port: taken, host: '127.0.0.1' });
+  }
+  t.mock.method(Server.prototype, 'listen', collide, { times: 1 });
+  const socket = connect(await serve(t, web), '127.0.0.1');
+  await once(socket, 'connect');
+  socket.destroy();
+  await assert.rejects(serve(t, web, { listeners: [{ host: '127.0.0.1', port: taken }] }), /port is in use/);
 });

@@ -24,6 +24,7 @@ const titles: Readonly<Record<keyof typeof routes, string>> = {
   gitSources: 'Git sources',
   images: 'Pushed images',
   backup: 'Backups',
+  operation: 'Operations',
   client: 'Clients',
   fs: 'Files and logs',
   agent: 'Agent',

@@ -46,6 +46,13 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxPushedFiles',
     'maxPushedFilesBytes',
   ],
+  Operations: [
+    'maxOpenOperations',
+    'maxFinishedOperations',
+    'operationStallTimeoutMs',
+    'maxStepResumptions',
+    'maxOperationLines',
+  ],
   Backups: [
     'maxKeptBackups',
     'maxBackupPauseMs',

@@ -39,6 +39,7 @@ export * from './objects/network.ts';
 export * from './objects/node.ts';
 export * from './objects/node-condition.ts';
 export * from './objects/notify.ts';
+export * from './objects/operation.ts';
 export * from './objects/pki.ts';
 export * from './objects/placement.ts';
 export * from './objects/posture.ts';

@@ -22,6 +22,7 @@ import type { KeyringOptions } from './keyring/options.ts';
 import type { MachineContext } from './machines/context.ts';
 import type { HeartbeatOptions } from './nodes/heartbeats.ts';
 import type { IntroductionOptions } from './nodes/options.ts';
+import type { OperationContext } from './operations/context.ts';
 import type { PkiOptions } from './pki/options.ts';
 import type { SearchOptions } from './search/options.ts';
 
@@ -92,6 +93,8 @@ export interface ServerDependencies {
   readonly readGitSource?: ReadGitSource;
   /** restic and the server's directory. Without them, no backup target can be used. */
   readonly backupTools?: BackupTools;
+  /** Replaces the kinds of operation, so that tests can interrupt their steps. */
+  readonly operationKinds?: OperationContext['operationKinds'];
   /** The audit log for calls from other machines. */
   readonly auditor?: Auditor;
 }

@@ -57,6 +57,7 @@ import { nodeReadEndpoints } from './nodes/node-reads.ts';
 import { nodeRegistrationEndpoints } from './nodes/node-registration.ts';
 import { nodeReportEndpoints } from './nodes/node-reports.ts';
 import { notifyEndpoints } from './notify/endpoints.ts';
+import { operationEndpoints } from './operations/endpoints.ts';
 import { operatorEndpoints, snapshotEndpoints } from './operator/operator-endpoints.ts';
 import { overviewEndpoints } from './overview/endpoints.ts';
 import { caEndpoints } from './pki/endpoints/ca-endpoints.ts';
@@ -122,6 +123,7 @@ export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
     ...variableEndpoints(context),
     ...volumeEndpoints(context),
     ...csiEndpoints(context),
+    ...operationEndpoints(context),
     ...backupEndpoints(context),
     ...keyringEndpoints(context),
     ...vaultEndpoints(context),

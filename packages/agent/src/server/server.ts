@@ -53,6 +53,7 @@ import { Heartbeats } from './nodes/heartbeats.ts';
 import { awaitsItsNode } from './nodes/lost-allocs.ts';
 import { introductionDefaults, signIntroductionToken } from './nodes/node-introduction.ts';
 import { DirectNotifier } from './notify/direct-notifier.ts';
+import { operationKinds } from './operation-kinds.ts';
 import type { ServerDependencies, ServerOptions } from './options.ts';
 import { Pki } from './pki/pki.ts';
 import { renewAtLeader } from './pki/renew-at-leader.ts';
@@ -321,6 +322,8 @@ export class Server {
     } = this.#deps;
     return {
       probeHost,
+      operationKinds: this.#deps.operationKinds ?? operationKinds,
+      operationActivity: (id: string) => this.#leader.operationActivity(id),
       backupTools: this.#deps.backupTools,
       backupProgress: (id: string) => this.#leader.backupProgress(id),
       readGitSource,

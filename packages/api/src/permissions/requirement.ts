@@ -84,6 +84,8 @@ export type Permission =
   | `variables:${VariableCapability}`
   /** Each object type requires the same permission as listing it. */
   | 'by_kind'
+  /** Each kind of operation declares what it requires. */
+  | 'by_operation'
   /** Allowed for ACL managers and for callers that the object is assigned to. */
   | 'holder'
   /** Requires any capability on a namespace that uses the quota. */
@@ -104,6 +106,7 @@ export const allOf = (...parts: readonly Requirement[]): Requirement => ({ allOf
 const phrases: Partial<Readonly<Record<Permission, string>>> = {
   any: 'any capability on the namespace',
   by_kind: 'what each kind of object needs to be listed',
+  by_operation: 'what the kind of operation needs',
   holder: 'management, or being its holder',
   quota_user: 'any capability on a namespace that has it',
 };

@@ -19,6 +19,7 @@ import { meshRoutes } from './mesh.ts';
 import { networkRoutes } from './network.ts';
 import { namespaceRoutes, nodePoolRoutes, nodeRoutes } from './nodes.ts';
 import { notifyRoutes } from './notify.ts';
+import { operationRoutes } from './operation.ts';
 import { operatorRoutes } from './operator.ts';
 import { overviewRoutes } from './overview.ts';
 import { pkiRoutes } from './pki.ts';
@@ -67,6 +68,7 @@ export const routes = {
   images: imageRoutes,
   volumes: volumeRoutes,
   backup: backupRoutes,
+  operation: operationRoutes,
   csi: csiRoutes,
   pki: pkiRoutes,
   aclPolicies: aclPolicyRoutes,

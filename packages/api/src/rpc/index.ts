@@ -36,6 +36,7 @@ export * from './node.ts';
 export * from './node-identity.ts';
 export * from './node-meta.ts';
 export * from './notify.ts';
+export * from './operation.ts';
 export * from './operator.ts';
 export * from './overview.ts';
 export * from './periodic.ts';

@@ -46,9 +46,10 @@ import { type CommandContext, defineCommand, type FlagsOf } from '../command.ts'
 import { exactArgs } from '../common-flags.ts';
 import { type Api, connect } from '../connection/api.ts';
 import { parseFlags } from '../flags.ts';
+import { ProgressDisplay } from '../operations/progress.ts';
 import { formatAge, formatTime } from '../output/format.ts';
 import { formatList } from '../output/ui.ts';
-import { followOperation, ProgressDisplay, readOverview, sourceName } from './backup/operations.ts';
+import { followOperation, readOverview, sourceName } from './backup/operations.ts';
 import { givenRecoveryKey, readTarget, recoveryKeyFlag, targetFlags, targetHelp } from './backup/target.ts';
 import { command as up } from './up.ts';
 

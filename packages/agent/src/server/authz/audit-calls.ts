@@ -27,7 +27,7 @@ export async function withAudit<T, G extends { readonly caller: Principal }>(
     readonly guard: G;
     readonly sources?: AuditSources;
     /** Describes a call that the server makes on a caller's behalf, which no listener has audited. */
-    readonly about?: Pick<AuditedCall, 'object' | 'namespace' | 'commit'>;
+    readonly about?: Partial<Pick<AuditedCall, 'object' | 'namespace' | 'commit'>>;
   },
   run: (guard: G, running?: () => void) => Promise<T>,
 ): Promise<T> {
@@ -125,6 +125,7 @@ const names = [
   'NodeID',
   'EvalID',
   'DeploymentID',
+  'OperationID',
   'AccessorID',
   'Name',
   'Path',

@@ -6,7 +6,7 @@ import { hash, timingSafeEqual } from 'node:crypto';
 import { zeroTime } from '@serai/api';
 import type { Acl, Action, WorkloadClaims } from '#acl';
 import { AppError, type Clock } from '#base';
-import { findCertSubject, type StateReader, type StateStore } from '#state';
+import { type CallerReference, findCertSubject, type StateReader, type StateStore } from '#state';
 import type { Principal } from './principal.ts';
 
 // Tokens are looked up by hash, often several times per request, so the last hash is cached.
@@ -76,6 +76,8 @@ export class RegionAuthorizer {
   readonly #deps: AuthorizerDependencies;
   readonly #hash = new TokenHasher();
   readonly #known = new Map<string, Principal>();
+  /** The callers that this server is acting for, by the hash of a secret that only it knows. */
+  readonly #lent = new Map<string, CallerReference>();
   readonly #listeners = new Set<() => void>();
   #tables: readonly unknown[] = [];
   #anonymous: Principal | undefined;
@@ -107,7 +109,7 @@ export class RegionAuthorizer {
 
   /** Returns the caller for a token. @throws AppError `denied` if the token is unknown or expired */
   resolve(token: string): Principal {
-    const { identities, defaultCaller, store, clock } = this.#deps;
+    const { identities, defaultCaller, store } = this.#deps;
     if (!identities) return defaultCaller;
     const state = store.snapshot();
     this.#forgetOld(state);
@@ -115,11 +117,37 @@ export class RegionAuthorizer {
       this.#anonymous ??= identities.anonymous(state);
       return this.#anonymous;
     }
-    const caller = this.#find(identities, token);
+    return this.#requireValid(this.#find(identities, token));
+  }
+
+  #requireValid(caller: Principal | undefined): Principal {
     if (!caller) throw new AppError('denied', 'ACL token not found');
-    if (caller.expiresMs !== undefined && caller.expiresMs <= clock.nowMs())
+    if (caller.expiresMs !== undefined && caller.expiresMs <= this.#deps.clock.nowMs())
       throw new AppError('denied', 'ACL token expired');
     return caller;
+  }
+
+  /** Returns a stored caller with the permissions that it has now. @throws AppError `denied` if its token is gone */
+  byReference(reference: CallerReference): Principal {
+    const { identities, store } = this.#deps;
+    if (!identities || reference.Kind === 'anonymous') return this.resolve('');
+    if (reference.Kind === 'token') return this.#requireValid(this.byAccessor(reference.ID));
+    return identities.workload(store.snapshot(), {
+      allocId: reference.ID,
+      claims: reference.Claims,
+      expiresMs: undefined,
+    });
+  }
+
+  /** Makes a random secret stand for a stored caller, on this server and while `work` runs. */
+  async lend<T>(secret: string, caller: CallerReference, work: () => Promise<T>): Promise<T> {
+    const key = this.#hash.of(secret);
+    this.#lent.set(key, caller);
+    try {
+      return await work();
+    } finally {
+      this.#lent.delete(key);
+    }
   }
 
   /** Finds the caller for a token's accessor ID. */
@@ -139,6 +167,8 @@ export class RegionAuthorizer {
     const key = this.#hash.of(token);
     const known = this.#known.get(key);
     if (known) return known;
+    const lent = this.#lent.get(key);
+    if (lent) return this.byReference(lent);
     const found = identities.token(state, key);
     if (!found) {
       const node = state.nodeBySecret(token);

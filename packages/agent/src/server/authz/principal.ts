@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // The principal of a request on any port: who makes it, and with which permissions. One without permissions has an ACL that denies everything.
 
-import type { Acl } from '#acl';
+import type { Acl, WorkloadClaims } from '#acl';
+import type { CallerReference } from '#state';
 
 /** How the caller of a request authenticated. */
 export type PrincipalKind =
@@ -31,6 +32,8 @@ export interface Principal {
   readonly namespace?: string;
   /** Set for workloads only. For a dispatched or periodic job, the parent's ID. */
   readonly jobId?: string;
+  /** Set for workloads only. */
+  readonly claims?: Required<WorkloadClaims>;
   /** Policy names, including those granted through roles or attached to a workload's job. */
   readonly policies?: readonly string[];
   /** Set for Consul-style tokens only: whether one has the policy `global-management`. */
@@ -53,3 +56,9 @@ export const anonymousCaller = (acl: Acl): Principal => ({
   name: 'Anonymous Token',
   acl,
 });
+
+/** Returns the form in which a caller is stored. Only tokens and tasks keep their permissions in it. */
+export function referenceTo({ kind, id, claims }: Principal): CallerReference {
+  if (claims) return { Kind: 'workload', ID: id, Claims: claims };
+  return kind === 'token' ? { Kind: 'token', ID: id } : { Kind: 'anonymous' };
+}

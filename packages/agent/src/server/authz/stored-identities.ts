@@ -40,7 +40,7 @@ export function storedCallerLookup(): CallerLookup {
       const acl = aclCache.ofWorkload(state, claims);
       const name = `${namespace}/${jobId}/${group}/${task}`;
       const policies = aclCache.attachedPolicies(acl);
-      return { kind: 'workload', id: allocId, name, acl, namespace, jobId, policies, expiresMs };
+      return { kind: 'workload', id: allocId, name, acl, namespace, jobId, claims, policies, expiresMs };
     },
   };
 }

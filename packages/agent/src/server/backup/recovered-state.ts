@@ -76,6 +76,7 @@ export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): N
     NextRun: new Date(stamp.nowMs + firstBackupMs).toISOString(),
   });
   for (const { ID } of [...tx.list('backupOperations')]) tx.delete('backupOperations', ID);
+  for (const { ID } of [...tx.list('operations')]) tx.delete('operations', ID);
   for (const row of [...tx.list('backupSources')])
     updateBackupSource(tx, row, ({ Pinned, Backups, NodeID }) => ({
       HeldBy: '',

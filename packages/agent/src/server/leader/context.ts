@@ -19,10 +19,11 @@ import type { Keyring } from '../keyring/keyring.ts';
 import type { MachineContext } from '../machines/context.ts';
 import type { Heartbeats } from '../nodes/heartbeats.ts';
 import type { NotifyContext } from '../notify/context.ts';
+import type { OperationContext } from '../operations/context.ts';
 import type { VariableLocks } from '../variables/variable-locks.ts';
 
 /** Server dependencies of the background services that only the leader runs. */
-export interface LeaderContext extends NotifyContext, ApplyContext, BackupContext {
+export interface LeaderContext extends NotifyContext, ApplyContext, BackupContext, OperationContext {
   readonly options: CoreOptions & ApplyContext['options'];
   readonly probeHost: MachineContext['probeHost'];
   readonly catalogTokenResolver: CatalogTokenResolver;

@@ -36,6 +36,8 @@ import { acceptsAllocs, changesPlacement, statusAfterMissedHeartbeat } from '../
 import { serverIdOf } from '../nodes/node-server.ts';
 import { changeNodeStatus } from '../nodes/node-status.ts';
 import { NotificationService } from '../notify/notifier.ts';
+import type { Activity } from '../operations/context.ts';
+import { OperationDriver } from '../operations/driver.ts';
 import { replaceGossipKey } from '../stolen/server-keys.ts';
 import { expireVariableLock } from '../variables/variable-endpoints.ts';
 import type { LostLock } from '../variables/variable-locks.ts';
@@ -68,6 +70,7 @@ interface Term {
   readonly volumes: VolumeCreator;
   readonly machines: MachineReconciler;
   readonly backups: BackupService;
+  readonly operations: OperationDriver;
   readonly timers: Timer[];
   /** The functions that end the term's subscriptions. */
   readonly subscriptions: (() => void)[];
@@ -107,6 +110,11 @@ export class Leader {
     return this.#term?.backups.progressOf(operationId) ?? [];
   }
 
+  /** Returns what an operation is doing, if this server is carrying it out. */
+  operationActivity(id: string): Activity | undefined {
+    return this.#term?.operations.activityOf(id);
+  }
+
   /** Starts the leader's services. The tables must be current and the write loop running. */
   async establish(): Promise<void> {
     if (this.#term) return;
@@ -126,6 +134,7 @@ export class Leader {
       volumes: new VolumeCreator(this.#context, tasks),
       machines: new MachineReconciler(this.#context, tasks),
       backups: new BackupService(this.#context, tasks),
+      operations: new OperationDriver(this.#context, tasks),
       timers: [],
       subscriptions: [],
     };
@@ -286,6 +295,7 @@ export class Leader {
     term.csiClaims.restore(snapshot);
     term.volumes.restore(snapshot);
     term.backups.tick();
+    term.operations.reconcile();
   }
 
   readonly #onCommit: CommitListener = ({ index, changes, reset, snapshot }) => {
@@ -319,6 +329,7 @@ export class Leader {
     term.csiClaims.onCommit(changes, snapshot);
     term.volumes.onCommit(changes);
     term.backups.onCommit(changes);
+    term.operations.onCommit(changes);
   };
 
   #onChange(change: RowChange, at: { index: number; snapshot: StateSnapshot }): void {

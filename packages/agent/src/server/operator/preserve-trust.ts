@@ -21,16 +21,19 @@ import {
 
 /**
  * Copies the running cluster's CA rotations, revocations, deleted tokens and keyring rotations into the state that is about
- * to be restored from a snapshot. A snapshot of another cluster is left unchanged. The snapshot can be newer than the
+ * to be restored from a snapshot. A snapshot of another cluster gets none of them. The snapshot can be newer than the
  * running state, so neither side always wins.
  */
 export function preserveTrust(restored: Tx, current: StateReader): void {
   const clusterId = (state: StateReader): string | undefined => clusterMetadata(state)?.ClusterID;
+  // Nobody expects a snapshot's operations to go on, at the time of its restore.
+  for (const { ID } of [...restored.list('operations')]) restored.delete('operations', ID);
   if (clusterId(current) === undefined || clusterId(current) !== clusterId(restored)) return;
   if (hasRotatedCa(restored, current)) {
     for (const { ID } of listCas(restored)) restored.delete('pkiAuthorities', ID);
     for (const row of listCas(current)) restored.put('pkiAuthorities', row);
   }
+  for (const row of current.list('operations')) restored.put('operations', row);
   preserveMeshCa(restored, current);
   preserveCertificates(restored, current);
   preserveJoinTokens(restored, current);

@@ -10,6 +10,7 @@ import {
   type Deployment,
   type Evaluation,
   type HostVolume,
+  isOperationOpen,
   type Job,
   type MeshIntention,
   type Node,
@@ -70,6 +71,7 @@ import {
   networkSettingsKey,
 } from './network-rows.ts';
 import { notifyMessageKey } from './notify-rows.ts';
+import type { OperationRow } from './operation-rows.ts';
 import type { CaRow, CertSubjectRow, JoinTokenRow, PkiCertificateRow } from './pki-rows.ts';
 import type { TableName, TableRows } from './rows.ts';
 import type { RootKeyRow, VariableRow, VaultAccessorRow } from './secret-rows.ts';
@@ -332,6 +334,15 @@ const tableDefinitions = {
       /** value `yes` for queued and running ones */
       open: ({ Status }: BackupOperation) =>
         Status === 'queued' || Status === 'running' ? 'yes' : undefined,
+    },
+  },
+  operations: {
+    key: (row: OperationRow) => row.ID,
+    indexes: {
+      /** `/<namespace>`, since those of the whole cluster have none */
+      namespace: ({ Namespace }: OperationRow) => `/${Namespace}`,
+      /** value `yes` for those that have not ended */
+      open: (row: OperationRow) => (isOperationOpen(row) ? 'yes' : undefined),
     },
   },
   gitSources: named,

@@ -62,6 +62,7 @@ import type {
   NetworkSettingsRow,
 } from './network-rows.ts';
 import type { NotifyMessageRow, NotifyTargetRow } from './notify-rows.ts';
+import type { OperationRow } from './operation-rows.ts';
 import type { CaRow, CertSubjectRow, ClusterMetadata, JoinTokenRow, PkiCertificateRow } from './pki-rows.ts';
 import type { RootKeyRow, VariableRow, VaultAccessorRow } from './secret-rows.ts';
 
@@ -237,6 +238,7 @@ export interface TableRows {
   backupSettings: BackupSettingsRow;
   backupSources: BackupSourceRow;
   backupOperations: BackupOperation;
+  operations: OperationRow;
 }
 
 /** The name of a state table. */
@@ -316,6 +318,7 @@ export const tableNames = [
   'backupSettings',
   'backupSources',
   'backupOperations',
+  'operations',
   'networkSettings',
   'networkMembers',
   'networkAddresses',

@@ -226,7 +226,7 @@ function prepare({ rpc, agent }: TestHttp): void {
 }
 
 const missingObject =
-  /^(job|alloc|eval|deployment|node|Namespace|job source|job versions|node pool|policy|Sentinel policy|posture report|(attention|impact|audit) report|node map|job overview|quota|key|variable|volume|backup operation|plugin|ACL (policy|token|role|refusal|auth-method|binding rule)).* not found$/;
+  /^(job|alloc|eval|deployment|node|Namespace|job source|job versions|node pool|policy|Sentinel policy|posture report|(attention|impact|audit) report|node map|job overview|quota|key|variable|volume|(backup )?operation|plugin|ACL (policy|token|role|refusal|auth-method|binding rule)).* not found$/;
 
 test('every route serves each of its methods and reaches its handler', async (t) => {
   const http = await testHttp(t);

@@ -129,9 +129,9 @@ test('a caller that lacks any permission required by a method is denied', async 
     const filters = (byObject && access.rate === 'list') || /^Quota\.List/.test(method.name);
     if (filters) continue;
     for (const gap of gaps(access.capability)) {
-      const missing = gap[0] === 'by_kind' ? [...namespaceWords, 'node:read', 'node_pool:read', 'any'] : gap;
-      if (gap[0] === 'by_kind') continue;
-      const as = await lacking(missing);
+      // These depend on the object, and have their own tests.
+      if (gap[0] === 'by_kind' || gap[0] === 'by_operation') continue;
+      const as = await lacking(gap);
       await check(
         method,
         { as, gap: gap.join(' and ') },

@@ -1,22 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds volumes for the backup commands, and follows the operations that they start.
 
-import {
-  ApiError,
-  type BackupOperation,
-  type BackupOverview,
-  type BackupProgress,
-  type BackupSource,
-  routes,
-} from '@serai/api';
+import { ApiError, type BackupOperation, type BackupOverview, type BackupSource, routes } from '@serai/api';
 import { unqualifiedVolumeName } from '#model';
-import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import type { FlagSpecs } from '../../flags.ts';
-import { formatBytes, formatDuration } from '../../output/format.ts';
-import { LiveBlock } from '../../output/live-block.ts';
-
-type Terminal = Pick<CommandContext, 'ui' | 'clock' | 'signal'>;
+import { elapsedSince, ProgressDisplay, type Terminal } from '../../operations/progress.ts';
+import { formatDuration } from '../../output/format.ts';
 
 /** The flag of the commands that start an operation. */
 export const detachFlag = {
@@ -24,8 +14,6 @@ export const detachFlag = {
 } as const satisfies FlagSpecs;
 
 const pollMs = 250;
-/** Milliseconds between two lines about the same step, where there is no terminal. */
-const repeatMs = 10_000;
 /** Milliseconds for which an operation is followed through errors, such as those of a leader change. */
 const outageMs = 60_000;
 
@@ -56,62 +44,6 @@ export function findSource({ Sources }: BackupOverview, input: string): BackupSo
     `${matches.length} volumes match ${JSON.stringify(input)}: specify one by ID\n${lines.join('\n')}`,
   );
 }
-
-/** Formats the progress of one step. */
-function progressText({ Name, Step, DoneBytes, TotalBytes }: BackupProgress): string {
-  const of = TotalBytes > 0 ? ` of ${formatBytes(TotalBytes)}` : '';
-  return `${Name}: ${Step}${DoneBytes > 0 ? ` (${formatBytes(DoneBytes)}${of})` : ''}`;
-}
-
-/**
- * Shows progress, also of several operations at once: in place on a terminal, and otherwise as a line for each new step
- * and every few seconds.
- */
-export class ProgressDisplay {
-  readonly #terminal: Terminal;
-  readonly #block: LiveBlock;
-  readonly #beganMs: number;
-  readonly #printedMs = new Map<string, number>();
-  /** The current steps, by operation ID. */
-  readonly #steps = new Map<string, readonly BackupProgress[]>();
-
-  constructor(terminal: Terminal) {
-    this.#terminal = terminal;
-    this.#block = new LiveBlock(terminal.ui);
-    this.#beganMs = terminal.clock.monotonicMs();
-  }
-
-  async show(steps: readonly BackupProgress[], operationId = ''): Promise<void> {
-    const { ui, clock } = this.#terminal;
-    if (ui.interactive) {
-      const [spinner, elapsed] = [this.#block.spin(), elapsedSince(this.#terminal, this.#beganMs)];
-      const all = [...this.#steps.set(operationId, steps).values()].flat();
-      return await this.#block.draw(all.map((step) => `${spinner} ${progressText(step)}, ${elapsed}`));
-    }
-    for (const step of steps) {
-      const key = `${step.Name}\n${step.Step}`;
-      if (clock.monotonicMs() - (this.#printedMs.get(key) ?? -Infinity) < repeatMs) continue;
-      this.#printedMs.set(key, clock.monotonicMs());
-      ui.output(`    ${progressText(step)}`);
-    }
-  }
-
-  /** Removes an operation's steps, and erases the display until it is next shown. */
-  async clear(operationId = ''): Promise<void> {
-    this.#steps.delete(operationId);
-    if (this.#terminal.ui.interactive) await this.#block.finish([]);
-  }
-
-  /** Prints a lasting message, before another operation can draw again. */
-  async print(kind: 'output' | 'error', message: string): Promise<void> {
-    const erased = this.clear();
-    this.#terminal.ui[kind](message);
-    await erased;
-  }
-}
-
-const elapsedSince = ({ clock }: Terminal, beganMs: number): string =>
-  formatDuration(Math.round((clock.monotonicMs() - beganMs) / 1000) * 1000);
 
 /** Describes an operation, such as `restore of volume db from backup 1a2b3c4d on node m2`. */
 export function operationText({ Kind, Subject, Backup, NodeName }: BackupOperation): string {

@@ -47,7 +47,8 @@ test('operation names from the audit log resolve to their required permissions',
 test('each HTTP API operation is explained, or returns an error that says what to query instead', () => {
   for (const route of allRoutes) {
     const operation = operationName(route.name);
-    if (needsOf(route) === 'by_kind') assert.throws(() => needs(operation), /list operation/);
+    if (needsOf(route) === 'by_operation') assert.throws(() => needs(operation), /kind of operation/);
+    else if (needsOf(route) === 'by_kind') assert.throws(() => needs(operation), /list operation/);
     else assert.notEqual(needs(`${operation} on node pool x`), undefined, operation);
   }
 });

@@ -80,6 +80,11 @@ function actionFor(
   }
   if (right === 'holder') return { on: 'management' };
   if (right === 'quota_user') return { on: 'any-of-namespace', namespace };
+  if (right === 'by_operation')
+    throw new AppError(
+      'invalid',
+      `${operation} depends on the kind of operation: explain the request that starts it, such as backup.restore`,
+    );
   if (right === 'by_kind')
     throw new AppError(
       'invalid',

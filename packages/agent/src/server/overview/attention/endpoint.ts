@@ -53,7 +53,11 @@ export function attentionEndpoint(context: OverviewContext): Endpoint {
           if (!guard.has(jobs.needs)) hidden.unshift({ ...jobs, issues: () => [] });
           // Deny a caller that may see no category at all.
           if (hidden.length > parts.length) guard.demand({ on: 'management' });
-          const mixed = [...sources.ofHosts(state), ...sources.ofBackups(state)];
+          const mixed = [
+            ...sources.ofHosts(state),
+            ...sources.ofBackups(state),
+            ...sources.ofOperations(state),
+          ];
           const others = seen.flatMap(({ issues }) => issues(state));
           const Attention = attentionOf({
             issues: [

@@ -24,6 +24,7 @@ export interface Issue {
     | 'git-source'
     | 'image'
     | 'ingress'
+    | 'operation'
     | 'backup';
   readonly namespace?: string;
   readonly id: string;

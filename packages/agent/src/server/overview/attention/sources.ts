@@ -21,6 +21,7 @@ import { jobView } from './job-view.ts';
 import { jobIssues } from './jobs.ts';
 import { heldVolumes } from './machines.ts';
 import { brokenLinkIssues, silentNodeIssue } from './nodes.ts';
+import { operationIssues } from './operations.ts';
 import { PlacementExplainer } from './placement-explainer.ts';
 import { leaderChangeIssues, replicationIssues, serverIssues, unreplicatingServerIssues } from './servers.ts';
 import {
@@ -73,6 +74,8 @@ export class IssueSources {
     'allocs',
     'variables',
   );
+  /** The problems of operations. Those of the whole cluster have no namespace. */
+  readonly ofOperations = cachedByTables(operationIssues, 'operations');
   readonly #ofNames = cachedByTables(
     unservedNameIssues,
     ...backendTables,
@@ -148,6 +151,7 @@ export class IssueSources {
       ...this.ofJobs(state),
       ...this.ofHosts(state),
       ...this.ofBackups(state),
+      ...this.ofOperations(state),
       ...gitSourceIssues(state),
       ...this.ofImages(state),
       ...this.categories.flatMap(({ issues }) => issues(state)),

@@ -20,6 +20,7 @@ import { deleteJob } from '../job/job.ts';
 import { deleteIntention } from '../mesh/intention.ts';
 import { disownAddress, disownName } from '../network.ts';
 import { deleteNotifyTarget, limitQueuedNotifications } from '../notify.ts';
+import { operationsOf } from '../operation-queue.ts';
 import { catalogPolicyNamed, tokensWhere } from './access-references.ts';
 import type { Dependent, Reference } from './reference.ts';
 
@@ -193,6 +194,15 @@ const contents: readonly Reference[] = [
       state
         .byIndex('backupOperations', 'namespace', `/${name}`)
         .map(({ ID }) => ({ label: ID.slice(0, 8), remove: (tx) => tx.delete('backupOperations', ID) })),
+  },
+  {
+    what: 'operation',
+    fate: 'removed',
+    find: (state, name) =>
+      operationsOf(state, name).map(({ ID }) => ({
+        label: ID.slice(0, 8),
+        remove: (tx) => tx.delete('operations', ID),
+      })),
   },
   {
     what: 'intention',

@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import { isOperationOpen, type Operation, routes } from '@serai/api';
+import { type CommandContext, defineCommand } from '../command.ts';
+import { exactArgs } from '../common-flags.ts';
+import { type Api, connect } from '../connection/api.ts';
+import { activityOf, followOperation, outcomeOf } from '../operations/follow.ts';
+import { progressText } from '../operations/progress.ts';
+import { formatAge, formatTime, shortId } from '../output/format.ts';
+import { formatKeyValue, formatList } from '../output/ui.ts';
+import { listCommand, showCommand } from '../verbs.ts';
+
+const idArgument = 'the ID of the operation';
+
+const scopeOf = ({ namespace, namespaceGiven }: Api): string => (namespaceGiven ? namespace : '*');
+const starterOf = ({ StartedBy }: Operation): string => StartedBy || 'the servers';
+
+async function findOperation({ client }: Api, prefix: string): Promise<Operation> {
+  const matches =
+    prefix === '' ? [] : await client.value(routes.operation.list, { options: { namespace: '*', prefix } });
+  const [found, other] = matches ?? [];
+  if (found && !other) return found;
+  throw new Error(
+    `${found ? 'More than one' : 'No'} operation has the ID prefix ${JSON.stringify(prefix)}: see "serai operation list"`,
+  );
+}
+
+const requestFor = ({
+  ID,
+  Namespace,
+}: Operation): { params: { id: string }; options: { namespace: string } } => ({
+  params: { id: ID },
+  options: { namespace: Namespace || 'default' },
+});
+
+/** The `serai operation list` command. */
+export const list = listCommand({
+  usage: 'operation list [options]',
+  help: 'Lists the unfinished and recent operations that the token may see, newest first.',
+  route: routes.operation.list,
+  input: ({ api }) => ({ options: { namespace: scopeOf(api) } }),
+  empty: 'No operations',
+  columns: {
+    ID: ({ ID }) => shortId(ID),
+    Namespace: ({ Namespace }) => Namespace,
+    Operation: ({ Description }) => Description,
+    'Started By': starterOf,
+    Created: ({ Created }, { clock }) => formatAge(Date.parse(Created), clock.nowMs()),
+    Status: ({ Status }) => Status,
+  },
+});
+
+/** The `serai operation status` command. */
+export const status = showCommand({
+  usage: 'operation status [options] <id>',
+  help: 'Shows an operation with its steps and its log.',
+  argument: idArgument,
+  route: routes.operation.get,
+  input: async ({ api, argument }) => requestFor(await findOperation(api, argument)),
+  text: statusText,
+});
+
+function statusText(operation: Operation): string {
+  const { Steps, Position, Status, Log, Progress } = operation;
+  const facts: [string, string][] = [
+    ['ID', operation.ID],
+    ['Operation', operation.Description],
+    ['Namespace', operation.Namespace],
+    ['Started By', starterOf(operation)],
+    ['Created', formatTime(Date.parse(operation.Created))],
+    ['Status', Status],
+  ];
+  const steps = (Steps ?? []).map(({ Description }, at) => [
+    Description,
+    at < Position ? 'done' : at === Position ? Status : 'not begun',
+  ]);
+  const lines = [
+    ...(Log ?? []).map(({ Time, Text }) => `${formatTime(Date.parse(Time))}  ${Text}`),
+    ...(Progress ?? []).map(progressText),
+    isOperationOpen(operation) ? operation.Error || activityOf(operation) : outcomeOf(operation),
+  ];
+  return [formatKeyValue(facts), formatList([['Step', 'Status'], ...steps]), lines.join('\n')].join('\n\n');
+}
+
+/** Follows an operation, and returns 0 if it ends with the expected status. */
+async function watch(
+  context: CommandContext,
+  api: Api,
+  { operation, expected }: { operation: Operation; expected: string },
+): Promise<number> {
+  const ended = await followOperation(context, api, { operation, isWatching: true });
+  context.ui[ended.Status === expected ? 'output' : 'error'](`==> ${outcomeOf(ended)}`);
+  return ended.Status === expected ? 0 : 1;
+}
+
+/** The `serai operation follow` command. */
+export const follow = defineCommand({
+  usage: 'operation follow [options] <id>',
+  help: 'Prints the progress of an operation until it ends, and exits with 0 if it succeeded. Ctrl-C does not affect the operation.',
+  flags: {},
+  usesApi: true,
+  run: async (context, flags, args) => {
+    exactArgs(args, 1, idArgument);
+    const api = connect(context, flags);
+    return await watch(context, api, {
+      operation: await findOperation(api, args[0] ?? ''),
+      expected: 'succeeded',
+    });
+  },
+});
+
+/** The `serai operation cancel` command. */
+export const cancel = defineCommand({
+  usage: 'operation cancel [options] <id>',
+  help: `
+Cancels an operation, and waits until the servers have undone it. It needs the permissions that starting it needs.
+
+An operation that has begun a step that cannot be undone, such as replacing a volume's data, finishes instead.`,
+  flags: { detach: { kind: 'bool', help: 'Return without waiting for the operation to be undone.' } },
+  usesApi: true,
+  run: async (context, flags, args) => {
+    exactArgs(args, 1, idArgument);
+    const api = connect(context, flags);
+    const operation = await api.client.value(
+      routes.operation.cancel,
+      requestFor(await findOperation(api, args[0] ?? '')),
+    );
+    context.ui.output(`==> Canceling the ${operation.Description}`);
+    return flags.bool('detach') ? 0 : await watch(context, api, { operation, expected: 'canceled' });
+  },
+});

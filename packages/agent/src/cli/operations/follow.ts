@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: MPL-2.0
+// Follows an operation that the servers carry out.
+
+import { ApiError, isOperationOpen, type Operation, routes } from '@serai/api';
+import { retry } from '#base';
+import type { Api } from '../connection/api.ts';
+import { shortId } from '../output/format.ts';
+import { ProgressDisplay, type Terminal } from './progress.ts';
+
+/** Milliseconds for which an operation is followed through errors, such as those of a leader change. */
+const outageMs = 120_000;
+/** Milliseconds for which an interrupted command tries to withdraw its operation. */
+const withdrawalMs = 5_000;
+
+interface Following {
+  readonly operation: Pick<Operation, 'ID' | 'Namespace' | 'Description'>;
+  readonly display?: ProgressDisplay;
+  /** Whether this command only watches. Otherwise Ctrl-C withdraws an operation that is still queued. */
+  readonly isWatching?: boolean;
+}
+
+/** Prints an operation's log and progress, and returns it once it has ended. The caller reports the outcome. */
+export async function followOperation(
+  terminal: Terminal,
+  api: Api,
+  following: Following,
+): Promise<Operation> {
+  const { operation, display = new ProgressDisplay(terminal) } = following;
+  const { ID, Description } = operation;
+  try {
+    let seen: Operation | undefined;
+    for (;;) {
+      terminal.signal.throwIfAborted();
+      const now = await nextState(terminal, api, seen ?? { ...operation, ModifyIndex: 0 });
+      for (const { Number: number, Text } of now.Log ?? [])
+        if (number > (seen?.Log?.at(-1)?.Number ?? 0)) await display.print('output', `    ${Text}`);
+      if (!isOperationOpen(now)) return now;
+      if (now.Status === 'queued' && now.WaitingFor !== '' && now.WaitingFor !== seen?.WaitingFor)
+        await display.print('output', `    Waiting for ${now.WaitingFor}`);
+      await display.show(now.Progress ?? [], ID, activityOf(now));
+      seen = now;
+    }
+  } catch (error) {
+    const advice = `Follow it with "serai operation follow ${shortId(ID)}", or cancel it with "serai operation cancel ${shortId(ID)}"`;
+    if (!terminal.signal.aborted)
+      throw new Error(
+        `Lost track of the ${Description}, which may continue: ${(error as Error).message}. ${advice}`,
+        { cause: error },
+      );
+    if (!following.isWatching && (await withdraw(terminal, api, operation)))
+      throw new Error(`Interrupted. The ${Description} had not begun, and was withdrawn`);
+    throw new Error(`Interrupted. The ${Description} continues. ${advice}`);
+  } finally {
+    await display.clear(ID);
+  }
+}
+
+/** Describes what an open operation is doing. */
+export function activityOf({ Status, WaitingFor, Steps, Position }: Operation): string {
+  if (WaitingFor !== '') return `Waiting for ${WaitingFor}`;
+  return Status === 'running' ? (Steps?.[Position]?.Description ?? '') : '';
+}
+
+/** Describes how an operation has ended. */
+export function outcomeOf({ Description, Status, Error: error, UndoError }: Operation): string {
+  if (Status === 'succeeded') return `The ${Description} succeeded`;
+  const outcome = `The ${Description} ${Status === 'canceled' ? 'was canceled' : 'failed'}: ${error}`;
+  return UndoError === '' ? outcome : `${outcome}\nIt could not be undone: ${UndoError}`;
+}
+
+/** Progress changes without a commit, so the query waits for a short time only. */
+function nextState(
+  terminal: Terminal,
+  { client }: Api,
+  { ID, Namespace, ModifyIndex }: Pick<Operation, 'ID' | 'Namespace' | 'ModifyIndex'>,
+): Promise<Operation> {
+  const options = { namespace: Namespace || 'default', index: ModifyIndex, wait: '500ms' };
+  const when = (error: unknown): boolean =>
+    !(error instanceof ApiError) || error.status >= 500 || error.status === 429;
+  return retry(terminal, { everyMs: 500, forMs: outageMs, when }, () =>
+    client.value(routes.operation.get, { params: { id: ID }, options }),
+  );
+}
+
+async function withdraw(
+  { clock }: Terminal,
+  { client }: Api,
+  { ID, Namespace }: Following['operation'],
+): Promise<boolean> {
+  const late = new AbortController();
+  const timer = clock.after(withdrawalMs, () => late.abort());
+  const options = { namespace: Namespace || 'default' };
+  return await client
+    .value(routes.operation.cancel, {
+      params: { id: ID },
+      query: { if_queued: true },
+      options,
+      signal: late.signal,
+    })
+    .then(
+      ({ Status }) => Status === 'queued',
+      () => false,
+    )
+    .finally(() => timer.cancel());
+}

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: MPL-2.0
+// One attempt at a step: gives it its `OperationRun`, and ends it if it makes no progress.
+
+import { isDeepStrictEqual } from 'node:util';
+import { formatDuration, make, millisecond, type OperationProgress } from '@serai/api';
+import { AppError, must, type Timer } from '#base';
+import { type OperationRow, type StateReader, type Tx, updateOperation } from '#state';
+import { withAudit } from '../authz/audit-calls.ts';
+import { type Stamp, stampFor } from '../core/stamp.ts';
+import type { Activity, OperationContext } from './context.ts';
+import type { OperationRun, OperationStep } from './kind.ts';
+
+/** Milliseconds without progress after which a step of an operation fails, unless the step sets its own limit. */
+const operationStallTimeoutMs = 300_000;
+/** Milliseconds for which a step that was told to stop is awaited. */
+const stepStopTimeoutMs = 30_000;
+/** Maximum number of lines in an operation's log. The oldest are dropped. */
+const maxOperationLines = 500;
+/** Maximum number of characters in a line of an operation's log. The rest is cut off. */
+const maxOperationLineLength = 500;
+
+type Run = OperationRun<OperationContext, unknown, unknown>;
+type Step = OperationStep<OperationContext, unknown, unknown>;
+
+/** Runs a step once. */
+export class Attempt implements Run {
+  readonly context: OperationContext;
+  readonly id: string;
+  readonly args: unknown;
+  readonly signal: AbortSignal;
+  readonly #step: Step;
+  readonly #end = new AbortController();
+  readonly #progress = new Map<string, OperationProgress>();
+  readonly #waits = new Set<{ readonly what: string }>();
+  #stall: Timer | undefined;
+
+  constructor(
+    context: OperationContext,
+    of: { readonly row: OperationRow; readonly step: Step; readonly term: AbortSignal },
+  ) {
+    this.context = context;
+    this.id = of.row.ID;
+    this.args = of.row.Args;
+    this.signal = AbortSignal.any([of.term, this.#end.signal]);
+    this.#step = of.step;
+  }
+
+  get activity(): Activity {
+    return { WaitingFor: [...this.#waits].at(-1)?.what ?? '', Progress: [...this.#progress.values()] };
+  }
+
+  /** Resolves with the step's error, if it has one. */
+  async finish(): Promise<AppError | undefined> {
+    const ignoredAbort = Promise.withResolvers<never>();
+    let patience: Timer | undefined;
+    const onAbort = (): void => {
+      patience = this.context.clock.after(stepStopTimeoutMs, ignoredAbort.reject);
+    };
+    this.signal.addEventListener('abort', onAbort, { once: true });
+    try {
+      this.signal.throwIfAborted();
+      this.#noteProgress();
+      await Promise.race([this.#step.run(this), ignoredAbort.promise]);
+      this.signal.throwIfAborted();
+      return undefined;
+    } catch (error) {
+      return AppError.from(this.signal.aborted ? this.signal.reason : error);
+    } finally {
+      this.stop();
+      this.#stall?.cancel();
+      patience?.cancel();
+    }
+  }
+
+  stop(): void {
+    this.#end.abort(new AppError('canceled', 'the step was stopped'));
+  }
+
+  #noteProgress(): void {
+    this.#stall?.cancel();
+    if (this.#waits.size > 0 || this.signal.aborted) return;
+    const { description, stallMs = operationStallTimeoutMs } = this.#step;
+    const message = `the step "${description}" made no progress for ${formatDuration(stallMs * millisecond)}`;
+    this.#stall = this.context.clock.after(stallMs, () => this.#end.abort(new AppError('timeout', message)));
+  }
+
+  #rowIn(state: StateReader): OperationRow {
+    return must(state.get('operations', this.id), 'operation');
+  }
+
+  async #update(change: (tx: Tx, stamp: Stamp) => Partial<OperationRow>): Promise<void> {
+    const stamp = stampFor(this.context);
+    await this.context.writes.write('advance operation', (tx) => {
+      this.signal.throwIfAborted();
+      updateOperation(tx, this.id, change(tx, stamp()));
+    });
+    this.#noteProgress();
+  }
+
+  readonly stored: Run['stored'] = () => this.#rowIn(this.context.store.snapshot());
+
+  readonly save: Run['save'] = (write) =>
+    this.#update((tx, stamp) => ({ Data: { ...this.#rowIn(tx).Data, ...write(tx, stamp) } }));
+
+  readonly log: Run['log'] = async (...lines) => {
+    const known = new Set(this.stored().Log?.map(({ Text }) => Text));
+    const added = lines
+      .map((line) => line.slice(0, maxOperationLineLength))
+      .filter((line) => !known.has(line));
+    if (added.length === 0) return;
+    await this.#update((tx, { nowIso }) => {
+      const old = this.#rowIn(tx).Log ?? [];
+      const first = (old.at(-1)?.Number ?? 0) + 1;
+      const numbered = added.map((Text, at) => ({ Number: first + at, Time: nowIso, Text }));
+      return { Log: [...old, ...numbered].slice(-maxOperationLines) };
+    });
+  };
+
+  readonly report: Run['report'] = (Name, progress) => {
+    const shown = progress && { ...progress, Name };
+    if (isDeepStrictEqual(shown, this.#progress.get(Name))) return;
+    if (shown) this.#progress.set(Name, shown);
+    else this.#progress.delete(Name);
+    this.#noteProgress();
+  };
+
+  readonly waitFor: Run['waitFor'] = async (what, work) => {
+    const wait = { what };
+    this.#waits.add(wait);
+    this.#noteProgress();
+    try {
+      return await work;
+    } finally {
+      this.#waits.delete(wait);
+      this.#noteProgress();
+    }
+  };
+
+  readonly until: Run['until'] = async (look) => {
+    for (;;) {
+      this.signal.throwIfAborted();
+      const { value } = await this.context.store.blockingQuery({
+        minIndex: 1,
+        maxWaitMs: operationStallTimeoutMs,
+        signal: this.signal,
+        run: (state, watch) => {
+          const found = look(state, watch);
+          return { index: found === undefined || found === false ? 1 : 2, value: found };
+        },
+      });
+      if (value !== undefined && value !== false) return value;
+    }
+  };
+
+  readonly call: Run['call'] = async (method, given) => {
+    const { authorizer, auditor, options, random, self, stopping } = this.context;
+    const { Starter, Namespace } = this.stored();
+    const starter = must(Starter, 'starter of the operation');
+    this.signal.throwIfAborted();
+    const AuthToken = random.uuid();
+    const args = make(method.request, {
+      Namespace,
+      ...(given as object),
+      AuthToken,
+      Region: options.region,
+    } as never);
+    const rpc = { origin: 'local', remoteAddress: '', signal: stopping, bindNode: () => undefined } as const;
+    const guard = { caller: authorizer.byReference(starter) };
+    return await withAudit(auditor, { method, args, rpc, guard, about: {} }, () =>
+      // A cancellation waits for the call, so that `undo` sees its effect.
+      authorizer.lend(AuthToken, starter, () => self().call(method, args as never, { signal: stopping })),
+    );
+  };
+}

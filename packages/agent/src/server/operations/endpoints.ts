@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: MPL-2.0
+// Operation.*: lists, follows and cancels operations, with the permissions that their kinds declare.
+
+import {
+  anyOf,
+  isOperationOpen,
+  type Operation,
+  Operation_Cancel,
+  Operation_Get,
+  Operation_List,
+  type Requirement,
+} from '@serai/api';
+import { AppError } from '#base';
+import { cancelOperation, type OperationRow, type StateReader } from '#state';
+import type { AccessGuard } from '../authz/guard.ts';
+import { type Endpoint, endpoint } from '../core/endpoint.ts';
+import { namespaceOf, query } from '../core/query.ts';
+import { kindOf, type OperationContext } from './context.ts';
+import { callerName, operationView } from './start.ts';
+
+/** A caller without any of these is denied, instead of getting an empty result. */
+const somePermission = anyOf('any', 'operator:read', 'operator:snapshot-save', 'node:read');
+
+/** Returns the `Operation.*` endpoints. */
+export function operationEndpoints(context: OperationContext): readonly Endpoint[] {
+  const needs = (row: OperationRow, access: 'read' | 'write'): Requirement =>
+    kindOf(context, row)?.permissions(row.Namespace, row.Args)[access] ?? 'management';
+  const isVisible = (guard: AccessGuard, row: OperationRow): boolean =>
+    guard.has(anyOf(needs(row, 'read'), needs(row, 'write')), row.Namespace);
+  const find = (state: StateReader, guard: AccessGuard, id: string): OperationRow | undefined => {
+    guard.require(somePermission, '*');
+    const row = state.get('operations', id);
+    return row && isVisible(guard, row) ? row : undefined;
+  };
+  const view = (state: StateReader, row: OperationRow): Operation =>
+    operationView(state, row, context.operationActivity(row.ID));
+  return [
+    endpoint(Operation_List, (args, rpc) =>
+      query(context, { args, rpc }, (state, watch) => {
+        rpc.guard.require(somePermission);
+        watch.table('operations');
+        const wanted = namespaceOf(args);
+        const Operations = [...state.list('operations', { prefix: args.Prefix })]
+          .filter(
+            (row) => (wanted === '*' || [wanted, ''].includes(row.Namespace)) && isVisible(rpc.guard, row),
+          )
+          .sort((a, b) => Date.parse(b.Created) - Date.parse(a.Created) || b.Sequence - a.Sequence)
+          .map((row) => ({ ...view(state, row), Log: null }));
+        return { index: state.tableIndexes.operations ?? 0, value: { Operations } };
+      }),
+    ),
+    endpoint(Operation_Get, (args, rpc) =>
+      query(context, { args, rpc }, (state, watch) => {
+        watch.row('operations', args.OperationID);
+        const row = find(state, rpc.guard, args.OperationID);
+        return {
+          index: row?.ModifyIndex ?? state.index,
+          value: { Operation: row ? view(state, row) : null },
+        };
+      }),
+    ),
+    endpoint(Operation_Cancel, async ({ OperationID, IfQueued }, { guard }) => {
+      const { index, result } = await context.writes.write('cancel operation', (tx) => {
+        const row = find(tx, guard, OperationID);
+        if (!row) throw new AppError('not-found', 'operation not found');
+        guard.require(needs(row, 'write'), row.Namespace);
+        const isLeftAlone = row.IsCanceled || (IfQueued && row.Status !== 'queued');
+        if (!isLeftAlone && !cancelOperation(tx, row.ID, `${callerName(guard.caller)} canceled it`))
+          throw new AppError('conflict', `the ${row.Description} ${whyTooLate(row)}`);
+        return view(tx, tx.get('operations', row.ID) ?? row);
+      });
+      return { Operation: result, Index: index };
+    }),
+  ];
+}
+
+function whyTooLate(row: OperationRow): string {
+  if (!isOperationOpen(row)) return `has already ${row.Status}`;
+  return row.Status === 'undoing'
+    ? 'has failed, and is being undone'
+    : 'has begun a step that cannot be undone, and will finish';
+}

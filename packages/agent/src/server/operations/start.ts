@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: MPL-2.0
+// Starts operations, and presents them to callers.
+
+import { type Operation, zeroTime } from '@serai/api';
+import { must } from '#base';
+import {
+  blockerOf,
+  cancelOperation,
+  type OperationRow,
+  openOperations,
+  queueOperation,
+  type StateReader,
+  sharesLock,
+  type Tx,
+} from '#state';
+import { type Principal, referenceTo } from '../authz/principal.ts';
+import type { Stamp } from '../core/stamp.ts';
+import type { Activity } from './context.ts';
+import type { OperationKind } from './kind.ts';
+
+interface OperationRequest<Args> {
+  /** '' for the whole cluster. */
+  readonly namespace: string;
+  /** Follows "the" in messages, such as `release of project shop`. */
+  readonly description: string;
+  /** Such as `project/default/shop`. Operations that share one take turns. */
+  readonly locks: readonly string[];
+  readonly args: Args;
+  /** The caller, which the endpoint has authorized; the operation that this one is a part of; or null for the servers. */
+  readonly by: Principal | OperationRow | null;
+  /** The names of the steps to take. All by default. */
+  readonly steps?: readonly string[];
+}
+
+/** Names a caller in an operation's record. */
+export const callerName = ({ kind, name, id }: Principal): string => name || `${kind} ${id.slice(0, 8)}`;
+
+function starterOf(by: OperationRequest<unknown>['by']): Pick<OperationRow, 'Starter' | 'StartedBy'> {
+  if (by && 'acl' in by) return { Starter: referenceTo(by), StartedBy: callerName(by) };
+  return { Starter: by?.Starter ?? null, StartedBy: by?.StartedBy ?? '' };
+}
+
+/** Stores a new operation. The leader begins it when it has its turn. */
+export function startOperation<Context, Args, Data>(
+  tx: Tx,
+  {
+    kind,
+    ...request
+  }: OperationRequest<NoInfer<Args>> & { readonly kind: OperationKind<Context, Args, Data> },
+  { uuid, nowIso }: Stamp,
+): Operation {
+  const row = queueOperation(tx, {
+    ID: uuid(),
+    Kind: kind.name,
+    Namespace: request.namespace,
+    Description: request.description,
+    ...starterOf(request.by),
+    Status: 'queued',
+    Steps: (request.steps ?? Object.keys(kind.steps)).map((Name) => ({
+      Name,
+      Description: must(kind.steps[Name], `step ${Name}`).description,
+    })),
+    Position: 0,
+    Cancelable: true,
+    Error: '',
+    UndoError: '',
+    Log: [],
+    Created: nowIso,
+    Ended: zeroTime,
+    Args: request.args,
+    Data: {},
+    Locks: request.locks,
+    Resumptions: 0,
+    IsCanceled: false,
+  });
+  for (const other of openOperations(tx))
+    if (other.ID !== row.ID && kind.preempts?.includes(other.Kind) && sharesLock(row, other))
+      cancelOperation(tx, other.ID, `it gave way to ${mention(row, other.Namespace)}`);
+  return operationView(tx, row);
+}
+
+/** Names an operation to the readers of a namespace, who learn nothing about that of another namespace. */
+export function mention({ ID, Namespace, Description, StartedBy }: OperationRow, readers: string): string {
+  if (readers !== '' && Namespace !== readers) return 'an operation outside this namespace';
+  return `the ${Description} (operation ${ID.slice(0, 8)}${StartedBy && `, started by ${StartedBy}`})`;
+}
+
+/** Returns an operation as the API shows it. */
+export function operationView(state: StateReader, row: OperationRow, activity?: Activity): Operation {
+  const {
+    Args: _args,
+    Data: _data,
+    Locks: _locks,
+    Starter: _starter,
+    Sequence: _sequence,
+    Resumptions: _resumptions,
+    IsCanceled: _canceled,
+    ...shown
+  } = row;
+  const blocker = blockerOf(state, row);
+  return { ...shown, WaitingFor: blocker ? mention(blocker, row.Namespace) : '', Progress: [], ...activity };
+}

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: MPL-2.0
+// The stored operations: their order, their cancellation and their limits.
+
+import { isOperationOpen } from '@serai/api';
+import { AppError } from '#base';
+import type { StateReader } from '../reader.ts';
+import type { OperationRow } from '../tables/operation-rows.ts';
+import type { Tx } from '../tx.ts';
+
+/** Maximum number of unfinished operations of one kind in a namespace. Another is rejected. */
+const maxOpenOperations = 64;
+/** Maximum number of finished operations that are kept for each kind and namespace. */
+const maxFinishedOperations = 100;
+/** Maximum size in bytes of an operation's arguments, which each of its writes stores again. */
+const maxOperationArgumentBytes = 262_144;
+
+/** Returns the unfinished operations in the order of their arrival, or only those that lock one object. */
+export const openOperations = (state: StateReader, lock?: string): readonly OperationRow[] =>
+  state
+    .byIndex('operations', 'open', 'yes')
+    .filter(({ Locks }) => lock === undefined || Locks.includes(lock))
+    .toSorted((a, b) => a.Sequence - b.Sequence);
+
+/** Returns the operations of a namespace, or with '' those of the cluster as a whole. */
+export const operationsOf = (state: StateReader, namespace: string): readonly OperationRow[] =>
+  state.byIndex('operations', 'namespace', `/${namespace}`);
+
+/** Whether two operations work on the same object. */
+export const sharesLock = (a: OperationRow, b: OperationRow): boolean =>
+  a.Locks.some((lock) => b.Locks.includes(lock));
+
+/** Returns the operation that a queued one must wait for. */
+export function blockerOf(state: StateReader, row: OperationRow): OperationRow | undefined {
+  if (row.Status !== 'queued') return undefined;
+  return openOperations(state).find((other) => other.Sequence < row.Sequence && sharesLock(row, other));
+}
+
+/** Queues an operation, and drops the oldest finished ones. */
+export function queueOperation(tx: Tx, given: Omit<OperationRow, 'Sequence' | 'ModifyIndex'>): OperationRow {
+  const same = operationsOf(tx, given.Namespace).filter(({ Kind }) => Kind === given.Kind);
+  if (same.filter(isOperationOpen).length >= maxOpenOperations)
+    throw new AppError(
+      'limit',
+      `${maxOpenOperations} operations of this kind are unfinished: see "serai operation list"`,
+    );
+  if (Buffer.byteLength(JSON.stringify(given.Args)) > maxOperationArgumentBytes)
+    throw new AppError(
+      'invalid',
+      `the ${given.Description} has more than ${maxOperationArgumentBytes} bytes of arguments`,
+    );
+  const finished = same.filter((row) => !isOperationOpen(row)).sort((a, b) => b.ModifyIndex - a.ModifyIndex);
+  for (const { ID } of finished.slice(maxFinishedOperations - 1)) tx.delete('operations', ID);
+  const open = openOperations(tx);
+  const row = { ...given, Sequence: (open.at(-1)?.Sequence ?? 0) + 1, ModifyIndex: tx.index };
+  tx.put('operations', row);
+  return row;
+}
+
+/** Changes an operation, unless it is gone. */
+export function updateOperation(tx: Tx, id: string, change: Partial<OperationRow>): void {
+  const row = tx.get('operations', id);
+  if (row) tx.put('operations', { ...row, ...change, ModifyIndex: tx.index });
+}
+
+/** Has the leader stop an operation and undo it. Returns false if it is too late for that. */
+export function cancelOperation(tx: Tx, id: string, reason: string): boolean {
+  if (!tx.get('operations', id)?.Cancelable) return false;
+  updateOperation(tx, id, { IsCanceled: true, Cancelable: false, Error: reason });
+  return true;
+}

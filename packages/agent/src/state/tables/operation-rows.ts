@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: MPL-2.0
+// The rows of operations.
+
+import type { Operation } from '@serai/api';
+import type { WorkloadClaims } from '#acl';
+
+/** Identifies a caller without its secret, so that its permissions can be looked up later. */
+export type CallerReference =
+  | { readonly Kind: 'anonymous' }
+  | { readonly Kind: 'token'; readonly ID: string }
+  | { readonly Kind: 'workload'; readonly ID: string; readonly Claims: Required<WorkloadClaims> };
+
+/** An operation as it is stored. It holds no secret. */
+export interface OperationRow<Args = unknown, Data = unknown>
+  extends Omit<Operation, 'WaitingFor' | 'Progress'> {
+  readonly Args: Args;
+  /** What its steps have saved. */
+  readonly Data: Partial<Data>;
+  /** The objects on which it takes turns with others. */
+  readonly Locks: readonly string[];
+  /** Null if the servers started it. */
+  readonly Starter: CallerReference | null;
+  /** The order of arrival among the operations that are open. */
+  readonly Sequence: number;
+  /** How often the current step was begun again, usually by a new leader. */
+  readonly Resumptions: number;
+  readonly IsCanceled: boolean;
+}

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: MPL-2.0
+// Operations: long work that the leader carries out in stored steps, such as a release or a restore.
+
+import { bool, int, list, type Static, str, struct, time, uint } from '../schema.ts';
+
+/** What an operation is doing with one object at this moment. */
+export const OperationProgress = struct('OperationProgress', {
+  Name: str,
+  Step: str,
+  DoneBytes: int,
+  /** 0 if it is unknown. */
+  TotalBytes: int,
+});
+export interface OperationProgress extends Static<typeof OperationProgress> {}
+
+const OperationStep = struct('OperationStep', { Name: str, Description: str });
+
+/** `Number` counts from 1, and keeps counting when the oldest lines are dropped. */
+const OperationLine = struct('OperationLine', { Number: int, Time: time, Text: str });
+
+/** Long work that the leader carries out, and that the next leader continues. */
+export const Operation = struct('Operation', {
+  ID: str,
+  Kind: str,
+  /** Empty if it concerns the whole cluster. */
+  Namespace: str,
+  /** Such as `release of project shop`. */
+  Description: str,
+  /** The name of the token or task that started it. Empty if the servers did. */
+  StartedBy: str,
+  /** `queued`, `running`, `undoing`, `succeeded`, `failed` or `canceled`. */
+  Status: str,
+  Steps: list(OperationStep),
+  /** The number of steps that are done. */
+  Position: int,
+  /** False once it has ended, or has begun a step that cannot be undone. */
+  Cancelable: bool,
+  /** Why it failed, or who canceled it. */
+  Error: str,
+  /** Why its effects could not be undone. */
+  UndoError: str,
+  /** What it waits for, such as another operation. This and `Progress` are not stored. */
+  WaitingFor: str,
+  Progress: list(OperationProgress),
+  /** Only when it is read by ID. */
+  Log: list(OperationLine),
+  Created: time,
+  Ended: time,
+  ModifyIndex: uint,
+});
+export interface Operation extends Static<typeof Operation> {}
+
+/** Whether an operation has not ended. */
+export const isOperationOpen = ({ Status }: Pick<Operation, 'Status'>): boolean =>
+  Status === 'queued' || Status === 'running' || Status === 'undoing';

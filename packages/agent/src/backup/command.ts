@@ -7,6 +7,8 @@ import { mkdir, readFile, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
 import { AppError, type Clock, commandSearchPath, parseMountInfo } from '#base';
+import { watchActivity } from './activity.ts';
+import { backupError } from './faults.ts';
 
 /** The name under which a confined command finds its volume, in its working directory. */
 export const volumeName = 'data';
@@ -28,6 +30,10 @@ export interface Command {
   readonly onLine?: ((line: string) => void) | undefined;
   /** The command is stopped if this throws. */
   readonly onErrorLine?: (line: string) => void;
+  /** Receives for how long it has done nothing, apart from waiting for `input` or `onOutput`. It is stopped if this throws. */
+  readonly onIdle?: ((idleMs: number) => void) | undefined;
+  /** Whether it has a reason to look idle, or has reported progress since the last call. */
+  readonly isExcused?: (() => boolean) | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -39,6 +45,8 @@ export interface CommandResult {
   readonly errors: readonly string[];
 }
 
+/** Timeout in milliseconds for restic or tar to make any progress. After it, the backup, restore or move fails. */
+export const backupStallTimeoutMs = 120_000;
 /** Milliseconds that an interrupted restic gets to remove its lock. Then it is killed. */
 const interruptGraceMs = 5_000;
 /** Maximum length of a line of a backup command's output, in characters. The rest is dropped. */
@@ -95,7 +103,9 @@ export async function runCommand(command: Command, clock: Clock): Promise<Comman
   await once(child, 'spawn').catch((cause: unknown) => {
     throw new AppError('unavailable', `backups need ${file}, which util-linux provides`, { cause });
   });
-  const closed = once(child, 'close');
+  // A process that waits for a lost network file system may outlast even SIGKILL.
+  const abandoned = Promise.withResolvers<void>();
+  const closed = Promise.race([once(child, 'close'), abandoned.promise]);
   const failed = new AbortController();
   const fail = (error: unknown): void => failed.abort(error);
   const stopped = AbortSignal.any([command.signal, failed.signal]);
@@ -105,6 +115,7 @@ export async function runCommand(command: Command, clock: Clock): Promise<Comman
     const kill = (): void => {
       child.kill('SIGKILL');
       for (const stream of [child.stdout, child.stderr]) stream.destroy();
+      abandoned.resolve();
     };
     clock.sleep(interruptGraceMs, ended.signal).then(kill, () => {});
   };
@@ -115,17 +126,28 @@ export async function runCommand(command: Command, clock: Clock): Promise<Comman
     if (errors.push(line.slice(0, keptErrors.length)) > keptErrors.lines) errors.shift();
     command.onErrorLine?.(line);
   };
-  const fed = feed(child.stdin, command.input).catch(fail);
+  const waits = { forInput: false, forOutput: false };
+  const isExcused = (): boolean => command.isExcused?.() || waits.forInput || waits.forOutput;
+  const watch = watchActivity(child.pid ?? 0, { clock, isExcused }, (idleMs) => {
+    try {
+      command.onIdle?.(idleMs);
+    } catch (error) {
+      fail(error);
+    }
+  });
+  const fed = feed(child.stdin, command.input, waits).catch(fail);
   const read = command.onOutput
-    ? eachChunk(child.stdout, command.onOutput)
+    ? eachChunk(child.stdout, command.onOutput, waits)
     : eachLine(child.stdout, command.onLine ?? (() => {}), fail);
   try {
-    await Promise.all([closed, read.catch(fail), eachLine(child.stderr, onErrorLine, fail).catch(fail)]);
+    const output = Promise.race([read.catch(fail), abandoned.promise]);
+    await Promise.all([closed, output, eachLine(child.stderr, onErrorLine, fail).catch(fail)]);
     // tar exits at the end marker of an archive, but only the end of the input says that it is complete.
-    if (child.exitCode === 0 && !stopped.aborted) await fed;
+    if (child.exitCode === 0 && !stopped.aborted) await Promise.race([fed, abandoned.promise]);
     stopped.throwIfAborted();
     return { exitCode: child.exitCode ?? -1, errors };
   } finally {
+    watch.cancel();
     ended.abort();
   }
 }
@@ -136,21 +158,59 @@ export async function requireSuccess(command: Command, clock: Clock): Promise<vo
   if (exitCode === 0) return;
   const isFull = errors.some((line) => /No space left|quota exceeded/i.test(line));
   const detail = errors.slice(-2).join('; ') || (exitCode < 0 ? 'it was killed' : `exit code ${exitCode}`);
-  throw new AppError(
-    'unavailable',
-    `${isFull ? "the node's disk is full" : `${command.argv[0]} failed`}: ${detail}`,
-  );
+  if (isFull) throw backupError('disk-full', `the node's disk is full: ${detail}`);
+  throw new AppError('unavailable', `${command.argv[0]} failed: ${detail}`);
+}
+
+/** Where and until when commands work on a volume. */
+export interface VolumeRun {
+  /** The volume's directory. */
+  readonly path: string;
+  /** A directory of the agent's own. */
+  readonly cwd: string;
+  readonly signal: AbortSignal;
+  readonly clock: Clock;
+}
+
+/** Returns a command that is confined to a volume, and fails if its own process stalls. */
+export function onVolume(
+  { path, cwd, signal }: VolumeRun,
+  access: 'read' | 'write',
+  argv: readonly string[],
+): Command {
+  const onIdle = (idleMs: number): void => {
+    if (idleMs >= backupStallTimeoutMs)
+      throw backupError(
+        'copy-stalled',
+        `${argv[0]} made no progress for ${idleMs / 1000} s: check the storage of ${path}`,
+      );
+  };
+  return { argv, cwd, volume: { path, writable: access === 'write' }, onIdle, signal };
 }
 
 /** Write errors are ignored: the exit code of a command that has closed its input explains more. */
-async function feed(stdin: Writable, input: Command['input']): Promise<void> {
+async function feed(stdin: Writable, input: Command['input'], waits: { forInput: boolean }): Promise<void> {
   stdin.on('error', () => {});
-  for await (const chunk of input ?? []) await new Promise((resolve) => stdin.write(chunk, resolve));
+  waits.forInput = true;
+  for await (const chunk of input ?? []) {
+    waits.forInput = false;
+    await new Promise((resolve) => stdin.write(chunk, resolve));
+    waits.forInput = true;
+  }
+  waits.forInput = false;
   stdin.end();
 }
 
-async function eachChunk(stream: Readable, onChunk: (chunk: Buffer) => Promise<void>): Promise<void> {
-  for await (const chunk of stream) await onChunk(chunk as Buffer);
+async function eachChunk(
+  stream: Readable,
+  onChunk: (chunk: Buffer) => Promise<void>,
+  waits: { forOutput: boolean },
+): Promise<void> {
+  for await (const chunk of stream) {
+    waits.forOutput = true;
+    await onChunk(chunk as Buffer);
+    waits.forOutput = false;
+  }
 }
 
 /** It reads on after a callback has failed, because a closed pipe would kill restic before it has unlocked. */

@@ -3,6 +3,10 @@
 // replacing a volume's contents. Must not know about the cluster state, RPC or task runners.
 
 export { packVolume, unpackVolume } from './archive.ts';
+export { type ChangeMark, exposeChanges, isUnchanged, markChanges } from './change-mark.ts';
+export type { VolumeRun } from './command.ts';
+export { receivePass, sendAhead, sendRest } from './copy-pass.ts';
+export { backupError, backupFaultOf } from './faults.ts';
 export { Freezer } from './freezer.ts';
 export {
   newRecoveryKey,
@@ -11,7 +15,7 @@ export {
   recoverySealingKey,
   repositoryAt,
 } from './keys.ts';
-export { type Repository, Restic, type ResticProgress, type Snapshot } from './restic.ts';
+export { type Repository, Restic, type ResticHold, type ResticProgress, type Snapshot } from './restic.ts';
 export { hasResticFault } from './restic-errors.ts';
 export {
   applyRetention,

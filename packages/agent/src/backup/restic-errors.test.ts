@@ -47,3 +47,18 @@ test("an error omits restic's note about its next attempt", () => {
   const line = 'Stat(<config/>) returned error, retrying after 11.689144463s: Stat: Access Denied.';
   assert.equal(errorOf(1, line).message, 'the backup target denied access (restic: Stat: Access Denied.)');
 });
+
+test('a target that throttles gets as many attempts as restic makes', () => {
+  const watch = retryWatcher('/var/lib/serai');
+  const line =
+    'Save(<data/1>) returned error, retrying after 1s: client.PutObject: Please reduce your request rate.';
+  for (let round = 0; round < 20; round++) assert.doesNotThrow(() => watch(line));
+});
+
+test('exit code 3 means unreadable files only for a backup', () => {
+  const result = {
+    exitCode: 3,
+    errors: ['Remove(<snapshot/1>) failed: client.RemoveObject: Access Denied.'],
+  };
+  assert.match(resticError(result, '/var/lib/serai', 'forget').message, /^the backup target denied access/);
+});

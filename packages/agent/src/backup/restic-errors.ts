@@ -4,11 +4,15 @@
 import { decode, ptr, str, struct } from '@serai/api';
 import { AppError } from '#base';
 import type { CommandResult } from './command.ts';
+import type { BackupFault } from './faults.ts';
 
 /** The failures of restic that callers react to. */
-type ResticFault = 'no-repository' | 'wrong-key' | 'locked' | 'partial' | 'other';
+type ResticFault = 'no-repository' | 'wrong-key' | 'locked' | 'partial' | 'other' | BackupFault;
 
 const noSpace = /no space left|quota exceeded|insufficient storage|storage ?(is )?full|no free volumes/i;
+
+/** A target that asks for patience gets restic's own backoff. */
+const throttled = /Slow ?Down|reduce your request rate|Too ?Many ?Requests|Service ?Unavailable/i;
 
 /** What precedes the cause in the line about a request that restic repeats. */
 const retryNote = /^.+? returned error, retrying after \S+: /;
@@ -17,16 +21,16 @@ const retryNote = /^.+? returned error, retrying after \S+: /;
 const causes: readonly (readonly [RegExp, ResticFault, string])[] = [
   [/wrong password or no key found/, 'wrong-key', 'the recovery key does not open the backups in the target'],
   [/repository is already locked/, 'locked', 'another restic process has locked the repository'],
-  [noSpace, 'other', 'the backup target is full'],
+  [noSpace, 'target-full', 'the backup target is full'],
   [/Host key verification failed/, 'other', "the backup target's host key is not among the known hosts"],
   [
     /Access ?Denied|access key id|signature we calculated|Permission denied|Forbidden/i,
-    'other',
+    'target-denied',
     'the backup target denied access',
   ],
   [
     /connection (refused|reset|closed|lost)|no such host|no route to|timed out|timeout|unreachable|not resolve|x509/i,
-    'other',
+    'target-unreachable',
     'the backup target is unreachable',
   ],
   [
@@ -57,7 +61,11 @@ function textOf(line: string): string {
 }
 
 /** Returns the error of a failed restic. A full disk below `ownDirectory` is this machine's, not the target's. */
-export function resticError({ exitCode, errors }: CommandResult, ownDirectory: string): AppError {
+export function resticError(
+  { exitCode, errors }: CommandResult,
+  ownDirectory: string,
+  verb = 'backup',
+): AppError {
   // Go prints a stack trace after some errors, with a function or a source position on each line.
   const lines = errors.map(textOf).filter((line) => line.includes(' ') || exitCode === 3);
   const error = (restic: ResticFault, what: string, line: string | undefined): AppError =>
@@ -65,13 +73,14 @@ export function resticError({ exitCode, errors }: CommandResult, ownDirectory: s
       'unavailable',
       line ? `${what} (restic: ${line.replace(retryNote, '').slice(0, 300)})` : what,
       {
-        context: { restic },
+        context: { restic, backupFault: restic },
       },
     );
-  if (exitCode === 3)
+  // Since 0.19, `forget` also exits with 3, if it can't delete a snapshot.
+  if (exitCode === 3 && verb === 'backup')
     return error('partial', 'some files could not be read, so the backup does not count', lines[0]);
   const full = lines.find((line) => noSpace.test(line) && line.includes(ownDirectory));
-  if (full) return error('other', "this machine's disk is full", full);
+  if (full) return error('disk-full', "this machine's disk is full", full);
   for (const [pattern, fault, what] of causes) {
     const line = lines.find((each) => pattern.test(each));
     if (line) return error(fault, what, line);
@@ -91,6 +100,7 @@ export function retryWatcher(ownDirectory: string): (line: string) => void {
       retries.delete(/^(.+?) operation successful after /.exec(line)?.[1] ?? '');
       return;
     }
+    if (throttled.test(line)) return;
     const count = (retries.get(request) ?? 0) + 1;
     retries.set(request, count);
     if (count > maxRequestRetries || noSpace.test(line))

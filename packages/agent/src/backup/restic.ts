@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Runs restic. It uses only what version 0.14 has.
+// Runs restic. It needs only what version 0.14 has.
 
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
@@ -7,8 +7,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type BackupTargetSpec, decode, float, list, type Static, str, struct } from '@serai/api';
 import { AppError, type Clock, type Secret } from '#base';
-import { type Command, runCommand, volumeName } from './command.ts';
+import { backupStallTimeoutMs, type Command, requireSuccess, runCommand, volumeName } from './command.ts';
+import { backupError } from './faults.ts';
 import { hasResticFault, resticError, retryWatcher } from './restic-errors.ts';
+import { untilAtGate } from './start-gate.ts';
 import { targetAccess, targetKind } from './target.ts';
 
 /** A restic repository in a backup target. */
@@ -28,7 +30,15 @@ export interface Snapshot {
 }
 
 /** Receives the bytes that restic has processed, and their total. Versions before 0.16 report none for a restore. */
-export type ResticProgress = (doneBytes: number, totalBytes: number) => void;
+export type ResticProgress = (doneBytes: number, totalBytes: number, doneFiles?: number) => void;
+
+/** Lets a backup open its repository before tasks are paused for it. */
+export interface ResticHold {
+  /** Called once the repository is open. No file is read until the result resolves. */
+  readonly untilPaused: () => Promise<void>;
+  /** Called if restic then stalls for a few seconds. It does not wait for restic to exit. */
+  readonly onStall: (error: AppError) => void;
+}
 
 /** What to back up: a volume, a dump, or paths below a directory of the agent's own. */
 type BackupInput =
@@ -40,13 +50,19 @@ interface BackupOptions {
   readonly tags: readonly string[];
   /** Reads all files. A file that was changed through `mmap` can keep its size and times. */
   readonly force?: boolean;
+  /** The snapshot whose files are not read again if their times are the same. */
+  readonly parent?: string | undefined;
+  readonly hold?: ResticHold | undefined;
   /** Accepts that files vanish or can't be read. */
   readonly mayBePartial?: boolean;
   readonly onProgress: ResticProgress;
   readonly signal: AbortSignal;
 }
 
-type Invocation = Pick<Command, 'signal' | 'volume' | 'input' | 'onOutput' | 'onLine'> & {
+type Invocation = Pick<
+  Command,
+  'signal' | 'volume' | 'input' | 'onOutput' | 'onLine' | 'onIdle' | 'isExcused'
+> & {
   readonly cwd?: string;
   readonly timeoutMs?: number;
 };
@@ -56,12 +72,15 @@ const idDigits = 8;
 const dumpName = 'dump';
 /** Timeout in milliseconds for creating a backup repository or listing its snapshots. After it, the target counts as unreachable. */
 const resticQueryTimeoutMs = 120_000;
+/** Timeout in milliseconds for a backup to make any progress while tasks are paused. After it, they resume, and it fails. */
+const pausedStallTimeoutMs = 8_000;
 const proxyVariables = ['HTTPS_PROXY', 'https_proxy', 'HTTP_PROXY', 'http_proxy', 'NO_PROXY', 'no_proxy'];
 
 const Snapshots = list(struct('Snapshot', { id: str, time: str, tags: list(str) }));
 const Message = struct('Message', {
   message_type: str,
   bytes_done: float,
+  files_done: float,
   bytes_restored: float,
   total_bytes: float,
   total_bytes_processed: float,
@@ -73,7 +92,7 @@ export class Restic {
   /** Holds restic's cache and temporary files. No other `Restic` may use it. */
   readonly #directory: string;
   readonly #clock: Clock;
-  #prepared: Promise<void> | undefined;
+  #prepared: Promise<string> | undefined;
 
   constructor(directory: string, { clock }: { readonly clock: Clock }) {
     this.#directory = directory;
@@ -103,12 +122,22 @@ export class Restic {
   async backup(
     repository: Repository,
     input: BackupInput,
-    { tags, force, mayBePartial, onProgress, signal }: BackupOptions,
+    { tags, force, parent, hold, mayBePartial, onProgress, signal }: BackupOptions,
   ): Promise<{ readonly id: string; readonly bytes: number }> {
     const made = { id: '', bytes: 0 };
+    const files = { done: 0, seen: 0 };
+    // Unchanged files are not read, so the kernel's counters hardly show them.
+    const isExcused = (): boolean => {
+      const hasAdvanced = files.done > files.seen;
+      files.seen = files.done;
+      return hasAdvanced;
+    };
     const onLine = (line: string): void => {
       const message = parseMessage(line);
-      if (message?.message_type === 'status') onProgress(message.bytes_done, message.total_bytes);
+      if (message?.message_type === 'status') {
+        files.done = message.files_done;
+        onProgress(message.bytes_done, message.total_bytes, message.files_done);
+      }
       if (message?.message_type !== 'summary') return;
       made.id = message.snapshot_id.slice(0, idDigits);
       made.bytes = message.total_bytes_processed;
@@ -116,12 +145,16 @@ export class Restic {
     // A fixed host name lets restic find the previous snapshot after a volume has moved.
     const args = ['backup', '--json', '--host=serai', ...tags.map((tag) => `--tag=${tag}`)];
     const [sources, how] = sourcesOf(input);
+    if (force) args.push('--force');
+    if (parent) args.push(`--parent=${parent}`);
+    // The scan only estimates the total, and would walk the volume a second time.
+    if (hold && isAtLeast(await this.#version(), '0.15.0')) args.push('--no-scan');
+    args.push(...sources);
+    const invocation = { ...how, onLine, isExcused, signal };
     try {
-      await this.#run(repository, [...args, ...(force ? ['--force'] : []), ...sources], {
-        ...how,
-        onLine,
-        signal,
-      });
+      await (hold
+        ? this.#runHeld(repository, args, { ...invocation, hold })
+        : this.#run(repository, args, invocation));
     } catch (error) {
       if (!hasResticFault(error, 'partial')) throw error;
       if (mayBePartial) return made;
@@ -146,6 +179,7 @@ export class Restic {
     const target = typeof into === 'string' ? into : this.#mountDirectory;
     // The machine that held a lock may be the one that was lost.
     const args = ['restore', '--json', '--no-lock', `--target=${target}`, id];
+    if (isAtLeast(await this.#version(), '0.15.0')) args.push('--sparse');
     await this.#run(repository, args, { volume, onLine, signal });
   }
 
@@ -187,19 +221,65 @@ export class Restic {
     return join(this.#directory, 'mount');
   }
 
-  /** Runs a command again if it was only blocked by the lock of a process that is gone. */
-  async #run(repository: Repository, args: readonly string[], how: Invocation): Promise<void> {
+  async #version(): Promise<string> {
     this.#prepared ??= this.#prepare().catch((error: unknown) => {
       this.#prepared = undefined;
       throw error;
     });
-    await this.#prepared;
-    const { URL } = repository.target;
-    if (targetKind(URL) === 'directory' && !existsSync(URL))
-      throw new AppError(
-        'unavailable',
-        `the backup target is unreachable: this machine has no directory ${URL}`,
+    return await this.#prepared;
+  }
+
+  async #runHeld(
+    repository: Repository,
+    args: readonly string[],
+    { hold, ...how }: Invocation & { readonly hold: ResticHold },
+  ): Promise<void> {
+    const cwd = await mkdtemp(join(this.#directory, 'run', 'gate-'));
+    const pipe = join(cwd, 'pipe');
+    const ended = new AbortController();
+    const signal = AbortSignal.any([how.signal, ended.signal]);
+    let phase: 'opening' | 'held' | 'reading' = 'opening';
+    const isExcused = (): boolean => how.isExcused?.() || phase === 'held';
+    const onIdle = (idleMs: number): void => {
+      if (phase === 'reading' && idleMs >= pausedStallTimeoutMs)
+        hold.onStall(stalled(repository.target, idleMs));
+    };
+    const release = async (): Promise<void> => {
+      await using _gate = await untilAtGate(pipe, this.#clock, signal);
+      phase = 'held';
+      // restic must be interrupted before the gate opens.
+      await hold.untilPaused().catch((error: unknown) => ended.abort(error));
+      phase = 'reading';
+    };
+    try {
+      await requireSuccess({ argv: ['mkfifo', pipe], cwd, signal }, this.#clock);
+      release().catch((error: unknown) => ended.abort(error));
+      await this.#run(repository, [...args, `--exclude-file=${pipe}`], { ...how, isExcused, onIdle, signal });
+    } finally {
+      ended.abort();
+      await removeRun(cwd);
+    }
+  }
+
+  /** Another process looks, because a network file system that hangs would block the agent. */
+  async #requireDirectory(target: BackupTargetSpec, signal: AbortSignal): Promise<void> {
+    const onIdle = (idleMs: number): void => requireProgress(target, idleMs);
+    const { exitCode } = await runCommand(
+      { argv: ['test', '-e', target.URL], cwd: '/', onIdle, signal },
+      this.#clock,
+    );
+    if (exitCode !== 0)
+      throw backupError(
+        'target-unreachable',
+        `the backup target is unreachable: this machine has no directory ${target.URL}`,
       );
+  }
+
+  /** Runs a command again if it was only blocked by the lock of a process that is gone. */
+  async #run(repository: Repository, args: readonly string[], how: Invocation): Promise<void> {
+    await this.#version();
+    if (targetKind(repository.target.URL) === 'directory')
+      await this.#requireDirectory(repository.target, how.signal);
     try {
       await this.#invoke(repository, args, how);
     } catch (error) {
@@ -222,7 +302,7 @@ export class Restic {
         ? undefined
         : this.#clock.after(how.timeoutMs, () =>
             late.abort(
-              new AppError('timeout', 'the backup target is unreachable: it did not respond in time'),
+              backupError('target-stalled', 'the backup target is unreachable: it did not respond in time'),
             ),
           );
     const temporary = await mkdtemp(join(own, 'run', 'restic-'));
@@ -249,19 +329,23 @@ export class Restic {
           env,
           cwd: how.cwd ?? this.#mountDirectory,
           onErrorLine: retryWatcher(own),
+          onIdle: (idleMs) => {
+            how.onIdle?.(idleMs);
+            requireProgress(target, idleMs);
+          },
           signal: AbortSignal.any([how.signal, late.signal]),
         },
         this.#clock,
       );
-      if (result.exitCode !== 0) throw resticError(result, own);
+      if (result.exitCode !== 0) throw resticError(result, own, args[0]);
     } finally {
       timer?.cancel();
       await removeRun(temporary);
     }
   }
 
-  /** Removes what a killed agent has left, and checks restic's version. */
-  async #prepare(): Promise<void> {
+  /** Removes what a killed agent has left, and checks and returns restic's version. */
+  async #prepare(): Promise<string> {
     const runs = join(this.#directory, 'run');
     for (const path of [runs, this.#mountDirectory]) await mkdir(path, { recursive: true, mode: 0o700 });
     for (const name of await readdir(runs)) await removeRun(join(runs, name));
@@ -271,12 +355,25 @@ export class Restic {
     };
     const { signal } = new AbortController();
     await runCommand({ argv: ['restic', 'version'], cwd: runs, onLine, signal }, this.#clock);
-    if (version.localeCompare(oldestVersion, 'en', { numeric: true }) >= 0) return;
+    if (isAtLeast(version, oldestVersion)) return version;
     throw new AppError(
       'unavailable',
       `backups need restic ${oldestVersion} or later, and this machine has ${version || 'none'}: install it, for example with "apt install restic"`,
     );
   }
+}
+
+const isAtLeast = (version: string, oldest: string): boolean =>
+  version.localeCompare(oldest, 'en', { numeric: true }) >= 0;
+
+const stalled = ({ URL }: BackupTargetSpec, idleMs: number): AppError =>
+  backupError(
+    'target-stalled',
+    `the backup target ${URL} stalled: restic transferred nothing for ${idleMs / 1000} s. Check that the target responds and has free space`,
+  );
+
+function requireProgress(target: BackupTargetSpec, idleMs: number): void {
+  if (idleMs >= backupStallTimeoutMs) throw stalled(target, idleMs);
 }
 
 async function removeRun(temporary: string): Promise<void> {

@@ -21,6 +21,9 @@ const Replacement = struct('Replacement', { path: str, canRename: bool, from: st
 type Replacement = Static<typeof Replacement>;
 
 const journalName = 'replacement.json';
+const stagePrefix = 'stage-';
+/** Milliseconds after which the unused stage of a restore or move is deleted, in case no leader ever does it. */
+const stageLifetimeMs = 7 * 86_400_000;
 /** A replacement is never canceled halfway. */
 const never = new AbortController().signal;
 
@@ -37,18 +40,50 @@ export class VolumeStore {
     this.#deps = dependencies;
   }
 
-  /** Finishes the replacements that an earlier agent began, and deletes what it had only staged. */
+  /** Finishes the replacements that an earlier agent began, and deletes what it had staged without an ID. */
   async recover(): Promise<void> {
     for (const name of await readdir(this.#staging).catch(() => [])) {
       const work = join(this.#staging, name);
       try {
-        const journal = await readFile(join(work, journalName), 'utf8').catch(() => undefined);
-        if (journal !== undefined) await this.#replace(work, decode(Replacement, JSON.parse(journal)));
-        await this.#remove(work);
+        await this.finishInstall(work);
+        if (!name.startsWith(stagePrefix)) await this.remove(work);
       } catch (error) {
         this.#deps.log.error('failed to finish the restore of a volume', { directory: work, error });
       }
     }
+    await this.expireStages();
+  }
+
+  /** Returns the directory of a stage that outlives the agent. Its new contents go in a directory directly below. */
+  stageDirectory(id: string): string {
+    if (!/^[0-9a-f-]{8,80}$/.test(id)) throw new AppError('invalid', 'invalid ID of a stage');
+    return join(this.#staging, stagePrefix + id);
+  }
+
+  async expireStages(): Promise<void> {
+    const { clock, log } = this.#deps;
+    for (const name of await readdir(this.#staging).catch(() => [])) {
+      const work = join(this.#staging, name);
+      const found = await stat(work).catch(() => undefined);
+      if (found && clock.nowMs() - found.mtimeMs > stageLifetimeMs && !this.isInstalling(work))
+        await this.remove(work).catch((error: unknown) =>
+          log.warn('failed to delete an unused stage', { directory: work, error }),
+        );
+    }
+  }
+
+  /** Whether the contents in a stage's directory are partly installed. */
+  isInstalling(work: string): boolean {
+    return existsSync(join(work, journalName));
+  }
+
+  /** Finishes the replacement that was begun from a stage's directory, if any. */
+  async finishInstall(work: string): Promise<void> {
+    if (!this.isInstalling(work)) return;
+    await this.#replace(
+      work,
+      decode(Replacement, JSON.parse(await readFile(join(work, journalName), 'utf8'))),
+    );
   }
 
   /** Calls `use` with an empty directory for new contents, and deletes what is left of it afterward. */
@@ -60,7 +95,7 @@ export class VolumeStore {
       return await use(join(work, 'data'));
     } finally {
       // A journal remains only if the old contents could not be put back. The next agent tries again.
-      if (!existsSync(join(work, journalName))) await this.#remove(work);
+      if (!this.isInstalling(work)) await this.remove(work);
     }
   }
 
@@ -107,7 +142,7 @@ export class VolumeStore {
   }
 
   async deleteKept(copyId: string): Promise<void> {
-    await this.#remove(this.#keptPath(copyId));
+    await this.remove(this.#keptPath(copyId));
   }
 
   /** Carries out a replacement, or undoes it if the new contents don't fit, and then removes its journal. */
@@ -138,7 +173,7 @@ export class VolumeStore {
     await mkdir(this.#kept, { recursive: true, mode: 0o700 });
     if (!canRename || !(await tryRename(path, kept))) {
       const copy = join(work, 'aside');
-      await this.#remove(copy);
+      await this.remove(copy);
       await this.#copy(path, copy);
       await rename(copy, kept);
     }
@@ -167,7 +202,7 @@ export class VolumeStore {
   }
 
   /** Another process does this, so that the agent's memory does not depend on the number of files. */
-  async #remove(path: string): Promise<void> {
+  async remove(path: string): Promise<void> {
     if (existsSync(path)) await this.#run(['rm', '-rf', '--one-file-system', path]);
   }
 

@@ -21,7 +21,12 @@ const isFull = process.env['SERAI_TEST_FULL'] === '1';
 // The agent's restic waits while the file `hold` exists, but only in the pass for which tasks are frozen.
 const bin = fs.mkdtempSync(join(tmpdir(), 'serai-restic-'));
 const hold = join(bin, 'hold');
-const wrapper = `#!/bin/sh\ncase "$*" in *--force*) while [ -e ${hold} ]; do sleep 0.1; done ;; esac\nexec ${restic} "$@"\n`;
+const wrapper = `#!/bin/sh
+for word; do case $word in --exclude-file=*)
+  if [ -e ${hold} ]; then cat "\${word#*=}"; while [ -e ${hold} ]; do sleep 0.1; done; exit 1; fi ;;
+esac; done
+exec ${restic} "$@"
+`;
 fs.writeFileSync(join(bin, 'restic'), wrapper, { mode: 0o755 });
 process.env['PATH'] = `${bin}:${process.env['PATH']}`;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Backups of the cluster state and of volumes, and the operations that make, verify, restore and move them. Not in Nomad.
 
-import { bool, duration, int, list, ptr, type Static, str, struct, time } from '../schema.ts';
+import { bool, duration, int, list, opt, ptr, type Static, str, struct, time } from '../schema.ts';
 
 /** Where backups are stored, with the credentials for it. They are stored encrypted and never returned. */
 export const BackupTargetSpec = struct('BackupTargetSpec', {
@@ -109,6 +109,7 @@ export const BackupProgress = struct('BackupProgress', {
   DoneBytes: int,
   /** 0 if it is unknown. */
   TotalBytes: int,
+  DoneFiles: opt(int),
 });
 export interface BackupProgress extends Static<typeof BackupProgress> {}
 

@@ -502,6 +502,10 @@ export const TaskBackup = struct('Backup', {
   MaxPause: duration,
   DumpCommand: list(str),
   RestoreCommand: list(str),
+  /** How often the volumes are backed up, if not at the cluster's interval. */
+  Interval: opt(duration),
+  /** For how long the dump command may print nothing. */
+  StallTimeout: opt(duration),
 });
 export interface TaskBackup extends Static<typeof TaskBackup> {}
 

@@ -97,13 +97,32 @@ export const OrderedVolume = struct('OrderedVolume', {
 });
 export interface OrderedVolume extends Static<typeof OrderedVolume> {}
 
-/** A leader's order to a node. Only `backup` has more than one volume. */
+/**
+ * A leader's order to a node. Only `backup` has more than one volume. Orders don't wait for those of other volumes.
+ *
+ * These actions work on the stage `StageID`: a volume's new contents, which outlive the stream and the agent. Each can be
+ * repeated, and returns the `Stage` that it leaves. Each but `status` cancels a transfer that still runs for that stage.
+ * Serai 0.4.0 rejects them as `unsupported`, so ask both nodes for the `status` first, and else use `send` and `receive`.
+ *
+ * - `stage`: checks `MustBeNew`, and fills the stage from `Backup`. If that is '', it takes the payloads of one `copy`,
+ *   followed by the signal `end`.
+ * - `copy`, on the source: streams the files that `Pass` selects, of the volume or of the kept copy `CopyID`.
+ * - `commit`: puts a `staged` stage in place, with `Create` and `MustBeNew`, and keeps the old contents as `CopyID`. It
+ *   goes on if the stream closes. A repetition returns the same result, and leaves the data alone.
+ * - `status`: waits for a running `commit`, and changes nothing.
+ * - `unstage`, on both nodes at the end: deletes what is not committed, so that a late `commit` fails. A `committed`
+ *   stage stays so. A node also deletes stages that were not used for a week.
+ * - `abandon`: like `unstage`, but if the `commit` created the volume, removes it, and keeps its files as `CopyID`.
+ *
+ * A move is: `copy` (`ahead`) into `stage`; stop the tasks; `copy` (`changes`) into `stage`; `commit`; `unstage`.
+ * If a `stage` fails with the reason `stage-stale`, go on with a `copy` of `all` once the tasks have stopped.
+ */
 export const BackupOrder = struct('BackupOrder', {
   NodeID: str,
   /**
    * `backup`. `send`: stream the files as a tar archive. `receive`: stage new contents, and put them in place on
    * `commit`. `load`: stage a dump, and pass it to its task on `commit`. `retire`: set aside a copy that was superseded.
-   * `discard`: delete a kept copy.
+   * `discard`: delete a kept copy. Or one of the actions on a stage.
    */
   Action: str,
   Volumes: list(OrderedVolume),
@@ -116,8 +135,15 @@ export const BackupOrder = struct('BackupOrder', {
   CopyID: str,
   /** How a received dynamic host volume is created. */
   Create: ptr(NodeVolumeOrder),
-  /** Whether `receive` must fail if the node already has the volume. */
+  /** Whether `receive`, `stage` and `commit` must fail if the node already has the volume. */
   MustBeNew: bool,
+  /** A UUID for one volume in one restore or move. */
+  StageID: str,
+  /**
+   * What `copy` sends. `ahead`: all files, while tasks may write. `changes`: what has changed since, or everything if the
+   * node can't tell. `all`: everything. The last two fail if the volume is in use.
+   */
+  Pass: str,
   ...queryOptions,
 });
 export interface BackupOrder extends Static<typeof BackupOrder> {}
@@ -135,6 +161,11 @@ export const BackupOrderResult = struct('BackupOrderResult', {
   CapacityBytes: int,
   /** Where the replaced or superseded data is now, or '' if there was none. */
   KeptPath: str,
+  /**
+   * '' if there is no such stage, `partial`, `ahead` (copied ahead), `staged` (complete and on disk), `committed`, or
+   * `committing`: a commit failed halfway, and must be repeated before a task uses the volume.
+   */
+  Stage: str,
 });
 export interface BackupOrderResult extends Static<typeof BackupOrderResult> {}
 
@@ -144,7 +175,12 @@ export const BackupFrame = struct('BackupFrame', {
   Payload: rawBytes,
   /** From the leader: `end` of the archive, and `commit`. From the node: `staged`, and `done` with the results. */
   Signal: str,
-  /** Sent regularly, so it also shows that the node is alive. */
+  /** Sent just before an error whose cause the leader may react to: a `BackupFault` of the agent's `backup` module. */
+  Reason: str,
+  /**
+   * Sent when the step or a count has changed. In between, empty frames show that the node is alive. The node itself
+   * fails work that stalls, since only it knows how long a step may be quiet. Serai 0.4.0 repeats its last progress.
+   */
   Progress: ptr(BackupProgress),
   Results: list(BackupOrderResult),
 });

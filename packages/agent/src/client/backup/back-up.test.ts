@@ -5,6 +5,7 @@ import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { BackupOrder, make, OrderedVolume, second, TaskBackup, TaskState, VolumeRequest } from '@serai/api';
+import { backupFaultOf } from '#backup';
 import { AppError, must } from '#base';
 import type { ExecSession } from '#drivers';
 import { allocVolumeUses } from '#model';
@@ -46,7 +47,8 @@ class Writer {
   }
 }
 
-function scene(Mode: string) {
+/** `unchanged` has the results of the first looks for changes. */
+function scene(Mode: string, unchanged: boolean[] = []) {
   const [clock, gate, task] = [new VirtualClock(), new VolumeGate(), new Writer()];
   const { steps } = task;
   const Volumes = { data: make(VolumeRequest, { Type: 'host', Source: 'data' }) };
@@ -60,6 +62,10 @@ function scene(Mode: string) {
     clock,
     gate,
     runners,
+    trackChanges: async () => ({
+      isUnchanged: async () => unchanged.shift() ?? false,
+      expose: async () => true,
+    }),
     freezer: {
       whileFrozen: async (_files, _limit, work) => {
         steps.push('freeze');
@@ -68,6 +74,7 @@ function scene(Mode: string) {
     },
     restic: {
       backup: async (_repository, input, options) => {
+        await options.hold?.untilPaused();
         if ('dump' in input) steps.push(`dump of ${await text(input.dump)}`);
         else steps.push(options.mayBePartial ? 'upload' : 'read');
         if (!options.mayBePartial) await during.read(options.signal);
@@ -95,13 +102,61 @@ test('writers are frozen only for the second reading, and the pause is reported'
   );
 });
 
+test('a volume is read without a pause only if it stays unchanged, and never in stop mode', async () => {
+  const stepsOf = async (...args: Parameters<typeof scene>): Promise<string> => {
+    const { steps, backUp } = scene(...args);
+    await backUp();
+    return steps.join(' ');
+  };
+  assert.equal(await stepsOf('freeze', [true, true]), 'upload read');
+  assert.equal(await stepsOf('freeze', [true, false]), 'upload read discard freeze read thaw');
+  assert.equal(await stepsOf('stop', [true, true]), 'upload stop read');
+});
+
+// dumpStallTimeoutMs, loadStallTimeoutMs
+test('a dump or a load may be quiet for a while, but one that hangs is killed', async () => {
+  const { clock, task, steps, backUp, runners } = scene('dump');
+  const stdout = new PassThrough();
+  const session = await task.exec();
+  task.exec = async () => ({
+    ...session,
+    stdout,
+    kill: () => steps.push('kill'),
+    wait: () => new Promise(() => {}),
+  });
+  const pass = async (minutes: number): Promise<void> => {
+    await new Promise((resolve) => setImmediate(resolve));
+    await clock.advance(minutes * 60_000);
+  };
+  const dumped = backUp().catch(backupFaultOf);
+  for (let round = 0; round < 3; round++) {
+    await pass(14);
+    stdout.write('row');
+  }
+  assert.equal(steps.length, 0);
+  await pass(15);
+  assert.deepEqual([await dumped, steps], ['dump-stalled', ['kill']]);
+  const tasks = () => tasksUsing(runners(), [volume]);
+  const read = () => Readable.from([Buffer.from('rows')]);
+  const loaded = loadDump({ tasks, read, clock, signal, step: () => () => {}, sizeBytes: 4 }).catch(
+    backupFaultOf,
+  );
+  await pass(119);
+  assert.equal(steps.length, 1);
+  await pass(1);
+  assert.deepEqual([await loaded, steps], ['load-stalled', ['kill', 'kill']]);
+});
+
 test('a backup that exceeds max_pause fails, and its tasks thaw', async () => {
   const { clock, steps, during, backUp } = scene('freeze');
   during.read = async (paused) => {
     await clock.advance(10_000);
     paused.throwIfAborted();
   };
-  await assert.rejects(backUp(), /within the 10 s for which its tasks may pause/);
+  await assert.rejects(backUp(), {
+    message: /within the 10 s for which its tasks may pause/,
+    context: { backupFault: 'pause-too-long' },
+  });
   assert.equal(steps.at(-1), 'thaw');
 });
 

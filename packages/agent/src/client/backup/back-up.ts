@@ -1,38 +1,38 @@
 // SPDX-License-Identifier: MPL-2.0
 // Backs up volumes of this node that must be read at the same moment.
 
-import { type BackupOrder, BackupOrderResult, make, type OrderedVolume } from '@serai/api';
-import { incompleteTag, type Repository, type Restic, type ResticProgress } from '#backup';
-import { AppError, Secret } from '#base';
+import { BackupOrderResult, make, type OrderedVolume } from '@serai/api';
+import { hasResticFault, incompleteTag, type Restic, type ResticHold } from '#backup';
+import { AppError } from '#base';
 import { dumpingTask, withDump } from './dump.ts';
 import { type PauseDependencies, whilePaused, writersOf } from './pause.ts';
-
-/** An order of the leader that this node is carrying out. */
-export interface RunningOrder {
-  readonly order: BackupOrder;
-  readonly signal: AbortSignal;
-  /** Begins a step, and returns the function that reports its progress. */
-  readonly step: (text: string) => ResticProgress;
-}
+import { type RunningOrder, repositoryOf, unlessAborted } from './session.ts';
 
 /** A volume of an order, with its directory. */
 export interface LocatedVolume extends OrderedVolume {
   readonly path: string;
 }
 
-type BackupDependencies = PauseDependencies & { readonly restic: Pick<Restic, 'backup' | 'discard'> };
+/** The changes of a volume since some moment. */
+interface Changes {
+  readonly isUnchanged: () => Promise<boolean>;
+  /** Makes all of them visible to restic, and returns whether that worked. */
+  readonly expose: () => Promise<boolean>;
+}
 
-/** Returns the repository of a volume in an order. */
-export const repositoryOf = (
-  { Target }: BackupOrder,
-  { Repository, Password }: OrderedVolume,
-): Repository => ({
-  target: Target,
-  path: Repository,
-  password: new Secret(Password),
-});
+interface BackupDependencies extends PauseDependencies {
+  readonly restic: Pick<Restic, 'backup' | 'discard'>;
+  /** Returns undefined if the changes of this directory can't be found. */
+  readonly trackChanges: (path: string) => Promise<Changes | undefined>;
+}
 
-const tagsOf = ({ Namespace, Name }: OrderedVolume): string[] => [`volume=${Namespace}/${Name}`];
+/** A volume to read. With a `parent` snapshot, only the files that differ from it are read. */
+interface Reading {
+  readonly volume: LocatedVolume;
+  readonly parent?: string | undefined;
+  /** Since before the parent was made. */
+  readonly changes?: Changes | undefined;
+}
 
 /** Makes one snapshot of each volume, consistent in the way that the order says. */
 export async function backUpVolumes(
@@ -40,56 +40,165 @@ export async function backUpVolumes(
   volumes: readonly LocatedVolume[],
   deps: BackupDependencies,
 ): Promise<BackupOrderResult[]> {
-  const { order, signal, step } = run;
-  const running = writersOf(deps, volumes).filter(({ task }) => task.isRunning);
-  const results: BackupOrderResult[] = [];
-  const store = async (
-    volume: LocatedVolume,
-    input: Parameters<Restic['backup']>[1],
-    how: { readonly Mode: string; readonly text: string; readonly signal: AbortSignal },
-  ): Promise<void> => {
-    const options = { tags: tagsOf(volume), force: true, onProgress: step(how.text), signal: how.signal };
-    const { id, bytes } = await deps.restic.backup(repositoryOf(order, volume), input, options);
-    results.push(make(BackupOrderResult, { VolumeID: volume.ID, Backup: id, Bytes: bytes, Mode: how.Mode }));
-  };
-  if (order.Mode === 'live') {
-    for (const volume of volumes)
-      await store(volume, { volume: volume.path }, { Mode: 'live', text: 'copying', signal });
-    return results;
+  return await new VolumeBackup(run, volumes, deps).run();
+}
+
+class VolumeBackup {
+  readonly #run: RunningOrder;
+  readonly #volumes: readonly LocatedVolume[];
+  readonly #deps: BackupDependencies;
+  readonly #made = new Map<LocatedVolume, { readonly id: string; readonly bytes: number }>();
+
+  constructor(run: RunningOrder, volumes: readonly LocatedVolume[], deps: BackupDependencies) {
+    this.#run = run;
+    this.#volumes = volumes;
+    this.#deps = deps;
   }
-  // Without a running writer, the files are consistent as they are.
-  if (order.Mode === 'dump' && running.length > 0) {
-    const task = dumpingTask(running);
-    if (!task) throw new AppError('unavailable', 'the task with the dump_command is not running');
-    for (const volume of volumes)
-      await withDump(task, signal, (dump) =>
-        store(volume, { dump }, { Mode: 'dump', text: 'dumping', signal }),
-      );
-    return results;
-  }
-  // Uploading first leaves only reading, and what has changed since, for the pause.
-  for (const volume of running.length > 0 ? volumes : []) {
-    const options = {
-      tags: [incompleteTag],
-      mayBePartial: true,
-      onProgress: step('uploading changes'),
-      signal,
-    };
-    await deps.restic.backup(repositoryOf(order, volume), { volume: volume.path }, options);
-  }
-  const Mode = order.Mode === 'stop' ? 'stop' : 'freeze';
-  const text =
-    running.length === 0 ? 'copying' : `copying while tasks are ${Mode === 'stop' ? 'stopped' : 'frozen'}`;
-  try {
-    const pause = { volumes, mode: Mode, limitMs: order.MaxPause / 1e6, signal };
-    const pauseMs = await whilePaused(pause, deps, async (paused) => {
+
+  async run(): Promise<BackupOrderResult[]> {
+    const { order, signal } = this.#run;
+    const volumes = this.#volumes;
+    const running = writersOf(this.#deps, volumes).filter(({ task }) => task.isRunning);
+    if (order.Mode === 'live') {
+      for (const volume of volumes) await this.#store({ volume }, { text: 'copying', signal });
+      return this.#results('live', 0);
+    }
+    // Without a running writer, the files are consistent as they are.
+    if (order.Mode === 'dump' && running.length > 0) {
+      const task = dumpingTask(running);
+      if (!task) throw new AppError('unavailable', 'the task with the dump_command is not running');
       for (const volume of volumes)
-        await store(volume, { volume: volume.path }, { Mode, text, signal: paused });
+        await withDump(task, { signal, clock: this.#deps.clock }, (dump) =>
+          this.#store({ volume }, { dump, text: 'dumping', signal }),
+        );
+      return this.#results('dump', 0);
+    }
+    const mode = order.Mode === 'stop' ? 'stop' : 'freeze';
+    try {
+      return this.#results(mode, await (running.length > 0 ? this.#readInUse(mode) : this.#readUnused(mode)));
+    } catch (error) {
+      await this.#discard();
+      throw error;
+    }
+  }
+
+  async #readUnused(mode: string): Promise<number> {
+    return await this.#whilePaused(mode, this.#run.signal, async (signal) => {
+      for (const volume of this.#volumes) await this.#store({ volume }, { text: 'copying', signal });
     });
-    return results.map((result) => ({ ...result, Pause: Math.round(pauseMs) * 1e6 }));
-  } catch (error) {
-    for (const [at, volume] of volumes.entries())
-      await deps.restic.discard(repositoryOf(order, volume), results[at]?.Backup ?? '', signal);
-    throw error;
+  }
+
+  /** Reads everything while the tasks run, which leaves only what has changed since for the pause. Returns its length. */
+  async #readInUse(mode: string): Promise<number> {
+    const { order, signal, step } = this.#run;
+    const ahead: Reading[] = [];
+    for (const volume of this.#volumes) {
+      const onProgress = step('uploading changes');
+      const changes = await this.#deps.trackChanges(volume.path);
+      const options = {
+        tags: [incompleteTag],
+        force: changes !== undefined,
+        mayBePartial: true,
+        onProgress,
+        signal,
+      };
+      const { id } = await this.#deps.restic.backup(
+        repositoryOf(order, volume),
+        { volume: volume.path },
+        options,
+      );
+      ahead.push({ volume, parent: id, changes });
+    }
+    // A task that must be stopped may have data that it writes only then.
+    if (mode === 'freeze' && (await this.#readIfUnchanged(ahead))) return 0;
+    const readings: Reading[] = [];
+    for (const each of ahead) readings.push((await each.changes?.expose()) ? each : { volume: each.volume });
+    return await this.#readPaused(mode, readings);
+  }
+
+  /** Volumes that nothing wrote to while they were read need no pause. */
+  async #readIfUnchanged(readings: readonly Reading[]): Promise<boolean> {
+    const areUnchanged = async (): Promise<boolean> => {
+      for (const { changes } of readings) if (!(await changes?.isUnchanged())) return false;
+      return true;
+    };
+    if (!(await areUnchanged())) return false;
+    try {
+      for (const each of readings) await this.#store(each, { text: 'copying', signal: this.#run.signal });
+      if (await areUnchanged()) return true;
+    } catch (error) {
+      if (!hasResticFault(error, 'partial')) throw error;
+    }
+    await this.#discard();
+    return false;
+  }
+
+  /** The pause begins once every restic has opened its repository, and ends without waiting for one that fails. */
+  async #readPaused(mode: string, readings: readonly Reading[]): Promise<number> {
+    const failed = new AbortController();
+    const fail = (error: unknown): void => failed.abort(error);
+    const signal = AbortSignal.any([this.#run.signal, failed.signal]);
+    const paused = Promise.withResolvers<void>();
+    const text = `copying while tasks are ${mode === 'stop' ? 'stopped' : 'frozen'}`;
+    const stored: Promise<void>[] = [];
+    try {
+      for (const reading of readings) {
+        const opened = Promise.withResolvers<void>();
+        const untilPaused = (): Promise<void> => {
+          opened.resolve();
+          return unlessAborted(paused.promise, signal);
+        };
+        stored.push(this.#store(reading, { text, signal, hold: { untilPaused, onStall: fail } }).catch(fail));
+        await unlessAborted(opened.promise, signal);
+      }
+      return await this.#whilePaused(mode, signal, async (limited) => {
+        paused.resolve();
+        await unlessAborted(Promise.all(stored), limited);
+      });
+    } catch (error) {
+      fail(error);
+      await Promise.all(stored);
+      throw error;
+    }
+  }
+
+  #whilePaused(
+    mode: string,
+    signal: AbortSignal,
+    read: (signal: AbortSignal) => Promise<void>,
+  ): Promise<number> {
+    const limitMs = this.#run.order.MaxPause / 1e6;
+    return whilePaused({ volumes: this.#volumes, mode, limitMs, signal }, this.#deps, read);
+  }
+
+  async #store(
+    { volume, parent }: Reading,
+    how: {
+      readonly text: string;
+      readonly signal: AbortSignal;
+      readonly dump?: AsyncIterable<Uint8Array>;
+      readonly hold?: ResticHold;
+    },
+  ): Promise<void> {
+    const { text, signal, dump, hold } = how;
+    const { order, step } = this.#run;
+    const tags = [`volume=${volume.Namespace}/${volume.Name}`];
+    const options = { tags, force: !parent, parent, hold, onProgress: step(text), signal };
+    const input = dump ? { dump } : { volume: volume.path };
+    this.#made.set(volume, await this.#deps.restic.backup(repositoryOf(order, volume), input, options));
+  }
+
+  async #discard(): Promise<void> {
+    const { order, signal } = this.#run;
+    for (const [volume, { id }] of this.#made)
+      await this.#deps.restic.discard(repositoryOf(order, volume), id, signal);
+    this.#made.clear();
+  }
+
+  #results(Mode: string, pauseMs: number): BackupOrderResult[] {
+    const Pause = Math.round(pauseMs) * 1e6;
+    return [...this.#made].map(([{ ID }, { id, bytes }]) =>
+      make(BackupOrderResult, { VolumeID: ID, Backup: id, Bytes: bytes, Mode, Pause }),
+    );
   }
 }

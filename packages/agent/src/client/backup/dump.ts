@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Runs the dump and restore commands of a task's `backup` block inside that task.
 
-import type { ResticProgress } from '#backup';
+import { backupError, type ResticProgress } from '#backup';
 import { AppError, type Clock } from '#base';
 import type { ExecSession } from '#drivers';
 import { taskEvents } from '../task/task-events.ts';
+import { unlessAborted } from './session.ts';
 import type { VolumeTask } from './volume-tasks.ts';
 
 /** Number of characters of a command's standard error that an error quotes. */
@@ -16,6 +17,40 @@ const dumpTaskTimeoutMs = 600_000;
 /** For how many milliseconds a failing `restore_command` is repeated while its database seems to be starting. */
 const loadRetryMs = 120_000;
 const retryPauseMs = 2_000;
+/** Default timeout in milliseconds for a dump command to print more. After it, the backup fails. */
+const dumpStallTimeoutMs = 900_000;
+/** Shortest timeout in milliseconds for a restore command to read more or exit. It is long, since building an index is silent. */
+const loadStallTimeoutMs = 7_200_000;
+
+type CommandKey = 'dump_command' | 'restore_command';
+
+interface CommandRun {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
+/** Returns a function that waits for the next step of a command, and throws if that takes too long. */
+function stallGuard(
+  { task, block }: VolumeTask,
+  key: CommandKey,
+  { clock, signal }: CommandRun,
+): <T>(step: Promise<T>) => Promise<T> {
+  const isDump = key === 'dump_command';
+  const givenMs = (block?.StallTimeout ?? 0) / 1e6;
+  const limitMs = isDump ? givenMs || dumpStallTimeoutMs : Math.max(givenMs, loadStallTimeoutMs);
+  const message = `the ${key} of task ${task.name} ${isDump ? 'printed' : 'read'} nothing for ${limitMs / 1000} s, and was killed: check whether it waits for a lock, or raise the backup's stall_timeout`;
+  return async (step) => {
+    const late = Promise.withResolvers<never>();
+    const timer = clock.after(limitMs, () =>
+      late.reject(backupError(isDump ? 'dump-stalled' : 'load-stalled', message)),
+    );
+    try {
+      return await unlessAborted(Promise.race([step, late.promise]), signal);
+    } finally {
+      timer.cancel();
+    }
+  };
+}
 
 /** Returns the running task that has the dump commands. */
 export const dumpingTask = (tasks: readonly VolumeTask[]): VolumeTask | undefined =>
@@ -24,7 +59,7 @@ export const dumpingTask = (tasks: readonly VolumeTask[]): VolumeTask | undefine
 /** Calls `use` with a command's session and a function that throws unless the command succeeds. */
 async function withSession<T>(
   { task, block }: VolumeTask,
-  { key, signal }: { readonly key: 'dump_command' | 'restore_command'; readonly signal: AbortSignal },
+  { key, signal }: { readonly key: CommandKey; readonly signal: AbortSignal },
   use: (session: ExecSession, requireSuccess: () => Promise<void>) => Promise<T>,
 ): Promise<T> {
   const command = (key === 'dump_command' ? block?.DumpCommand : block?.RestoreCommand) ?? [];
@@ -59,24 +94,28 @@ async function withSession<T>(
   } finally {
     signal.removeEventListener('abort', kill);
     kill();
+    // Unread output would keep the session's connection open.
+    session.stdout.removeAllListeners('readable').resume();
   }
 }
 
 /** Calls `store` with the output of a task's dump command. The output ends only if the command succeeds. */
 export async function withDump<T>(
   of: VolumeTask,
-  signal: AbortSignal,
+  { signal, clock }: CommandRun,
   store: (dump: AsyncIterable<Uint8Array>) => Promise<T>,
 ): Promise<T> {
+  const guarded = stallGuard(of, 'dump_command', { signal, clock });
   return await withSession(of, { key: 'dump_command', signal }, async (session, requireSuccess) => {
     session.stdin.end();
     async function* output(): AsyncGenerator<Uint8Array> {
       let isEmpty = true;
-      for await (const chunk of session.stdout) {
+      const chunks = session.stdout[Symbol.asyncIterator]();
+      for (let next = await guarded(chunks.next()); !next.done; next = await guarded(chunks.next())) {
         isEmpty = false;
-        yield chunk as Buffer;
+        yield next.value as Buffer;
       }
-      await requireSuccess();
+      await guarded(requireSuccess());
       if (isEmpty) throw new AppError('invalid', `the dump_command of task ${of.task.name} printed nothing`);
     }
     return await store(output());
@@ -108,7 +147,7 @@ export async function loadDump(load: DumpLoad): Promise<void> {
     try {
       const report = step('loading');
       const onProgress = (doneBytes: number): void => report(doneBytes, load.sizeBytes);
-      return await loadInto(found, load.read, { signal, onProgress });
+      return await loadInto(found, load.read, { signal, clock, onProgress });
     } catch (error) {
       signal.throwIfAborted();
       const { message, context } = AppError.from(error);
@@ -120,7 +159,7 @@ export async function loadDump(load: DumpLoad): Promise<void> {
       step(`retrying, because ${message}`);
     }
     await clock.sleep(retryPauseMs, signal);
-    isUp = await loadInto(found, () => [], { signal }).then(
+    isUp = await loadInto(found, () => [], { signal, clock }).then(
       () => true,
       () => false,
     );
@@ -146,8 +185,9 @@ async function untilTaskRuns({ tasks, clock, signal, step }: DumpLoad): Promise<
 async function loadInto(
   of: VolumeTask,
   read: () => AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  { signal, onProgress }: { readonly signal: AbortSignal; readonly onProgress?: (doneBytes: number) => void },
+  { signal, clock, onProgress }: CommandRun & { readonly onProgress?: (doneBytes: number) => void },
 ): Promise<void> {
+  const guarded = stallGuard(of, 'restore_command', { signal, clock });
   await withSession(of, { key: 'restore_command', signal }, async (session, requireSuccess) => {
     session.stdout.resume();
     const exited = new AbortController();
@@ -170,9 +210,9 @@ async function loadInto(
     // After a failure, the command is killed without seeing the end of its input.
     for await (const chunk of read()) {
       if (exited.signal.aborted) break;
-      await write(chunk);
+      await guarded(write(chunk));
     }
     session.stdin.end();
-    await requireSuccess();
+    await guarded(requireSuccess());
   });
 }

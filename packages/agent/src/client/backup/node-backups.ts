@@ -4,17 +4,29 @@
 import { createReadStream } from 'node:fs';
 import { mkdir, open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { BackupFrame, type BackupOrder, BackupOrderResult, make, type OrderedVolume } from '@serai/api';
-import { Freezer, packVolume, Restic, unpackVolume, VolumeStore } from '#backup';
-import { AppError, type Clock, type Logger, must, type Random } from '#base';
+import { type BackupOrder, BackupOrderResult, make, type OrderedVolume } from '@serai/api';
+import {
+  exposeChanges,
+  Freezer,
+  isUnchanged,
+  markChanges,
+  packVolume,
+  Restic,
+  unpackVolume,
+  type VolumeRun,
+  VolumeStore,
+} from '#backup';
+import { AppError, type Clock, type Logger, type Random } from '#base';
 import type { RpcStream } from '#rpc';
 import type { HostVolumes } from '#volumes';
 import type { ClientOptions, TaskDrivers } from '../options.ts';
 import { hostVolumesDirectory } from '../volumes/open.ts';
 import type { VolumeGate } from '../volumes/volume-gate.ts';
-import { backUpVolumes, type LocatedVolume, type RunningOrder, repositoryOf } from './back-up.ts';
+import { backUpVolumes, type LocatedVolume } from './back-up.ts';
 import { loadDump } from './dump.ts';
 import { NodeVolumes } from './node-volumes.ts';
+import { payloadSender, payloadsOf, repositoryOf, type Session, serveOrder } from './session.ts';
+import { Stages } from './stages.ts';
 import { type BackedUpAlloc, tasksUsing } from './volume-tasks.ts';
 
 /** The parts of a client that `NodeBackups` uses. */
@@ -28,16 +40,6 @@ interface NodeBackupsDependencies {
   readonly runners: () => readonly BackedUpAlloc[];
 }
 
-/** An order with its connection to the leader. */
-interface Session extends RunningOrder {
-  readonly volume: OrderedVolume;
-  readonly send: (frame: Partial<BackupFrame>) => Promise<void>;
-  readonly receive: () => Promise<BackupFrame>;
-}
-
-/** Interval in milliseconds at which progress is reported to the leader. */
-const progressMs = 500;
-
 /** A node's part in backups, restores and moves. */
 export class NodeBackups {
   readonly #deps: NodeBackupsDependencies;
@@ -45,7 +47,8 @@ export class NodeBackups {
   readonly #freezer: Freezer;
   readonly #store: VolumeStore;
   readonly #volumes: NodeVolumes;
-  readonly #tarDirectory: string;
+  readonly #stages: Stages;
+  readonly #workDirectory: string;
   readonly #stopping = new AbortController();
 
   constructor(
@@ -58,7 +61,14 @@ export class NodeBackups {
     this.#freezer = new Freezer(join(directory, 'frozen'), dependencies);
     this.#store = new VolumeStore(hostVolumesDirectory(options), dependencies);
     this.#volumes = new NodeVolumes({ ...dependencies, host: dependencies.volumes, store: this.#store });
-    this.#tarDirectory = join(directory, 'tar');
+    this.#stages = new Stages({
+      clock: dependencies.clock,
+      store: this.#store,
+      volumes: this.#volumes,
+      restic: this.#restic,
+      whileUnused: (volume, work) => this.#whileUnused(volume, work),
+    });
+    this.#workDirectory = join(directory, 'tar');
   }
 
   /** Cleans up after a killed agent. It must finish before volumes are offered and tasks start. */
@@ -73,44 +83,8 @@ export class NodeBackups {
 
   /** Carries out an order, and reports its progress and results on its stream. */
   async run(order: BackupOrder, stream: RpcStream, gone: AbortSignal): Promise<void> {
-    const lost = new AbortController();
-    const signal = AbortSignal.any([gone, lost.signal, this.#stopping.signal]);
-    const send = (frame: Partial<BackupFrame>): Promise<void> => stream.send(make(BackupFrame, frame));
-    const frames = stream.frames()[Symbol.asyncIterator]();
-    let Progress = { Name: '', Step: 'starting', DoneBytes: 0, TotalBytes: 0 };
-    let isReporting = false;
-    const timer = this.#deps.clock.every(progressMs, () => {
-      if (isReporting) return;
-      isReporting = true;
-      send({ Progress }).then(
-        () => {
-          isReporting = false;
-        },
-        (error: unknown) => lost.abort(error),
-      );
-    });
-    const session: Session = {
-      order,
-      signal,
-      send,
-      volume: must(order.Volumes?.[0], 'volume of the order'),
-      receive: async () => {
-        const next = await frames.next();
-        if (next.done) throw new AppError('canceled', 'the leader canceled the operation');
-        return next.value as BackupFrame;
-      },
-      step: (Step) => {
-        Progress = { Name: '', Step, DoneBytes: 0, TotalBytes: 0 };
-        return (DoneBytes, TotalBytes) => {
-          Progress = { Name: '', Step, DoneBytes, TotalBytes };
-        };
-      },
-    };
-    try {
-      await send({ Signal: 'done', Results: await this.#carryOut(session) });
-    } finally {
-      timer.cancel();
-    }
+    const call = { stream, clock: this.#deps.clock, gone: AbortSignal.any([gone, this.#stopping.signal]) };
+    await serveOrder(order, call, (session) => this.#carryOut(session));
   }
 
   async #carryOut(session: Session): Promise<BackupOrderResult[]> {
@@ -126,6 +100,18 @@ export class NodeBackups {
         return result();
       case 'receive':
         return result(await this.#receive(session));
+      case 'copy':
+        await this.#stages.copy(session, await this.#sourceOf(session));
+        return result();
+      case 'stage':
+        return result(await this.#stages.stage(session));
+      case 'commit':
+        return result(await this.#stages.commit(session));
+      case 'status':
+        return result(await this.#stages.status(session));
+      case 'unstage':
+      case 'abandon':
+        return result(await this.#stages.discard(session));
       case 'load':
         await this.#load(session);
         return result();
@@ -152,23 +138,34 @@ export class NodeBackups {
       if (path === undefined) missing.push(make(BackupOrderResult, { VolumeID: volume.ID, Missing: true }));
       else located.push({ ...volume, path });
     }
-    const deps = { ...this.#deps, restic: this.#restic, freezer: this.#freezer };
+    const trackChanges = async (path: string) => {
+      const run = await this.#runOn(path, session.signal);
+      const mark = await markChanges(run);
+      return mark && { isUnchanged: () => isUnchanged(run, mark), expose: () => exposeChanges(run, mark) };
+    };
+    const deps = { ...this.#deps, restic: this.#restic, freezer: this.#freezer, trackChanges };
     return [...(await backUpVolumes(session, located, deps)), ...missing];
   }
 
-  async #send({ order, volume, signal, send, step }: Session): Promise<void> {
+  async #sourceOf({ order, volume }: Session): Promise<string> {
     const path = order.CopyID === '' ? await this.#directoryOf(volume) : this.#store.findKept(order.CopyID);
     if (!path) throw new AppError('not-found', 'the node does not have the data');
-    step('sending');
+    return path;
+  }
+
+  async #send(session: Session): Promise<void> {
+    const { order, volume, signal } = session;
+    const path = await this.#sourceOf(session);
     const pack = async (): Promise<void> =>
-      await packVolume(await this.#tarRun(path, signal), (Payload) => send({ Payload }));
+      await packVolume(await this.#runOn(path, signal), payloadSender(session));
     await (order.CopyID === '' ? this.#whileUnused(volume, pack) : pack());
   }
 
   async #receive(session: Session): Promise<Partial<BackupOrderResult>> {
     const { order, volume, signal, send, receive, step } = session;
+    if (order.MustBeNew) await this.#volumes.requireNew(volume);
     return await this.#store.withStaged(async (staged) => {
-      if (order.Backup === '') await unpackVolume(await this.#tarRun(staged, signal), archiveOf(session));
+      if (order.Backup === '') await unpackVolume(await this.#runOn(staged, signal), payloadsOf(session));
       else if (order.Backup !== 'empty') {
         const what = { id: order.Backup, into: { volume: staged } };
         await this.#restic.restore(repositoryOf(order, volume), what, {
@@ -246,20 +243,8 @@ export class NodeBackups {
     return found && path;
   }
 
-  async #tarRun(path: string, signal: AbortSignal): Promise<Parameters<typeof packVolume>[0]> {
-    await mkdir(this.#tarDirectory, { recursive: true, mode: 0o700 });
-    return { path, cwd: this.#tarDirectory, signal, clock: this.#deps.clock };
-  }
-}
-
-/** Yields the archive that the leader relays. It ends only with the leader's word that it is complete. */
-async function* archiveOf({ receive, step }: Session): AsyncGenerator<Uint8Array> {
-  const report = step('receiving');
-  let bytes = 0;
-  for (let frame = await receive(); frame.Signal !== 'end'; frame = await receive()) {
-    if (!frame.Payload) continue;
-    bytes += frame.Payload.length;
-    report(bytes, 0);
-    yield frame.Payload;
+  async #runOn(path: string, signal: AbortSignal): Promise<VolumeRun> {
+    await mkdir(this.#workDirectory, { recursive: true, mode: 0o700 });
+    return { path, cwd: this.#workDirectory, signal, clock: this.#deps.clock };
   }
 }

@@ -2,12 +2,14 @@
 // The three kinds of volume on a node, as backups see them: a directory that can be found, created and retired.
 
 import { basename } from 'node:path';
-import type { BackupOrder, OrderedVolume } from '@serai/api';
-import type { VolumeStore } from '#backup';
+import type { BackupOrder, BackupOrderResult, OrderedVolume } from '@serai/api';
+import { backupError, type VolumeStore } from '#backup';
 import { AppError } from '#base';
 import type { NamedVolumes } from '#drivers';
 import type { HostVolumes } from '#volumes';
 import type { TaskDrivers } from '../options.ts';
+
+type Installed = Pick<BackupOrderResult, 'HostPath' | 'CapacityBytes' | 'KeptPath'>;
 
 /** Finds, replaces and retires the directories of this node's volumes. */
 export class NodeVolumes {
@@ -36,22 +38,31 @@ export class NodeVolumes {
     return Kind === 'docker' && (await this.#docker.isMounted(Name));
   }
 
+  /** @throws AppError if the node has such a volume */
+  async requireNew(volume: OrderedVolume): Promise<void> {
+    if ((await this.find(volume)) !== undefined)
+      throw backupError('volume-exists', `the node already has another volume named ${volume.Name}`);
+  }
+
   /** Gives a volume staged contents, and creates it if necessary. */
-  async install(
-    volume: OrderedVolume,
-    { Create, CopyID, Backup, MustBeNew }: BackupOrder,
-    staged: string,
-  ): Promise<{ readonly HostPath: string; readonly CapacityBytes: number; readonly KeptPath: string }> {
-    const before = await this.find(volume);
-    if (before !== undefined && MustBeNew)
-      throw new AppError('conflict', `the node already has another volume named ${volume.Name}`);
-    const order = Create && { ...Create, AuthToken: '' };
-    const path = before ?? (order ? (await this.#host.put(order)).path : await this.#createNamed(volume));
+  async install(volume: OrderedVolume, order: BackupOrder, staged: string): Promise<Installed> {
+    const { Create, CopyID, Backup, MustBeNew } = order;
+    if (MustBeNew) await this.requireNew(volume);
+    const path =
+      (await this.find(volume)) ??
+      (Create ? (await this.offer(volume, order)).HostPath : await this.#createNamed(volume));
     if (Backup === 'empty') await this.#store.imitate(staged, path);
-    const KeptPath = await this.#store.install(staged, { path, canRename: this.#owns(volume, path) }, CopyID);
-    // The volume is offered at once, even if its directory had been missing.
-    const made = order ? await this.#host.put(order) : { path, bytes: 0 };
-    return { HostPath: made.path, CapacityBytes: made.bytes, KeptPath };
+    await this.#store.install(staged, { path, canRename: this.#owns(volume, path) }, CopyID);
+    return await this.offer(volume, order);
+  }
+
+  /** Offers a volume at once, even if its directory had been missing, and returns where it and its old contents are. */
+  async offer(volume: OrderedVolume, { Create, CopyID }: BackupOrder): Promise<Installed> {
+    const { path, bytes } = Create
+      ? await this.#host.put({ ...Create, AuthToken: '' })
+      : { path: await this.find(volume), bytes: 0 };
+    if (path === undefined) throw new AppError('not-found', `the node has no volume named ${volume.Name}`);
+    return { HostPath: path, CapacityBytes: bytes, KeptPath: this.#store.findKept(CopyID) };
   }
 
   /** Stops offering a volume that is now on another node. Returns where its files remain, or '' if there are none. */

@@ -2,7 +2,7 @@
 // Keeps the writers of some volumes from changing them while they are read: frozen or stopped, for a bounded time.
 
 import { type OrderedVolume, zeroTime } from '@serai/api';
-import type { Freezer } from '#backup';
+import { backupError, type Freezer } from '#backup';
 import { AppError, type Clock, type Timer } from '#base';
 import { isServerTerminal } from '#model';
 import { taskEvents } from '../task/task-events.ts';
@@ -130,9 +130,9 @@ async function whileFrozen(
 }
 
 const tooLong = (limitMs: number): AppError =>
-  new AppError(
-    'timeout',
-    `the volume could not be read within the ${limitMs / 1000} s for which its tasks may pause: raise max_pause in the task's backup block, or use a dump command`,
+  backupError(
+    'pause-too-long',
+    `the volume could not be read within the ${limitMs / 1000} s for which its tasks may pause: set a recipe or a dump_command, which pause nothing, or raise max_pause, in the task's backup block or the Compose volume's x-serai-backup`,
   );
 
 const changed = ({ task }: VolumeTask, what: string): AppError =>

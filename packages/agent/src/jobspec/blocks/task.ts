@@ -45,6 +45,8 @@ const backupSpec: BlockSpec = blockSpec(TaskBackup, {
     max_pause: 'MaxPause',
     dump_command: 'DumpCommand',
     restore_command: 'RestoreCommand',
+    interval: 'Interval',
+    stall_timeout: 'StallTimeout',
   },
 });
 

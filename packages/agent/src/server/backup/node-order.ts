@@ -56,6 +56,7 @@ export class NodeOrder {
   readonly #signals = new Map<string, BackupFrame>();
   readonly #reading: Promise<void>;
   #failure: AppError | undefined;
+  #fault = '';
 
   private constructor(stream: RpcStream, nodeName: string, call: OrderCall) {
     this.#stream = stream;
@@ -63,7 +64,7 @@ export class NodeOrder {
       const { code, message } = AppError.from(reason);
       // A relayed archive can also fail at the node that receives it.
       const text = message.startsWith('node ') ? message : `node ${nodeName}: ${message}`;
-      this.#failure = new AppError(code, text, { cause: reason });
+      this.#failure = new AppError(code, text, { cause: reason, context: { backupFault: this.#fault } });
       this.#changed.notify();
     });
   }
@@ -141,6 +142,7 @@ export class NodeOrder {
         if (error) return error;
         heardMs = clock.monotonicMs();
         if (frame.Payload?.length) await onPayload?.(frame.Payload);
+        if (frame.Reason) this.#fault = frame.Reason;
         if (frame.Progress) onProgress?.(frame.Progress);
         if (frame.Signal) this.#signals.set(frame.Signal, frame);
         this.#changed.notify();

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: MPL-2.0
+// A node's end of the stream on which it carries out an order of the leader.
+
+import {
+  BackupFrame,
+  type BackupOrder,
+  type BackupOrderResult,
+  BackupProgress,
+  make,
+  type OrderedVolume,
+} from '@serai/api';
+import { backupFaultOf, type Repository, type ResticProgress } from '#backup';
+import { AppError, type Clock, must, Secret } from '#base';
+import type { RpcStream } from '#rpc';
+
+/** An order of the leader that this node is carrying out. */
+export interface RunningOrder {
+  readonly order: BackupOrder;
+  readonly signal: AbortSignal;
+  /** Begins a step, and returns the function that reports its progress. */
+  readonly step: (text: string) => ResticProgress;
+}
+
+/** An order with its connection to the leader. */
+export interface Session extends RunningOrder {
+  readonly volume: OrderedVolume;
+  readonly send: (frame: Partial<BackupFrame>) => Promise<void>;
+  readonly receive: () => Promise<BackupFrame>;
+  readonly cancel: (reason: unknown) => void;
+}
+
+/** Interval in milliseconds at which the leader gets new progress, or else an empty frame. */
+const progressMs = 500;
+
+/** Returns the repository of a volume in an order. */
+export const repositoryOf = (
+  { Target }: BackupOrder,
+  { Repository, Password }: OrderedVolume,
+): Repository => ({
+  target: Target,
+  path: Repository,
+  password: new Secret(Password),
+});
+
+/** Settles like `work`, or rejects as soon as `signal` aborts. */
+export async function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+  const aborted = Promise.withResolvers<never>();
+  const onAbort = (): void => aborted.reject(signal.reason);
+  if (signal.aborted) onAbort();
+  signal.addEventListener('abort', onAbort);
+  try {
+    return await Promise.race([aborted.promise, work]);
+  } finally {
+    signal.removeEventListener('abort', onAbort);
+  }
+}
+
+/** Runs `work`, and reports its progress and its results, or the reason of its failure. */
+export async function serveOrder(
+  order: BackupOrder,
+  { stream, clock, gone }: { readonly stream: RpcStream; readonly clock: Clock; readonly gone: AbortSignal },
+  work: (session: Session) => Promise<BackupOrderResult[]>,
+): Promise<void> {
+  const volume = must(order.Volumes?.[0], 'volume of the order');
+  const canceled = new AbortController();
+  const cancel = (reason: unknown): void => canceled.abort(reason);
+  const signal = AbortSignal.any([gone, canceled.signal]);
+  const send: Session['send'] = (frame) => unlessAborted(stream.send(make(BackupFrame, frame)), signal);
+  const frames = stream.frames()[Symbol.asyncIterator]();
+  const receive = async (): Promise<BackupFrame> => {
+    const next = await unlessAborted(frames.next(), signal);
+    if (next.done) throw new AppError('canceled', 'the leader canceled the operation');
+    return next.value as BackupFrame;
+  };
+  let Progress = make(BackupProgress, { Step: 'starting' });
+  const step: Session['step'] = (Step) => {
+    Progress = make(BackupProgress, { Step });
+    return (DoneBytes, TotalBytes, DoneFiles = 0) => {
+      Progress = { Name: '', Step, DoneBytes, TotalBytes, DoneFiles };
+    };
+  };
+  let reported = '';
+  let isReporting = false;
+  const timer = clock.every(progressMs, () => {
+    if (isReporting) return;
+    isReporting = true;
+    const before = reported;
+    reported = JSON.stringify(Progress);
+    send(reported === before ? {} : { Progress }).then(() => {
+      isReporting = false;
+    }, cancel);
+  });
+  try {
+    await send({
+      Signal: 'done',
+      Results: await work({ order, volume, signal, send, receive, step, cancel }),
+    });
+  } catch (error) {
+    const Reason = backupFaultOf(error);
+    if (Reason) await send({ Reason }).catch(() => {});
+    throw error;
+  } finally {
+    timer.cancel();
+  }
+}
+
+/** Yields the payloads that the leader relays. They end only with the leader's word that they are complete. */
+export async function* payloadsOf({ receive, step }: Session): AsyncGenerator<Uint8Array> {
+  const report = step('receiving');
+  let bytes = 0;
+  for (let frame = await receive(); frame.Signal !== 'end'; frame = await receive()) {
+    if (!frame.Payload) continue;
+    bytes += frame.Payload.length;
+    report(bytes, 0);
+    yield frame.Payload;
+  }
+}
+
+/** Returns a function that sends payloads to the leader, and counts them as progress. */
+export function payloadSender({ send, step }: Session): (payload: Uint8Array) => Promise<void> {
+  const report = step('sending');
+  let bytes = 0;
+  return async (Payload) => {
+    await send({ Payload });
+    bytes += Payload.length;
+    report(bytes, 0);
+  };
+}

@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: MPL-2.0
+// Stages: the new contents of volumes, kept by ID so that any leader can continue, query or discard a restore or a move.
+// `BackupOrder` describes the actions.
+
+import { existsSync } from 'node:fs';
+import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import {
+  type BackupOrderResult,
+  bool,
+  decode,
+  make,
+  type OrderedVolume,
+  type Static,
+  str,
+  struct,
+} from '@serai/api';
+import {
+  type ChangeMark,
+  type Restic,
+  receivePass,
+  sendAhead,
+  sendRest,
+  type VolumeRun,
+  type VolumeStore,
+} from '#backup';
+import { AppError, type Clock, syncDirectory, writeFileAtomic } from '#base';
+import type { NodeVolumes } from './node-volumes.ts';
+import { payloadSender, payloadsOf, repositoryOf, type Session } from './session.ts';
+
+const StageRecord = struct('StageRecord', {
+  /** `partial`, `ahead` or `staged`. A `staged` one is committed once its contents are gone. */
+  state: str,
+  backup: str,
+  /** Stored before a commit creates the volume. */
+  createsVolume: bool,
+});
+type StageRecord = Static<typeof StageRecord>;
+type Result = Partial<BackupOrderResult>;
+
+const recordName = 'stage.json';
+const contentsOf = (directory: string): string => join(directory, 'contents');
+
+interface StageDependencies {
+  readonly clock: Clock;
+  readonly store: VolumeStore;
+  readonly volumes: NodeVolumes;
+  readonly restic: Restic;
+  readonly whileUnused: <T>(volume: OrderedVolume, work: () => Promise<T>) => Promise<T>;
+}
+
+/** Carries out the orders on this node's stages. */
+export class Stages {
+  readonly #deps: StageDependencies;
+  /** The latest order that works in each directory. */
+  readonly #running = new Map<string, { readonly session: Session; readonly ended: Promise<unknown> }>();
+  /** By directory. They end with the agent, since the clock may be set while it is down. */
+  readonly #marks = new Map<string, ChangeMark | undefined>();
+
+  constructor(dependencies: StageDependencies) {
+    this.#deps = dependencies;
+  }
+
+  /** Sends a pass of the files at `path`. */
+  async copy(session: Session, path: string): Promise<void> {
+    const { order, volume } = session;
+    if (!['ahead', 'changes', 'all'].includes(order.Pass))
+      throw new AppError('invalid', `unknown pass ${JSON.stringify(order.Pass)}`);
+    const directory = this.#sourceDirectory(session);
+    await this.#inTurn(directory, session, async () => {
+      const run = await this.#runIn(directory, path, session);
+      const output = payloadSender(session);
+      if (order.Pass !== 'changes') this.#marks.delete(directory);
+      const rest = (): Promise<void> => sendRest(run, this.#marks.get(directory), output);
+      if (order.Pass === 'ahead') this.#marks.set(directory, await sendAhead(run, output));
+      else await (order.CopyID === '' ? this.#deps.whileUnused(volume, rest) : rest());
+    });
+  }
+
+  async stage(session: Session): Promise<Result> {
+    const { order, volume, signal, step } = session;
+    const { store, volumes, restic } = this.#deps;
+    await store.expireStages();
+    return await this.#change(session, async (directory, record) => {
+      const isSame = order.Backup !== '' && order.Backup === record.backup;
+      if (isSame && record.state === 'staged') return {};
+      if (['committing', 'committed'].includes(await this.#stateOf(directory)))
+        throw new AppError('conflict', 'the stage is already committed');
+      if (order.MustBeNew && !record.createsVolume) await volumes.requireNew(volume);
+      const save = (state: string): Promise<void> =>
+        writeRecord(directory, { ...record, state, backup: order.Backup });
+      await save('partial');
+      const contents = contentsOf(directory);
+      if (order.Backup !== '') await store.remove(contents);
+      await mkdir(contents, { recursive: true, mode: 0o700 });
+      let isComplete = true;
+      if (order.Backup === '')
+        isComplete = await receivePass(await this.#runIn(directory, contents, session), payloadsOf(session));
+      else if (order.Backup !== 'empty') {
+        const what = { id: order.Backup, into: { volume: contents } };
+        await restic.restore(repositoryOf(order, volume), what, { onProgress: step('downloading'), signal });
+      }
+      step('writing to disk');
+      await store.sync(contents);
+      await save(isComplete ? 'staged' : 'ahead');
+      return {};
+    });
+  }
+
+  async commit(session: Session): Promise<Result> {
+    const { order, volume, step } = session;
+    const { store, volumes, whileUnused } = this.#deps;
+    return await this.#change(session, async (directory, record) => {
+      if (record.state !== 'staged')
+        throw new AppError('not-found', 'the node has no complete stage to commit');
+      step('putting the data in place');
+      if (store.isInstalling(directory)) await whileUnused(volume, () => store.finishInstall(directory));
+      if (!existsSync(contentsOf(directory))) return await volumes.offer(volume, order);
+      return await whileUnused(volume, async () => {
+        if ((await volumes.find(volume)) === undefined)
+          await writeRecord(directory, { ...record, createsVolume: true });
+        const MustBeNew = order.MustBeNew && !record.createsVolume;
+        return await volumes.install(
+          volume,
+          { ...order, Backup: record.backup, MustBeNew },
+          contentsOf(directory),
+        );
+      });
+    });
+  }
+
+  async status({ order }: Session): Promise<Result> {
+    const directory = this.#deps.store.stageDirectory(order.StageID);
+    const running = this.#running.get(directory);
+    if (running?.session.order.Action !== 'stage') await running?.ended;
+    return { Stage: await this.#stateOf(directory) };
+  }
+
+  /** Carries out `unstage` and `abandon`. */
+  async discard(session: Session): Promise<Result> {
+    const { order, volume } = session;
+    const { store, volumes, whileUnused } = this.#deps;
+    const source = this.#sourceDirectory(session);
+    await this.#inTurn(source, session, () => store.remove(source));
+    this.#marks.delete(source);
+    return await this.#change(session, async (directory, { createsVolume }) => {
+      const state = await this.#stateOf(directory);
+      if (state === 'committing') return {};
+      if (state === 'committed' && !(createsVolume && order.Action === 'abandon')) {
+        for (const name of await readdir(directory))
+          if (name !== recordName) await store.remove(join(directory, name));
+        return {};
+      }
+      const copyId = order.CopyID || order.StageID;
+      if (createsVolume) await whileUnused(volume, () => volumes.retire(volume, copyId));
+      if (state !== '') {
+        // A record that outlived its contents would pass for a commit.
+        await rm(join(directory, recordName));
+        await syncDirectory(directory);
+      }
+      await store.remove(directory);
+      return { KeptPath: store.findKept(copyId) };
+    });
+  }
+
+  /** A node is both ends when it restores one of its kept copies. */
+  #sourceDirectory({ order }: Session): string {
+    return `${this.#deps.store.stageDirectory(order.StageID)}.source`;
+  }
+
+  async #stateOf(directory: string): Promise<string> {
+    const { state } = await readRecord(directory);
+    if (this.#deps.store.isInstalling(directory)) return 'committing';
+    return state === 'staged' && !existsSync(contentsOf(directory)) ? 'committed' : state;
+  }
+
+  async #change(
+    session: Session,
+    work: (directory: string, record: StageRecord) => Promise<Result>,
+  ): Promise<Result> {
+    const directory = this.#deps.store.stageDirectory(session.order.StageID);
+    return await this.#inTurn(directory, session, async () => {
+      const result = await work(directory, await readRecord(directory));
+      return { ...result, Stage: await this.#stateOf(directory) };
+    });
+  }
+
+  /** The stream of a former leader can stay open for a long time, so its order is canceled instead of awaited. */
+  async #inTurn<T>(directory: string, session: Session, work: () => Promise<T>): Promise<T> {
+    const earlier = this.#running.get(directory);
+    const ended = Promise.withResolvers<void>();
+    this.#running.set(directory, { session, ended: ended.promise });
+    try {
+      earlier?.session.cancel(new AppError('canceled', 'a later order took over the stage'));
+      await earlier?.ended;
+      session.signal.throwIfAborted();
+      return await work();
+    } finally {
+      if (this.#running.get(directory)?.session === session) this.#running.delete(directory);
+      ended.resolve();
+    }
+  }
+
+  async #runIn(cwd: string, path: string, { signal }: Session): Promise<VolumeRun> {
+    await mkdir(cwd, { recursive: true, mode: 0o700 });
+    return { path, cwd, signal, clock: this.#deps.clock };
+  }
+}
+
+async function readRecord(directory: string): Promise<StageRecord> {
+  const file = join(directory, recordName);
+  return existsSync(file)
+    ? decode(StageRecord, JSON.parse(await readFile(file, 'utf8')))
+    : make(StageRecord, {});
+}
+
+async function writeRecord(directory: string, record: StageRecord): Promise<void> {
+  await writeFileAtomic(join(directory, recordName), JSON.stringify(record), { directoryMode: 0o700 });
+}

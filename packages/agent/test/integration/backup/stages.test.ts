@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: MPL-2.0
+// The orders of a move between two nodes, with real tar.
+
+import assert from 'node:assert/strict';
+import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import type { BackupFrame } from '@serai/api';
+import { mapFile, settle, skip, testNode } from './node.ts';
+
+const stage = { Action: 'stage', MustBeNew: true };
+const commit = { Action: 'commit', MustBeNew: true, CopyID: '0000bbbb' };
+const listing = "find . -printf '%p %y %m %U:%G %n %T@ %l\\n' -type f -exec cksum {} + | sort";
+
+test('after a copy ahead, only the changes are sent, and the volumes are equal', { skip }, async (t) => {
+  const [from, to] = [testNode(t), testNode(t)];
+  from.sh(String.raw`head -c 5M /dev/urandom >'large  file '; truncate -s 64M sparse; mkdir -p a b c/d gone/deep dir empty
+    for f in a/x b/x c/d/x gone/deep/x dir/x file owned edited single -T 'back\n' "$(printf 'odd\n\377')"; do echo "$f" >"./$f"; done
+    touch -r a/x b/x; ln c/d/x linked; ln -s /etc link; ln -s ../file a/up; ln -s /etc kept; mkfifo fifo`);
+  const write = mapFile(t, join(from.path, 'mapped'));
+  await write('a');
+  await settle();
+  const ahead = await from.run({ Action: 'copy', Pass: 'ahead' });
+  assert.deepEqual([ahead.error, (await to.run(stage, ahead.relayed)).outcome], ['', 'ahead']);
+  assert.match((await to.run(commit)).error, /no complete stage/);
+  await write('b');
+  from.sh(`mv a t; mv b a; mv t b; mv c renamed; rm -r gone dir file link; echo >dir; mkdir file link; echo >link/x
+    chown 12:34 owned . empty; chmod 4750 owned; ln single second; echo end >>sparse
+    touch -r edited time; echo EDITED >edited; touch -r time edited`);
+  await to.restart();
+  const { relayed, error } = await from.run({ Action: 'copy', Pass: 'changes' });
+  assert.equal(error, '');
+  assert.ok(relayed.reduce((sum, { Payload }) => sum + (Payload?.length ?? 0), 0) < 1e6);
+  assert.equal((await testNode(t).run(stage, relayed)).outcome, 'stage-stale');
+  assert.match((await to.run(stage, relayed.slice(0, -1))).error, /canceled/);
+  assert.equal((await to.run({ Action: 'status' })).outcome, 'partial');
+  assert.equal((await to.run(stage, relayed)).outcome, 'staged');
+  assert.equal((await to.run(commit)).outcome, 'committed');
+  assert.equal(to.sh(listing), from.sh(listing));
+  assert.ok(statSync(join(to.path, 'sparse')).blocks < 1000);
+});
+
+test('a commit can be queried and repeated, and abandoning it removes the volume that it created', {
+  skip,
+}, async (t) => {
+  const [from, to] = [testNode(t), testNode(t)];
+  from.sh('true');
+  assert.equal(
+    (await to.run(stage, (await from.run({ Action: 'copy', Pass: 'ahead' })).relayed)).outcome,
+    'ahead',
+  );
+  from.sh('echo old >rows');
+  await from.restart();
+  await to.run(stage, (await from.run({ Action: 'copy', Pass: 'changes' })).relayed);
+  const [first, status] = await Promise.all([to.run(commit), to.run({ Action: 'status' })]);
+  assert.equal(status.outcome, 'committed');
+  to.sh('echo new >>rows');
+  await to.restart();
+  assert.equal((await to.run({ Action: 'unstage' })).outcome, 'committed');
+  assert.deepEqual([(await to.run(commit)).result, to.sh('cat rows')], [first.result, 'old\nnew\n']);
+  const { result } = await to.run({ ...commit, Action: 'abandon' });
+  assert.deepEqual(
+    [result?.Stage, existsSync(to.path), existsSync(`${result?.KeptPath}/rows`)],
+    ['', false, true],
+  );
+});
+
+test("another's volume is noticed before anything is copied, and is never removed", { skip }, async (t) => {
+  const node = testNode(t);
+  await node.run({ ...stage, Backup: 'empty' });
+  node.sh('echo theirs >rows');
+  for (const order of [commit, stage, { ...stage, Action: 'receive' }])
+    assert.equal((await node.run(order)).outcome, 'volume-exists');
+  assert.equal((await node.run({ ...commit, Action: 'abandon' })).outcome, '');
+  assert.match((await node.run({ ...commit, MustBeNew: false })).error, /no complete stage/);
+  assert.match((await node.run({ Action: 'unstage', StageID: '../../db' })).error, /invalid ID/);
+  assert.equal(node.sh('cat rows'), 'theirs\n');
+});
+
+test("a silent leader's transfer holds up neither other stages nor its successor", { skip }, async (t) => {
+  const node = testNode(t);
+  const waiting = Promise.withResolvers<void>();
+  async function* silent(): AsyncGenerator<BackupFrame> {
+    waiting.resolve();
+    yield await new Promise<BackupFrame>(() => {});
+  }
+  const former = node.run(stage, silent());
+  await waiting.promise;
+  for (const StageID of ['0000cccc', '0000aaaa'])
+    assert.equal((await node.run({ ...stage, StageID, Backup: 'empty' })).outcome, 'staged');
+  assert.match((await former).error, /took over/);
+});

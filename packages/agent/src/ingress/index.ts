@@ -27,6 +27,7 @@ export { jobServices } from './routes/job-services.ts';
 export { type TraefikLabels, traefikLabelsOfTags } from './routes/labels.ts';
 export { isPasswordEntry, maxBasicAuthUsers } from './routes/middleware-kinds.ts';
 export { guardMiddlewaresOf, isGuardedIngressPolicy } from './routes/middlewares.ts';
+export { fillHostTemplate, isHostTemplate } from './routes/node-hosts.ts';
 export { openIngressPaths } from './routes/open-paths.ts';
 export { ingressPathIncludes, ingressPathRank } from './routes/paths.ts';
 export { instancePublications, publishedServices, restartsPublishedGroup } from './routes/publications.ts';

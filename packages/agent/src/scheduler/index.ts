@@ -46,6 +46,7 @@ export {
   hostVolumeError,
   writesDockerVolume,
 } from './feasible/host-volumes.ts';
+export { targetReader } from './feasible/target.ts';
 export { isVolumeHeld, volumeLocationRule, wantsVolumePerNode } from './feasible/volume-location.ts';
 export { type Fleet, newFleet } from './fleet/fleet.ts';
 export type { StateView } from './fleet/state-view.ts';

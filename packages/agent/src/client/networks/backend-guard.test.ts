@@ -50,6 +50,9 @@ test("every guard closes the backend's port, whichever tags define the route", a
   };
   const forward = 'traefik.http.middlewares.login.forwardauth.address=http://auth/verify';
   assert.deepEqual(await closedBy(...router), []);
+  const perNode = router.map((tag) => tag.replace('a.test', `\${node.unique.name}.a.test`));
+  assert.deepEqual(await closedBy(...perNode), []);
+  assert.deepEqual(await closedBy(...perNode, login, forward), [25_000]);
   assert.deepEqual(await closedBy(...router, login, forward), [25_000]);
   assert.deepEqual(await closedBy(...router, `${login}@file`), [25_000]);
   assert.deepEqual(await closedBy('ingress.host=a.test', ...router, `${login}@file`), [25_000]);

@@ -63,16 +63,39 @@ export function regularIngressRoutes(
   return routes;
 }
 
+const templated = new WeakMap<readonly PublishedService[], readonly DeclaredIngressRoute[]>();
+
+/** Returns the routes of a job whose `Host` is a template, which the servers resolve for each node. */
+export function templateRoutesOfJob(job: Job, settings: IngressSettings): readonly DeclaredIngressRoute[] {
+  const services = publishedServices(job, settings);
+  const routes = templated.get(services) ?? [
+    ...collectRoutes(job, services, ['regular', 'canary'], templateRoutesOfPublication).values(),
+  ];
+  templated.set(services, routes);
+  return routes;
+}
+
+/** Yields the routes of one service whose `Host` is a template. */
+export const templateRoutesOfPublication: typeof routesOfPublication = (publication, owner) =>
+  routesOfPublication({ ...publication, hosts: publication.hostTemplates ?? [], redirectFrom: [] }, owner);
+
+/** Returns the routes of a job with literal hosts, then those with templates. */
+export const allRoutesOfJob = (job: Job, settings: IngressSettings): DeclaredIngressRoute[] => [
+  ...ingressRoutesOfJob(job, settings),
+  ...templateRoutesOfJob(job, settings),
+];
+
 function collectRoutes(
   { Namespace, ID: JobID }: Job,
   services: readonly PublishedService[],
   fields: readonly ('regular' | 'canary')[],
+  routesOf = routesOfPublication,
 ): Map<string, DeclaredIngressRoute> {
   const routes = new Map<string, DeclaredIngressRoute>();
   for (const field of fields)
     for (const each of services)
       for (const publication of each[field])
-        for (const route of routesOfPublication(publication, {
+        for (const route of routesOf(publication, {
           Namespace,
           JobID,
           Service: each.service.Name,

@@ -6,6 +6,7 @@ import { restartsGroupAtOnce } from '#model';
 import { type JobService, jobServices } from './job-services.ts';
 import { type TraefikLabels, traefikLabelsOfTags } from './labels.ts';
 import { closingMiddleware } from './middlewares.ts';
+import { isHostTemplate } from './node-hosts.ts';
 import { type IngressPublication, isIngressOption, maxRequestTimeoutMs, parseIngressTags } from './tags.ts';
 import { guardedIngressPublication } from './traefik/guards.ts';
 import type { TraefikSource } from './traefik/routers.ts';
@@ -52,12 +53,22 @@ export function publicationsOfRouter({
 }: TraefikRouter<unknown>): IngressPublication[] {
   const reason = `the Traefik router ${name} can't be honored: ${problem}`.slice(0, 500);
   return routes.flatMap((tags) => {
-    const { publication } = parseIngressTags(tags);
+    const hostOf = (tag: string): string => /^ingress\.host=(.*)/.exec(tag)?.[1] ?? '';
+    const hosts = tags.map(hostOf).filter(Boolean);
+    const hostTemplates = hosts.filter(isHostTemplate);
+    // Tags can't have templates, so any valid host stands in for them.
+    const { publication } = parseIngressTags(
+      tags.map((tag) => (isHostTemplate(hostOf(tag)) ? 'ingress.host=a' : tag)),
+    );
     if (!publication) return [];
     // Traefik waits for a response without a limit.
     const policy = { ...publication.policy, TimeoutMs: maxRequestTimeoutMs };
     return {
       ...publication,
+      ...(hostTemplates.length > 0 && {
+        hostTemplates,
+        hosts: hosts.filter((host) => !isHostTemplate(host)),
+      }),
       priority,
       policy: problem ? { ...policy, Middlewares: [closingMiddleware(reason)] } : policy,
     };
@@ -78,7 +89,11 @@ function publish(job: Job, settings: IngressSettings): PublishedService[] {
         backendProblem: (backend: TraefikLabels) => portProblem(owner, backend),
       }))
       .filter(({ labels }) => labels.size > 0);
-    const context = { defaultRule: settings.TraefikDefaultRule, entrypoints: settings.TraefikEntrypoints };
+    const context = {
+      defaultRule: settings.TraefikDefaultRule,
+      entrypoints: settings.TraefikEntrypoints,
+      hasNodes: true,
+    };
     return Map.groupBy(translateTraefikLabels(sources, context), ({ source }) => source.owner);
   };
   const [regular, canary] = [routersOf('Tags'), routersOf('CanaryTags')];

@@ -3,6 +3,7 @@
 
 import { IngressBackend, IngressRoute, type IngressSettings, type Job, make } from '@serai/api';
 import {
+  allRoutesOfJob,
   type DeclaredIngressRoute,
   ingressPortProblems,
   ingressRouteKey,
@@ -135,7 +136,7 @@ function* sharedHostFindings(job: Job, scope: IngressReviewScope): Generator<Ing
 /** Yields the routes of a job that would be closed, and what the ingress makes of its Traefik tags. */
 export function* reviewIngressJob(job: Job, scope: IngressReviewScope): Generator<IngressFinding> {
   const { settings } = scope;
-  const [routes, whyClosed] = [ingressRoutesOfJob(job, settings), ingressClosedCheck(scope, job)];
+  const [routes, whyClosed] = [allRoutesOfJob(job, settings), ingressClosedCheck(scope, job)];
   for (const route of routes.length > maxIngressRoutes ? [] : routes) {
     const reason = whyClosed(route);
     if (reason)

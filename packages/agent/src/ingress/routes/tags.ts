@@ -25,6 +25,8 @@ const maxDrainTimeoutMs = 120_000;
  * the routes' policy.
  */
 export interface IngressPublication {
+  /** The hosts of a Traefik rule that have a node's variables. They are not among `hosts`. */
+  readonly hostTemplates?: readonly string[];
   /** Host names, and `tcp:<port>`. */
   readonly hosts: readonly string[];
   readonly paths: readonly string[];

@@ -102,6 +102,8 @@ function lostBackends(state: StateReader, watch: WatchSet): Map<string, IngressB
   for (const candidate of lostCandidates(state, { watch })) {
     const { Namespace, JobID, AllocID, ServiceName: Service } = candidate.service;
     for (const publication of instancePublications(candidate.service, state.alloc(AllocID), settings)) {
+      // What a node may serve of such a rule is decided only for registered instances.
+      if (publication.hostTemplates) continue;
       const backend = backendOf(state, candidate, { publication, watch, isLost: true });
       for (const key of routesOfPublication(publication, { Namespace, JobID, Service }).map(keyOf))
         found.get(key)?.push(backend) ?? found.set(key, [backend]);

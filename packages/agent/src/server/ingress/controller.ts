@@ -22,7 +22,7 @@ import {
 import type { IngressContext } from './context.ts';
 import { type CertificateExpiry, certificateExpiries, publishCertificateExpiries } from './expiry-gauges.ts';
 import { activeIngressNodes } from './nodes.ts';
-import { ingressHostClaims, ingressRoutes, watchIngress } from './routes.ts';
+import { hasHostTemplates, ingressHostClaims, ingressRoutes, watchIngress } from './routes.ts';
 
 /** Maximum number of ACME orders and renewal checks in progress. Others wait. */
 const maxConcurrentOrders = 8;
@@ -85,6 +85,7 @@ export class IngressController {
       signal: either,
       run: (snapshot, watch) => {
         watchIngress(watch.index('nodes', 'ingress', 'yes').table('ingressCertificates'));
+        if (hasHostTemplates(snapshot)) watch.table('nodes');
         return { index: snapshot.index, value: undefined };
       },
     });
@@ -95,9 +96,9 @@ export class IngressController {
   async #reconcile(state: StateReader): Promise<number> {
     const { writes, clock } = this.#context;
     const claims = ingressHostClaims(state);
-    const isStored = [...claims.values()].every(({ Name, Namespace, JobID }) => {
+    const isStored = [...claims.values()].every(({ Name, Namespace, JobID, Template }) => {
       const row = state.get('ingressHosts', Name);
-      return row?.Namespace === Namespace && row.JobID === JobID;
+      return row?.Namespace === Namespace && row.JobID === JobID && row.Template === Template;
     });
     if (!isStored || claims.size !== state.count('ingressHosts')) {
       await writes.write('assign ingress hosts', (tx) => replaceIngressHosts(tx, ingressHostClaims(tx)));

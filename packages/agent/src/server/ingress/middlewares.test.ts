@@ -18,6 +18,7 @@ import {
   Namespace,
   Namespace_UpsertNamespaces,
   NetworkResource,
+  Node_Register,
   Overview_Attention,
   Overview_Impact,
   Port,
@@ -494,4 +495,91 @@ test('definitions that would close a served route are rejected unless they are f
   assert.equal((await route('a.test')).Closed, undefined);
   await configure({ DefinitionsYAML: '', Force: true });
   assert.match((await route('a.test')).Closed ?? '', /lan@file is not defined/);
+});
+
+const perNode = `\${meta.site}.a.test`;
+
+async function startWithSite(t: TestContext) {
+  const started = await start(t);
+  const { cluster, NodeID, view, status } = started;
+  const setSite = async (site: string, version = '0.5.0') => {
+    const node = must(cluster.state.get('nodes', NodeID), 'node');
+    const Attributes = { ...node.Attributes, 'serai.version': version, 'unique.hostname': 'Box' };
+    await cluster.call(Node_Register, { Node: { ...node, Name: 'n1', Attributes, Meta: { site } } });
+    await cluster.advance(500, 100);
+  };
+  await setSite('one');
+  return {
+    ...started,
+    setSite,
+    served: async (job: string) =>
+      servedIngressRoutes(await view())
+        .filter(({ JobID }) => JobID === job)
+        .map(({ Host, Path }) => Host + Path),
+    problem: async () => (await status()).find(({ Host }) => Host === perNode)?.Problem ?? '',
+  };
+}
+
+test("a Host rule with a node's variables is served under the host of each instance's node", async (t) => {
+  const { run, route, plan, setSite, served } = await startWithSite(t);
+  const tags = [...router(`\${attr.unique.hostname}-\${node.unique.name}.${perNode}`, 'lan'), lanTag];
+  assert.doesNotMatch(await plan(jobWith('web', tags)), /Traefik/);
+  const { Port: port } = await run('web', tags);
+  const { Backends, Policy } = await route('box-n1.one.a.test');
+  assert.deepEqual([Backends?.[0]?.Port, Policy.Middlewares?.[0]?.Kind], [port, 'ipallowlist']);
+  await setSite('two');
+  await route('box-n1.two.a.test');
+  assert.deepEqual(await served('web'), ['box-n1.two.a.test/']);
+  for (const host of [`\${meta.site}`, `\${meta.site}.com`, `a.\${meta.site}`, `*.${perNode}`])
+    assert.match(await plan(jobWith('other', router(host))), /is not served/, host);
+});
+
+test("a node can't inject a rule or take a host, and an old one gets none", async (t) => {
+  const { run, route, setSite, served, problem } = await startWithSite(t);
+  await run('web', [...router(perNode, 'lan'), lanTag]);
+  await run('shop', router('shop.a.test'));
+  await run('bank', router('bank.a.test'), 'blue');
+  await route('bank.a.test');
+  for (const [site, version, why] of [
+    ['x.test`) || Host(`y', '0.5.0', /one DNS label/],
+    ['*', '0.5.0', /one DNS label/],
+    ['www.bank', '0.5.0', /one DNS label/],
+    ['', '0.5.0', /one DNS label/],
+    ['shop', '0.5.0', /another rule or tag/],
+    ['bank', '0.5.0', /another namespace/],
+    ['one', '0.4.0', /upgrade the node/],
+  ] as const) {
+    await setSite(site, version);
+    assert.match(await problem(), why);
+    assert.deepEqual(await Promise.all(['web', 'shop', 'bank'].map(served)), [
+      [],
+      ['shop.a.test/'],
+      ['bank.a.test/'],
+    ]);
+  }
+});
+
+test("a node's host keeps a stopped job's guard and its namespace, and is no authentication server", async (t) => {
+  const { cluster, run, route, served, asked } = await startWithSite(t);
+  await run('web', router(perNode));
+  const { ID } = await run('admin', [...router(`${perNode}\`) && PathPrefix(\`/admin/`, 'lan'), lanTag]);
+  await route('one.a.test');
+  await cluster.call(Job_Deregister, { JobID: 'admin' });
+  await cluster.call(ServiceRegistration_DeleteByID, { ID });
+  await run('thief', router('one.a.test'), 'blue');
+  await run('app', ['ingress.host=app.test', 'ingress.forward_auth=https://one.a.test/verify']);
+  assert.deepEqual(await asked('app.test'), []);
+  assert.deepEqual(await Promise.all(['web', 'admin', 'thief'].map(served)), [
+    ['one.a.test/'],
+    ['one.a.test/admin'],
+    [],
+  ]);
+});
+
+test('an old node does not serve the literal host of a rule with node variables either', async (t) => {
+  const { run, route, setSite } = await startWithSite(t);
+  await run('web', [...router(`${perNode}\`) || Host(\`all.test`, 'lan'), lanTag]);
+  assert.equal((await route('all.test')).Backends?.length, 1);
+  await setSite('one', '0.4.0');
+  assert.deepEqual((await route('all.test')).Backends ?? [], []);
 });

@@ -3,12 +3,13 @@
 
 import type { IngressPolicy, Job, TaskGroup } from '@serai/api';
 import {
+  allRoutesOfJob,
   type DeclaredIngressRoute,
   guardMiddlewaresOf,
   ingressRouteKey,
-  ingressRoutesOfJob,
   jobServices,
   regularIngressRoutes,
+  templateRoutesOfJob,
 } from '#ingress';
 import { isTerminal } from '#model';
 import { ingressSettingsRow, jobKey, type StateReader, type WatchSet } from '#state';
@@ -49,14 +50,17 @@ export function promotedIngressRoutes(
 ): readonly DeclaredIngressRoute[] {
   const groups = (job.TaskGroups ?? []).filter(({ Update }) => Update?.Canary);
   const settings = ingressSettingsRow(state).Settings;
-  if (groups.length === 0) return ingressRoutesOfJob(job, settings);
+  if (groups.length === 0) return allRoutesOfJob(job, settings);
   const versions = new Map(groups.map((group) => [group, promotedVersion(state, job, group)]));
   if (versions.values().some(({ Version }) => Version !== job.Version))
     watch.index('allocs', 'job', jobKey(job.Namespace, job.ID));
-  return ingressRoutesOfJob(job, settings).map((route) => {
+  return allRoutesOfJob(job, settings).map((route) => {
     const group = groupOf(job, route);
-    const promoted = regularIngressRoutes((group && versions.get(group)) ?? job, settings);
-    const earlier = promoted.get(ingressRouteKey(route));
+    const [version, key] = [(group && versions.get(group)) ?? job, ingressRouteKey(route)];
+    const promoted = regularIngressRoutes(version, settings);
+    const earlier =
+      promoted.get(key) ??
+      templateRoutesOfJob(version, settings).find((each) => ingressRouteKey(each) === key);
     if (earlier) return { ...route, Policy: withLimitsOf(earlier.Policy, route.Policy) };
     // All paths of a host share one certificate.
     const replacesCertificate =

@@ -4,6 +4,7 @@
 
 import type { IngressBackend, IngressPolicy, IngressRoute, Job, ServiceRegistration } from '@serai/api';
 import {
+  allRoutesOfJob,
   type DeclaredIngressRoute,
   guardMiddlewaresOf,
   type IngressPublication,
@@ -21,14 +22,13 @@ import {
   isGuardedIngressPolicy,
   operatorHostProblem,
   regularIngressRoutes,
-  routesOfPublication,
+  templateRoutesOfJob,
   traefikPriorityCheck,
   webUiRoutes,
   wildcardOfHost,
 } from '#ingress';
 import {
   hasIngressTag,
-  type IngressHostRow,
   ingressSettingsRow,
   type StateReader,
   serviceKey,
@@ -38,6 +38,7 @@ import {
 import { candidateOf } from '../services/backends.ts';
 import { backendOf, excludedBackend, withFallbackBackends } from './backends.ts';
 import { ingressCanaries } from './canaries.ts';
+import { type HostClaim, NodeHosts } from './node-hosts.ts';
 import { awaitsFirstInstance, promotedIngressRoutes, withLimitsOf } from './rollouts.ts';
 
 /** Maximum size in bytes of one namespace's ingress routes with their backends. Further ones are left out and reported. */
@@ -45,7 +46,6 @@ const maxNamespaceRouteBytes = 2 * 1024 * 1024;
 /** The estimated size in bytes of a route without its lists, and of a backend. */
 const entryBytes = 250;
 
-type HostClaim = Pick<IngressHostRow, 'Name' | 'Namespace' | 'JobID'>;
 type GrowingRoute = Omit<DeclaredIngressRoute, 'Policy'> & {
   readonly Backends: IngressBackend[];
   Policy: IngressPolicy;
@@ -93,19 +93,31 @@ export function ingressHostClaims(state: StateReader): Map<string, HostClaim> {
   const declared = ingressJobs(state).flatMap((job) =>
     ingressRoutesOfJob(job, settings).map(({ Host: Name, Namespace, JobID }) => ({ Name, Namespace, JobID })),
   );
-  const used = [...publishedInstances(state)].flatMap(([{ Namespace, JobID }, { hosts, redirectFrom }]) =>
+  const instances = [...publishedInstances(state)];
+  const nodeHosts = new NodeHosts(state, instances);
+  const used = instances.flatMap(([{ Namespace, JobID }, { hosts, redirectFrom }]) =>
     [...hosts, ...redirectFrom].map((Name) => ({ Name, Namespace, JobID })),
   );
   const held = [...declared, ...used].filter(
     ({ Name, Namespace }) => state.get('ingressHosts', Name)?.Namespace === Namespace,
   );
   const claims = new Map<string, HostClaim>();
-  for (const claim of [...held, ...declared]) {
+  const add = (claim: HostClaim): void => {
     const of = { namespace: claim.Namespace, holder: undefined, settings };
     if (!claims.has(claim.Name) && !ingressHostProblem(claim.Name, of)) claims.set(claim.Name, claim);
-  }
+  };
+  for (const claim of [...held, ...nodeHosts.held(), ...declared]) add(claim);
+  for (const claim of nodeHosts.wanted(claims)) add(claim);
   return claims;
 }
+
+/** Whether a job's hosts depend on the attributes of nodes. */
+export const hasHostTemplates = (state: StateReader): boolean =>
+  ingressJobs(state).some((job) => templateRoutesOfJob(job, ingressSettingsRow(state).Settings).length > 0);
+
+/** Returns a route with a problem for each host template and node that gets no host. */
+export const unservedNodeRoutes = (state: StateReader): IngressRoute[] =>
+  hasHostTemplates(state) ? new NodeHosts(state, [...publishedInstances(state)]).unserved() : [];
 
 const listBytes = ({ Allow, BasicAuth }: IngressPolicy): number =>
   50 * (Allow?.length ?? 0) + 130 * (BasicAuth?.length ?? 0);
@@ -153,7 +165,11 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
   const fits = (namespace: string, bytes: number): boolean =>
     (spent.set(namespace, (spent.get(namespace) ?? 0) + bytes).get(namespace) ?? 0) <= maxNamespaceRouteBytes;
   const tooLarge = `the namespace's routes and backends exceed ${maxNamespaceRouteBytes} bytes: publish fewer`;
-  const priorityProblem = traefikPriorityCheck(ingressJobs(state), settings);
+  const instances = [...publishedInstances(state, watch)];
+  const nodeHosts = new NodeHosts(state, instances, watch);
+  const priorityProblem = traefikPriorityCheck(ingressJobs(state), settings, (job) =>
+    templateRoutesOfJob(job, settings).flatMap((route) => nodeHosts.covered(route)),
+  );
   const routeOf = (route: DeclaredIngressRoute): GrowingRoute | undefined => {
     const { Namespace: namespace, JobID } = route;
     const key = ingressRouteKey(route);
@@ -174,13 +190,14 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
     return created;
   };
   for (const job of ingressJobs(state))
-    if (!job.Stop) for (const route of promotedIngressRoutes(state, job, watch)) routeOf(route);
+    if (!job.Stop)
+      for (const route of promotedIngressRoutes(state, job, watch)) nodeHosts.ofJob(route).forEach(routeOf);
   const running = new Set<Job | null | undefined>();
   /** What the instances of other job versions make of a route whose redirect has changed. */
   const earlier = new Map<GrowingRoute, GrowingRoute>();
   const registered = new Set<string>();
   const withLastPolicy = lastPolicies(state);
-  for (const [service, publication] of publishedInstances(state, watch)) {
+  for (const [service, publication] of instances) {
     const { Namespace, ServiceName: Service, AllocID } = service;
     if ((spent.get(Namespace) ?? 0) > maxNamespaceRouteBytes) continue;
     const job = state.alloc(AllocID)?.Job;
@@ -188,9 +205,9 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
     const JobID = job?.ParentID || service.JobID;
     const backend = backendOf(state, candidateOf(state, service, watch), { publication, watch });
     registered.add(instanceKey(backend, Service));
-    for (const declared of routesOfPublication(publication, { Namespace, JobID, Service })) {
+    for (const [written, declared] of nodeHosts.ofInstance(publication, service, JobID)) {
       const isKnown = routes.has(`${Namespace} ${ingressRouteKey(declared)} ${JobID}`);
-      const route = routeOf(isKnown ? declared : withLastPolicy(declared, job));
+      const route = routeOf(isKnown ? declared : { ...withLastPolicy(written, job), Host: declared.Host });
       if (!route || (route.RedirectTo !== '' && route.RedirectTo === declared.RedirectTo)) continue;
       const own = route.RedirectTo === declared.RedirectTo ? route : earlierRoute(earlier, route, declared);
       own.Policy = withRestrictionsOf(declared.Policy, own.Policy);
@@ -201,7 +218,7 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
       );
     }
   }
-  for (const route of guardedPaths(state, running, routes.values()))
+  for (const route of guardedPaths(state, running, routes.values(), nodeHosts))
     if (!served.has(ingressRouteKey(route))) routeOf(route);
   const inForce = [...routes.values()].map((route) => routeInForce(route, earlier.get(route)));
   serveNewRoutes(state, inForce, { registered, fits });
@@ -222,6 +239,8 @@ function withOperatorRoutes(
 /** Returns what the middlewares of routes can refer to in a cluster state. */
 function ingressScope(state: StateReader, routes: readonly IngressRoute[], watch: WatchSet): IngressScope {
   let byHost: ReadonlyMap<string, readonly IngressRoute[]> | undefined;
+  // A node must not become an authentication server by taking its name.
+  const isOfNode = (host: string): boolean => state.get('ingressHosts', host)?.Template !== undefined;
   return {
     settings: ingressSettingsRow(state).Settings,
     jobs: (namespace) => ingressJobs(state).filter(({ Namespace, Stop }) => Namespace === namespace && !Stop),
@@ -240,9 +259,9 @@ function ingressScope(state: StateReader, routes: readonly IngressRoute[], watch
     },
     routes: (host) => {
       byHost ??= Map.groupBy(routes, ({ Host }) => Host);
-      return byHost.get(host) ?? [];
+      return isOfNode(host) ? [] : (byHost.get(host) ?? []);
     },
-    holderOf: (host) => state.get('ingressHosts', host)?.Namespace,
+    holderOf: (host) => (isOfNode(host) ? undefined : state.get('ingressHosts', host)?.Namespace),
     hasVariable: (namespace, path) => {
       watch.row('variables', variableKey(namespace, path));
       return state.get('variables', variableKey(namespace, path)) !== undefined;
@@ -339,7 +358,7 @@ function lastPolicies(
   const settings = ingressSettingsRow(state).Settings;
   const collect = ({ Namespace, ID, Version }: Job): ReadonlyMap<string, IngressPolicy> => {
     const later = state.jobVersions(Namespace, ID).filter((each) => each.Version > Version);
-    const routes = later.toReversed().flatMap((version) => ingressRoutesOfJob(version, settings));
+    const routes = later.toReversed().flatMap((version) => allRoutesOfJob(version, settings));
     return new Map(routes.map((route) => [ingressRouteKey(route), route.Policy]));
   };
   return (route, job) => {
@@ -378,13 +397,16 @@ function guardedPaths(
   state: StateReader,
   running: ReadonlySet<Job | null | undefined>,
   published: Iterable<GrowingRoute>,
+  nodeHosts: NodeHosts,
 ): DeclaredIngressRoute[] {
   const settings = ingressSettingsRow(state).Settings;
   const hosts = new Set([...published, ...ingressDefinitions(settings).routes].map(({ Host }) => Host));
   const canFall = ({ Host, Path }: DeclaredIngressRoute): boolean =>
     Path !== '/' || (!Host.startsWith('*.') && hosts.has(wildcardOfHost(Host)));
   return [...running, ...ingressJobs(state).filter(({ Stop }) => Stop)]
-    .flatMap((job) => (job ? ingressRoutesOfJob(job, settings) : []))
+    .flatMap((job) => (job ? allRoutesOfJob(job, settings) : []))
+    .concat(ingressJobs(state).flatMap((job) => templateRoutesOfJob(job, settings)))
+    .flatMap((route) => nodeHosts.covered(route))
     .filter((route) => canFall(route) && isGuardedIngressPolicy(route.Policy));
 }
 

@@ -23,7 +23,7 @@ import {
 import type { IngressContext } from './context.ts';
 import { activeIngressNodes, ingressNodeDenial } from './nodes.ts';
 import { ingressRouteHealth } from './route-health.ts';
-import { ingressRoutes } from './routes.ts';
+import { ingressRoutes, unservedNodeRoutes } from './routes.ts';
 
 const iso = (ms: number): string => new Date(ms).toISOString();
 
@@ -44,7 +44,8 @@ export function ingressStatus(context: IngressContext, guard: AccessGuard): Ingr
   const hasNodes = activeIngressNodes(state).length > 0;
   const unserved = state
     .byIndex('jobs', 'ingress', 'yes')
-    .flatMap((job) => (job.Stop ? [] : unservedTraefikRoutes(job, ingressSettingsRow(state).Settings)));
+    .flatMap((job) => (job.Stop ? [] : unservedTraefikRoutes(job, ingressSettingsRow(state).Settings)))
+    .concat(unservedNodeRoutes(state));
   const health = ingressRouteHealth(context, state, routes).map(({ route }) => route);
   const warnings = new Map(openIngressPaths(health).map(({ open, warning }) => [open, warning]));
   const observed = health.map((route): IngressRoute => {

@@ -3,7 +3,7 @@
 
 import type { Allocation, Deployment, Job } from '@serai/api';
 import { runToCompletion, type SlicedWork } from '#base';
-import { ingressRouteKey, ingressRoutesOfJob } from '#ingress';
+import { allRoutesOfJob, ingressRouteKey, isHostTemplate } from '#ingress';
 import {
   findTaskGroup,
   groupsToPull,
@@ -195,11 +195,13 @@ function* ingressRouteHolders(state: StateReader, found: Found): SlicedWork<Set<
   const served = new Set<string>();
   const stopped: { readonly key: string; readonly routes: readonly string[] }[] = [];
   for (const job of state.byIndex('jobs', 'ingress', 'yes')) {
-    const declared = ingressRoutesOfJob(job, ingressSettingsRow(state).Settings);
+    const declared = allRoutesOfJob(job, ingressSettingsRow(state).Settings);
     if (found.look(1 + declared.length)) yield;
     const routes = declared
-      .filter(({ Host }) => state.get('ingressHosts', Host)?.Namespace === job.Namespace)
-      .map(ingressRouteKey);
+      .filter(
+        ({ Host }) => isHostTemplate(Host) || state.get('ingressHosts', Host)?.Namespace === job.Namespace,
+      )
+      .map((route) => `${job.Namespace} ${ingressRouteKey(route)}`);
     if (!job.Stop) for (const route of routes) served.add(route);
     else if (state.get('namespaces', job.Namespace))
       stopped.push({ key: jobKey(job.Namespace, job.ID), routes });

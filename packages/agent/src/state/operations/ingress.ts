@@ -45,7 +45,11 @@ export function replaceIngressHosts(tx: Tx, hosts: ReadonlyMap<string, Unindexed
   for (const { Name } of [...tx.list('ingressHosts')]) if (!hosts.has(Name)) tx.delete('ingressHosts', Name);
   for (const host of hosts.values()) {
     const before = tx.get('ingressHosts', host.Name);
-    if (before?.Namespace !== host.Namespace || before.JobID !== host.JobID)
+    if (
+      before?.Namespace !== host.Namespace ||
+      before.JobID !== host.JobID ||
+      before.Template !== host.Template
+    )
       tx.put('ingressHosts', { ...host, ...indexes(tx, before) });
   }
 }

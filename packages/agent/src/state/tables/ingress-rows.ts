@@ -30,6 +30,8 @@ export interface IngressHostRow extends Indexed {
   readonly Namespace: string;
   /** A job that declares it. */
   readonly JobID: string;
+  /** The host with a node's variables that it was resolved from. */
+  readonly Template?: string;
 }
 
 /** A host port that ingress nodes route to, or may still route to. The scheduler gives it to no other namespace. */

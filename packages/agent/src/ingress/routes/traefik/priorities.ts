@@ -28,9 +28,10 @@ function competes(router: DeclaredIngressRoute, own: DeclaredIngressRoute): bool
 export function traefikPriorityCheck(
   jobs: readonly Job[],
   settings: IngressSettings,
+  routesOnNodes: (job: Job) => readonly DeclaredIngressRoute[] = () => [],
 ): (route: DeclaredIngressRoute) => string | undefined {
   const rivals = jobs.flatMap((job) =>
-    [...regularIngressRoutes(job, settings).values()].flatMap((route) =>
+    [...regularIngressRoutes(job, settings).values(), ...routesOnNodes(job)].flatMap((route) =>
       // Stopping a job must not open the paths below its guard.
       route.priority === undefined || (job.Stop && !isGuardedIngressPolicy(route.Policy))
         ? []

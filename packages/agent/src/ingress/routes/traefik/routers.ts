@@ -26,6 +26,8 @@ export interface TraefikSource {
 /** What Traefik has in its static configuration, and what the caller can't serve. */
 export interface TraefikContext {
   readonly defaultRule?: string | undefined;
+  /** Whether a host may have a node's variables. */
+  readonly hasNodes?: boolean;
   /** What each entry point is: `http`, `https` or `tcp:<port>`. */
   readonly entrypoints?: Readonly<Record<string, string>> | null | undefined;
   /** Returns why a router with this middleware can't be served. */
@@ -164,10 +166,10 @@ interface Reading<Source> extends TraefikContext {
 
 function readHttpRouter<Source extends TraefikSource>(
   [name, router]: readonly [string, TraefikLabels],
-  { source, findMiddleware, entrypoints, defaultRule = '', middlewareProblem }: Reading<Source>,
+  { source, findMiddleware, entrypoints, defaultRule = '', middlewareProblem, hasNodes }: Reading<Source>,
 ): RouterDraft<Source> {
   const rule = router.get('rule') || ruleOfTemplate(defaultRule, source.name);
-  const { matches, isExact } = parseTraefikRule(rule);
+  const { matches, isExact } = parseTraefikRule(rule, hasNodes);
   const listed = listOfLabel(router.get('entrypoints'));
   const kinds = new Set(listed.map((each) => entrypointKind(each, entrypoints)));
   const references = listOfLabel(router.get('middlewares'));

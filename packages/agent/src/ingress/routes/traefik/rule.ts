@@ -2,6 +2,7 @@
 // Parses the rule of a Traefik router into the hosts and paths that it covers. Pure.
 
 import { isIngressHost } from '../hosts.ts';
+import { isHostTemplate } from '../node-hosts.ts';
 import { isIngressPath } from '../paths.ts';
 
 /** Maximum length in characters of a Traefik rule that the ingress reads. The router of a longer one is not served. */
@@ -24,7 +25,8 @@ interface ParsedRule {
 }
 
 /** Returns what one matcher covers for one of its values, or undefined if the ingress can't test that. */
-function matchOf(matcher: string, value: string): RuleMatch | undefined {
+function matchOf(matcher: string, value: string, hasNodes: boolean): RuleMatch | undefined {
+  if (matcher === 'host' && hasNodes && isHostTemplate(value)) return { host: value };
   if (matcher === 'host')
     return isIngressHost(value.toLowerCase()) ? { host: value.toLowerCase() } : undefined;
   if ((matcher !== 'path' && matcher !== 'pathprefix') || /[*$]/.test(value)) return undefined;
@@ -35,15 +37,15 @@ function matchOf(matcher: string, value: string): RuleMatch | undefined {
 }
 
 /** Returns the hosts that a rule mentions, or a match for all hosts if it has none. */
-function mentionedHosts(rule: string): RuleMatch[] {
+function mentionedHosts(rule: string, hasNodes: boolean): RuleMatch[] {
   const matches = [...rule.matchAll(/\bHost\(([^()]*)\)/gi)].flatMap(([, list = '']) =>
-    list.split(',').flatMap((each) => matchOf('host', each.replace(/[`"'\s]/g, '')) ?? []),
+    list.split(',').flatMap((each) => matchOf('host', each.replace(/[`"'\s]/g, ''), hasNodes) ?? []),
   );
   return matches.length > 0 ? matches : [{}];
 }
 
-/** Parses the rule of a Traefik router. */
-export function parseTraefikRule(rule: string): ParsedRule {
+/** Parses the rule of a Traefik router. @param hasNodes whether a host may have a node's variables */
+export function parseTraefikRule(rule: string, hasNodes = false): ParsedRule {
   const tokens: string[] =
     (rule.length <= maxRuleLength && rule.match(/`[^`]*`|"[^"]*"|&&|\|\||\w+|\S/g)) || [];
   const take = (token: string): boolean => tokens[0] === token && tokens.shift() !== undefined;
@@ -81,9 +83,9 @@ export function parseTraefikRule(rule: string): ParsedRule {
     do values.push(/^[`"](.*)[`"]$/.exec(tokens.shift() ?? '')?.[1]);
     while (take(','));
     if (!take(')') || values.includes(undefined)) return undefined;
-    return values.map((value = '') => matchOf(name, value) ?? anything());
+    return values.map((value = '') => matchOf(name, value, hasNodes) ?? anything());
   };
   const matches = anyOf();
   if (matches && tokens.length === 0 && matches.length <= maxRuleMatches) return { matches, isExact };
-  return { matches: mentionedHosts(rule), isExact: false };
+  return { matches: mentionedHosts(rule, hasNodes), isExact: false };
 }

@@ -21,8 +21,9 @@ import {
 } from './certificates.ts';
 import type { IngressContext } from './context.ts';
 import { type CertificateExpiry, certificateExpiries, publishCertificateExpiries } from './expiry-gauges.ts';
+import { hasHostTemplates, ingressHostClaims } from './host-claims.ts';
 import { activeIngressNodes } from './nodes.ts';
-import { hasHostTemplates, ingressHostClaims, ingressRoutes, watchIngress } from './routes.ts';
+import { ingressRoutes, watchIngress } from './routes.ts';
 
 /** Maximum number of ACME orders and renewal checks in progress. Others wait. */
 const maxConcurrentOrders = 8;

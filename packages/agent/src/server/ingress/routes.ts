@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Derives the ingress's host owners and routes from the cluster state. Jobs declare the routes, so that one without
+// Derives the ingress's routes from the cluster state. Jobs declare the routes, so that one without
 // instances responds with 503 instead of falling through to a shorter path. Registrations supply the backends.
 
-import type { IngressBackend, IngressPolicy, IngressRoute, Job, ServiceRegistration } from '@serai/api';
+import type { IngressBackend, IngressPolicy, IngressRoute, Job } from '@serai/api';
 import {
   allRoutesOfJob,
   type DeclaredIngressRoute,
   guardMiddlewaresOf,
-  type IngressPublication,
   type IngressScope,
   ingressBackendKey,
   ingressDefinitions,
@@ -16,9 +15,7 @@ import {
   ingressPathRank,
   ingressRouteKey,
   ingressRouteResolver,
-  ingressRoutesOfJob,
   ingressStrippedPrefix,
-  instancePublications,
   isGuardedIngressPolicy,
   operatorHostProblem,
   regularIngressRoutes,
@@ -27,18 +24,11 @@ import {
   webUiRoutes,
   wildcardOfHost,
 } from '#ingress';
-import {
-  hasIngressTag,
-  ingressSettingsRow,
-  type StateReader,
-  serviceKey,
-  variableKey,
-  WatchSet,
-} from '#state';
+import { ingressSettingsRow, type StateReader, serviceKey, variableKey, WatchSet } from '#state';
 import { candidateOf } from '../services/backends.ts';
 import { backendOf, excludedBackend, withFallbackBackends } from './backends.ts';
-import { ingressCanaries } from './canaries.ts';
-import { type HostClaim, NodeHosts } from './node-hosts.ts';
+import { ingressJobs, publishedInstances } from './host-claims.ts';
+import { NodeHosts } from './node-hosts.ts';
 import { awaitsFirstInstance, promotedIngressRoutes, withLimitsOf } from './rollouts.ts';
 
 /** Maximum size in bytes of one namespace's ingress routes with their backends. Further ones are left out and reported. */
@@ -59,65 +49,6 @@ export function watchIngress(watch: WatchSet): void {
     .index('services', 'ingress', 'yes')
     .table('ingressHosts', 'ingressSettings');
 }
-
-const ingressJobs = (state: StateReader): Job[] =>
-  state.byIndex('jobs', 'ingress', 'yes').toSorted((a, b) => a.CreateIndex - b.CreateIndex);
-
-function* publishedInstances(
-  state: StateReader,
-  watch?: WatchSet,
-): Generator<[ServiceRegistration, IngressPublication]> {
-  const settings = ingressSettingsRow(state).Settings;
-  const services = new Map<string, ServiceRegistration>();
-  for (const each of state.byIndex('services', 'ingress', 'yes')) {
-    if (!hasIngressTag(each.Tags, settings.TraefikTags === true)) continue;
-    // A sidecar inherits the tags of its service, or has Traefik's for it.
-    const service = each.Mesh?.Native === false ? state.get('services', each.Mesh.ServiceID) : each;
-    if (service) services.set(`${service.AllocID} ${service.ID}`, service);
-  }
-  // The old instances may deregister before a promoted canary's node has registered its normal tags.
-  for (const { service, tags, isPromoted } of ingressCanaries(state, watch))
-    if (isPromoted) services.set(`${service.AllocID} ${service.ID}`, { ...service, Tags: tags });
-  for (const service of services.values())
-    if (service.Mesh?.Native !== false)
-      for (const publication of instancePublications(service, state.alloc(service.AllocID), settings))
-        yield [service, publication];
-}
-
-/**
- * Decides which namespace each ingress host belongs to. A namespace keeps one while any of its jobs declares it, even a
- * stopped one, or while instances of an earlier job version use it. A free one goes to the oldest job that declares it.
- */
-export function ingressHostClaims(state: StateReader): Map<string, HostClaim> {
-  const settings = ingressSettingsRow(state).Settings;
-  const declared = ingressJobs(state).flatMap((job) =>
-    ingressRoutesOfJob(job, settings).map(({ Host: Name, Namespace, JobID }) => ({ Name, Namespace, JobID })),
-  );
-  const instances = [...publishedInstances(state)];
-  const nodeHosts = new NodeHosts(state, instances);
-  const used = instances.flatMap(([{ Namespace, JobID }, { hosts, redirectFrom }]) =>
-    [...hosts, ...redirectFrom].map((Name) => ({ Name, Namespace, JobID })),
-  );
-  const held = [...declared, ...used].filter(
-    ({ Name, Namespace }) => state.get('ingressHosts', Name)?.Namespace === Namespace,
-  );
-  const claims = new Map<string, HostClaim>();
-  const add = (claim: HostClaim): void => {
-    const of = { namespace: claim.Namespace, holder: undefined, settings };
-    if (!claims.has(claim.Name) && !ingressHostProblem(claim.Name, of)) claims.set(claim.Name, claim);
-  };
-  for (const claim of [...held, ...nodeHosts.held(), ...declared]) add(claim);
-  for (const claim of nodeHosts.wanted(claims)) add(claim);
-  return claims;
-}
-
-/** Whether a job's hosts depend on the attributes of nodes. */
-export const hasHostTemplates = (state: StateReader): boolean =>
-  ingressJobs(state).some((job) => templateRoutesOfJob(job, ingressSettingsRow(state).Settings).length > 0);
-
-/** Returns a route with a problem for each host template and node that gets no host. */
-export const unservedNodeRoutes = (state: StateReader): IngressRoute[] =>
-  hasHostTemplates(state) ? new NodeHosts(state, [...publishedInstances(state)]).unserved() : [];
 
 const listBytes = ({ Allow, BasicAuth }: IngressPolicy): number =>
   50 * (Allow?.length ?? 0) + 130 * (BasicAuth?.length ?? 0);

@@ -21,9 +21,10 @@ import {
   suppliedCertificateId,
 } from './certificates.ts';
 import type { IngressContext } from './context.ts';
+import { unservedNodeRoutes } from './host-claims.ts';
 import { activeIngressNodes, ingressNodeDenial } from './nodes.ts';
 import { ingressRouteHealth } from './route-health.ts';
-import { ingressRoutes, unservedNodeRoutes } from './routes.ts';
+import { ingressRoutes } from './routes.ts';
 
 const iso = (ms: number): string => new Date(ms).toISOString();
 

@@ -27,8 +27,13 @@ export async function saveSnapshot(context: OperatorContext, stream: RpcStream):
     Index: archive.index,
     KnownLeader: true,
   });
-  await stream.send(head);
-  for await (const piece of archive.body) await stream.send(piece);
+  try {
+    await stream.send(head);
+    for await (const piece of archive.body) await stream.send(piece);
+  } finally {
+    // This removes the temporary file if the caller has left before the first piece.
+    archive.body.destroy();
+  }
 }
 
 /** Receives a snapshot archive over an RPC stream, checks it and replaces the state with it, except for withdrawn trust. */

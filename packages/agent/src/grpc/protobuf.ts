@@ -51,6 +51,17 @@ export interface ProtoField {
 
 const none = Buffer.alloc(0);
 
+/** Reads a length and that many bytes. The library's own method would drop the length's bits above 32. */
+function readBytes(reader: BinaryReader, message: Buffer): Buffer {
+  const start = reader.pos;
+  const bytes = reader.bytes();
+  const length = message.subarray(start, reader.pos - bytes.length);
+  if (length.length > 4 && Number(new BinaryReader(length).uint64()) !== bytes.length)
+    throw new RangeError('length');
+  // A view of a Buffer is a Buffer.
+  return bytes as Buffer;
+}
+
 /** Returns a protobuf message's varint and length-delimited fields in wire order. @throws AppError if it is malformed */
 export function protoFields(message: Buffer): ProtoField[] {
   const fields: ProtoField[] = [];
@@ -58,9 +69,8 @@ export function protoFields(message: Buffer): ProtoField[] {
     for (const reader = new BinaryReader(message); reader.pos < reader.len; ) {
       const [number, type] = reader.tag();
       if (type === WireType.Varint) fields.push({ number, value: BigInt(reader.uint64()), bytes: none });
-      // A view of a Buffer is a Buffer.
       else if (type === WireType.LengthDelimited)
-        fields.push({ number, value: 0n, bytes: reader.bytes() as Buffer });
+        fields.push({ number, value: 0n, bytes: readBytes(reader, message) });
       else reader.skip(type, number);
     }
   } catch {

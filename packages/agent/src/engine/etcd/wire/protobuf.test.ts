@@ -69,3 +69,8 @@ test('invalid protobuf is an error and is never read out of bounds', () => {
 test('a prefix range ends before the next sibling key', () => {
   assert.equal(prefixEnd('a/'), 'a0');
 });
+
+test('a length does not wrap at 2^32', () => {
+  assert.equal(protoFields(Buffer.from('0a818080800061', 'hex'))[0]?.bytes.toString(), 'a');
+  assert.throws(() => protoFields(Buffer.from('0a818080801061', 'hex')), /not valid protobuf/);
+});

@@ -68,3 +68,8 @@ test('each event is one complete line, whatever the caller sends', () => {
     }),
   );
 });
+
+test('a line of another shape does not end the reading of a log', () => {
+  assert.equal(readCall('null'), undefined);
+  assert.equal(readCall('{"event_type":"audit","payload":{"id":"a","auth":null,"request":null}}')?.id, 'a');
+});

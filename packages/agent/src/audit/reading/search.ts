@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Parses and searches the calls in an audit log.
 
+import { any, decode, map, ptr, type Static, str, struct } from '@serai/api';
 import { glob } from '../filter.ts';
 
 /** An API call as read back from the audit log: who made it, when, and on which object. */
@@ -47,23 +48,22 @@ export interface SearchCriteria {
   readonly outcome?: 'ok' | 'denied' | 'failed' | undefined;
 }
 
-interface RawLine {
-  readonly event_type?: string;
-  readonly payload?: {
-    readonly id?: string;
-    readonly stage?: string;
-    readonly timestamp?: string;
-    readonly auth?: Readonly<Record<string, unknown>>;
-    readonly request?: {
-      readonly operation?: string;
-      readonly endpoint?: string;
-      readonly namespace?: { readonly id?: string };
-      readonly request_meta?: { readonly remote_address?: string };
-    };
-    readonly action?: Readonly<Record<string, string>>;
-    readonly response?: Readonly<Record<string, unknown>>;
-  };
-}
+const Request = struct('Request', {
+  operation: str,
+  endpoint: str,
+  namespace: struct('Namespace', { id: str }),
+  request_meta: struct('RequestMeta', { remote_address: str }),
+});
+const Payload = struct('Payload', {
+  id: str,
+  stage: str,
+  timestamp: str,
+  auth: map(any),
+  request: Request,
+  action: map(any),
+  response: map(any),
+});
+const RawLine = struct('RawLine', { event_type: str, payload: ptr(Payload) });
 
 const textOf = (value: unknown): string => (typeof value === 'string' ? value : '');
 
@@ -71,33 +71,34 @@ const textsOf = (value: unknown): string[] => (Array.isArray(value) ? value.map(
 
 /** Parses an audit log line. Returns undefined if it does not describe a call. */
 export function readCall(line: string): LoggedCall | undefined {
-  let raw: RawLine;
+  let raw: Static<typeof RawLine>;
   try {
-    raw = JSON.parse(line) as RawLine;
+    raw = decode(RawLine, JSON.parse(line));
   } catch {
     return undefined;
   }
   const { payload } = raw;
   if (raw.event_type !== 'audit' || !payload) return undefined;
-  const { auth = {}, request = {}, action = {}, response = {} } = payload;
+  const { request } = payload;
+  const [auth, action, response] = [payload.auth ?? {}, payload.action ?? {}, payload.response ?? {}];
   return {
-    id: textOf(payload.id),
-    time: textOf(payload.timestamp),
-    stage: textOf(payload.stage),
+    id: payload.id,
+    time: payload.timestamp,
+    stage: payload.stage,
     accessorId: textOf(auth['accessor_id']),
     name: textOf(auth['name']),
     certificate: textOf(auth['certificate']),
-    address: textOf(request.request_meta?.remote_address),
+    address: request.request_meta.remote_address,
     operation: textOf(action['name']),
-    verb: textOf(request.operation),
-    endpoint: textOf(request.endpoint),
+    verb: request.operation,
+    endpoint: request.endpoint,
     capability: textOf(action['capability']),
     object: textOf(action['object']),
     job: textOf(action['job']),
     program: textOf(action['program']),
     ...(action['commit'] === undefined ? {} : { commit: textOf(action['commit']) }),
     ...(action['purge'] !== undefined && { purge: true }),
-    namespace: textOf(request.namespace?.id),
+    namespace: request.namespace.id,
     status: Number(response['status_code'] ?? 0),
     error: textOf(response['error']),
     explanationId: textOf(response['explanation_id']),

@@ -2,6 +2,7 @@
 // Verifies an audit log's hash chain and reports lines that were changed, removed or moved.
 
 import type { KeyObject } from 'node:crypto';
+import { decode, float, ptr, type Static, str, struct } from '@serai/api';
 import { type ChainHead, type ChainLink, isSigned, keyId, readLink } from '../chain.ts';
 
 /** The file and line number of an audit log line. */
@@ -132,7 +133,7 @@ export class Verifier {
       return true;
     }
     if (link.seq > before.seq) {
-      const noticed = event?.lost !== undefined && event.lost.to === link.seq - 1;
+      const noticed = event?.lost?.to === link.seq - 1;
       this.#gaps.push({ from: before.seq + 1, to: link.seq - 1, place, noticed, moved: new Set() });
       return true;
     }
@@ -156,11 +157,11 @@ export class Verifier {
     const { publicKey } = this.#options;
     if (!publicKey) return;
     if (event.key_id !== this.#keyId) {
-      this.#note('other key', place, `signed with the key ${String(event.key_id)}, not with ${this.#keyId}`);
+      this.#note('other key', place, `signed with the key ${event.key_id}, not with ${this.#keyId}`);
       return;
     }
     const head = { seq: link.seq - 1, hash: link.prev };
-    if (isSigned(head, event.signature ?? '', publicKey)) this.#signedTo = head.seq;
+    if (isSigned(head, event.signature, publicKey)) this.#signedTo = head.seq;
     else
       this.#note(
         'not signed',
@@ -179,18 +180,19 @@ export class Verifier {
   }
 }
 
-interface LogEvent {
-  readonly event_type?: string;
-  readonly key_id?: string;
-  readonly signature?: string;
-  readonly lost?: { readonly from: number; readonly to: number };
-}
+const LogEvent = struct('LogEvent', {
+  event_type: str,
+  key_id: str,
+  signature: str,
+  lost: ptr(struct('Lost', { to: float })),
+});
+type LogEvent = Static<typeof LogEvent>;
 
 function eventOf(line: string): LogEvent | undefined {
   // Most lines are calls: these need not be read.
   if (!/^\{"created_at":"[^"]*","event_type":"(?:start|seal)"/.test(line)) return undefined;
   try {
-    return JSON.parse(line) as LogEvent;
+    return decode(LogEvent, JSON.parse(line));
   } catch {
     return undefined;
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts Docker API and connection failures into errors whose code says whether a retry may help.
 
+import { decode, str, struct } from '@serai/api';
 import { AppError, type ErrorCode } from '#base';
 import type { DockerEndpoint } from './endpoint.ts';
 
@@ -47,18 +48,16 @@ export function responseError(
   );
 }
 
+/** Podman also sends `cause`, but `message` has the full text. */
+const ErrorBody = struct('ErrorBody', { message: str });
+
 function messageOf(body: string): string {
   try {
-    const parsed: unknown = JSON.parse(body);
-    if (typeof parsed === 'object' && parsed !== null) {
-      // Podman also sends `cause`, but `message` has the full text.
-      const { message } = parsed as { message?: unknown };
-      if (typeof message === 'string') return message.trim();
-    }
+    return (decode(ErrorBody, JSON.parse(body)).message || body).trim();
   } catch {
     // plain text
+    return body.trim();
   }
-  return body.trim();
 }
 
 /** Creates the error for a Docker daemon that was unreachable or dropped the connection. */

@@ -117,3 +117,6 @@ export const ContainerStats = struct('ContainerStats', {
   memory_stats: opt(struct('Memory', { usage: opt(float), max_usage: opt(float), stats: opt(map(float)) })),
 });
 export type ContainerStats = Static<typeof ContainerStats>;
+
+/** A line of Docker's response to pulling or loading an image. */
+export const ProgressLine = struct('ProgressLine', { error: str, stream: str });

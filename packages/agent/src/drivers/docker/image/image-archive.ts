@@ -4,6 +4,7 @@
 
 import type { FileHandle } from 'node:fs/promises';
 import { Readable } from 'node:stream';
+import { decode } from '@serai/api';
 import { AppError, tarFileHeader, tarPadding } from '#base';
 import {
   type ArchivedImage,
@@ -15,6 +16,7 @@ import {
 } from '#images';
 import type { EngineClient, EngineRequest } from '../engine/engine-client.ts';
 import { jsonLines } from '../engine/frames.ts';
+import { ProgressLine } from '../engine/objects.ts';
 import { type ImageReference, parseImage, shortImageName } from './image-reference.ts';
 
 interface Wanted {
@@ -35,7 +37,7 @@ export async function loadImage(
     let id: string | undefined;
     const response = await engine.open('POST', '/images/load', { ...call, query: { quiet: 1 }, stream });
     for await (const line of jsonLines(response)) {
-      const { error, stream: text = '' } = line as { error?: string; stream?: string };
+      const { error, stream: text } = decode(ProgressLine, line);
       if (error) throw new AppError('invalid', `${call.what} failed: ${error}`);
       id ??= /^Loaded image.*(sha256:[0-9a-f]{64})/.exec(text)?.[1];
     }

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Pulls images. Concurrent requests for the same image with the same credentials share one pull.
 
+import { decode } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { pullError } from '../engine/engine-error.ts';
 import { jsonLines } from '../engine/frames.ts';
+import { ProgressLine } from '../engine/objects.ts';
 import { authHeader, type RegistryLogin } from './credential-helper.ts';
 import { dockerHubHost, type ImageReference } from './image-reference.ts';
 import { PullProgress } from './pull-progress.ts';
@@ -95,7 +97,7 @@ export class ImagePuller {
       });
       for await (const line of jsonLines(stream)) {
         limits.onActivity();
-        const { error } = line as { error?: string };
+        const { error } = decode(ProgressLine, line);
         if (error) throw pullError(image.name, error);
         progress.add(line);
       }

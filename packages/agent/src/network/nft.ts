@@ -12,6 +12,8 @@ export class HostNftTable {
   readonly #run: RunHostCommand;
   readonly #name: string;
   #applied: NftTable | undefined;
+  /** The chains in the first listing after a change. nft rewords rules, so they can't be compared with the input. */
+  #listedChains: string | undefined;
 
   constructor(run: RunHostCommand, name: string) {
     this.#run = run;
@@ -25,6 +27,7 @@ export class HostNftTable {
   async apply(table: NftTable): Promise<void> {
     const input = nftChanges(this.#name, this.#applied, table);
     this.forget();
+    if (input !== '') this.#listedChains = undefined;
     if (input !== '') await mustRun(this.#run, nftCommand(input));
     this.#applied = table;
   }
@@ -36,7 +39,10 @@ export class HostNftTable {
 
   /** Whether a listing of this table shows what was last applied. */
   matches(listing: string): boolean {
-    return this.#applied !== undefined && isTableListed(this.#applied, listing);
+    if (!this.#applied || !isTableListed(this.#applied, listing)) return false;
+    const chains = listing.match(/^\tchain .*?^\t\}/gms)?.join('\n') ?? '';
+    this.#listedChains ??= chains;
+    return chains === this.#listedChains;
   }
 
   async remove(): Promise<void> {

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { RunHostCommand } from './host-command.ts';
+import { HostNftTable } from './nft.ts';
+
+test('a rule that was replaced by another counts as damage, unless the agent replaced it', async () => {
+  const run: RunHostCommand = async () => ({ exitCode: 0, stdout: '', stderr: '' });
+  const table = new HostNftTable(run, 'ip t');
+  const apply = (rule: string) =>
+    table.apply({ sets: new Map(), chains: new Map([['c', { rules: [rule] }]]) });
+  const matches = (rule: string) => table.matches(`table ip t {\n\tchain c {\n\t\t${rule}\n\t}\n}\n`);
+  await apply('drop');
+  assert.deepEqual(['drop', 'accept', 'drop'].map(matches), [true, false, true]);
+  await apply('accept');
+  assert.equal(matches('accept'), true);
+});

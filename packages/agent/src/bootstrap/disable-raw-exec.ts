@@ -2,7 +2,7 @@
 // `serai up -raw-exec=false` on an existing cluster: edits serai.hcl and reloads the running agent.
 
 import { chown, readFile, stat } from 'node:fs/promises';
-import { AppError, writeFileAtomic } from '#base';
+import { AppError, poll, writeFileAtomic } from '#base';
 import type { CompiledConfig } from '#config';
 import { type AgentStatus, readAgentStatus, runsOwnFile } from './agent-status.ts';
 import type { BootstrapDependencies } from './dependencies.ts';
@@ -64,15 +64,14 @@ async function reload(
   before: AgentStatus,
 ): Promise<void> {
   process.kill(before.process.pid, 'SIGHUP');
-  const deadlineMs = clock.monotonicMs() + reloadTimeoutMs;
-  while (clock.monotonicMs() < deadlineMs) {
-    await clock.sleep(pollMs, signal);
+  const isOff = await poll({ clock, signal }, { everyMs: pollMs, forMs: reloadTimeoutMs }, async () => {
     const status = readAgentStatus(layout);
-    if (status && !runsRawExec(status.config)) return;
+    if (status && !runsRawExec(status.config)) return true;
     if (status && status.reloads > before.reloads && status.reloadError !== '')
       throw stillOn(`the agent rejected the configuration: ${status.reloadError}`);
-  }
-  throw stillOn(`the agent did not confirm the reload; see ${layout.logFile}`);
+    return false;
+  });
+  if (!isOff) throw stillOn(`the agent did not confirm the reload; see ${layout.logFile}`);
 }
 
 function stillOn(reason: string): AppError {

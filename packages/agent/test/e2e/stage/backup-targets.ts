@@ -3,7 +3,7 @@
 
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { peerProgram } from './peers.ts';
@@ -33,6 +33,10 @@ export async function startS3(of: {
   writeFileSync(config, JSON.stringify({ identities: [{ name: 'serai', credentials, actions: ['Admin'] }] }));
   // SeaweedFS names its sockets in /tmp after its ports.
   const port = randomInt(5_000, 8_000);
+  const ports = [0, 1, 2, 3].flatMap((at) => [port + at, 10_000 + port + at]);
+  process.once('exit', () => {
+    for (const socket of globSync(`/tmp/seaweedfs-*-{${ports}}.sock`)) rmSync(socket, { force: true });
+  });
   const [program = '', ...words] = [...enter, 'env'];
   const flags = [
     ...[
@@ -49,7 +53,7 @@ export async function startS3(of: {
   const { PATH } = process.env;
   spawn(program, [...words, weed, 'server', ...flags], {
     cwd: directory,
-    env: { PATH },
+    env: { PATH, TMPDIR: directory },
     stdio: 'ignore',
   }).unref();
   const bucket = `s3:http://${address}:${port}/backups`;

@@ -43,9 +43,9 @@ async function start(t: TestContext, text: (directory: string) => string, withAc
   const server = testServerOptions({ acl: { ...noAcls, enabled: withAcl } });
   const lines: string[] = [];
   const agent = new Agent({ ...options, server, audit }, (line) => lines.push(line));
-  await agent.start();
   t.after(() => agent.stop());
   t.after(() => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }));
+  await agent.start();
   const [address] = agent.httpAddresses;
   const secrets: string[] = [];
   const file = audit?.sinks[0]?.path ?? '';

@@ -146,7 +146,8 @@ export class DockerDaemon {
     const child = spawn(
       'dockerd',
       Object.entries(flags).map(([name, value]) => `--${name}=${value}`),
-      { stdio: ['ignore', log, log] },
+      // containerd writes a file for each exec there, which stays if the box ends meanwhile.
+      { stdio: ['ignore', log, log], env: { ...process.env, XDG_RUNTIME_DIR: home } },
     );
     closeSync(log);
     child.unref();

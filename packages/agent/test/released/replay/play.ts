@@ -6,6 +6,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { removeCgroups } from '../../integration/docker/docker-box.ts';
 import { asLines, type Outcome, readLines, type Step } from './recording.ts';
 
 const prepare = `
@@ -14,7 +15,8 @@ ip link add eth0 type bridge; ip addr add 10.77.0.1/24 dev eth0; ip link set eth
 hostname replay
 mount --bind -o ro /etc /etc
 for each in /var/lib /var/log /run; do mount -t tmpfs -o mode=755 tmpfs $each; done
-"$@"`;
+"$@"
+grep -hos 'serai.slice/task-[^/]*' /proc/[0-9]*/cgroup || true`;
 
 /** Runs steps with the CLI and the agent of a built checkout, and returns their outcomes. Needs root. */
 export async function play(checkout: string, steps: readonly Step[]): Promise<Outcome[]> {
@@ -28,7 +30,8 @@ export async function play(checkout: string, steps: readonly Step[]): Promise<Ou
       env: { PATH: `${process.env['PATH']}:/usr/sbin`, HOME: '/var/lib/home', TZ: 'UTC' },
     });
     running.child.stdin?.end();
-    await running;
+    // The tasks end with the namespaces, but their cgroups don't.
+    for (const name of new Set((await running).stdout.match(/^serai\.slice\/task-.+/gm))) removeCgroups(name);
     return readLines(join(directory, 'outcomes.jsonl'));
   } finally {
     rmSync(directory, { recursive: true, force: true, maxRetries: 10 });

@@ -142,7 +142,11 @@ export async function startDocker(
     [laptop, ...nodes].map(async (each) => {
       await machines.shell('mkdir /var/lib/docker; mount -t tmpfs docker /var/lib/docker', each.name);
       const log = join(each.home, 'dockerd.log');
-      startOn(each, ['sh', '-c', `exec dockerd --cgroup-parent=/${cgroup} ${off.join(' ')} >${log} 2>&1`]);
+      startOn(each, [
+        'sh',
+        '-c',
+        `XDG_RUNTIME_DIR=/run exec dockerd --cgroup-parent=/${cgroup} ${off.join(' ')} >${log} 2>&1`,
+      ]);
       await holds('Docker responds', () =>
         machines.shell(`docker version || { tail ${log}; false; }`, each.name),
       );

@@ -86,7 +86,9 @@ ${rest}`,
     const file = join(this.directory, `${name}.log`);
     const log = openSync(file, 'a');
     const path = program === 'nomad' ? this.#nomad : seraiProgram;
-    const agent = spawn(path, args, { env, stdio: ['ignore', log, log] });
+    // Nomad's executors leave their sockets in the temporary directory when they are killed.
+    const own = program === 'nomad' ? { ...env, TMPDIR: this.directory } : env;
+    const agent = spawn(path, args, { env: own, stdio: ['ignore', log, log] });
     agent.once('exit', (code, signal) => appendFileSync(file, `it ended: ${signal ?? code}\n`));
     this.#agents.set(name, agent);
   }

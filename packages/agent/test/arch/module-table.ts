@@ -27,7 +27,7 @@ export const layers: Readonly<Record<string, Imports>> = {
     pki: ['base', '@serai/api'],
     gossip: ['base'],
     rpc: ['base', 'pki', '@serai/api'],
-    audit: ['base'],
+    audit: ['base', '@serai/api'],
     checks: ['base', 'grpc'],
     supervisor: ['base', 'grpc'],
   },

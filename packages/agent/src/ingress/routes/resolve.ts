@@ -38,6 +38,8 @@ export interface IngressScope {
   readonly routes: (host: string) => readonly IngressRoute[];
   /** Returns the namespace that a host belongs to, which it does even while its job is stopped. */
   readonly holderOf?: (host: string) => string | undefined;
+  /** Whether a host comes from a node's variables. */
+  readonly isOfNode?: (host: string) => boolean;
   readonly hasVariable: (namespace: string, path: string) => boolean;
   /** Whether a variable has a password hash. Absent where variables are not decrypted. */
   readonly hasUsers?: (namespace: string, path: string) => boolean;
@@ -138,6 +140,8 @@ function authBackends(
     if (namespace !== own && !isOperator) return undefined;
     return complete(scope.instances(namespace, { name }));
   }
+  // A node must not become an authentication server by taking its name.
+  if (scope.isOfNode?.(url.hostname)) return isOperator ? [] : undefined;
   const route = publishedAuthRoute(url, isOperator ? undefined : own, scope);
   if (route) return withIngressBackends(route, route.Backends, scope.settings).Backends ?? [];
   if (isOperator) {

@@ -53,7 +53,9 @@ export function ingressHostClaims(state: StateReader): Map<string, HostClaim> {
   const used = instances.flatMap(([{ Namespace, JobID }, { hosts, redirectFrom }]) =>
     [...hosts, ...redirectFrom].map((Name) => ({ Name, Namespace, JobID })),
   );
-  const held = [...declared, ...used].filter(
+  // A node can register any tag, which must not take the host of another node.
+  const usedLiterally = used.filter(({ Name }) => !state.get('ingressHosts', Name)?.Template);
+  const held = [...declared, ...usedLiterally].filter(
     ({ Name, Namespace }) => state.get('ingressHosts', Name)?.Namespace === Namespace,
   );
   const claims = new Map<string, HostClaim>();
@@ -61,7 +63,7 @@ export function ingressHostClaims(state: StateReader): Map<string, HostClaim> {
     const of = { namespace: claim.Namespace, holder: undefined, settings };
     if (!claims.has(claim.Name) && !ingressHostProblem(claim.Name, of)) claims.set(claim.Name, claim);
   };
-  for (const claim of [...held, ...nodeHosts.held(), ...declared]) add(claim);
+  for (const claim of [...held, ...nodeHosts.held(ingressJobs(state)), ...declared]) add(claim);
   for (const claim of nodeHosts.wanted(claims)) add(claim);
   return claims;
 }

@@ -583,3 +583,39 @@ test('an old node does not serve the literal host of a rule with node variables 
   await setSite('one', '0.4.0');
   assert.deepEqual((await route('all.test')).Backends ?? [], []);
 });
+
+test("a registration's own tag can't take a node's host, which keeps its route without instances", async (t) => {
+  const { cluster, run, route, served } = await startWithSite(t);
+  const { ID } = await run('web', router(perNode));
+  await route('one.a.test');
+  const forged = { ...(await run('other', [])), Tags: ['ingress.host=one.a.test', 'ingress.path=/login'] };
+  await cluster.call(ServiceRegistration_Upsert, { Services: [forged] });
+  await cluster.call(ServiceRegistration_DeleteByID, { ID });
+  await cluster.advance(1_000, 100);
+  assert.deepEqual([await served('web'), await served('other')], [['one.a.test/'], []]);
+});
+
+test("a guard with a node's variables also covers its job's literal host", async (t) => {
+  const { run, route, served } = await startWithSite(t);
+  await run('older', ['ingress.host=one.a.test', 'ingress.path=/other']);
+  await run('web', [
+    ...router(`${perNode}\`) && PathPrefix(\`/admin/`, 'lan'),
+    lanTag,
+    'traefik.http.routers.r.priority=1000',
+    'traefik.http.routers.open.rule=Host(`one.a.test`)',
+    'traefik.http.routers.below.rule=Host(`one.a.test`) && PathPrefix(`/admin/api/`)',
+  ]);
+  await route('one.a.test');
+  assert.deepEqual((await served('web')).sort(), ['one.a.test/', 'one.a.test/admin']);
+});
+
+test("a node's host is not asked by an operator's middleware", async (t) => {
+  const { configure, run, route, asked } = await startWithSite(t);
+  await configure({
+    DefinitionsYAML: 'http: {middlewares: {sso: {forwardAuth: {address: "https://one.a.test/"}}}}',
+  });
+  await run('web', router(perNode));
+  await route('one.a.test');
+  await run('app', router('app.test', 'sso@file'));
+  assert.deepEqual(await asked('app.test'), []);
+});

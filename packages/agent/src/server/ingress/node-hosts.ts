@@ -2,7 +2,9 @@
 // Resolves the host templates of Traefik rules for each node, and decides which of the resulting hosts a job gets.
 
 import { IngressRoute, type Job, make, type Node, type ServiceRegistration } from '@serai/api';
+import { must } from '#base';
 import {
+  allRoutesOfJob,
   type DeclaredIngressRoute,
   fillHostTemplate,
   type IngressPublication,
@@ -44,7 +46,7 @@ export class NodeHosts {
   readonly #state: StateReader;
   readonly #uses: TemplateUse[] = [];
   readonly #usesByJob: ReadonlyMap<string, readonly TemplateUse[]>;
-  readonly #usesByTemplate: ReadonlyMap<string, readonly TemplateUse[]>;
+  readonly #rowsByTemplate: ReadonlyMap<string, readonly IngressHostRow[]>;
 
   constructor(
     state: StateReader,
@@ -58,28 +60,38 @@ export class NodeHosts {
         const use = this.#use(service, Template);
         if (use) this.#uses.push(use);
       }
-    const keyOf = ({ job, Template }: TemplateUse): string => `${job.Namespace} ${Template}`;
-    this.#usesByTemplate = Map.groupBy(this.#uses, keyOf);
-    this.#usesByJob = Map.groupBy(this.#uses, (use) => `${keyOf(use)} ${ownerOf(use.job)}`);
+    this.#usesByJob = Map.groupBy(
+      this.#uses,
+      ({ job, Template }) => `${job.Namespace} ${Template} ${ownerOf(job)}`,
+    );
+    this.#rowsByTemplate = Map.groupBy(
+      state.list('ingressHosts').filter(({ Template }) => Template),
+      ({ Namespace, Template }) => `${Namespace} ${Template}`,
+    );
   }
 
   /**
    * Returns the stored claims that stay: those whose template is in use or declared, and still gives that host on a node.
    * A restart or a stop must not release a host.
    */
-  held(): HostClaim[] {
+  held(jobs: readonly Job[]): HostClaim[] {
     const state = this.#state;
     const settings = ingressSettingsRow(state).Settings;
     const inUse = new Set(this.#uses.filter((use) => this.#isServed(use)).map(({ Name }) => Name));
-    return [...state.list('ingressHosts')].flatMap(({ Name, Namespace, JobID, Template }) => {
-      if (!Template) return [];
-      const job = state.job(Namespace, JobID);
-      const isHeld =
-        inUse.has(Name) ||
-        (job &&
-          templateRoutesOfJob(job, settings).some(({ Host }) => Host === Template) &&
-          [...state.list('nodes')].some((node) => hostOnNode(Template, job, node) === Name));
-      return isHeld ? { Name, Namespace, JobID, Template } : [];
+    return [...this.#rowsByTemplate.values()].flatMap((rows) => {
+      const { Namespace, Template = '' } = must(rows[0], 'host');
+      const owners = jobs.filter(
+        (job) =>
+          job.Namespace === Namespace &&
+          templateRoutesOfJob(job, settings).some(({ Host }) => Host === Template),
+      );
+      const [first] = owners;
+      const names = new Set(first && state.list('nodes').map((node) => hostOnNode(Template, first, node)));
+      const ownerFor = (id: string): string =>
+        first && !owners.some((job) => ownerOf(job) === id) ? ownerOf(first) : id;
+      return rows
+        .filter(({ Name }) => inUse.has(Name) || names.has(Name))
+        .map(({ Name, JobID }) => ({ Name, Namespace, JobID: ownerFor(JobID), Template }));
     });
   }
 
@@ -102,21 +114,21 @@ export class NodeHosts {
     // An old client can't read the rule at all, including its literal hosts.
     if (node && isTooOld(node)) return;
     const owner = { Namespace: service.Namespace, JobID, Service: service.ServiceName };
-    for (const route of routesOfPublication(publication, owner)) yield [route, route];
+    for (const route of routesOfPublication(publication, owner))
+      if (!this.#state.get('ingressHosts', route.Host)?.Template) yield [route, route];
     for (const route of templateRoutesOfPublication(publication, owner)) {
       const use = this.#use(service, route.Host);
       if (use?.Name && this.#isServed(use)) yield [route, { ...route, Host: use.Name }];
     }
   }
 
-  /** Returns a route of a job once for each host that the job's instances have. */
+  /** Returns a route of a job once for each host that the job holds, or that its instances have. */
   ofJob(route: DeclaredIngressRoute): DeclaredIngressRoute[] {
     if (!isHostTemplate(route.Host)) return [route];
-    const uses = this.#usesByJob.get(`${route.Namespace} ${route.Host} ${route.JobID}`) ?? [];
-    return withHosts(
-      route,
-      uses.filter((use) => this.#isServed(use)),
-    );
+    return withHosts(route, [
+      ...this.#rowsOf(route).filter(({ JobID }) => JobID === route.JobID),
+      ...this.#usesOf(route).filter((use) => this.#isServed(use)),
+    ]);
   }
 
   /**
@@ -125,14 +137,24 @@ export class NodeHosts {
    */
   covered(route: DeclaredIngressRoute): DeclaredIngressRoute[] {
     if (!isHostTemplate(route.Host) || !isGuardedIngressPolicy(route.Policy)) return this.ofJob(route);
-    const isCovered = ({ Name = '' }: TemplateUse): boolean => {
+    const settings = ingressSettingsRow(this.#state).Settings;
+    const isPublishedOtherwise = ({ Name = '', job }: TemplateUse): boolean => {
       const row = this.#state.get('ingressHosts', Name);
-      return row?.Namespace === route.Namespace && (row.Template === route.Host || row.JobID === route.JobID);
+      const written = row?.Template ?? Name;
+      return (
+        row?.Namespace === route.Namespace &&
+        allRoutesOfJob(job, settings).some(({ Host }) => Host === written)
+      );
     };
-    return withHosts(
-      route,
-      this.#usesByTemplate.get(`${route.Namespace} ${route.Host}`)?.filter(isCovered) ?? [],
-    );
+    return withHosts(route, [...this.#rowsOf(route), ...this.#usesOf(route).filter(isPublishedOtherwise)]);
+  }
+
+  #rowsOf({ Namespace, Host }: DeclaredIngressRoute): readonly IngressHostRow[] {
+    return this.#rowsByTemplate.get(`${Namespace} ${Host}`) ?? [];
+  }
+
+  #usesOf({ Namespace, Host, JobID }: DeclaredIngressRoute): readonly TemplateUse[] {
+    return this.#usesByJob.get(`${Namespace} ${Host} ${JobID}`) ?? [];
   }
 
   /** Returns a route with a problem for each template and node that gets no host. */
@@ -184,5 +206,8 @@ export class NodeHosts {
   }
 }
 
-const withHosts = (route: DeclaredIngressRoute, uses: readonly TemplateUse[]): DeclaredIngressRoute[] =>
+const withHosts = (
+  route: DeclaredIngressRoute,
+  uses: readonly Pick<TemplateUse, 'Name'>[],
+): DeclaredIngressRoute[] =>
   Array.from(new Set(uses.flatMap(({ Name }) => Name ?? [])), (Host) => ({ ...route, Host }));

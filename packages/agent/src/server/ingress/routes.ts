@@ -170,8 +170,6 @@ function withOperatorRoutes(
 /** Returns what the middlewares of routes can refer to in a cluster state. */
 function ingressScope(state: StateReader, routes: readonly IngressRoute[], watch: WatchSet): IngressScope {
   let byHost: ReadonlyMap<string, readonly IngressRoute[]> | undefined;
-  // A node must not become an authentication server by taking its name.
-  const isOfNode = (host: string): boolean => state.get('ingressHosts', host)?.Template !== undefined;
   return {
     settings: ingressSettingsRow(state).Settings,
     jobs: (namespace) => ingressJobs(state).filter(({ Namespace, Stop }) => Namespace === namespace && !Stop),
@@ -190,9 +188,10 @@ function ingressScope(state: StateReader, routes: readonly IngressRoute[], watch
     },
     routes: (host) => {
       byHost ??= Map.groupBy(routes, ({ Host }) => Host);
-      return isOfNode(host) ? [] : (byHost.get(host) ?? []);
+      return byHost.get(host) ?? [];
     },
-    holderOf: (host) => (isOfNode(host) ? undefined : state.get('ingressHosts', host)?.Namespace),
+    holderOf: (host) => state.get('ingressHosts', host)?.Namespace,
+    isOfNode: (host) => state.get('ingressHosts', host)?.Template !== undefined,
     hasVariable: (namespace, path) => {
       watch.row('variables', variableKey(namespace, path));
       return state.get('variables', variableKey(namespace, path)) !== undefined;

@@ -18,10 +18,12 @@ function impliedPriority({ Host, Path }: DeclaredIngressRoute): number {
  * Whether priorities decide between a router's route and another route. Routers of one job are settled already, and those
  * for HTTP and for HTTPS don't compete. `ingress.*` tags give way only to a guard.
  */
-function competes(router: DeclaredIngressRoute, own: DeclaredIngressRoute): boolean {
+function competes(router: DeclaredIngressRoute, own: DeclaredIngressRoute, isSettled: boolean): boolean {
   if (own.priority === undefined)
     return isGuardedIngressPolicy(router.Policy) && !own.Host.startsWith('tcp:');
-  return router.JobID !== own.JobID && (router.Policy.TLS === 'off') === (own.Policy.TLS === 'off');
+  return (
+    (router.JobID !== own.JobID || !isSettled) && (router.Policy.TLS === 'off') === (own.Policy.TLS === 'off')
+  );
 }
 
 /** Returns a function that says why a route is not served, if a Traefik router of one of these jobs has priority. */
@@ -30,8 +32,13 @@ export function traefikPriorityCheck(
   settings: IngressSettings,
   routesOnNodes: (job: Job) => readonly DeclaredIngressRoute[] = () => [],
 ): (route: DeclaredIngressRoute) => string | undefined {
-  const rivals = jobs.flatMap((job) =>
-    [...regularIngressRoutes(job, settings).values(), ...routesOnNodes(job)].flatMap((route) =>
+  const onNodes = new Map(jobs.map((job) => [job, routesOnNodes(job)]));
+  // A job's routers were settled before these had their hosts.
+  const unsettled = new Set(
+    [...onNodes.values()].flat().filter(({ Policy }) => isGuardedIngressPolicy(Policy)),
+  );
+  const rivals = [...onNodes].flatMap(([job, resolved]) =>
+    [...regularIngressRoutes(job, settings).values(), ...resolved].flatMap((route) =>
       // Stopping a job must not open the paths below its guard.
       route.priority === undefined || (job.Stop && !isGuardedIngressPolicy(route.Policy))
         ? []
@@ -48,7 +55,7 @@ export function traefikPriorityCheck(
           priority > ownPriority &&
           !(isStopped && route.Path === own.Path) &&
           ingressPathIncludes(route.Path, own.Path) &&
-          competes(route, own),
+          competes(route, own, !unsettled.has(route)),
       );
     if (!winner) return undefined;
     const change =

@@ -7,11 +7,20 @@ import { HostNftTable } from './nft.ts';
 test('a rule that was replaced by another counts as damage, unless the agent replaced it', async () => {
   const run: RunHostCommand = async () => ({ exitCode: 0, stdout: '', stderr: '' });
   const table = new HostNftTable(run, 'ip t');
-  const apply = (rule: string) =>
-    table.apply({ sets: new Map(), chains: new Map([['c', { rules: [rule] }]]) });
-  const matches = (rule: string) => table.matches(`table ip t {\n\tchain c {\n\t\t${rule}\n\t}\n}\n`);
+  const apply = (rule: string, other = 'drop') =>
+    table.apply({
+      sets: new Map(),
+      chains: new Map([
+        ['c', { rules: [rule] }],
+        ['d', { rules: [other] }],
+      ]),
+    });
+  const matches = (rule: string) =>
+    table.matches(`table ip t {\n\tchain c {\n\t\t${rule}\n\t}\n\tchain d {\n\t\tdrop\n\t}\n}\n`);
   await apply('drop');
   assert.deepEqual(['drop', 'accept', 'drop'].map(matches), [true, false, true]);
+  await apply('drop', 'accept');
+  assert.equal(matches('accept'), false, 'a change of another chain hides nothing');
   await apply('accept');
   assert.equal(matches('accept'), true);
 });

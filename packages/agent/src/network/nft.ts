@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Applies nftables tables to a host, and reads them back.
 
+import { isDeepStrictEqual } from 'node:util';
 import { type HostCommand, mustRun, type RunHostCommand } from './host-command.ts';
 import { isTableListed, type NftTable, nftChanges, nftRemoval } from './nft-table.ts';
 
@@ -12,8 +13,8 @@ export class HostNftTable {
   readonly #run: RunHostCommand;
   readonly #name: string;
   #applied: NftTable | undefined;
-  /** The chains in the first listing after a change. nft rewords rules, so they can't be compared with the input. */
-  #listedChains: string | undefined;
+  /** Each chain as it was first listed after its last change. nft rewords rules, so they can't be compared with the input. */
+  readonly #listedChains = new Map<string, string>();
 
   constructor(run: RunHostCommand, name: string) {
     this.#run = run;
@@ -26,8 +27,10 @@ export class HostNftTable {
 
   async apply(table: NftTable): Promise<void> {
     const input = nftChanges(this.#name, this.#applied, table);
+    for (const name of this.#listedChains.keys())
+      if (!this.#applied || !isDeepStrictEqual(this.#applied.chains.get(name), table.chains.get(name)))
+        this.#listedChains.delete(name);
     this.forget();
-    if (input !== '') this.#listedChains = undefined;
     if (input !== '') await mustRun(this.#run, nftCommand(input));
     this.#applied = table;
   }
@@ -40,9 +43,10 @@ export class HostNftTable {
   /** Whether a listing of this table shows what was last applied. */
   matches(listing: string): boolean {
     if (!this.#applied || !isTableListed(this.#applied, listing)) return false;
-    const chains = listing.match(/^\tchain .*?^\t\}/gms)?.join('\n') ?? '';
-    this.#listedChains ??= chains;
-    return chains === this.#listedChains;
+    return [...listing.matchAll(/^\tchain (\S+).*?^\t\}/gms)].every(([listed, name = '']) => {
+      if (!this.#listedChains.has(name)) this.#listedChains.set(name, listed);
+      return this.#listedChains.get(name) === listed;
+    });
   }
 
   async remove(): Promise<void> {

@@ -2,6 +2,7 @@
 // Utilities that every module may use: clock, randomness, errors, logging, metrics, conditions and lifecycle. Must not
 // know about Nomad's objects.
 
+export * from './async/abort.ts';
 export * from './async/backoff.ts';
 export * from './async/event-loop-budget.ts';
 export { Notifier } from './async/notifier.ts';

@@ -9,8 +9,8 @@ import { ProgressDisplay, type Terminal } from './progress.ts';
 
 /** Milliseconds for which an operation is followed through errors, such as those of a leader change. */
 const outageMs = 120_000;
-/** Milliseconds for which an interrupted command tries to withdraw its operation. */
-const withdrawalMs = 5_000;
+/** Milliseconds after which a server that does not respond is given up on. */
+const responseMs = 10_000;
 
 interface Following {
   readonly operation: Pick<Operation, 'ID' | 'Namespace' | 'Description'>;
@@ -78,28 +78,36 @@ function nextState(
   const when = (error: unknown): boolean =>
     !(error instanceof ApiError) || error.status >= 500 || error.status === 429;
   return retry(terminal, { everyMs: 500, forMs: outageMs, when }, () =>
-    client.value(routes.operation.get, { params: { id: ID }, options }),
+    withinLimit(terminal, (late) =>
+      client.value(routes.operation.get, {
+        params: { id: ID },
+        options,
+        signal: AbortSignal.any([late, terminal.signal]),
+      }),
+    ),
   );
 }
 
 async function withdraw(
-  { clock }: Terminal,
+  terminal: Terminal,
   { client }: Api,
   { ID, Namespace }: Following['operation'],
 ): Promise<boolean> {
+  const request = {
+    params: { id: ID },
+    query: { if_queued: true },
+    options: { namespace: Namespace || 'default' },
+  };
+  return await withinLimit(terminal, (signal) =>
+    client.value(routes.operation.cancel, { ...request, signal }),
+  ).then(
+    ({ Status }) => Status === 'queued',
+    () => false,
+  );
+}
+
+async function withinLimit<T>({ clock }: Terminal, send: (late: AbortSignal) => Promise<T>): Promise<T> {
   const late = new AbortController();
-  const timer = clock.after(withdrawalMs, () => late.abort());
-  const options = { namespace: Namespace || 'default' };
-  return await client
-    .value(routes.operation.cancel, {
-      params: { id: ID },
-      query: { if_queued: true },
-      options,
-      signal: late.signal,
-    })
-    .then(
-      ({ Status }) => Status === 'queued',
-      () => false,
-    )
-    .finally(() => timer.cancel());
+  const timer = clock.after(responseMs, () => late.abort(new Error('the server did not respond')));
+  return await send(late.signal).finally(() => timer.cancel());
 }

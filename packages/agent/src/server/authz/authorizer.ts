@@ -6,6 +6,7 @@ import { hash, timingSafeEqual } from 'node:crypto';
 import { zeroTime } from '@serai/api';
 import type { Acl, Action, WorkloadClaims } from '#acl';
 import { AppError, type Clock } from '#base';
+import { hasTaskEnded } from '#model';
 import { type CallerReference, findCertSubject, type StateReader, type StateStore } from '#state';
 import type { Principal } from './principal.ts';
 
@@ -132,7 +133,11 @@ export class RegionAuthorizer {
     const { identities, store } = this.#deps;
     if (!identities || reference.Kind === 'anonymous') return this.resolve('');
     if (reference.Kind === 'token') return this.#requireValid(this.byAccessor(reference.ID));
-    return identities.workload(store.snapshot(), {
+    const state = store.snapshot();
+    const alloc = state.alloc(reference.ID);
+    if (!alloc || hasTaskEnded(alloc, reference.Claims.task, state.node(alloc.NodeID)))
+      throw new AppError('denied', 'its task has ended');
+    return identities.workload(state, {
       allocId: reference.ID,
       claims: reference.Claims,
       expiresMs: undefined,

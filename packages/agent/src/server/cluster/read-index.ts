@@ -2,7 +2,7 @@
 // Consistent reads on any server: fetch the committed index, wait for the tables to reach it, then read locally. Calls
 // that arrive during a fetch share the next one, since the current result could predate them.
 
-import { AppError, type Clock } from '#base';
+import { AppError, type Clock, unlessAborted } from '#base';
 import type { Engine } from '#engine';
 import type { StateStore } from '#state';
 
@@ -45,7 +45,7 @@ export class ReadIndex {
     const timer = clock.after(timeoutMs, () => late.abort(noLeaderError()), { unref: true });
     const either = AbortSignal.any([signal, late.signal]);
     try {
-      const index = await aborted(either, this.#fetchIndex());
+      const index = await unlessAborted(this.#fetchIndex(), either);
       if (store.index < index) await store.snapshotAt(index, { signal: either });
       either.throwIfAborted();
     } catch (error) {
@@ -92,13 +92,4 @@ export class ReadIndex {
 /** Creates Nomad's "No cluster leader" error, which clients recognize and retry. */
 export function noLeaderError(cause?: unknown): AppError {
   return new AppError('unavailable', 'No cluster leader', cause === undefined ? {} : { cause });
-}
-
-function aborted<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => reject(signal.reason);
-    if (signal.aborted) onAbort();
-    signal.addEventListener('abort', onAbort, { once: true });
-    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
-  });
 }

@@ -12,7 +12,9 @@ import { AppError } from '#base';
 import { formatErrors, isClientTerminal, isParameterized, isPeriodic, validateNamespace } from '#model';
 import {
   type Cascade,
+  cancelOperation,
   deleteNamespaces,
+  operationsOf,
   recordCascade,
   removeDependents,
   requireDeletableNamespace,
@@ -153,13 +155,19 @@ const isRunning = (state: StateReader, namespace: string): boolean =>
     ({ ID, Status }) => Status !== 'dead' || !state.allocsByJob(namespace, ID).every(isClientTerminal),
   );
 
-/** Stops the jobs of a namespace. The deletion is rejected until their allocations have stopped. */
+/** Stops the jobs and operations of a namespace. The deletion is rejected until they have stopped. */
 async function stopJobs(
   context: CoreContext,
   namespace: string,
   check: (state: StateReader) => void,
 ): Promise<void> {
   const { jobTrackedVersions: trackedVersions } = context.options;
+  // A release would start its job again.
+  await context.writes.write('cancel operation', (tx) => {
+    check(tx);
+    for (const { ID } of operationsOf(tx, namespace))
+      cancelOperation(tx, ID, 'its namespace is being deleted');
+  });
   const running = [...context.store.snapshot().jobs({ namespace })].filter(
     ({ Stop, Status }) => !Stop && Status !== 'dead',
   );

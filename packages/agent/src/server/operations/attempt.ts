@@ -3,7 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { formatDuration, make, millisecond, type OperationProgress } from '@serai/api';
-import { AppError, must, type Timer } from '#base';
+import { AppError, must, type Timer, unlessAborted } from '#base';
 import { type OperationRow, type StateReader, type Tx, updateOperation } from '#state';
 import { withAudit } from '../authz/audit-calls.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
@@ -32,7 +32,12 @@ export class Attempt implements Run {
   readonly #end = new AbortController();
   readonly #progress = new Map<string, OperationProgress>();
   readonly #waits = new Set<{ readonly what: string }>();
+  readonly #term: AbortSignal;
+  /** Aborted when the step and its calls are no longer awaited. */
+  readonly #abandon = new AbortController();
+  readonly #calls = new Set<Promise<unknown>>();
   #stall: Timer | undefined;
+  #storageError: unknown;
 
   constructor(
     context: OperationContext,
@@ -43,33 +48,30 @@ export class Attempt implements Run {
     this.args = of.row.Args;
     this.signal = AbortSignal.any([of.term, this.#end.signal]);
     this.#step = of.step;
+    this.#term = of.term;
   }
 
   get activity(): Activity {
     return { WaitingFor: [...this.#waits].at(-1)?.what ?? '', Progress: [...this.#progress.values()] };
   }
 
-  /** Resolves with the step's error, if it has one. */
+  /** Resolves with the step's error, if it has one. @throws if the state could not be written, which is not its fault */
   async finish(): Promise<AppError | undefined> {
-    const ignoredAbort = Promise.withResolvers<never>();
-    let patience: Timer | undefined;
-    const onAbort = (): void => {
-      patience = this.context.clock.after(stepStopTimeoutMs, ignoredAbort.reject);
-    };
-    this.signal.addEventListener('abort', onAbort, { once: true });
-    try {
-      this.signal.throwIfAborted();
-      this.#noteProgress();
-      await Promise.race([this.#step.run(this), ignoredAbort.promise]);
-      this.signal.throwIfAborted();
-      return undefined;
-    } catch (error) {
-      return AppError.from(this.signal.aborted ? this.signal.reason : error);
-    } finally {
-      this.stop();
-      this.#stall?.cancel();
-      patience?.cancel();
-    }
+    this.#noteProgress();
+    const work = Promise.resolve().then(() => this.#step.run(this));
+    const error = await unlessAborted(work, this.signal).then(() => undefined, AppError.from);
+    this.stop();
+    this.#stall?.cancel();
+    // What is under way must have had its effect before the operation is undone.
+    const patience = this.context.clock.after(stepStopTimeoutMs, () => this.#abandon.abort());
+    await unlessAborted(Promise.allSettled([work, ...this.#calls]), this.#callSignal).catch(() => undefined);
+    patience.cancel();
+    if (this.#storageError) throw this.#storageError;
+    return error;
+  }
+
+  get #callSignal(): AbortSignal {
+    return AbortSignal.any([this.#term, this.#abandon.signal]);
   }
 
   stop(): void {
@@ -90,10 +92,21 @@ export class Attempt implements Run {
 
   async #update(change: (tx: Tx, stamp: Stamp) => Partial<OperationRow>): Promise<void> {
     const stamp = stampFor(this.context);
-    await this.context.writes.write('advance operation', (tx) => {
-      this.signal.throwIfAborted();
-      updateOperation(tx, this.id, change(tx, stamp()));
-    });
+    let isRejectedByStep = false;
+    try {
+      await this.context.writes.write('advance operation', (tx) => {
+        isRejectedByStep = true;
+        this.signal.throwIfAborted();
+        updateOperation(tx, this.id, change(tx, stamp()));
+        isRejectedByStep = false;
+      });
+    } catch (error) {
+      if (!isRejectedByStep && AppError.from(error).code !== 'invalid') {
+        this.#storageError = error;
+        this.stop();
+      }
+      throw error;
+    }
     this.#noteProgress();
   }
 
@@ -129,7 +142,7 @@ export class Attempt implements Run {
     this.#waits.add(wait);
     this.#noteProgress();
     try {
-      return await work;
+      return await unlessAborted(work, this.signal);
     } finally {
       this.#waits.delete(wait);
       this.#noteProgress();
@@ -153,7 +166,8 @@ export class Attempt implements Run {
   };
 
   readonly call: Run['call'] = async (method, given) => {
-    const { authorizer, auditor, options, random, self, stopping } = this.context;
+    const { authorizer, auditor, options, random, self } = this.context;
+    const signal = this.#callSignal;
     const { Starter, Namespace } = this.stored();
     const starter = must(Starter, 'starter of the operation');
     this.signal.throwIfAborted();
@@ -164,11 +178,14 @@ export class Attempt implements Run {
       AuthToken,
       Region: options.region,
     } as never);
-    const rpc = { origin: 'local', remoteAddress: '', signal: stopping, bindNode: () => undefined } as const;
+    const rpc = { origin: 'local', remoteAddress: '', signal, bindNode: () => undefined } as const;
     const guard = { caller: authorizer.byReference(starter) };
-    return await withAudit(auditor, { method, args, rpc, guard, about: {} }, () =>
-      // A cancellation waits for the call, so that `undo` sees its effect.
-      authorizer.lend(AuthToken, starter, () => self().call(method, args as never, { signal: stopping })),
+    const call = withAudit(auditor, { method, args, rpc, guard, about: {} }, () =>
+      authorizer.lend(AuthToken, starter, () =>
+        unlessAborted(self().call(method, args as never, { signal }), signal),
+      ),
     );
+    this.#calls.add(call);
+    return await call.finally(() => this.#calls.delete(call));
   };
 }

@@ -60,10 +60,12 @@ export class OperationDriver {
     const state = this.#context.store.snapshot();
     for (const [id, attempt] of this.#driven) {
       const row = state.get('operations', id);
-      if (!row || (row.IsCanceled && row.Status === 'running')) attempt?.stop();
+      if (!row || this.#isRewound(row) || (row.IsCanceled && row.Status === 'running')) attempt?.stop();
     }
     for (const row of openOperations(state)) {
       if (this.#driven.has(row.ID) || (!row.IsCanceled && blockerOf(state, row))) continue;
+      // A newer release has started it, and will continue it.
+      if (!row.IsCanceled && row.Steps?.some((_, at) => !this.#stepAt(row, at))) continue;
       this.#driven.set(row.ID, undefined);
       this.#tasks.run('operation', (term) =>
         this.#drive(row, term).finally(() => this.#driven.delete(row.ID)),
@@ -92,13 +94,23 @@ export class OperationDriver {
     }
   }
 
+  #isRewound(row: OperationRow): boolean {
+    return row.IsRewound === true && !kindOf(this.#context, row)?.outlivesSnapshotRestore;
+  }
+
   async #advance(row: OperationRow, term: AbortSignal): Promise<void> {
+    if (this.#isRewound(row))
+      return await this.#change(row.ID, () => ({
+        ...failure('a snapshot of the state was restored meanwhile'),
+        Status: 'failed',
+      }));
     if (row.Status === 'queued') return await this.#change(row.ID, (now) => this.#begin(now));
     if (row.Status === 'undoing') return await this.#undo(row, term);
     const error = row.IsCanceled
       ? undefined
       : await this.#attempt(row, this.#stepAt(row, row.Position), term);
     await this.#change(row.ID, (now) => {
+      if (this.#isRewound(now)) return {};
       if (now.IsCanceled) return { Status: 'undoing', Resumptions: 0 };
       if (error) return { ...failure(error.message), Status: 'undoing', Resumptions: 0 };
       return this.#enter(now, row.Position + 1);
@@ -136,13 +148,16 @@ export class OperationDriver {
   }
 
   async #undo(row: OperationRow, term: AbortSignal): Promise<void> {
-    const step: Step = {
+    const kind = kindOf(this.#context, row);
+    const step: Step | undefined = kind && {
       description: 'Undo',
-      run: async (run) => await kindOf(this.#context, row)?.undo?.(run),
+      run: async (run) => await kind.undo?.(run),
     };
     let error = await this.#attempt(row, step, term);
     for (let retries = 0; error && retries < maxUndoRetries; retries++) {
       await this.#context.clock.sleep(retryMs, term);
+      const now = this.#context.store.snapshot().get('operations', row.ID);
+      if (!now || this.#isRewound(now)) return;
       error = await this.#attempt(row, step, term);
     }
     await this.#change(row.ID, () => ({

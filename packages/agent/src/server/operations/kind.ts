@@ -33,7 +33,7 @@ export interface OperationRun<Context, Args, Data> {
 export interface OperationStep<Context, Args, Data> {
   /** Such as `Copy the data`. */
   readonly description: string;
-  /** From the beginning of this step on, the operation can't be canceled. */
+  /** From the beginning of this step on, the operation can't be canceled. A failure still leads to `undo`. */
   readonly isIrreversible?: true;
   /** Milliseconds without `save`, `log` or a changed `report` after which the step fails. Five minutes by default. */
   readonly stallMs?: number;
@@ -52,6 +52,8 @@ export interface OperationKind<Context, Args = unknown, Data = unknown> {
   readonly steps: Readonly<Record<string, OperationStep<Context, Args, Data>>>;
   /** The kinds whose operations on the same object are canceled when one of this kind is started. */
   readonly preempts?: readonly string[];
+  /** Whether a snapshot restore preserves the rows that it works on. Otherwise that ends it, without `undo`. */
+  readonly outlivesSnapshotRestore?: true;
   /**
    * Returns to the state before, after a cancellation or failure. It is repeatable like a step, is tried again if it
    * fails, and must not depend on `call`: the starter may have lost its permissions.

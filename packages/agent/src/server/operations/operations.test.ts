@@ -5,10 +5,12 @@ import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { Job_Register, type Operation } from '@serai/api';
 import { type AuditedCall, noAuditor } from '#audit';
-import { must } from '#base';
+import { AppError, must } from '#base';
+import { ensureCluster } from '#state';
 import { aclCluster, mockJob } from '#testing';
 import type { CoreContext } from '../core/context.ts';
 import { stampFor } from '../core/stamp.ts';
+import { preserveTrust } from '../operator/preserve-trust.ts';
 import type { OperationKind, OperationRun } from './kind.ts';
 import { startOperation } from './start.ts';
 
@@ -209,4 +211,57 @@ test('the records are limited in number and size', async (t) => {
   for (let count = 0; count < 64; count++) await start('open');
   await assert.rejects(start(), /64 operations of this kind are unfinished/);
   await start('first', { namespace: 'other' });
+});
+
+test('a step is repeated, not undone, if its write fails', async (t) => {
+  let attempts = 0;
+  const { start, read, cluster, undone } = await scene(t, async ({ context, log }) => {
+    if (attempts++ === 0)
+      t.mock.method(context.writes, 'write', () => Promise.reject(new AppError('limit', 'busy')), {
+        times: 1,
+      });
+    await log('began');
+  });
+  const id = await start();
+  await cluster.advance(5_000);
+  assert.deepEqual([(await read(id)).Status, attempts, undone], ['succeeded', 2, []]);
+});
+
+test('a leader steps down without waiting for a step that ignores its signal', async (t) => {
+  const { start, read, cluster } = await scene(t, () => new Promise(() => undefined));
+  const id = await start();
+  await cluster.restart();
+  assert.equal((await read(id)).Status, 'running');
+});
+
+for (const [more, status] of [
+  [{}, 'failed'],
+  [{ outlivesSnapshotRestore: true }, 'running'],
+] as const)
+  test(`a snapshot restore undoes nothing, and leaves the operation ${status}`, async (t) => {
+    const { start, read, cluster, undone } = await scene(t, hang, more);
+    const id = await start();
+    await cluster.server.context.writes.write('test', (tx) => ensureCluster(tx, { id: 'c', nowNs: 1 }));
+    await cluster.server.context.writes.write('test', (tx) => preserveTrust(tx, cluster.state));
+    assert.deepEqual([(await read(id)).Status, undone], [status, []]);
+  });
+
+test('a namespace is deleted only after its operations were undone', async (t) => {
+  const { start, ask, root, cluster, undone } = await scene(t, hang);
+  await start('first', { namespace: 'other' });
+  assert.match((await ask(root, 'DELETE /v1/namespace/other')).text, /non-terminal operations/);
+  for (let attempt = 0; attempt < 2; attempt++) {
+    await ask(root, 'DELETE /v1/namespace/other?cascade=true');
+    await cluster.settle();
+  }
+  assert.deepEqual([undone, cluster.state.count('operations')], [['first'], 0]);
+});
+
+test('a task that has ended has no permissions as a starter', async (t) => {
+  const { cluster } = await scene(t, hang);
+  const Claims = { namespace: 'default', jobId: 'ci', group: 'ci', task: 'ci' };
+  assert.throws(
+    () => cluster.server.context.authorizer.byReference({ Kind: 'workload', ID: 'gone', Claims }),
+    /has ended/,
+  );
 });

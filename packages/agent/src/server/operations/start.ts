@@ -95,6 +95,7 @@ export function operationView(state: StateReader, row: OperationRow, activity?: 
     Sequence: _sequence,
     Resumptions: _resumptions,
     IsCanceled: _canceled,
+    IsRewound: _rewound,
     ...shown
   } = row;
   const blocker = blockerOf(state, row);

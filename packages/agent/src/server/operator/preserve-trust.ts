@@ -33,7 +33,7 @@ export function preserveTrust(restored: Tx, current: StateReader): void {
     for (const { ID } of listCas(restored)) restored.delete('pkiAuthorities', ID);
     for (const row of listCas(current)) restored.put('pkiAuthorities', row);
   }
-  for (const row of current.list('operations')) restored.put('operations', row);
+  for (const row of current.list('operations')) restored.put('operations', { ...row, IsRewound: true });
   preserveMeshCa(restored, current);
   preserveCertificates(restored, current);
   preserveJoinTokens(restored, current);

@@ -48,7 +48,10 @@ export function queueOperation(tx: Tx, given: Omit<OperationRow, 'Sequence' | 'M
       'invalid',
       `the ${given.Description} has more than ${maxOperationArgumentBytes} bytes of arguments`,
     );
-  const finished = same.filter((row) => !isOperationOpen(row)).sort((a, b) => b.ModifyIndex - a.ModifyIndex);
+  // Those that need attention are dropped last.
+  const finished = same
+    .filter((row) => !isOperationOpen(row))
+    .sort((a, b) => Number(b.UndoError !== '') - Number(a.UndoError !== '') || b.ModifyIndex - a.ModifyIndex);
   for (const { ID } of finished.slice(maxFinishedOperations - 1)) tx.delete('operations', ID);
   const open = openOperations(tx);
   const row = { ...given, Sequence: (open.at(-1)?.Sequence ?? 0) + 1, ModifyIndex: tx.index };

@@ -25,4 +25,6 @@ export interface OperationRow<Args = unknown, Data = unknown>
   /** How often the current step was begun again, usually by a new leader. */
   readonly Resumptions: number;
   readonly IsCanceled: boolean;
+  /** Whether a snapshot has replaced the state since it was started. */
+  readonly IsRewound?: true;
 }

@@ -34,6 +34,7 @@ const tables = [
   'hostVolumes',
   'backupSettings',
   'backupSources',
+  'operations',
 ] as const;
 
 /** Returns the Overview.Attention endpoint, which lists the issues that need an operator's attention. */

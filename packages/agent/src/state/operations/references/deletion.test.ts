@@ -84,7 +84,7 @@ function populated(): Tx {
     put('imageBlobs', { Namespace: n, Digest: 'sha256:1' });
     put('kvPairs', { Key: `serai/jobs/${n}/web/k` });
     put('backupSources', { ID: n, Namespace: n, Name: 'data' });
-    put('operations', { ID: n, Namespace: n, Status: 'failed' });
+    for (const Status of ['failed', 'running']) put('operations', { ID: n + Status, Namespace: n, Status });
     put('backupOperations', { ID: n, Namespace: n, Status: 'failed' });
     put('notifyTargets', { Name: n, Namespaces: [n] });
     put('gitSources', { Name: n, Namespace: n, AccessorID: `git-${n}` });

@@ -2,6 +2,7 @@
 // What refers to namespaces and node pools.
 
 import type { ACLPolicy, Allocation, Job } from '@serai/api';
+import { isOperationOpen } from '@serai/api';
 import { parsePolicy } from '#acl';
 import { isClientTerminal, shortDigest } from '#model';
 import type { StateReader } from '../../reader.ts';
@@ -76,6 +77,15 @@ const contents: readonly Reference[] = [
       [...state.jobs({ namespace: name })]
         .flatMap(({ ID }) => state.allocsByJob(name, ID))
         .filter((alloc) => !isClientTerminal(alloc))
+        .map(({ ID }) => ({ label: ID.slice(0, 8) })),
+  },
+  {
+    what: 'unfinished operation',
+    fate: 'in use',
+    error: 'non-terminal operations',
+    find: (state, name) =>
+      operationsOf(state, name)
+        .filter(isOperationOpen)
         .map(({ ID }) => ({ label: ID.slice(0, 8) })),
   },
   {
@@ -199,10 +209,12 @@ const contents: readonly Reference[] = [
     what: 'operation',
     fate: 'removed',
     find: (state, name) =>
-      operationsOf(state, name).map(({ ID }) => ({
-        label: ID.slice(0, 8),
-        remove: (tx) => tx.delete('operations', ID),
-      })),
+      operationsOf(state, name)
+        .filter((row) => !isOperationOpen(row))
+        .map(({ ID }) => ({
+          label: ID.slice(0, 8),
+          remove: (tx) => tx.delete('operations', ID),
+        })),
   },
   {
     what: 'intention',

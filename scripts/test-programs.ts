@@ -48,6 +48,8 @@ const programs: Readonly<Record<string, string>> = {
   nginx: 'nginx',
   '/usr/bin/gunicorn': 'gunicorn',
   pg_ctlcluster: 'postgresql',
+  '/usr/sbin/mariadbd': 'mariadb-server-core',
+  'mariadb-dump': 'mariadb-client',
   aiosmtpd: 'python3-aiosmtpd',
   lego: 'lego',
   knotd: 'knot',

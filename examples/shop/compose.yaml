@@ -32,4 +32,4 @@ services:
     restart: always
     volumes: ["queue:/data"]
 
-volumes: { data: {}, queue: {} }
+volumes: { data: { x-serai-backup: postgres }, queue: {} }

@@ -98,15 +98,21 @@ export const isUseOf = (use: VolumeUse, volume: { readonly Kind: string; readonl
 /** Returns the `backup` block that applies to a task's use of a volume, if any. */
 export function backupBlockOf({ task, label, readOnly }: VolumeUse): TaskBackup | undefined {
   const block = readOnly ? undefined : task.Backup;
+  const own = block?.ForVolumes?.find(({ Volume }) => Volume === label);
+  if (own) return own;
   return block && (block.Volume === '' || block.Volume === label) ? block : undefined;
 }
 
 /** Returns how a volume is backed up, given its uses. A task without a `backup` block follows those with one. */
-export function backupPolicyOf(uses: readonly VolumeUse[]): Pick<TaskBackup, 'Mode' | 'MaxPause'> {
+export function backupPolicyOf(
+  uses: readonly VolumeUse[],
+): Pick<TaskBackup, 'Mode' | 'MaxPause' | 'Interval'> {
   const blocks = uses.flatMap((use) => backupBlockOf(use) ?? []);
   const Mode = backupModes.find((mode) => blocks.some((block) => block.Mode === mode)) ?? 'freeze';
   const pauses = blocks.map(({ MaxPause }) => MaxPause);
-  return { Mode, MaxPause: pauses.length > 0 ? Math.min(...pauses) : defaultMaxPause };
+  const policy = { Mode, MaxPause: pauses.length > 0 ? Math.min(...pauses) : defaultMaxPause };
+  const intervals = blocks.flatMap(({ Interval }) => Interval || []);
+  return intervals.length > 0 ? { ...policy, Interval: Math.min(...intervals) } : policy;
 }
 
 /** Whether a job may have data that the servers know only from it: a Docker volume, or a static host volume. */

@@ -493,8 +493,7 @@ export const ScalingPolicy = struct('ScalingPolicy', {
 });
 export interface ScalingPolicy extends Static<typeof ScalingPolicy> {}
 
-/** A task's `backup` block: how the volumes that it writes to are backed up consistently. */
-export const TaskBackup = struct('Backup', {
+const backupFields = {
   /** `freeze`, `stop`, `dump`, `live` or `off`. */
   Mode: str,
   /** Limits the block to one `volume` block or Docker volume. */
@@ -506,7 +505,16 @@ export const TaskBackup = struct('Backup', {
   Interval: opt(duration),
   /** For how long the dump command may print nothing. */
   StallTimeout: opt(duration),
-});
+  /** `postgres`, `mariadb` or `mysql`. The servers fill in its commands. */
+  Recipe: opt(str),
+};
+
+/** A `for_volume` block, which takes the place of the surrounding `backup` block for one volume. */
+export const TaskVolumeBackup = struct('ForVolume', backupFields);
+export interface TaskVolumeBackup extends Static<typeof TaskVolumeBackup> {}
+
+/** A task's `backup` block: how the volumes that it writes to are backed up consistently. */
+export const TaskBackup = struct('Backup', { ...backupFields, ForVolumes: opt(list(TaskVolumeBackup)) });
 export interface TaskBackup extends Static<typeof TaskBackup> {}
 
 /** A task's `pre_stop` block: a command that runs inside the task before it gets its kill signal. */

@@ -15,6 +15,7 @@ import {
   stringMap,
   type YamlMapping,
 } from '../read/values.ts';
+import { backupBlock } from './backup.ts';
 import { traefikAddressLabel } from './docker-proxies.ts';
 import { ServiceEnvironment } from './environment.ts';
 import { mountedFiles } from './files.ts';
@@ -69,6 +70,7 @@ export function convertService(service: ComposeService, conversion: ServiceConte
       block('config', [], [...container, ...attribute('labels', labels), ...files.config]),
       ...environment.toHcl(),
       ...files.task,
+      ...backupBlock(conversion),
       restartBlock(service, conversion.awaited.has(name)),
       ...healthcheckBlock(service, conversion),
       ...registrationOf(conversion, check),

@@ -138,22 +138,30 @@ export function hostVolumeMount(mount: ComposeMount, context: ServiceContext): H
     const own = { label, accessMode: singleWriterMode, perAlloc: true };
     return context.createsVolumes ? mountHostVolume(mount, own, context) : undefined;
   }
-  if (context.volumes !== 'host' || !Object.hasOwn(context.file.volumes, source)) return undefined;
-  const declared = mappingOf(context.file.volumes[source]);
-  if ((declared['driver'] ?? 'local') !== 'local' || declared['driver_opts'] || isExternal(declared))
-    return undefined;
-  const name = dockerNameOf(source, context);
-  if (!/^[\w.-]+$/.test(name))
-    throw new AppError('invalid', `${JSON.stringify(name)} is not a valid volume name`);
-  const label = name.startsWith(`${context.project}_`)
-    ? name.slice(context.project.length + 1)
-    : `name.${name}`;
+  const label = hostLabelOf(source, context);
+  if (label === undefined) return undefined;
   return mountHostVolume(
     mount,
     { label, accessMode: accessModeOf(mount, context), perAlloc: false },
     context,
   );
 }
+
+/** Returns the label of the `volume` block for a named volume, or undefined if it stays in Docker. */
+function hostLabelOf(key: string, context: ServiceContext): string | undefined {
+  if (context.volumes !== 'host' || !Object.hasOwn(context.file.volumes, key)) return undefined;
+  const declared = mappingOf(context.file.volumes[key]);
+  if ((declared['driver'] ?? 'local') !== 'local' || declared['driver_opts'] || isExternal(declared))
+    return undefined;
+  const name = dockerNameOf(key, context);
+  if (!/^[\w.-]+$/.test(name))
+    throw new AppError('invalid', `${JSON.stringify(name)} is not a valid volume name`);
+  return name.startsWith(`${context.project}_`) ? name.slice(context.project.length + 1) : `name.${name}`;
+}
+
+/** Returns how the job refers to a named volume of the project. */
+export const volumeLabelOf = (key: string, context: ServiceContext): string =>
+  hostLabelOf(key, context) ?? dockerNameOf(key, context);
 
 /** Returns a group's `volume` block. */
 export function volumeBlock([label, volume]: readonly [string, GroupVolume]): HclNode {

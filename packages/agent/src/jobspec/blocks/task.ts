@@ -10,6 +10,7 @@ import {
   TaskPreStop,
   TaskSchedule,
   TaskScheduleCron,
+  TaskVolumeBackup,
 } from '@serai/api';
 import { type BlockSpec, blockSpec, many, one } from '../decode/block-spec.ts';
 import { artifactSpec, dispatchPayloadSpec, templateSpec } from './files.ts';
@@ -38,16 +39,24 @@ const healthcheckSpec: BlockSpec = blockSpec(TaskHealthcheck, {
   },
 });
 
+const backupAttributes = {
+  mode: 'Mode',
+  recipe: 'Recipe',
+  max_pause: 'MaxPause',
+  dump_command: 'DumpCommand',
+  restore_command: 'RestoreCommand',
+  interval: 'Interval',
+  stall_timeout: 'StallTimeout',
+} as const;
+
+const volumeBackupSpec: BlockSpec = blockSpec(TaskVolumeBackup, {
+  labelField: 'Volume',
+  attributes: backupAttributes,
+});
+
 const backupSpec: BlockSpec = blockSpec(TaskBackup, {
-  attributes: {
-    mode: 'Mode',
-    volume: 'Volume',
-    max_pause: 'MaxPause',
-    dump_command: 'DumpCommand',
-    restore_command: 'RestoreCommand',
-    interval: 'Interval',
-    stall_timeout: 'StallTimeout',
-  },
+  attributes: { ...backupAttributes, volume: 'Volume' },
+  blocks: { for_volume: many('ForVolumes', () => volumeBackupSpec) },
 });
 
 const actionSpec: BlockSpec = blockSpec(TaskAction, {

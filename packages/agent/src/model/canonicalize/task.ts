@@ -18,6 +18,7 @@ import {
   type VolumeMount,
   type WorkloadIdentity,
 } from '@serai/api';
+import { isCustomCommand, recipeCommands } from '../backup-recipes.ts';
 import { defaultMaxPause } from '../volume-use.ts';
 import { isZeroBlock, mapNonNull, nonNullItems, overlay, stringOr, withDefaultWeight } from './defaults.ts';
 import { canonicalizeNetwork } from './network.ts';
@@ -70,8 +71,15 @@ export function canonicalizeTask(task: Input<Task>, parent: TaskParent): Input<T
 }
 
 function canonicalizeBackup(given: Input<TaskBackup>): Input<TaskBackup> {
-  const Mode = given.Mode || (given.DumpCommand?.length ? 'dump' : 'freeze');
-  return { ...given, Mode, MaxPause: given.MaxPause ?? defaultMaxPause };
+  const Mode = given.Mode || (given.Recipe || given.DumpCommand?.length ? 'dump' : 'freeze');
+  const isCustom = [given.DumpCommand, given.RestoreCommand].some(isCustomCommand);
+  return {
+    ...given,
+    ...(!isCustom && recipeCommands(given.Recipe ?? '')),
+    ...(given.ForVolumes && { ForVolumes: given.ForVolumes.map(canonicalizeBackup) }),
+    Mode,
+    MaxPause: given.MaxPause ?? defaultMaxPause,
+  };
 }
 
 /** CPU stays 0 when whole cores are asked for. */

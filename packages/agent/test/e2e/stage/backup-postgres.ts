@@ -37,7 +37,6 @@ function job(): string {
       }
       env {
         POSTGRES_PASSWORD = "password"
-        PGPASSWORD        = "password"
       }
 ${block}
       resources {

@@ -285,6 +285,14 @@ test('a backup block needs a volume to write to, a pause within the limit, and b
   check({ Backup: {} }, 'backup has no effect');
   check({ Backup: { Mode: 'copy' } }, 'must be one of dump, stop, freeze, live, off', one);
   check({ Backup: { MaxPause: hour + 1e9 } }, 'max_pause must be between 1s and 1h', one);
+  assert.deepEqual(errorsOf({ Backup: { Recipe: 'postgres', Interval: hour, StallTimeout: hour } }, one), []);
+  check({ Backup: { Recipe: 'oracle' } }, 'must be one of postgres, mariadb, mysql', one);
+  check({ Backup: { Recipe: 'mysql', ...dump } }, 'leave them out', one);
+  check({ Backup: { Recipe: 'mysql', Mode: 'live' } }, 'leave them out', one);
+  check({ Backup: { Interval: 1e9 } }, 'interval must be at least 1m', one);
+  check({ Backup: { StallTimeout: hour } }, 'needs a recipe or a dump_command', one);
+  check({ Backup: { ForVolumes: [{ Volume: 'other' }] } }, 'must be one that the task writes to', one);
+  check({ Backup: { ForVolumes: [{}] } }, 'must name another volume', one);
   check({ Backup: { DumpCommand: ['dump'] } }, 'needs both dump_command and restore_command', one);
   check({ Backup: { ...dump, Mode: 'stop' } }, 'need backup mode "dump"', one);
   check({ Backup: { Volume: 'logs' } }, 'must be one that the task writes to: data', one);

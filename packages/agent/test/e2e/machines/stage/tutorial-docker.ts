@@ -61,7 +61,9 @@ function images(): Image[] {
     },
     {
       name: 'postgres:17',
-      programs: ['postgres', 'initdb', 'psql', 'pg_isready'].map((name) => `${home}/bin/${name}`),
+      programs: ['postgres', 'initdb', 'psql', 'pg_isready', 'pg_dump', 'pg_dumpall'].map(
+        (name) => `${home}/bin/${name}`,
+      ),
       files: [
         `${home}/lib/{plpgsql,dict_snowball}.so`,
         `/usr/share/postgresql/${basename(home)}`,
@@ -106,7 +108,7 @@ function writeRoot(root: string, { programs, files }: Image): void {
     copyFileSync(path, join(root, path));
   }
   for (const path of programs) symlinkSync(path, join(root, 'bin', basename(path)));
-  symlinkSync('busybox', join(root, 'bin/wget'));
+  for (const name of ['wget', 'sed']) symlinkSync('busybox', join(root, 'bin', name));
   for (const [name, text] of Object.entries(scripts))
     writeFileSync(join(root, 'bin', name), `#!/bin/sh -e\n${text}\n`, { mode: 0o755 });
   const users = Object.entries({ root: 0, postgres: postgresUser, nobody: 65_534 });
@@ -121,11 +123,10 @@ function writeRoot(root: string, { programs, files }: Image): void {
   }
 }
 
-/** Writes the root directory of the PostgreSQL image, with the official one's programs for dumps. */
+/** Writes the root directory of the PostgreSQL image. */
 export function writePostgresRoot(root: string): void {
   const image = images().find(({ name }) => name.startsWith('postgres')) ?? assert.fail('no such image');
-  const tools = ['pg_dump', 'pg_dumpall'].map((name) => join(dirname(image.programs[0] ?? ''), name));
-  writeRoot(root, { ...image, programs: [...image.programs, ...tools, '/usr/bin/bash', '/usr/bin/sed'] });
+  writeRoot(root, image);
 }
 
 /** Starts Docker on every machine. The laptop gets the base image, and the nodes get the images that they would pull. */

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Job, second } from '@serai/api';
+import { systemRandom } from '#base';
+import { parseJob } from '#jobspec';
+import { backupPolicyOf, canonicalizeJob, tasksUpdated, validateJob, volumeUses } from '#model';
+import { convertCompose } from './convert.ts';
+
+function convert(data: string, { logs = '', more = '', volumes = 'host' as 'host' | 'docker' } = {}): Job {
+  const text = `services:
+  db: { image: "postgres:17", volumes: ["data:/data", "logs:/logs"] }
+  ${more}
+volumes: { data: { ${data} }, logs: { ${logs} } }`;
+  const { hcl, findings } = convertCompose({ text, directoryName: 'shop', volumes });
+  assert.doesNotMatch(JSON.stringify(findings), /x-serai/);
+  const { job } = parseJob(
+    { source: hcl, filename: 'x.hcl', variables: [], varFiles: [], env: {}, strict: true, hcl1: false },
+    { random: systemRandom, files: { read: () => assert.fail('reads nothing') } as never },
+  );
+  const parsed = canonicalizeJob(job);
+  assert.deepEqual(validateJob(parsed).errors, []);
+  return parsed;
+}
+
+test('each volume of a service has its own backup policy, and changing it restarts nothing', () => {
+  for (const volumes of ['host', 'docker'] as const) {
+    const logs = 'x-serai-backup: { mode: stop, max_pause: 5s, interval: 10m }';
+    const job = convert('x-serai-backup: postgres', { logs, volumes });
+    assert.deepEqual(
+      volumeUses(job, job.TaskGroups?.[0] ?? assert.fail(), 'shop.db[0]').map((use) => backupPolicyOf([use])),
+      [
+        { Mode: 'dump', MaxPause: 60 * second },
+        { Mode: 'stop', MaxPause: 5 * second, Interval: 600 * second },
+      ],
+    );
+    for (const other of ['', 'x-serai-backup: off'])
+      assert.ok(!tasksUpdated(convert(other, { volumes }), job, 'db'));
+  }
+});
+
+test('a dump runs in one of the services that write to its volume', () => {
+  const more = 'tool: { image: "tool:1", volumes: ["data:/data"] }';
+  assert.throws(() => convert('x-serai-backup: mysql', { more }), /needs "service" .*db or tool/);
+  const job = convert('x-serai-backup: { service: tool, dump_command: dump -a, restore_command: [load] }', {
+    more,
+  });
+  assert.deepEqual(
+    job.TaskGroups?.map(({ Tasks }) => Tasks?.[0]?.Backup?.DumpCommand),
+    [undefined, ['dump', '-a']],
+  );
+});
+
+test('a backup policy that would have no effect is rejected', () => {
+  assert.throws(() => convert('x-serai-backup: { max-pause: 5s }'), /unknown key "max-pause"/);
+  assert.throws(() => convert('x-serai-backup: { recipe: "" }'), /needs a value/);
+  assert.throws(() => convert('x-serai-backup: oracle'), /one of postgres/);
+  assert.throws(() => convert('x-serai-backups: off'), /misspelled/);
+  assert.throws(() => convert('x-serai-backup: live, driver: nfs'), /not backed up/);
+  assert.throws(() => convert('', { more: 'a: { image: a, x-serai-backup: off }' }), /belongs on a volume/);
+});

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: MPL-2.0
+// Converts the `x-serai-backup` key of Compose volumes to the `backup` blocks of the services that write to them. Pure.
+
+import { AppError } from '#base';
+import { backupModes, backupRecipes } from '#model';
+import { commandWords, isYamlMapping, mappingOf, scalarString, type YamlMapping } from '../read/values.ts';
+import { attribute, block, type HclNode } from './hcl.ts';
+import type { ServiceContext } from './service-context.ts';
+import { declaredMounts, volumeLabelOf } from './volumes.ts';
+
+const extension = 'x-serai-backup';
+const scalarKeys = ['recipe', 'mode', 'max_pause', 'interval', 'stall_timeout'];
+const commandKeys = ['dump_command', 'restore_command'];
+const knownKeys = [...scalarKeys, ...commandKeys, 'service'];
+
+const invalid = (volume: string, problem: string): AppError =>
+  new AppError('invalid', `"${extension}" of the volume ${volume} ${problem}`);
+
+/** Returns the `backup` block of a service's task, if it needs one. @throws AppError if a policy is invalid */
+export function backupBlock(context: ServiceContext): HclNode[] {
+  const { file, serviceName } = context;
+  if (Object.hasOwn(file.services[serviceName] ?? {}, extension))
+    throw new AppError('invalid', `"${extension}" belongs on a volume in the top-level "volumes"`);
+  const [first, ...others] = Object.entries(file.volumes).flatMap(([volume, declared]) => {
+    const policy = policyOf(volume, mappingOf(declared));
+    if (!policy || !servicesOf(volume, policy, context).includes(serviceName)) return [];
+    const body = [
+      ...scalarKeys.flatMap((key) => attribute(key, scalarString(policy[key]))),
+      ...commandKeys.flatMap((key) => attribute(key, commandWords(policy[key]))),
+    ];
+    return [{ label: volumeLabelOf(volume, context), body }];
+  });
+  if (!first) return [];
+  const nested = others.map(({ label, body }) => block('for_volume', [label], body));
+  return [block('backup', [], [...attribute('volume', first.label), ...first.body, ...nested])];
+}
+
+/** The values of its keys are validated with the job. */
+function policyOf(volume: string, declared: YamlMapping): YamlMapping | undefined {
+  const misspelled = Object.keys(declared).find((key) => key.startsWith('x-serai') && key !== extension);
+  if (misspelled) throw invalid(volume, `is misspelled as "${misspelled}"`);
+  const given = declared[extension];
+  if (given === undefined) return undefined;
+  if ((declared['driver'] ?? 'local') !== 'local' || declared['driver_opts'])
+    throw invalid(volume, 'has no effect: volumes with "driver" or "driver_opts" are not backed up');
+  if (!isYamlMapping(given)) {
+    const word = scalarString(given) ?? '';
+    if (backupRecipes.includes(word)) return { recipe: word };
+    if (backupModes.includes(word)) return { mode: word };
+    throw invalid(volume, `must be a mapping, or one of ${[...backupRecipes, ...backupModes].join(', ')}`);
+  }
+  for (const [key, value] of Object.entries(given)) {
+    if (!knownKeys.includes(key))
+      throw invalid(volume, `has the unknown key "${key}": use ${knownKeys.join(', ')}`);
+    if (!(commandKeys.includes(key) ? commandWords(value)[0] : scalarString(value)))
+      throw invalid(volume, `needs a value for "${key}"`);
+  }
+  return given;
+}
+
+/** Returns the services whose tasks get a volume's policy. A dump runs in only one. */
+function servicesOf(volume: string, policy: YamlMapping, { services, file }: ServiceContext): string[] {
+  const writes = (service: YamlMapping): boolean =>
+    declaredMounts(service, file.services).some(
+      ({ type, source, readOnly }) => type === 'volume' && source === volume && !readOnly,
+    );
+  const writers = services.filter(({ raw }) => writes(raw)).map(({ name }) => name);
+  const named = scalarString(policy['service']);
+  const isAmbiguous = writers.length > 1 && Boolean(policy['recipe'] ?? policy['dump_command']);
+  if (named ? writers.length > 0 && !writers.includes(named) : isAmbiguous)
+    throw invalid(volume, `needs "service" to name the one that runs its dump: ${writers.join(' or ')}`);
+  return writers.filter((name) => !named || name === named);
+}

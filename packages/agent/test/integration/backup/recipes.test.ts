@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: MPL-2.0
+// The backup recipes against real servers that are set up as their official images do it. Each server has a network
+// namespace of its own. MYSQL_DIRECTORY names the binaries of a MySQL to use instead of MariaDB.
+
+import assert from 'node:assert/strict';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { recipeCommands } from '../../../src/model/backup-recipes.ts';
+import { eventually, waitTimeoutMs } from '../../e2e/stage/program.ts';
+
+const postgresBin = fs.globSync('/usr/lib/postgresql/*/bin').sort().at(-1);
+const mysqlBin = process.env['MYSQL_DIRECTORY'];
+const needs = (path: string) => ({
+  skip: !(process.getuid?.() === 0 && fs.existsSync(path)) && `needs root and ${path}`,
+});
+const nobody = 65_534;
+
+/** A task's directory and environment. Its file `password` holds `password`. */
+function task(
+  t: TestContext,
+  recipe: string,
+  { password, variables }: { password: string; variables: Record<string, string> },
+) {
+  const cwd = fs.mkdtempSync(join(tmpdir(), 'serai-recipe-'));
+  fs.chownSync(cwd, nobody, nobody);
+  fs.writeFileSync(join(cwd, 'password'), `${password}\n`);
+  // The host's option files name the socket of its own server.
+  for (const [name, other] of [
+    ['mariadb', 'mysql'],
+    ['mariadb-dump', 'mysqldump'],
+  ] as const) {
+    const program = mysqlBin ? join(mysqlBin, other) : `/usr/bin/${name}`;
+    fs.writeFileSync(join(cwd, name), `#!/bin/sh\nexec ${program} --no-defaults "$@"\n`, { mode: 0o755 });
+  }
+  const PATH = `${cwd}:${postgresBin}:/usr/bin:/usr/sbin:/bin`;
+  const env = { PATH, PGHOST: cwd, MYSQL_UNIX_PORT: join(cwd, 'socket'), ...variables };
+  const run = ([file = '', ...args]: readonly string[], input = ''): string =>
+    execFileSync(file, args, {
+      cwd,
+      env,
+      input,
+      uid: nobody,
+      gid: nobody,
+      encoding: 'latin1',
+      stdio: 'pipe',
+    });
+  const sh = (script: string, input = ''): string => run(['sh', '-ec', script], input).trim();
+  let stop = async (): Promise<unknown> => undefined;
+  t.after(() => stop().then(() => fs.rmSync(cwd, { recursive: true })));
+  /** Replaces the server that runs. */
+  const serve = async (command: string, ping: () => string): Promise<void> => {
+    await stop();
+    const script = `ip link set lo up; exec setpriv --reuid=${nobody} --pdeathsig TERM ${command}`;
+    const child = spawn('unshare', ['--net', 'sh', '-ec', script], { cwd, env, stdio: 'ignore' });
+    const exited = once(child, 'exit');
+    stop = async () => child.kill() && (await exited);
+    await eventually('the server is up', waitTimeoutMs, ping);
+  };
+  const { DumpCommand, RestoreCommand } = recipeCommands(recipe) ?? assert.fail();
+  return { sh, serve, dump: () => run(DumpCommand), restore: (dump: string) => run(RestoreCommand, dump) };
+}
+
+async function postgres(t: TestContext, password: string) {
+  const variables = { POSTGRES_USER: 'Shop-owner', POSTGRES_PASSWORD_FILE: 'password' };
+  const own = task(t, 'postgres', { password, variables });
+  const sql = (text: string): string =>
+    own.sh('PGPASSWORD=$(cat password) psql -qAt -v ON_ERROR_STOP=1 postgres Shop-owner', text);
+  own.sh('initdb --no-sync -U Shop-owner --pwfile=password --auth=scram-sha-256 data');
+  await own.serve('postgres -F -D data -k $PWD -h ""', () => sql('SELECT 1'));
+  sql('CREATE DATABASE shop');
+  assert.throws(() => own.restore(''), { stderr: /does not listen on TCP yet/ });
+  await own.serve('postgres -F -D data -k $PWD -h 127.0.0.1', () => sql('SELECT 1'));
+  return { ...own, sql };
+}
+
+test(
+  'the postgres recipe restores databases and roles, also after a new password',
+  needs(`${postgresBin}/initdb`),
+  async (t) => {
+    const [old, fresh] = [await postgres(t, 'old $ "word'), await postgres(t, 'rotated')];
+    old.sql(`CREATE ROLE app LOGIN PASSWORD 'app';\n\\c shop
+    CREATE TABLE orders AS SELECT text 'DROP ROLE app;' AS item; GRANT SELECT ON orders TO app`);
+    const dump = old.dump();
+    for (const input of ['', dump, dump]) fresh.restore(input);
+    assert.equal(fresh.sh('PGPASSWORD=app psql -At shop app', 'TABLE orders'), 'DROP ROLE app;');
+    assert.throws(() => fresh.restore('nonsense;'), /syntax error/);
+  },
+);
+
+async function mariadb(t: TestContext, password: string, variables: Record<string, string>) {
+  const own = task(t, 'mariadb', { password, variables });
+  const sql = (text: string): string => own.sh('MYSQL_PWD=$(cat password) mariadb -NB -u root', text);
+  const options = '--no-defaults --datadir=$PWD/data --loose-innodb-log-file-size=8M';
+  const server = mysqlBin ? `${mysqlBin}/mysqld ${options} --mysqlx=OFF` : `mariadbd ${options}`;
+  own.sh(
+    mysqlBin
+      ? `${server} --initialize-insecure`
+      : `mariadb-install-db ${options} --auth-root-authentication-method=normal --skip-test-db`,
+  );
+  await own.serve(`${server} --skip-networking`, () => own.sh('mariadb -u root', 'SELECT 1'));
+  own.sh(
+    'mariadb -u root',
+    `CREATE DATABASE shop; CREATE USER app IDENTIFIED BY 'app'; GRANT ALL ON shop.* TO app;
+    CREATE USER healthcheck@localhost IDENTIFIED BY '${password}'; ALTER USER root@localhost IDENTIFIED BY '${password}'`,
+  );
+  assert.throws(() => own.restore(''), { stderr: /does not listen on TCP yet/ });
+  await own.serve(`${server} --log-bin=log`, () => sql('SELECT 1'));
+  return { ...own, sql };
+}
+
+const orders = `USE shop; CREATE TABLE orders (item BLOB); INSERT INTO orders VALUES (0x00ff0d0a);
+  CREATE VIEW items AS SELECT HEX(item) AS item FROM orders;
+  CREATE TRIGGER mark BEFORE INSERT ON orders FOR EACH ROW SET NEW.item = 0x01;`;
+const readOrders = "INSERT INTO shop.orders VALUES (''); SELECT * FROM shop.items";
+
+test(
+  "the mariadb recipe restores databases and accounts, and leaves the image's own accounts",
+  needs('/usr/sbin/mariadbd'),
+  async (t) => {
+    const old = await mariadb(t, 'old $ "word', { MARIADB_ROOT_PASSWORD_FILE: 'password' });
+    const fresh = await mariadb(t, 'rotated', { MYSQL_ROOT_PASSWORD: 'rotated' });
+    old.sql(`${orders} CREATE DATABASE \`a b\`; CREATE PROCEDURE \`a b\`.answer() SELECT 42;
+    CREATE ROLE clerk; GRANT ALL ON shop.* TO clerk; CREATE USER ann IDENTIFIED BY 'ann'; GRANT clerk TO ann`);
+    const dump = old.dump();
+    for (const input of ['', dump, dump]) fresh.restore(input);
+    assert.equal(fresh.sh('mariadb -NB -u ann -pann', `SET ROLE clerk; ${readOrders}`), '00FF0D0A\n01');
+    assert.equal(fresh.sql('CALL `a b`.answer()'), '42');
+    assert.equal(fresh.sh('mariadb -NB -u healthcheck -protated', 'SELECT 1'), '1');
+    assert.throws(() => fresh.restore('nonsense;'), /SQL syntax/);
+  },
+);
+
+test(
+  "with a random root password, it uses the app's account, and makes no dump that this can't restore",
+  needs('/usr/sbin/mariadbd'),
+  async (t) => {
+    const server = await mariadb(t, 'unknown', {
+      MYSQL_RANDOM_ROOT_PASSWORD: 'yes',
+      MARIADB_USER: 'app',
+      MYSQL_PASSWORD: 'app',
+    });
+    server.sql(orders);
+    assert.throws(server.dump, { stderr: /only root could restore/ });
+    server.sql('SET GLOBAL log_bin_trust_function_creators = 1');
+    const dump = server.dump();
+    server.sql('DROP DATABASE shop; CREATE DATABASE shop');
+    server.restore(dump);
+    assert.equal(server.sql(readOrders), '00FF0D0A\n01');
+  },
+);

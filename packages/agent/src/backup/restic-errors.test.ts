@@ -41,6 +41,10 @@ test('restic is stopped after a few retries of one request, and at once if the t
   watch(retry('Save(a)', 'connection refused'));
   assert.throws(() => watch(retry('Save(b)', 'connection refused')), /unreachable/);
   assert.throws(() => watch(retry('Save(c)', 'no space left on device')), /target is full/);
+  assert.throws(
+    () => watch('Save(<data/61>) failed: write /mnt/data/61: no space left on device'),
+    /target is full/,
+  );
 });
 
 test("an error omits restic's note about its next attempt", () => {

@@ -95,6 +95,9 @@ const maxRequestRetries = 4;
 export function retryWatcher(ownDirectory: string): (line: string) => void {
   const retries = new Map<string, number>();
   return (line) => {
+    // restic does not retry this, and then sometimes hangs instead of exiting.
+    if (/^Save\(.+?\) failed: /.test(line) && noSpace.test(line))
+      throw resticError({ exitCode: 1, errors: [line] }, ownDirectory);
     const request = /^(.+?) returned error, retrying after /.exec(line)?.[1];
     if (request === undefined) {
       retries.delete(/^(.+?) operation successful after /.exec(line)?.[1] ?? '');

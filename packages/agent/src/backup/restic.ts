@@ -76,6 +76,13 @@ const resticQueryTimeoutMs = 120_000;
 const pausedStallTimeoutMs = 8_000;
 const proxyVariables = ['HTTPS_PROXY', 'https_proxy', 'HTTP_PROXY', 'http_proxy', 'NO_PROXY', 'no_proxy'];
 
+/** Makes large files sparse where the file system can. Executables are left alone, since they would lose their capabilities. */
+const digHoles = [
+  ...['find', volumeName, '-type', 'f', '-size', '+16M', '!', '-perm', '/111', '-exec', 'sh', '-ec'],
+  'for file; do time=$(stat -c %y "$file"); fallocate --dig-holes "$file" || :; touch -m -d "$time" "$file"; done',
+  ...['sh', '{}', '+'],
+];
+
 const Snapshots = list(struct('Snapshot', { id: str, time: str, tags: list(str) }));
 const Message = struct('Message', {
   message_type: str,
@@ -179,8 +186,10 @@ export class Restic {
     const target = typeof into === 'string' ? into : this.#mountDirectory;
     // The machine that held a lock may be the one that was lost.
     const args = ['restore', '--json', '--no-lock', `--target=${target}`, id];
-    if (isAtLeast(await this.#version(), '0.15.0')) args.push('--sparse');
-    await this.#run(repository, args, { volume, onLine, signal });
+    const keepsHoles = isAtLeast(await this.#version(), '0.15.0');
+    await this.#run(repository, keepsHoles ? [...args, '--sparse'] : args, { volume, onLine, signal });
+    if (volume && !keepsHoles)
+      await requireSuccess({ argv: digHoles, cwd: this.#mountDirectory, volume, signal }, this.#clock);
   }
 
   /** Passes the dump in a snapshot to `onOutput`. */

@@ -4,6 +4,8 @@
 //
 // On an empty volume, the official images first run a temporary server without TCP. Both recipes fail until it is gone.
 
+import type { Input, TaskBackup } from '@serai/api';
+
 /** `setting` prints the first of some variables that is set, itself or as `…_FILE`. `edit` makes up for `pipefail`. */
 const functions = `setting() {
   for name; do
@@ -81,12 +83,14 @@ const scriptName = 'serai-recipe';
 /** The values of a `backup` block's `recipe`. */
 export const backupRecipes: readonly string[] = [...recipes.keys()];
 
-/** Returns the commands of a recipe, or undefined if there is no such recipe. */
-export function recipeCommands(
-  name: string,
-): { DumpCommand: string[]; RestoreCommand: string[] } | undefined {
-  const recipe = recipes.get(name);
-  if (!recipe) return undefined;
+/** Returns the commands of a block's recipe, or undefined if it has no known recipe, or commands of its own. */
+export function recipeCommands({
+  Recipe,
+  DumpCommand,
+  RestoreCommand,
+}: Input<TaskBackup>): { DumpCommand: string[]; RestoreCommand: string[] } | undefined {
+  const recipe = recipes.get(Recipe ?? '');
+  if (!recipe || [DumpCommand, RestoreCommand].some(isCustomCommand)) return undefined;
   const command = (script: string): string[] => [
     '/bin/sh',
     '-efc',

@@ -1,23 +1,28 @@
 // SPDX-License-Identifier: MPL-2.0
-// Backs up and moves a volume of 1 GB and one of 10 GB. Compares the backup with the same restic calls made directly, and
-// measures the pauses and the agent's peak memory. Needs root, restic and 45 GB of disk. SIZES_GB=1,2 takes other sizes.
+// Measures the pauses of backups and moves beside Serai 0.4.0, for 2 GB and for 200,000 files; SCALE=0.1 takes a tenth.
+// SIZES_GB=1,10 instead compares a first backup with restic alone, and measures the agent's peak memory, which takes 45 GB
+// of disk. Needs root, restic, and a temporary directory on ext4, XFS or Btrfs.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { BackupOverview } from '@serai/api';
 import { meshNetwork } from '../e2e/machines/stage/mesh.ts';
 import type { Newcomer } from '../e2e/machines/stage/newcomer.ts';
 import { restic } from '../e2e/stage/backup-targets.ts';
 import { runProgram } from '../e2e/stage/program.ts';
+import { oldProgram } from '../released/old-program.ts';
 import { type Figure, recordFigure } from './figures.ts';
 
-const sizesGb = (process.env['SIZES_GB'] ?? '1,10').split(',').map(Number);
+const sizesGb = process.env['SIZES_GB']?.split(',').map(Number) ?? [];
+const scale = Number(process.env['SCALE'] ?? 1);
 process.env['PATH'] = `${dirname(restic)}:${process.env['PATH']}`;
 
-const jobOf = (name: string): string => `job "${name}" {
+/** When it is stopped, the task changes every hundredth file, so a move can't copy those ahead. */
+const jobOf = (name: string, path: string): string => `job "${name}" {
   group "db" {
     update { min_healthy_time = "0s" }
     volume "data" {
@@ -27,8 +32,8 @@ const jobOf = (name: string): string => `job "${name}" {
     task "db" {
       driver = "raw_exec"
       config {
-        command = "sleep"
-        args    = ["36000"]
+        command = "/bin/sh"
+        args    = ["-c", "set -- ${path}/*/*00; trap 'for f; do echo >>$f; done; kill $!; exit' INT TERM; sleep 36000 & wait"]
       }
       backup { max_pause = "1h" }
     }
@@ -44,21 +49,23 @@ function report(figure: Figure): void {
   recordFigure(figure);
 }
 
+async function serai(on: Newcomer, line: string, program?: string): Promise<string> {
+  const options = { env: { HOME: on.home }, enter: on.machine.enter(), timeoutMs: 3_600_000, program };
+  const { code, stdout, stderr } = await runProgram(line.split(' '), options);
+  assert.equal(code, 0, stderr);
+  return stdout;
+}
+
 /** Runs a command that starts an operation. Returns how long it and its pause took, and the agent's peak memory. */
-async function measure(on: Newcomer, line: string) {
+async function measure(on: Newcomer, line: string, program?: string) {
   const pid = Number.parseInt(readFileSync(join(on.data, 'serai.pid'), 'utf8'), 10);
   const agent = join(`/proc/${on.machine.pid}`, 'root', 'proc', String(pid));
   // Resets the peak.
   writeFileSync(`${agent}/clear_refs`, '5');
   const startMs = performance.now();
-  const { code, stderr } = await runProgram(line.split(' '), {
-    env: { HOME: on.home },
-    enter: on.machine.enter(),
-    timeoutMs: 3_600_000,
-  });
+  await serai(on, line, program);
   const seconds = (performance.now() - startMs) / 1000;
-  assert.equal(code, 0, stderr);
-  const { Operations } = JSON.parse(await on.ok(['backup', 'list', '-json'])) as BackupOverview;
+  const { Operations } = JSON.parse(await serai(on, 'backup list -json', program)) as BackupOverview;
   const agentMb = Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(`${agent}/status`, 'utf8'))?.[1]) * 0.001024;
   return { seconds, pause: (Operations?.[0]?.Pause ?? 0) / 1e9, agentMb };
 }
@@ -73,43 +80,87 @@ function directSeconds(volume: string, { home }: Newcomer): number {
   const startMs = performance.now();
   run('state', 'snapshots');
   run('volume', 'init');
-  run('volume', 'backup', volume);
   run('volume', 'backup', '--force', volume);
+  run('volume', 'backup', volume);
   run('state', 'backup', join(home, 'job.hcl'));
   const seconds = (performance.now() - startMs) / 1000;
   rmSync(directory, { recursive: true });
   return seconds;
 }
 
-/** Creates a volume of random data on a machine, with a task that may write to it. Returns its directory. */
-async function addVolume(on: Newcomer, name: string, gigabytes: number): Promise<string> {
-  const [volumeFile, jobFile] = [join(on.home, 'volume.hcl'), join(on.home, 'job.hcl')];
-  writeFileSync(volumeFile, `type = "host"\nname = "${name}"\nplugin_id = "mkdir"\n`);
-  writeFileSync(jobFile, jobOf(name));
-  await on.ok(['volume', 'create', volumeFile]);
-  await on.ok(['job', 'run', jobFile]);
-  const { Sources } = JSON.parse(await on.ok(['backup', 'list', '-json', name])) as BackupOverview;
-  const path = join(on.data, 'host_volumes', Sources?.[0]?.ID ?? '');
-  execFileSync('sh', ['-c', `head -c ${Math.round(gigabytes * 1e9)} /dev/urandom | split -b 64M && sync`], {
-    cwd: path,
-  });
-  return path;
-}
-
-test('backups and moves', async (t) => {
+/** Starts two machines. The first has a volume `data<N>` that each script has filled, with a task that may write to it. */
+async function startCluster(t: TestContext, scripts: readonly string[], program?: string) {
   assert.ok(restic, 'needs restic');
   const boot = await meshNetwork(t);
   const [first, second] = [await boot('m1', '10.0.0.1'), await boot('m2', '10.0.0.2')];
-  await first.ok(['up', ...first.place()]);
+  const ok = (line: string): Promise<string> => serai(first, line, program);
+  await ok(`up ${first.place().join(' ')}`);
   const target = join(first.home, 'target');
   mkdirSync(target);
-  await first.ok(['backup', 'setup', '-interval=0', target]);
+  await ok(`backup setup -interval=0 ${target}`);
+  const [volumeFile, jobFile] = [join(first.home, 'volume.hcl'), join(first.home, 'job.hcl')];
   const volumes: string[] = [];
   // Until the second machine joins, the volumes can only be on the first.
-  for (const [at, gigabytes] of sizesGb.entries())
-    volumes.push(await addVolume(first, `data${at}`, gigabytes));
-  const token = /serai-1-client-[^\s@]+/.exec(await first.ok(['join-token', 'create']))?.[0];
-  await second.ok(['join', ...second.place(), '-raw-exec', `${token}@${first.address}`]);
+  for (const [at, script] of scripts.entries()) {
+    writeFileSync(volumeFile, `type = "host"\nname = "data${at}"\nplugin_id = "mkdir"\n`);
+    await ok(`volume create ${volumeFile}`);
+    const { Sources } = JSON.parse(await ok(`backup list -json data${at}`)) as BackupOverview;
+    const path = join(first.data, 'host_volumes', Sources?.[0]?.ID ?? '');
+    execFileSync('sh', ['-ec', `${script}; sync -f .`], { cwd: path });
+    writeFileSync(jobFile, jobOf(`data${at}`, path));
+    await ok(`job run ${jobFile}`);
+    volumes.push(path);
+  }
+  // Files count as changed for five seconds.
+  const settled = sleep(5_000);
+  const token = /serai-1-client-[^\s@]+/.exec(await ok('join-token create'))?.[0];
+  await serai(second, `join ${second.place().join(' ')} -raw-exec ${token}@${first.address}`, program);
+  await settled;
+  return { first, volumes };
+}
+
+/** The large files are equal, which shortens the first upload but no pause. */
+const shapes = {
+  [`${2 * scale} GB`]: `mkdir d; head -c ${2e7 * scale} /dev/urandom >d/100; for n in $(seq 99); do cp d/100 d/$n; done`,
+  [`${200_000 * scale} files`]: `for d in $(seq ${200 * scale}); do mkdir $d; head -c 1000K /dev/urandom | split -d -a 3 -b 1K - $d/; done`,
+};
+
+/** Returns the pauses in seconds, by their descriptions. */
+async function pausesOf(t: TestContext, program?: string): Promise<Map<string, number>> {
+  const { first, volumes } = await startCluster(t, Object.values(shapes), program);
+  const pauseOf = async (line: string): Promise<number> => (await measure(first, line, program)).pause;
+  const pauses = new Map<string, number>();
+  for (const [at, shape] of Object.keys(shapes).entries()) {
+    const unchanged = await pauseOf(`backup run data${at}`);
+    pauses.set(`Pause of a backup of ${shape}, unchanged`, unchanged);
+    const writer = setInterval(() => writeFileSync(join(volumes[at] ?? '', 'now'), 'now'), 500).unref();
+    // 0.4.0 reads every file in either case.
+    pauses.set(
+      `Pause of a backup of ${shape}, one file in use`,
+      program ? unchanged : await pauseOf(`backup run data${at}`),
+    );
+    clearInterval(writer);
+    pauses.set(`Pause of a move of ${shape}, 1% changed`, await pauseOf(`volume move data${at}`));
+  }
+  return pauses;
+}
+
+test('pauses beside 0.4.0', { skip: sizesGb.length > 0 }, async (t) => {
+  let before = new Map<string, number>();
+  await t.test('0.4.0', async (old) => {
+    before = await pausesOf(old, oldProgram('0.4.0'));
+  });
+  for (const [what, value] of await pausesOf(t)) {
+    const old = before.get(what) ?? assert.fail('0.4.0 has no result');
+    report({ what: `${what} (0.4.0)`, value: old, unit: 's' });
+    report({ what, value, unit: 's', ...(!what.endsWith('in use') && { atMost: old / 5 }) });
+  }
+});
+
+test('large volumes', { skip: sizesGb.length === 0 }, async (t) => {
+  const fill = (gigabytes: number): string =>
+    `mkdir d; head -c ${Math.round(gigabytes * 1e9)} /dev/urandom | split -d -a 4 -b 10M - d/`;
+  const { first, volumes } = await startCluster(t, sizesGb.map(fill));
   let smallestMb: number | undefined;
   for (const [at, gigabytes] of sizesGb.entries()) {
     const direct = directSeconds(volumes[at] ?? '', first);

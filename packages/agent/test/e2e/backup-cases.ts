@@ -243,6 +243,25 @@ async function changeToSftp({ url, shop }: Scene): Promise<void> {
   assert.match(await machine.ok(`restore -list -key-file=recovery.key ${target}`), /^[0-9a-f]{8} /m);
 }
 
+async function hangDump({ shop }: Scene): Promise<void> {
+  const containers = (): string[] => daemon.docker('ps', '-q').split('\n');
+  const before = containers();
+  const hung = `backup {
+    dump_command    = ["sh", "-c", "echo half; sleep 7777 | cat"]
+    restore_command = ["cat"]
+    stall_timeout   = "1s"
+  }`;
+  await machine.ok(`job run ${machine.file('shop.nomad.hcl', job('host', hung))}`, shop);
+  await fails('backup run orders', /dump_command of task db printed nothing for 1 s/, shop);
+  await eventually(
+    'the dump has ended',
+    waitTimeoutMs,
+    () =>
+      before.every((id) => !daemon.docker('exec', id, 'busybox', 'ps').includes('sleep 7777')) || undefined,
+  );
+  assert.deepEqual(containers(), before);
+}
+
 async function stopAndDump({ shop, orders }: Scene): Promise<void> {
   const dump = `backup {
     dump_command    = ["sqlite3", "-cmd", ".timeout 20000", "/data/db", ".dump"]
@@ -310,6 +329,7 @@ const steps: readonly (readonly [name: string, run: (scene: Scene) => Promise<vo
   ['tenants restore their own volumes only, and what is replaced is kept', restoreAsTenants],
   ['a task thaws when the agent is killed, and earlier backups stay whole', killWhileFrozen],
   ['a wrong key changes nothing, and the right one also opens a new SFTP target', changeToSftp],
+  ['a new policy restarts nothing, and a hung dump fails and is killed', hangDump],
   ['tasks can be stopped or dumped instead of frozen', stopAndDump, true],
   ["the guide's block restores a whole PostgreSQL server", () => dumpAndRestorePostgres(machine), true],
   ['expired backups are removed from the target, and the others stay whole', expire, true],

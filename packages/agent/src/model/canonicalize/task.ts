@@ -18,7 +18,7 @@ import {
   type VolumeMount,
   type WorkloadIdentity,
 } from '@serai/api';
-import { isCustomCommand, recipeCommands } from '../backup-recipes.ts';
+import { recipeCommands } from '../backup-recipes.ts';
 import { defaultMaxPause } from '../volume-use.ts';
 import { isZeroBlock, mapNonNull, nonNullItems, overlay, stringOr, withDefaultWeight } from './defaults.ts';
 import { canonicalizeNetwork } from './network.ts';
@@ -72,10 +72,9 @@ export function canonicalizeTask(task: Input<Task>, parent: TaskParent): Input<T
 
 function canonicalizeBackup(given: Input<TaskBackup>): Input<TaskBackup> {
   const Mode = given.Mode || (given.Recipe || given.DumpCommand?.length ? 'dump' : 'freeze');
-  const isCustom = [given.DumpCommand, given.RestoreCommand].some(isCustomCommand);
   return {
     ...given,
-    ...(!isCustom && recipeCommands(given.Recipe ?? '')),
+    ...recipeCommands(given),
     ...(given.ForVolumes && { ForVolumes: given.ForVolumes.map(canonicalizeBackup) }),
     Mode,
     MaxPause: given.MaxPause ?? defaultMaxPause,

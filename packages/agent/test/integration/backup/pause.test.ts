@@ -83,18 +83,20 @@ test('the pause reads only changed files, but all that were written through mmap
     ['b', 'b'],
   );
   assert.equal(sh('stat -c %a busy'), '4755\n');
-  assert.match(plain('cat', 'snapshot', id), /"files_unmodified": 1,/);
+  // Older versions store no statistics.
+  if (!/^restic 0\.1[4-6]\./.test(plain('version')))
+    assert.match(plain('cat', 'snapshot', id), /"files_unmodified": 1,/);
 });
 
 test('an unchanged volume is not frozen, and its sparse file is restored sparse', { skip }, async (t) => {
   const { path, sh, backUp, cgroupState, run, Target } = scene(t);
-  sh('truncate -s 64M sparse');
+  sh('truncate -s 64M sparse; touch -d @1000 sparse');
   await settle();
   const { result, error } = await backUp();
   assert.deepEqual([error, result?.Pause, cgroupState()], ['', 0, '']);
   assert.equal((await run({ Action: 'stage', Backup: result?.Backup ?? '', Target })).outcome, 'staged');
-  const { size, blocks } = fs.statSync(join(path, '../staging/stage-0000aaaa/contents/sparse'));
-  assert.deepEqual([size, blocks < 1000], [64 * 2 ** 20, true]);
+  const { size, blocks, mtimeMs } = fs.statSync(join(path, '../staging/stage-0000aaaa/contents/sparse'));
+  assert.deepEqual([size, blocks < 1000, mtimeMs], [64 * 2 ** 20, true, 1e6]);
 });
 
 // pausedStallTimeoutMs

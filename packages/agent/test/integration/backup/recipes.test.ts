@@ -60,7 +60,7 @@ function task(
     stop = async () => child.kill() && (await exited);
     await eventually('the server is up', waitTimeoutMs, ping);
   };
-  const { DumpCommand, RestoreCommand } = recipeCommands(recipe) ?? assert.fail();
+  const { DumpCommand, RestoreCommand } = recipeCommands({ Recipe: recipe }) ?? assert.fail();
   return { sh, serve, dump: () => run(DumpCommand), restore: (dump: string) => run(RestoreCommand, dump) };
 }
 

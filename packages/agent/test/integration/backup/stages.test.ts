@@ -2,6 +2,8 @@
 // The orders of a move between two nodes, with real tar.
 
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -21,9 +23,10 @@ test('after a copy ahead, only the changes are sent, and the volumes are equal',
   await write('a');
   await settle();
   const ahead = await from.run({ Action: 'copy', Pass: 'ahead' });
+  // Before the destination syncs, since it shares the file system.
+  await write('b');
   assert.deepEqual([ahead.error, (await to.run(stage, ahead.relayed)).outcome], ['', 'ahead']);
   assert.match((await to.run(commit)).error, /no complete stage/);
-  await write('b');
   from.sh(`mv a t; mv b a; mv t b; mv c renamed; rm -r gone dir file link; echo >dir; mkdir file link; echo >link/x
     chown 12:34 owned . empty; chmod 4750 owned; ln single second; echo end >>sparse
     touch -r edited time; echo EDITED >edited; touch -r time edited`);
@@ -38,6 +41,26 @@ test('after a copy ahead, only the changes are sent, and the volumes are equal',
   assert.equal((await to.run(commit)).outcome, 'committed');
   assert.equal(to.sh(listing), from.sh(listing));
   assert.ok(statSync(join(to.path, 'sparse')).blocks < 1000);
+});
+
+test('files may come, go and change their kind while they are copied ahead', { skip }, async (t) => {
+  const [from, to] = [testNode(t), testNode(t)];
+  from.sh('touch running');
+  const churn = `while [ -e running ]; do
+    mkdir d; seq 200 | split -l 1 - d/; ln d/aa linked; head -c 2M /dev/urandom >log; truncate -s 9M log
+    mv d e; ln -s e d; : >log; rm -r d e linked; echo >d; rm d
+  done`;
+  const exited = once(spawn('sh', ['-c', churn], { cwd: from.path, stdio: 'ignore' }), 'exit');
+  for (let round = 0; round < 5; round++) {
+    const { relayed, error } = await from.run({ Action: 'copy', Pass: 'ahead' });
+    assert.equal(error, '');
+    assert.match((await to.run(stage, relayed)).outcome ?? '', /^(ahead|stage-stale)$/);
+  }
+  from.sh('rm running');
+  await exited;
+  await to.run(stage, (await from.run({ Action: 'copy', Pass: 'changes' })).relayed);
+  await to.run(commit);
+  assert.equal(to.sh(listing), from.sh(listing));
 });
 
 test('a commit can be queried and repeated, and abandoning it removes the volume that it created', {

@@ -6,6 +6,7 @@ import { bytesText, type Sections, table } from './page.ts';
 
 const titles: Readonly<Record<keyof typeof routes, string>> = {
   jobs: 'Jobs',
+  project: 'Compose projects',
   allocations: 'Allocations',
   evaluations: 'Evaluations',
   deployments: 'Deployments',

@@ -43,6 +43,7 @@ export * from './objects/operation.ts';
 export * from './objects/pki.ts';
 export * from './objects/placement.ts';
 export * from './objects/posture.ts';
+export * from './objects/project.ts';
 export * from './objects/quota.ts';
 export * from './objects/rebalance.ts';
 export * from './objects/scaling.ts';

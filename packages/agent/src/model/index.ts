@@ -88,6 +88,10 @@ export {
 } from './paging/paginate.ts';
 export * from './paging/sorted-page.ts';
 export * from './plan.ts';
+export * from './project/bindings.ts';
+export * from './project/changes.ts';
+export * from './project/mounts.ts';
+export * from './project/project.ts';
 export * from './pushed-images.ts';
 export * from './quota.ts';
 export * from './readiness.ts';

@@ -68,7 +68,9 @@ export function withPulledImages(
   const pinned = withImageVolumes({ ...job, Release });
   // Until now, every tag that was pulled again had to count as moved.
   const isRefreshed = Object.values(job.Release?.Groups ?? {}).some(({ Pull }) => Pull === 'always');
-  return isRefreshed && previous ? withRuns(pinned, previous) : pinned;
+  return isRefreshed && previous
+    ? { ...pinned, Release: { ...Release, ...withRuns(pinned, previous).Release } }
+    : pinned;
 }
 
 function withGroups(job: Job, current: Job | undefined, of: (group: TaskGroup) => GroupRelease): Job {

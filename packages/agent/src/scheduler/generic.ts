@@ -3,7 +3,14 @@
 
 import type { Allocation, Deployment, DesiredUpdates, Job, TaskGroup } from '@serai/api';
 import { matchesAnyGlob } from '#base';
-import { findTaskGroup, isServerTerminal, isSinceStart, isTerminal, tasksUpdated } from '#model';
+import {
+  findTaskGroup,
+  groupRelease,
+  isServerTerminal,
+  isSinceStart,
+  isTerminal,
+  tasksUpdated,
+} from '#model';
 import { newCanary, preemptedAllocation, stoppedAllocation } from './alloc-rows.ts';
 import {
   type AttemptInput,
@@ -211,7 +218,7 @@ class GenericAttempt {
       preferredNode:
         keepsFiles(group) || hasImagesThere(placement)
           ? previous?.NodeID
-          : (previous ?? placement.surge)?.DesiredTransition.MoveTo,
+          : ((previous ?? placement.surge)?.DesiredTransition.MoveTo ?? addressNode(job, placement)),
       row: this.#rowOf(placement, deploymentId),
     });
     if (outcome.kind === 'failed') {
@@ -286,6 +293,13 @@ const hasImagesThere = ({ group, stopPrevious }: Placement): boolean =>
  */
 const isStartedAgain = (alloc: Allocation, job: Job): boolean =>
   Boolean(job.Release) && (alloc.ClientStatus === 'failed' || !isSinceStart(alloc, job));
+
+/** Returns the node at whose ports clients know a Compose service, unless the service is being moved or rescheduled. */
+function addressNode(job: Job, { group, previous }: Placement): string | undefined {
+  const known = groupRelease(job, group.Name)?.NodeID;
+  if (!known || !previous) return known;
+  return previous.Job?.Version === job.Version ? undefined : previous.NodeID;
+}
 
 /** Whether the group's ephemeral disk is sticky or migrates, in which case the previous node is preferred. */
 function keepsFiles({ EphemeralDisk: disk }: TaskGroup): boolean {

@@ -3,6 +3,21 @@
 
 import type { ServerContext } from './context.ts';
 import type { OperationKind } from './operations/kind.ts';
+import { downKind } from './projects/down.ts';
+import { environmentKind } from './projects/environment.ts';
+import { releaseKind } from './projects/release.ts';
+import { rollbackKind } from './projects/rollback.ts';
+import { scaleKind } from './projects/scale.ts';
+
+/** A kind's steps are only ever run with its own arguments and data. */
+const listed = <Args, Data>(kind: OperationKind<ServerContext, Args, Data>): OperationKind<ServerContext> =>
+  kind as unknown as OperationKind<ServerContext>;
 
 /** The kinds of operation that a leader carries out. Each needs a case in `test/conformance/operations`. */
-export const operationKinds: readonly OperationKind<ServerContext>[] = [];
+export const operationKinds: readonly OperationKind<ServerContext>[] = [
+  listed(releaseKind),
+  listed(rollbackKind),
+  listed(scaleKind),
+  listed(environmentKind),
+  listed(downKind),
+];

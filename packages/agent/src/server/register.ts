@@ -66,6 +66,7 @@ import { joinEndpoints } from './pki/endpoints/join-endpoints.ts';
 import { serverJoinEndpoints } from './pki/endpoints/server-join-endpoints.ts';
 import { joinTokenEndpoints } from './pki/endpoints/token-endpoints.ts';
 import { postureEndpoints } from './posture/endpoints.ts';
+import { projectEndpoints } from './projects/endpoints.ts';
 import { quotaEndpoints } from './quotas/quota-endpoints.ts';
 import { rebalanceEndpoints } from './rebalance/endpoints.ts';
 import { searchEndpoints } from './search/search-endpoints.ts';
@@ -120,6 +121,7 @@ export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
     ...caEndpoints(context),
     ...stolenEndpoints(context),
     ...joinTokenEndpoints(context),
+    ...projectEndpoints(context),
     ...variableEndpoints(context),
     ...volumeEndpoints(context),
     ...csiEndpoints(context),

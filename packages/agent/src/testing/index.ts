@@ -41,6 +41,7 @@ export * from './test-ca.ts';
 export * from './test-cluster.ts';
 export * from './test-config.ts';
 export * from './test-http.ts';
+export * from './test-project.ts';
 export * from './test-state.ts';
 export * from './unicode-character.ts';
 export * from './until.ts';

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { skipUnlessNightly } from '#testing';
 import { oldProgram } from '../released/old-program.ts';
+import { checkDeployers } from './compose-deployers.ts';
 import { ComposeMachine } from './stage/compose-machine.ts';
 import { eventually, waitTimeoutMs } from './stage/program.ts';
 
@@ -104,7 +105,7 @@ test('a project with a build goes live, with its files and separate networks', a
   assert.match((await machine.serai('compose up -namespace=b', tenant)).stderr, /403/);
 });
 
-test('a code change, a broken migration, scaling and a rollback fail no request and keep the database', async (t) => {
+test('a code change, a broken migration, scaling, a rollback and a rotated secret fail no request and keep the database', async (t) => {
   const pages = new Set<string>();
   const timer = setInterval(() => void page().then((text) => pages.add(text)), 200);
   t.after(() => clearInterval(timer));
@@ -122,13 +123,22 @@ test('a code change, a broken migration, scaling and a rollback fail no request 
   await machine.ok('compose rollback', tenant);
   await serves('one');
   assert.match(await exec('-index=3 web busybox env'), /^TOKEN=token-one$/m);
+  await machine.ok('var patch nomad/jobs/shop web__TOKEN=rotated', tenant);
+  // It waits for the edit's rollout.
+  await machine.ok('compose scale web=1', tenant);
+  assert.match(await exec('web busybox env'), /^TOKEN=rotated$/m);
   assert.deepEqual([...pages].sort(), ['one', 'two']);
   assert.equal(await exec('db cat /data/log'), 'start\n');
 });
 
-test('a one-off command overrides a variable, and a purge deletes the volume', async () => {
+test('a one-off command overrides a variable, and a purge deletes the volume and the images', async () => {
   assert.match(await machine.ok('compose run -e TOKEN=mine web busybox env', tenant), /^TOKEN=mine$/m);
   assert.match(await machine.ok('compose down -purge', tenant), /Deleted host volume a\/shop--data/);
+  await eventually('the collection of its images', waitTimeoutMs, async () => {
+    await machine.ok('system gc');
+    assert.doesNotMatch(await machine.ok('image list -namespace=a'), /shop/);
+    return true;
+  });
 });
 
 test("an image's HEALTHCHECK, merged with the file's, turns unhealthy at the same probe as in Docker", async () => {
@@ -186,6 +196,9 @@ test("the servers roll back a detached release that fails its image's check, and
   await machine.until('compose ps -namespace=a -p shop', /running \(healthy\)/);
   assert.match(await exec('site cat /app/check'), /broken/);
 });
+
+test('three deployers whose commands are killed leave the app at its last successful release', () =>
+  checkDeployers(machine));
 
 test('a project of 0.3.0 converts with its rows and its secret', { skip: skipUnlessNightly() }, async () => {
   const db =

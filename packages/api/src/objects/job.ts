@@ -749,6 +749,8 @@ export const GroupRelease = struct('GroupRelease', {
   RunID: opt(uint),
   /** Whether that run is known to have succeeded, because the version is a rollback. */
   HasRun: opt(bool),
+  /** For a Compose service with published ports: the node that it last ran on, which the scheduler prefers. */
+  NodeID: opt(str),
 });
 export interface GroupRelease extends Static<typeof GroupRelease> {}
 
@@ -758,6 +760,8 @@ export const JobRelease = struct('JobRelease', {
   StartVersion: uint,
   /** Set if this version brings back one that was stable. */
   IsRollback: opt(bool),
+  /** Set for a Compose project from Serai 0.4.0 or earlier, whose checks may fail until the healthy deadline. */
+  KeepsDeadline: opt(bool),
   Groups: map(GroupRelease),
 });
 export interface JobRelease extends Static<typeof JobRelease> {}

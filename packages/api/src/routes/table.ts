@@ -23,6 +23,7 @@ import { operationRoutes } from './operation.ts';
 import { operatorRoutes } from './operator.ts';
 import { overviewRoutes } from './overview.ts';
 import { pkiRoutes } from './pki.ts';
+import { projectRoutes } from './project.ts';
 import { quotaRoutes } from './quotas.ts';
 import { rebalanceRoutes } from './rebalance.ts';
 import type { Route } from './route.ts';
@@ -36,6 +37,7 @@ import { volumeRoutes } from './volumes.ts';
 
 /** The declarations of all HTTP API routes, grouped by resource. */
 export const routes = {
+  project: projectRoutes,
   jobs: jobRoutes,
   allocations: allocationRoutes,
   evaluations: evaluationRoutes,

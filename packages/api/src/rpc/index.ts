@@ -42,6 +42,7 @@ export * from './overview.ts';
 export * from './periodic.ts';
 export * from './pki.ts';
 export * from './posture.ts';
+export * from './project.ts';
 export * from './quota.ts';
 export * from './rebalance.ts';
 export * from './scaling.ts';

@@ -10,7 +10,7 @@ import { paint } from '../output/ui.ts';
 import { deploymentText, waitingLines } from '../sections/deployment.ts';
 import { allocationsText } from '../sections/job.ts';
 import type { Ui } from '../terminal.ts';
-import { type Excerpt, failedOutput, firstCrashOutput } from './failed-output.ts';
+import { type Excerpt, failedOutput } from './failed-output.ts';
 import { LatePlacement } from './late-placement.ts';
 import { explainEvaluation } from './missing-drivers.ts';
 import { taskProblems } from './task-problems.ts';
@@ -45,8 +45,6 @@ interface DeploymentMonitorOptions {
   readonly verbose: boolean;
   /** Poll interval in milliseconds. By default, polling is fast at first and then slows down. */
   readonly everyMs?: number;
-  /** Whether a task's output is printed at its first crash. */
-  readonly showsCrashes?: boolean;
 }
 
 /** Prints a deployment's progress until it finishes or needs manual promotion, and follows a rollback. */
@@ -56,8 +54,6 @@ export class DeploymentMonitor {
   readonly #verbose: boolean;
   readonly #everyMs: number | undefined;
   readonly #timeline: Timeline;
-  readonly #crashOutput: ReturnType<typeof firstCrashOutput> | undefined;
-  readonly #printedOutput = new Set<string>();
   #display: readonly string[] = [];
   #problems: readonly string[] = [];
   /** The groups whose allocations all ran before the deployment. */
@@ -74,7 +70,6 @@ export class DeploymentMonitor {
     this.#verbose = options.verbose;
     this.#everyMs = options.everyMs;
     this.#timeline = new Timeline(context);
-    this.#crashOutput = options.showsCrashes ? firstCrashOutput(api, context.signal) : undefined;
   }
 
   /** Whether `follow` ended because a group could not be placed when its turn came. */
@@ -98,11 +93,9 @@ export class DeploymentMonitor {
     const placement = new LatePlacement(this.#api, this.#context);
     return await this.#timeline.follow(this.#api, watch, async (deployment) => {
       const waits = await waitsForPromotion(deployment, () => this.#allocations(deployment));
-      const crashes = await this.#refreshTaskProblems(deployment);
+      await this.#refreshTaskProblems(deployment);
       if (!screen) this.#print(deployment, waits);
-      else if (crashes.length > 0) await screen.finish([]);
-      this.#printOutput(crashes);
-      if (screen) await this.#draw(screen, deployment, waits);
+      else await this.#draw(screen, deployment, waits);
       if (isOver(deployment)) {
         if (deployment.Status === 'failed') await this.#printFailedOutput(deployment);
         await this.#followRollback(deployment);
@@ -123,9 +116,6 @@ export class DeploymentMonitor {
   #printOutput(excerpts: readonly Excerpt[]): void {
     const { ui } = this.#context;
     for (const { title, lines } of excerpts) {
-      const text = [title, ...lines].join('\n');
-      if (this.#printedOutput.has(text)) continue;
-      this.#printedOutput.add(text);
       this.#timeline.line(paint(ui, 'yellow', title));
       for (const line of lines) ui.output(`      ${line}`);
     }
@@ -143,13 +133,13 @@ export class DeploymentMonitor {
     for (const text of advice) ui.output(`      ${text}`);
   }
 
-  /** Refreshes the task problems while any group has allocations that are not healthy. Returns the output of new crashes. */
-  async #refreshTaskProblems(deployment: Deployment): Promise<readonly Excerpt[]> {
+  /** Refreshes the task problems while any group has allocations that are not healthy. */
+  async #refreshTaskProblems(deployment: Deployment): Promise<void> {
     const { clock } = this.#context;
     const groups = Object.values(deployment.TaskGroups ?? {});
     const isDue =
       isOver(deployment) || groups.length !== this.#groupCount || clock.monotonicMs() >= this.#tasksAtMs;
-    if (!isDue || !groups.some((g) => g.HealthyAllocs < g.PlacedAllocs)) return [];
+    if (!isDue || !groups.some((g) => g.HealthyAllocs < g.PlacedAllocs)) return;
     this.#groupCount = groups.length;
     this.#tasksAtMs = clock.monotonicMs() + tasksEveryMs;
     const allocs = await this.#allocations(deployment);
@@ -159,7 +149,6 @@ export class DeploymentMonitor {
     const recent = older.length > 0 ? taskProblems(older, await this.#began(deployment)) : [];
     this.#problems = [...taskProblems(started), ...recent];
     this.#kept = groupsOf(older).difference(groupsOf(started));
-    return this.#crashOutput && !isOver(deployment) ? await this.#crashOutput(started) : [];
   }
 
   async #began({ JobID: id, JobVersion, Namespace: namespace }: Deployment): Promise<number> {

@@ -26,8 +26,6 @@ interface MonitorOptions {
   readonly verbose: boolean;
   /** Warnings already printed, which are not repeated as advice. */
   readonly printedWarnings?: string | undefined;
-  /** Whether a task's output is printed at its first crash in the deployment. */
-  readonly showsCrashes?: boolean;
 }
 
 interface Seen {
@@ -45,7 +43,6 @@ export class EvaluationMonitor {
   readonly #ui: Ui;
   readonly #verbose: boolean;
   readonly #printedWarnings: string;
-  readonly #showsCrashes: boolean;
   readonly #timeline: Timeline;
   #seen: Seen = { status: '', job: '', nodeId: '', deploymentId: '', allocs: new Map() };
 
@@ -55,7 +52,6 @@ export class EvaluationMonitor {
     this.#ui = context.ui;
     this.#verbose = options.verbose;
     this.#printedWarnings = options.printedWarnings ?? '';
-    this.#showsCrashes = options.showsCrashes === true;
     this.#timeline = new Timeline(context);
   }
 
@@ -121,7 +117,7 @@ export class EvaluationMonitor {
       return this.#follow(evaluation.NextEval);
     }
     if (evaluation.Status !== 'complete' || evaluation.DeploymentID === '') return monitorExit.ok;
-    const options = { verbose: this.#verbose, showsCrashes: this.#showsCrashes };
+    const options = { verbose: this.#verbose };
     const monitor = new DeploymentMonitor(this.#api, this.#context, options);
     if (await monitor.follow(evaluation.DeploymentID)) return monitorExit.ok;
     return monitor.isUnplaced ? monitorExit.placementFailure : monitorExit.error;

@@ -17,6 +17,8 @@ interface Following {
   readonly display?: ProgressDisplay;
   /** Whether this command only watches. Otherwise Ctrl-C withdraws an operation that is still queued. */
   readonly isWatching?: boolean;
+  /** Receives each state that is read, after its lines have been printed. */
+  readonly onState?: (operation: Operation) => Promise<void>;
 }
 
 /** Prints an operation's log and progress, and returns it once it has ended. The caller reports the outcome. */
@@ -34,6 +36,7 @@ export async function followOperation(
       const now = await nextState(terminal, api, seen ?? { ...operation, ModifyIndex: 0 });
       for (const { Number: number, Text } of now.Log ?? [])
         if (number > (seen?.Log?.at(-1)?.Number ?? 0)) await display.print('output', `    ${Text}`);
+      await following.onState?.(now);
       if (!isOperationOpen(now)) return now;
       if (now.Status === 'queued' && now.WaitingFor !== '' && now.WaitingFor !== seen?.WaitingFor)
         await display.print('output', `    Waiting for ${now.WaitingFor}`);

@@ -18,6 +18,8 @@ export interface FailurePolicy {
   readonly limitsCrashes: boolean;
   /** Whether its predecessor was stopped for it. */
   readonly isOutage: boolean;
+  /** Whether only the limit on crashes applies, as in Serai 0.4.0. */
+  readonly keepsDeadline?: boolean;
 }
 
 /** Returns the failure policy of an allocation in a deployment. */
@@ -28,6 +30,7 @@ export function failurePolicyOf(alloc: Allocation, job: Job, group: TaskGroup): 
   return {
     limitsCrashes: isUpdate && isComposeJob(job),
     isOutage,
+    ...(job.Release?.KeepsDeadline && { keepsDeadline: true }),
   };
 }
 
@@ -38,7 +41,7 @@ function crashReason({ name, state }: HookedTask): string {
 
 /** Returns why and when, in Unix milliseconds, an allocation fails unless something changes. */
 export function comingFailure(
-  { limitsCrashes, isOutage }: FailurePolicy,
+  { limitsCrashes, isOutage, keepsDeadline }: FailurePolicy,
   {
     tasks,
     checks,
@@ -57,11 +60,11 @@ export function comingFailure(
     const isLooping = crashRestarts(state) >= loopCrashes && state.Healthcheck?.Status !== 'passing';
     const allowedMs = checks.find(({ container }) => container?.task === name)?.container?.allowedMs;
     const atMs = beganMs + (allowedMs ?? Infinity) + graceMs;
-    return isLooping && isOutage ? { reason: crashReason(task), atMs } : [];
+    return isLooping && isOutage && !keepsDeadline ? { reason: crashReason(task), atMs } : [];
   });
   return checks
     .flatMap(({ container }) => {
-      if (container?.failedSinceMs === undefined) return [];
+      if (keepsDeadline || container?.failedSinceMs === undefined) return [];
       const { failedSinceMs, longestStartMs } = container;
       // A verdict from before the wait began, as while a dump was loaded, must be confirmed.
       const sinceMs = failedSinceMs < beganMs ? beganMs + longestStartMs : failedSinceMs;

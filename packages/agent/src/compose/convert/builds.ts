@@ -6,16 +6,6 @@ import type { ComposeFileAccess } from '../read/file-access.ts';
 import { keyValuePairs, mappingOf, scalarString, type YamlMapping } from '../read/values.ts';
 import type { ComposeBuild } from './service-context.ts';
 
-const pathPart = (text: string): string =>
-  text
-    .toLowerCase()
-    .replace(/[^a-z0-9]+/g, '-')
-    .replace(/^-|-$/g, '') || 'x';
-
-/** Returns the name under which a service's image or files are pushed. */
-export const pushedNameOf = (job: string, service: string, content: 'image' | 'files'): string =>
-  `${pathPart(job)}/${pathPart(service)}${content === 'files' ? ':files' : ''}`;
-
 const contextOf = (build: unknown): string =>
   scalarString(build) ?? scalarString(mappingOf(build)['context']) ?? '.';
 

@@ -3,10 +3,16 @@
 
 import { parseDuration } from '@serai/api';
 import { AppError } from '#base';
-import { type ComposeFile, type ComposeText, composeNameIn, readCompose } from '../read/document.ts';
+import {
+  type ComposeFile,
+  type ComposeText,
+  composeNameIn,
+  type ProfileChoice,
+  readCompose,
+} from '../read/document.ts';
 import type { ComposeProjectFiles } from '../read/file-access.ts';
 import { composeJobName, composeProjectName } from '../read/project.ts';
-import { scalarString } from '../read/values.ts';
+import { keyValuePairs, scalarString } from '../read/values.ts';
 import { findingsOf, rankedFindings } from './findings.ts';
 import type { StackOptions } from './service-context.ts';
 import { type ConvertedStack, convertStack } from './stack.ts';
@@ -23,6 +29,8 @@ export interface ComposeProject extends Partial<Omit<StackOptions, 'job' | 'proj
   readonly overrides?: readonly ComposeText[];
   /** Default: those in COMPOSE_PROFILES. */
   readonly profiles?: readonly string[];
+  /** What applies if neither selects any. */
+  readonly earlierProfiles?: ProfileChoice;
   /** The job's name. Default: the project's. */
   readonly name?: string | undefined;
   /** The name of the project's directory, which names the project if nothing else does. */
@@ -70,6 +78,9 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
       }),
   };
   const [missing, filled] = [new Set<string>(), new Set<string>()];
+  const chosen = source.profiles?.length
+    ? source.profiles
+    : source.variables?.['COMPOSE_PROFILES']?.split(',').map((each) => each.trim());
   const file = readCompose({
     text: source.text,
     filename: source.filename ?? 'compose.yaml',
@@ -82,26 +93,38 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
         if (text !== '') filled.add(name);
       },
     },
-    profiles: source.profiles?.length
-      ? source.profiles
-      : (source.variables?.['COMPOSE_PROFILES'] ?? '').split(',').map((each) => each.trim()),
+    profiles: chosen ?? source.earlierProfiles ?? [],
     readFile: files.readFile,
   });
   source.check?.(file);
 
   const stack = convertStack(file, { secretsFile: `${job}.secrets.json`, ...source, job, project, files });
   const empty = [...missing].map((name) => `the variable ${name} has no value: it is empty`);
+  for (const name of passedVariables(file)) {
+    if (files.variable(name) === undefined) missing.add(name);
+    else if (files.variable(name) !== '') filled.add(name);
+  }
+  const kept = chosen
+    ? []
+    : file.profiles.map((name) => `the profile ${name} stays selected: to select none, pass -profile=`);
   return {
     ...stack,
+    profiles: file.profiles,
     // An unset variable may have a default in some of its uses.
     variableNames: { filled: [...filled.difference(missing)].sort(), unset: [...missing] },
     findings: rankedFindings([
       ...findingsOf('risk', empty),
       ...stack.findings,
-      ...findingsOf('difference', [...gracePeriodRemarks(file), ...swarmTemplateRemarks(file)]),
+      ...findingsOf('difference', [...kept, ...gracePeriodRemarks(file), ...swarmTemplateRemarks(file)]),
     ]),
   };
 }
+
+/** Returns the variables that services take by their name alone, as in `environment: [TOKEN]`. */
+const passedVariables = ({ services }: ComposeFile): string[] =>
+  Object.values(services)
+    .flatMap(({ environment }) => Object.entries(keyValuePairs(environment)))
+    .flatMap(([name, value]) => (value === undefined ? name : []));
 
 function swarmTemplateRemarks({ services, volumes }: ComposeFile): string[] {
   return [...Object.entries(services), ...Object.entries(volumes)].flatMap(([name, section]) => {

@@ -3,7 +3,7 @@
 
 import { AppError } from '#base';
 import type { PushedPath } from '#images';
-import { isSystemPath, pushedReference } from '#model';
+import { isSystemPath, pushedNameOf, pushedReference } from '#model';
 import type { LocalFile } from '../read/file-access.ts';
 import {
   type ComposeMount,
@@ -18,7 +18,6 @@ import {
   type YamlMapping,
 } from '../read/values.ts';
 import { bindSourceOf } from './bind-sources.ts';
-import { pushedNameOf } from './builds.ts';
 import { attribute, block, type HclNode, isNormalized } from './hcl.ts';
 import { isObviousSecret, obviousSecrets } from './secrets.ts';
 import type { ComposeService, ServiceContext } from './service-context.ts';

@@ -102,7 +102,6 @@ function releaseBlocks(
     pinsImages: true,
     reverts: context.reverts ?? true,
   });
-  const scaled = owner.hasCount || isSingle || runsOnce ? 0 : (context.earlier?.get(name)?.count ?? 0);
   if (count > 1 && hasStaticPorts(owner))
     remark(
       'each replica needs a node of its own for its published ports: to balance one port over replicas, use Traefik labels',
@@ -110,7 +109,7 @@ function releaseBlocks(
 
   const givesUp = restart.attempts !== undefined && !runsOnce;
   return [
-    ...attribute('count', Math.max(count, scaled)),
+    ...attribute('count', count),
     ...attribute('run', runsOnce ? 'once' : restart.kind === 'always' ? undefined : 'until_success'),
     ...attribute('keep_image_volumes', context.createsVolumes || undefined),
     ...attribute('shutdown_delay', update.surges ? shutdownDelay : undefined),

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Keeps a group on the node that has its Docker volumes or host paths, or that was chosen for its ports. Pure.
 
+import { pinnedHostKey } from '#model';
 import { mappingOf, stringList } from '../read/values.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import type { ComposeService, GroupData, NodePin } from './service-context.ts';
-
-/** The key of a pinned group's metadata with the host name that its node had when it was chosen. */
-export const pinnedHostKey = 'compose_host';
 
 /** Whether a Compose service uses fixed ports of its node. */
 export const hasStaticPorts = ({ ports, network }: ComposeService): boolean =>

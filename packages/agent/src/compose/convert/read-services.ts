@@ -2,6 +2,7 @@
 // Reads the services of a Compose file, with the files that they refer to.
 
 import { AppError } from '#base';
+import { pushedNameOf } from '#model';
 import type { ComposeFile } from '../read/document.ts';
 import type { ComposeFileAccess } from '../read/file-access.ts';
 import {
@@ -13,7 +14,7 @@ import {
   stringList,
   type YamlMapping,
 } from '../read/values.ts';
-import { buildOf, isBuilt, pushedNameOf } from './builds.ts';
+import { buildOf, isBuilt } from './builds.ts';
 import { serviceVariables } from './environment.ts';
 import { networkOwnerOf } from './network.ts';
 import { composeRestart } from './restart.ts';

@@ -22,8 +22,11 @@ export const minSearchedLength = 4;
 
 const wordOf = (name: string): string => name.replace(/\W/g, '_');
 
-/** Names such as `Keys` are methods of a variable in templates. */
-const keyOf = (name: string): string => wordOf(name).replace(/^(?=\d|[A-Z][a-z]|$)/, '_');
+/** Names such as `Keys` are methods of a variable in templates, and the servers use the suffix `__v2`. */
+const keyOf = (name: string): string =>
+  wordOf(name)
+    .replace(/^(?=\d|[A-Z][a-z]|$)/, '_')
+    .replace(/__v\d+$/, '$&_');
 
 /** Whether a value must not go into the job even if the token has no other place for it. Serai 0.3.0 rejected these too. */
 export const isObviousSecret = (name: string, value: string): boolean =>
@@ -41,31 +44,19 @@ export const obviousSecrets = (variables: Iterable<readonly [string, string | un
       : [],
   );
 
-/** Returns the key of an item without the suffix of its later values. */
-export const unversionedKey = (key: string): string => key.replace(/__v\d+$/, '');
-
-/** Returns how the keys of a service's environment begin. */
-export const environmentPrefix = (service: string): string => keyOf(`${service}__`);
-
-/**
- * The items of a project's variable. A key names its owner, and never gets another value: a changed value has a key of its
- * own, such as `web__TOKEN__v2`. So a running release is not disturbed by the next one, and a rollback has its values.
- */
+/** The items of a project's variable. A key names its owner, such as `web__TOKEN`. */
 export class ComposeSecrets {
   readonly #path: string;
   readonly #items = new Map<string, ComposeSecretSource>();
-  /** What each unversioned key stands for. */
+  /** What each key stands for. */
   readonly #owners = new Map<string, string>();
   readonly #declared: DeclaredNames;
   readonly #stored: ReadonlyMap<string, string>;
-  /** The stored items by their unversioned key. */
-  readonly #versions: ReadonlyMap<string, readonly (readonly [key: string, value: string])[]>;
 
   constructor(job: string, declared: DeclaredNames, stored: ReadonlyMap<string, string> = new Map()) {
     this.#path = `nomad/jobs/${job}`;
     this.#declared = declared;
     this.#stored = stored;
-    this.#versions = Map.groupBy(stored, ([key]) => unversionedKey(key));
   }
 
   /** The items by key. */
@@ -104,17 +95,8 @@ export class ComposeSecrets {
     for (let count = 2; (this.#owners.get(base) ?? owner) !== owner; count++)
       base = `${keyOf(name)}_${count}`;
     this.#owners.set(base, owner);
-    const key = 'value' in source ? this.#versionFor(base, source.value) : base;
-    this.#items.set(key, source);
-    return key;
-  }
-
-  #versionFor(base: string, value: string): string {
-    const same = this.#versions.get(base)?.find(([, each]) => each === value);
-    if (same) return same[0];
-    let key = base;
-    for (let version = 2; this.#stored.has(key); version++) key = `${base}__v${version}`;
-    return key;
+    this.#items.set(base, source);
+    return base;
   }
 
   /** Returns a template that renders `body` with the items. The task fails if an item is missing. */

@@ -36,7 +36,6 @@ export interface NodePin {
 
 /** What a service keeps from the job that runs it so far. */
 export interface EarlierService {
-  readonly count: number;
   readonly node: NodePin | undefined;
   /** The source of each bind mount, by its target: a path of the node, or a relative one for a copy. */
   readonly binds: ReadonlyMap<string, string>;

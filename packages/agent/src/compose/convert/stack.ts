@@ -56,6 +56,9 @@ export interface ConvertedStack {
   readonly uploads: ReadonlyMap<string, readonly PushedPath[]>;
   /** The services whose `pull_policy` is `always`. */
   readonly alwaysPulled: ReadonlySet<string>;
+  /** The services whose number of replicas the files set. */
+  readonly fixedCounts: readonly string[];
+  readonly profiles: readonly string[];
   /** The CIDR of each `host_network` that the node must define, by name. */
   readonly hostNetworks: ReadonlyMap<string, string>;
   /** The host volumes that the job mounts, as the cluster names them, without the index of a replica. */
@@ -80,7 +83,7 @@ export interface ConvertedStack {
 export function convertStack(
   given: ComposeFile,
   options: StackOptions,
-): Omit<ConvertedStack, 'variableNames'> {
+): Omit<ConvertedStack, 'variableNames' | 'profiles'> {
   const remarks: string[] = [];
   const brokenRoutes: string[] = [];
   const findings: Finding[] = [];
@@ -134,9 +137,8 @@ export function convertStack(
     builds,
     imagePlatforms: imagePlatformsOf(services),
     uploads: context.uploads,
-    alwaysPulled: new Set(
-      services.filter(({ raw }) => raw['pull_policy'] === 'always').map(({ name }) => name),
-    ),
+    alwaysPulled: new Set(services.flatMap(({ name, raw }) => (raw['pull_policy'] === 'always' ? name : []))),
+    fixedCounts: services.flatMap(({ name, hasCount }) => (hasCount ? name : [])),
     hostNetworks: context.hostNetworks,
     hostVolumes: [...context.hostVolumes],
     requiredVolumes: [...context.requiredVolumes],

@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
 import { AppError } from '#base';
-import { singleWriterMode } from '#model';
+import { hostVolumePrefixes, singleWriterMode } from '#model';
 import type { ComposeFile } from '../read/document.ts';
 import {
   type ComposeMount,
@@ -62,12 +62,6 @@ export function dataKeyOf({ type, source }: Pick<ComposeMount, 'type' | 'source'
 /** A volume has one writer unless the Compose file itself gives it several. */
 const accessModeOf = (mount: ComposeMount, context: ServiceContext): string =>
   (context.writers.get(dataKeyOf(mount, context)) ?? 0) > 1 ? multiWriterMode : singleWriterMode;
-
-/** Returns how the names of a project's host volumes begin: those that its job creates, and those of Serai 0.3.0. */
-export const hostVolumePrefixes = (
-  namespace: string,
-  job: string,
-): readonly [created: string, older: string] => [`${namespace}/${job}--`, `${namespace}--${job}--`];
 
 /** Returns a readable part of a volume's name for a path. Its hash keeps similar paths apart. */
 function labelOfPath(owner: string, path: string): string {

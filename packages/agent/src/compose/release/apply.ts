@@ -1,58 +1,33 @@
 // SPDX-License-Identifier: MPL-2.0
-// The last step of `compose up`: stores the variable, registers the job, and restores what ran before if that fails.
+// The last step of `compose up`: submits the release to the servers, and hands over from Docker Compose if it migrates.
 
 import {
-  type AllocListStub,
   type AllocMetric,
   ApiError,
   hasApiReason,
-  type Job,
-  make,
+  isOperationOpen,
+  type Operation,
   routes,
-  Variable,
+  unlessStatus,
 } from '@serai/api';
 import { AppError, counted } from '#base';
-import { findTaskGroup, noIngressNodeWarning, runsOnce } from '#model';
+import { noIngressNodeWarning, tasksOf } from '#model';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
-import { tasksOf } from './converted-job.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
 import type { Inspection } from './inspect.ts';
-import { withVariableRecord } from './lost-variables.ts';
 import type { ReleasePlan } from './plan.ts';
 import { checkSameDaemon } from './same-daemon.ts';
-import { type ComposeSession, findComposeJob } from './session.ts';
-import { awaitComposeStart } from './start.ts';
-import { awaitStopped, checkNoTaskRuns, stopComposeJob } from './stop.ts';
+import type { ComposeSession } from './session.ts';
+import { checkNoTaskRuns, stopComposeJob } from './stop.ts';
 
-/** A session that can show a deployment. */
-export interface ApplySession extends ComposeSession {
-  /** Shows an evaluation and its deployment until they end. */
-  readonly follow: (
-    evalId: string,
-    warnings: string,
-    signal: AbortSignal,
-  ) => Promise<'released' | 'failed' | 'blocked' | 'interrupted'>;
-}
-
-/**
- * How a release ended. An `unplaced` one has changed nothing, a `blocked` one goes on when a node has capacity, and an
- * `interrupted` one goes on unwatched.
- */
+/** The operation of a release, which has ended only for a migration, or the groups for whose sake nothing was submitted. */
 export type ReleaseOutcome =
-  | { readonly kind: 'released' | 'blocked' | 'interrupted' }
-  | { readonly kind: 'registered'; readonly evalId: string }
-  | {
-      readonly kind: 'failed';
-      readonly allocs: readonly AllocListStub[];
-      readonly isRolledBack: boolean;
-      /** The services that were down for a time, because the release had replaced them before it failed. */
-      readonly restarted?: readonly string[];
-    }
-  | { readonly kind: 'unplaced'; readonly groups: Readonly<Record<string, AllocMetric>> };
+  | { readonly operation: Operation }
+  | { readonly unplaced: Readonly<Record<string, AllocMetric>> };
 
 /** Applies the plan of a release. */
 export async function applyRelease(
-  session: ApplySession,
+  session: ComposeSession,
   seen: Inspection,
   plan: ReleasePlan,
 ): Promise<ReleaseOutcome> {
@@ -63,45 +38,11 @@ export async function applyRelease(
     await stopComposeJob(session, id);
     await session.client.value(routes.jobs.deregister, { params: { id }, query: { purge: true } });
   }
-  const { unplaced: groups, stopping } = await dryRun(session, seen, plan);
-  if (Object.keys(groups).length > 0) return { kind: 'unplaced', groups };
-  await storeVariable(session, seen, plan);
-  const running = previous && !previous.Stop && previous.Type !== 'batch' ? previous : undefined;
-  if (previous?.Stop && previous.Type !== 'batch') await awaitStopped(session, id);
-  if (running && plan.stopsFirst) {
-    session.step(
-      'Services move to other groups, so the project stops first. If this command ends early, run it again.',
-    );
-    await stopComposeJob(session, id);
-  } else if (stopping.length > 0)
-    session.step(`Restarting, with the old instance stopped first: ${stopping.join(', ')}`);
-  if (seen.isMigration && local) return await migrate(session, { seen, plan, local });
+  const unplaced = await dryRun(session, seen, plan);
+  if (Object.keys(unplaced).length > 0) return { unplaced };
+  if (seen.isMigration && local) return { operation: await migrate(session, { seen, plan, local }) };
   if (local && plan.stack.usesLocalData) await keepStopped(session, local);
-  const outcome = await register(session, seen, plan, stopping);
-  if (running && plan.stopsFirst && outcome.kind === 'failed') {
-    session.step(`Going back to version ${running.Version}`);
-    await stopComposeJob(session, id);
-    const back = await session.follow(await revertTo(session, running), '', session.signal);
-    return { ...outcome, isRolledBack: back === 'released' };
-  }
-  return outcome;
-}
-
-/** Registers a stored version of a job again, and returns the ID of its evaluation. */
-export async function revertTo(
-  { client }: ComposeSession,
-  { ID, Version }: Job,
-  Counts?: Readonly<Record<string, number>>,
-): Promise<string> {
-  const body = {
-    JobID: ID,
-    JobVersion: Version,
-    EnforcePriorVersion: null,
-    ConsulToken: '',
-    VaultToken: '',
-    ...(Counts && { Counts }),
-  };
-  return (await client.value(routes.jobs.revert, { params: { id: ID }, body })).EvalID;
+  return { operation: await submit(session, seen, plan) };
 }
 
 /**
@@ -132,81 +73,46 @@ function explainDenial({ warn }: ComposeSession, { job, requirements }: ReleaseP
     warn('With -volumes=host, named volumes need no node setting, but start empty.');
 }
 
-/** Returns the groups that can't be placed, and those whose running instance stops before its replacement starts. */
+/** Returns the groups that can't be placed. */
 async function dryRun(
   session: ComposeSession,
   { request }: Inspection,
   plan: ReleasePlan,
-): Promise<{ unplaced: Readonly<Record<string, AllocMetric>>; stopping: readonly string[] }> {
+): Promise<Readonly<Record<string, AllocMetric>>> {
   const input = { params: { id: plan.job.ID }, body: { Job: plan.spec, Diff: false } };
-  const planning = session.client.value(routes.jobs.plan, input);
-  const { Annotations, FailedTGAllocs, Warnings } = await planning.catch((error: unknown) => {
+  // A conflict is a running migration. The release waits for it, and the servers plan again then.
+  const planning = unlessStatus([409], session.client.value(routes.jobs.plan, input));
+  const planned = await planning.catch((error: unknown) => {
     explainDenial(session, plan, error);
     throw error;
   });
-  if (request.migrate && Warnings.includes(noIngressNodeWarning))
+  if (request.migrate && planned?.Warnings.includes(noIngressNodeWarning))
     throw new AppError(
       'conflict',
       `the containers keep running, because their sites would be unreachable: ${noIngressNodeWarning}. To keep Traefik instead, pass -ingress=false`,
     );
-  const stopping = Object.entries(Annotations?.DesiredTGUpdates ?? {})
-    .filter(([, { DestructiveUpdate, Surge }]) => DestructiveUpdate > (Surge ?? 0))
-    .map(([name]) => name)
-    .filter((name) => !runsOnce(findTaskGroup(plan.job, name)));
-  return { unplaced: FailedTGAllocs ?? {}, stopping };
+  if (planned?.Warnings) session.warn(`Job Warnings:\n${planned.Warnings}\n`);
+  return planned?.FailedTGAllocs ?? {};
 }
 
-async function storeVariable(
-  { client, step }: ComposeSession,
-  { variable }: Inspection,
-  { job, items }: ReleasePlan,
-): Promise<void> {
-  const before = new Map(Object.entries(variable?.Items ?? {}));
-  if (
-    items.size === 0 ||
-    (items.size === before.size && [...items].every(([key, value]) => before.get(key) === value))
-  )
-    return;
-  const path = `nomad/jobs/${job.ID}`;
-  const body = make(Variable, { Path: path, Items: Object.fromEntries(items) });
-  await client.value(routes.variables.put, {
-    params: { path },
-    query: { cas: variable?.ModifyIndex ?? 0 },
-    body,
-  });
-  step(`Stored the environment and secrets in variable ${path}`);
-}
-
-async function register(
-  session: ApplySession,
-  seen: Inspection,
-  { job, spec, hcl, stack, pulled }: ReleasePlan,
-  stopping: readonly string[] = [],
-): Promise<ReleaseOutcome> {
-  // A secret or an image may have been fixed since a failure, although the job is unchanged.
-  const body = {
-    Job: spec,
-    Submission: { Source: withVariableRecord(hcl, stack), Format: 'hcl2' },
-    RetryFailed: true,
+function submit(
+  { client }: ComposeSession,
+  { request, record }: Inspection,
+  { spec, hcl, stack, items, pulled }: ReleasePlan,
+): Promise<Operation> {
+  const Options = {
+    Source: hcl,
+    Commit: request.commit,
+    Profiles: stack.profiles,
+    Variables: stack.variableNames.filled,
+    UnsetVariables: stack.variableNames.unset,
+    FixedCounts: stack.fixedCounts,
     PullGroups: pulled,
+    Basis: record?.Basis ?? null,
   };
-  const { EvalID, Warnings, JobModifyIndex } = await session.client.value(routes.jobs.register, { body });
-  if (Warnings !== '') session.warn(`Job Warnings:\n${Warnings}\n`);
-  if (seen.request.detach) return { kind: 'registered', evalId: EvalID };
-  const kind = await session.follow(EvalID, Warnings, session.signal);
-  if (kind === 'failed') {
-    const latest = await session.client.value(routes.jobs.deployment, { params: { id: job.ID } });
-    const isRolledBack = latest?.Status === 'successful' && latest.JobSpecModifyIndex > JobModifyIndex;
-    if (stopping.length === 0) return { kind, allocs: [], isRolledBack };
-    const all = await session.client.value(routes.jobs.allocations, { params: { id: job.ID } });
-    const restarted = stopping.filter((name) =>
-      all?.some(({ TaskGroup, CreateIndex }) => TaskGroup === name && CreateIndex > JobModifyIndex),
-    );
-    return { kind, allocs: [], isRolledBack, restarted };
-  }
-  if (kind !== 'released') return { kind };
-  const allocs = await awaitComposeStart(session, job.ID);
-  return allocs.length > 0 ? { kind: 'failed', allocs, isRolledBack: false } : { kind };
+  return client.value(routes.project.release, {
+    body: { Job: spec, Items: Object.fromEntries(items), Options },
+  });
 }
 
 /** Keeps Docker from starting Compose's stopped containers beside the job, or warns if it can't. */
@@ -225,43 +131,62 @@ async function keepStopped({ note, warn }: ComposeSession, local: LocalComposePr
 
 /** Replaces the containers of Docker Compose with the job, and restores them if it does not become healthy. */
 async function migrate(
-  session: ApplySession,
+  session: ComposeSession,
   {
     seen,
     plan,
     local,
   }: { readonly seen: Inspection; readonly plan: ReleasePlan; readonly local: LocalComposeProject },
-): Promise<ReleaseOutcome> {
+): Promise<Operation> {
   const running = local.containers.filter(({ isRunning }) => isRunning);
   session.step(
     `Stopping ${counted(running.length, 'container')} of Docker Compose. To go back: serai compose down -rollback`,
   );
   let isMigrated = false;
+  let operation: Operation | undefined;
   try {
     await local.change('stop', running);
     await keepStopped(session, local);
     session.signal.throwIfAborted();
-    const outcome = await register(session, seen, plan);
-    // The job is stopped below, so it does not go on.
-    if (outcome.kind === 'interrupted') return { kind: 'failed', allocs: [], isRolledBack: false };
-    if (outcome.kind !== 'released') return outcome;
+    operation = await submit(session, seen, plan);
+    operation = await session.follow(operation, session.signal).catch((error: unknown) => {
+      // It is canceled below, so it does not go on.
+      throw session.signal.aborted ? new AppError('unavailable', 'the migration was interrupted') : error;
+    });
+    if (operation.Status !== 'succeeded') return operation;
     await checkSameDaemon(session, plan.job, local);
     isMigrated = true;
     session.step('Migrated. Remove the stopped containers with "docker compose down", without -v.');
-    return outcome;
+    return operation;
   } finally {
     // The user's interrupt must not cancel the wait for the tasks.
     if (!isMigrated)
-      await undoMigration({ ...session, signal: new AbortController().signal }, plan.job.ID, local);
+      await undoMigration(
+        { ...session, signal: new AbortController().signal },
+        { id: plan.job.ID, local, operation },
+      );
   }
 }
 
-async function undoMigration(session: ComposeSession, id: string, local: LocalComposeProject): Promise<void> {
+async function undoMigration(
+  session: ComposeSession,
+  {
+    id,
+    local,
+    operation,
+  }: { readonly id: string; readonly local: LocalComposeProject; readonly operation: Operation | undefined },
+): Promise<void> {
   try {
-    if (await findComposeJob(session, id)) {
-      await stopComposeJob(session, id);
-      await checkNoTaskRuns(session, local, id);
-    }
+    if (operation && isOperationOpen(operation))
+      await unlessStatus(
+        [409],
+        session.client.value(routes.operation.cancel, {
+          params: { id: operation.ID },
+          signal: session.signal,
+        }),
+      );
+    await stopComposeJob(session, id);
+    await checkNoTaskRuns(session, local, id);
   } catch (error) {
     session.warn(
       'The containers of Docker Compose stay stopped, since the job may be running. Check "serai compose ps", or go back with "serai compose down -rollback".',

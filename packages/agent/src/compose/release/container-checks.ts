@@ -4,10 +4,9 @@
 import { existsSync, realpathSync } from 'node:fs';
 import type { Job } from '@serai/api';
 import { AppError } from '#base';
-import { noMemoryLimit } from '#model';
+import { noMemoryLimit, tasksOf } from '#model';
 import type { ConvertedStack } from '../convert/stack.ts';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
-import { tasksOf } from './converted-job.ts';
 import {
   changedProcessSettings,
   changedVariables,

@@ -1,10 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // Validates the job converted from a Compose project, and lists the node settings that it needs.
 
-import type { Input, Job, JobSpec, Task } from '@serai/api';
-import { AppError, systemRandom } from '#base';
+import type { Input, Job, JobSpec, TaskGroup } from '@serai/api';
+import { AppError, systemRandom, UsageError } from '#base';
 import { formatHcl, localFiles, parseJob } from '#jobspec';
-import { canonicalizeJob, privilegeRequests, rootCapabilities, safeLogDrivers, validateJob } from '#model';
+import {
+  canonicalizeJob,
+  privilegeRequests,
+  rootCapabilities,
+  safeLogDrivers,
+  tasksOf,
+  validateJob,
+} from '#model';
 import type { ConvertedStack } from '../convert/stack.ts';
 
 /** The valid job of a Compose project. */
@@ -39,10 +46,6 @@ export function composeJobOf(stack: ConvertedStack, directory: string): ComposeJ
   };
 }
 
-/** Returns the tasks of all of a job's groups. */
-export const tasksOf = (job: Job | undefined): readonly Task[] =>
-  (job?.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
-
 /** The attributes of a node that allows nothing optional. */
 const strictNode = {
   'driver.docker.allow_memory_hard_limit': 'false',
@@ -67,4 +70,15 @@ function nodeRequirements(job: Job, hostNetworks: ReadonlyMap<string, string>): 
         `host_network "${name}" { cidr = "${cidr}" } in the client block, for ports on that address only`,
     ),
   ];
+}
+
+/** Returns the group that runs a service. @throws UsageError if the project has no such service */
+export function groupOfService(job: Job, service: string): TaskGroup {
+  const group = job.TaskGroups?.find(({ Tasks }) => Tasks?.some(({ Name }) => Name === service));
+  if (group) return group;
+  throw new UsageError(
+    `there is no service "${service}": the project has ${tasksOf(job)
+      .map(({ Name }) => Name)
+      .join(', ')}`,
+  );
 }

@@ -4,9 +4,9 @@
 import { hostname } from 'node:os';
 import type { Job } from '@serai/api';
 import { AppError } from '#base';
+import { tasksOf } from '#model';
 import type { ConvertedStack } from '../convert/stack.ts';
 import { canonicalSource, checkMigration } from './container-checks.ts';
-import { tasksOf } from './converted-job.ts';
 import {
   dataHosts,
   dockerVolumesOf,

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { dataChangingGroup } from '#model';
 import {
-  dataChangingGroup,
   dataHosts,
   forgottenVolumeNotes,
   movedFromData,

@@ -1,40 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds the data that the tasks of a Compose project's job write to, and how an update moves it. Pure.
 
-import { posix } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
-import type { Constraint, Task } from '@serai/api';
-import { isSystemPath, singleWriterMode } from '#model';
-import { pinnedHostKey } from '../convert/host-constraint.ts';
+import type { Task } from '@serai/api';
+import {
+  dataWriters,
+  mountSources,
+  mountsOf,
+  type PlacedGroup,
+  pinnedHostOf,
+  type WritingGroup,
+  writableSources,
+} from '#model';
 import type { AnonymousVolume } from '../convert/service-context.ts';
-
-/** Returns the Docker volumes and host paths that a task converted from a Compose service mounts. */
-export const mountSources = (task: Pick<Task, 'Config'>): string[] =>
-  mountsOf(task).map(({ source }) => source);
-
-/** Returns the same volumes and paths, each with its path in the container. */
-export const mountsOf = (task: Pick<Task, 'Config'>): { source: string; target: string }[] =>
-  configuredMounts(task).filter(({ source }) => source !== '');
-
-/** Returns all paths in a task's container at which something is mounted. */
-export const mountTargets = (task: Pick<Task, 'Config' | 'VolumeMounts'>): string[] =>
-  [
-    ...configuredMounts(task).map(({ target }) => target),
-    ...(task.VolumeMounts ?? []).map(({ Destination }) => Destination),
-  ].map((path) => posix.resolve('/', path));
-
-/** The source of a tmpfs or a new anonymous volume is empty. */
-function configuredMounts({ Config }: Pick<Task, 'Config'>): { source: string; target: string }[] {
-  const mounts = (Config?.['mount'] ?? []) as readonly {
-    readonly source?: string;
-    readonly target?: string;
-  }[];
-  const binds = ((Config?.['volumes'] ?? []) as readonly string[]).map((bind) => bind.split(':'));
-  return [
-    ...mounts.map(({ source = '', target = '' }) => ({ source, target })),
-    ...binds.map(([source = '', target = '']) => ({ source, target })),
-  ];
-}
 
 /**
  * Finds a Docker volume that the tasks would create empty, although one exists whose name differs only in case or
@@ -80,18 +57,6 @@ export function movedFromData(
   return undefined;
 }
 
-interface PlacedGroup {
-  readonly Meta?: Readonly<Record<string, string>> | null;
-  readonly Constraints?: readonly Pick<Constraint, 'LTarget' | 'Operand' | 'RTarget'>[] | null;
-  readonly Tasks?: readonly Pick<Task, 'Name' | 'Config'>[] | null;
-}
-
-/** Returns the host name of the node that a group is constrained to, as it was when that node was chosen. */
-export const pinnedHostOf = ({ Meta, Constraints }: PlacedGroup): string | undefined =>
-  Meta?.[pinnedHostKey] ??
-  Constraints?.find(({ LTarget, Operand }) => LTarget === '${attr.unique.hostname}' && Operand === '=')
-    ?.RTarget;
-
 /** Lists the Docker volumes and host paths that the tasks of groups write to, if the group is constrained to one host. */
 export function dataHosts(groups: readonly PlacedGroup[]): DataMount[] {
   return groups.flatMap((group) => {
@@ -102,17 +67,6 @@ export function dataHosts(groups: readonly PlacedGroup[]): DataMount[] {
       writableSources(task).map((source) => ({ service: task.Name, source, host })),
     );
   });
-}
-
-/** Returns the Docker volumes and host paths with data that a task can write to. */
-function writableSources({ Config }: Pick<Task, 'Config'>): string[] {
-  const mounts = (Config?.['mount'] ?? []) as readonly { readonly readonly?: boolean }[];
-  const binds = (Config?.['volumes'] ?? []) as readonly string[];
-  const writable = {
-    mount: mounts.filter((each) => !each.readonly),
-    volumes: binds.filter((bind) => bind.startsWith('/') && !/[:,]ro(,|$)/.test(bind)),
-  };
-  return mountSources({ Config: writable }).filter((source) => !isSystemPath(source));
 }
 
 /** Returns the Docker volumes that tasks mount by name. */
@@ -167,53 +121,6 @@ export function replacedAnonymousVolume(
 export function replicasOnAnonymousVolume(
   groups: readonly (WritingGroup & { readonly Count: number })[],
 ): string | undefined {
-  return writersOf(groups.filter(({ Count }) => Count > 1)).find(({ source }) => isAnonymousVolume(source))
+  return dataWriters(groups.filter(({ Count }) => Count > 1)).find(({ source }) => isAnonymousVolume(source))
     ?.service;
-}
-
-/** The fields of a group that say what its tasks write to. */
-interface WritingGroup {
-  readonly Name: string;
-  readonly Volumes?: Readonly<
-    Record<string, { readonly Source: string; readonly AccessMode?: string }>
-  > | null;
-  readonly Tasks?:
-    | readonly (Pick<Task, 'Name' | 'Config'> & {
-        readonly VolumeMounts?: readonly { readonly Volume: string; readonly ReadOnly: boolean }[] | null;
-      })[]
-    | null;
-}
-
-function writersOf(groups: readonly WritingGroup[]): { group: string; service: string; source: string }[] {
-  return groups.flatMap(({ Name: group, Volumes, Tasks }) =>
-    (Tasks ?? []).flatMap((task) => {
-      const hostVolumes = (task.VolumeMounts ?? []).flatMap(({ Volume, ReadOnly }) =>
-        // The client itself waits for a single writer. The servers put the namespace before a created volume's name.
-        ReadOnly || Volumes?.[Volume]?.AccessMode === singleWriterMode
-          ? []
-          : (Volumes?.[Volume]?.Source.replace(/^.*\//, '') ?? []),
-      );
-      return [...writableSources(task), ...hostVolumes].map((source) => ({
-        group,
-        service: task.Name,
-        source,
-      }));
-    }),
-  );
-}
-
-/**
- * Returns a volume or path that an update hands over from a task of one group to a task of another. An allocation waits
- * only for its predecessor in the same group, so both tasks would write to it while the old one shuts down.
- */
-export function dataChangingGroup(
-  previous: readonly WritingGroup[],
-  next: readonly WritingGroup[],
-): string | undefined {
-  const [before, after] = [writersOf(previous), writersOf(next)];
-  const added = after.filter((writer) => !before.some((other) => isDeepStrictEqual(writer, other)));
-  const removed = before.filter((writer) => !after.some((other) => isDeepStrictEqual(writer, other)));
-  return added.find(({ group, source }) =>
-    removed.some((old) => old.source === source && old.group !== group),
-  )?.source;
 }

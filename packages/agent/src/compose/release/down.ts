@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
 // `compose down`: stops a project's job, and deletes it or hands the project back to Docker Compose.
 
-import { type HostVolumeStub, type Job, routes, unlessStatus } from '@serai/api';
+import { type Job, routes } from '@serai/api';
 import { AppError } from '#base';
-import { isOneOffJob } from '#model';
+import { anonymousHostVolumes, projectVariablePath, tasksOf, withoutReplicaIndex } from '#model';
 import { type ComposeProject, convertCompose } from '../convert/convert.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
 import { LocalComposeProject } from '../docker/local-docker.ts';
 import { canonicalSource } from './container-checks.ts';
-import { composeJobOf, tasksOf } from './converted-job.ts';
+import { composeJobOf } from './converted-job.ts';
 import { otherJobContainers } from './other-jobs.ts';
 import { containersToRestart, rivalOfContainers } from './restart-containers.ts';
-import { type ComposeSession, checkComposeOwner, findComposeJob } from './session.ts';
+import { type ComposeSession, checkComposeOwner, checkServersRelease, findComposeJob } from './session.ts';
 import { checkNoTaskRuns, stopComposeJob } from './stop.ts';
-import { anonymousHostVolumes, composeHostVolumes, withoutReplicaIndex } from './volumes.ts';
+import { composeHostVolumes } from './volumes.ts';
 
 interface DownRequest {
   readonly project: string;
@@ -39,14 +39,20 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
   const job = await findComposeJob(session, id);
   if (!request.isNamed) checkComposeOwner(job, project);
   if (local) await checkRollback(session, { id, job, local });
-  const volumes = request.purge ? await volumesToPurge(session, request, job) : undefined;
-  if (job) await stopComposeJob(session, id);
+  await checkServersRelease(session);
+  const purge = request.purge ? { keptVolumes: await volumesToKeep(session, request, job) } : undefined;
+  // The containers to start are chosen by the job's allocations, so a purge then comes last.
+  if (job || purge) await stopComposeJob(session, id, local ? undefined : purge);
   if (job && local) await checkNoTaskRuns(session, local, id);
   session.step(
     job ? `Job "${id}" is stopped` : `There is no job "${id}" in namespace "${session.namespace}"`,
   );
   if (local) await startContainers(session, request, { job, local });
-  if (volumes) await purge(session, { id, hasJob: job !== undefined, ...volumes });
+  if (!purge) return;
+  if (local) await stopComposeJob(session, id, purge);
+  const path = projectVariablePath(id);
+  if (job) session.step(`Deleted job "${id}" and variable ${path}`);
+  else session.note(`if the project had secrets, delete them with "serai var purge ${path}"`);
 }
 
 async function stackOf(
@@ -86,63 +92,25 @@ async function startContainers(
     );
 }
 
-/** The host volumes of a Compose project, by whether the selected services use them. */
-interface PurgedVolumes {
-  readonly used: readonly HostVolumeStub[];
-  readonly others: readonly HostVolumeStub[];
-}
-
-/** Selects the host volumes that `docker compose down -v` would delete. Those for the project's directories stay. */
-async function volumesToPurge(
+/** Returns the IDs of the host volumes that `docker compose down -v` would keep, such as those for directories. */
+async function volumesToKeep(
   session: ComposeSession,
   request: DownRequest,
   job: Job | undefined,
-): Promise<PurgedVolumes> {
+): Promise<string[]> {
   const all = await composeHostVolumes(session, { id: request.id, job });
   if (!all) session.warn('This token may not list host volumes, so none is deleted.');
-  if (!all?.length) return { used: [], others: [] };
+  if (!all?.length) return [];
   const stack = await stackOf(session, request);
   const own = stack && [...stack.hostVolumes, ...anonymousHostVolumes(job)];
   // Serai 0.3.0 had "--" after the namespace.
   const names = own && new Set([...own, ...own.map((name) => name.replace('/', '--'))]);
-  const used = all.filter(({ Name }) => names?.has(withoutReplicaIndex(Name)) ?? true);
-  return { used, others: all.filter((volume) => !used.includes(volume)) };
-}
-
-async function purge(
-  { client, namespace, step, note }: ComposeSession,
-  { id, hasJob, used, others }: PurgedVolumes & { readonly id: string; readonly hasJob: boolean },
-): Promise<void> {
-  for (const { ID, Name } of others)
-    note(
-      `kept host volume ${Name}, which the selected services don't use. To delete it: serai volume delete -type host -namespace ${namespace} ${ID}`,
+  const kept = all.filter(({ Name }) => names?.has(withoutReplicaIndex(Name)) === false);
+  for (const { ID, Name } of kept)
+    session.note(
+      `kept host volume ${Name}, which the selected services don't use. To delete it: serai volume delete -type host -namespace ${session.namespace} ${ID}`,
     );
-  for (const { ID, Name } of used) {
-    await client.value(routes.volumes.deleteHost, { params: { id: ID } });
-    step(`Deleted host volume ${Name}`);
-  }
-  const path = `nomad/jobs/${id}`;
-  // Without the job, nothing shows that the variable belongs to a Compose project.
-  if (!hasJob) {
-    note(`if the project had secrets, delete them with "serai var purge ${path}"`);
-    return;
-  }
-  await unlessStatus([404], client.value(routes.variables.delete, { params: { path } }));
-  await purgeEndedRuns(client, id);
-  await client.value(routes.jobs.deregister, { params: { id }, query: { purge: true } });
-  step(`Deleted job "${id}" and variable ${path}`);
-}
-
-/** Deletes the jobs that `compose run` has left, if the token may list them. */
-export async function purgeEndedRuns(client: ComposeSession['client'], id: string): Promise<void> {
-  const children = await unlessStatus(
-    [403],
-    client.value(routes.jobs.list, { options: { prefix: `${id}/` } }),
-  );
-  for (const job of children ?? []) {
-    if (job.ParentID !== id || !isOneOffJob(job) || job.Status !== 'dead') continue;
-    await client.value(routes.jobs.deregister, { params: { id: job.ID }, query: { purge: true } });
-  }
+  return kept.map(({ ID }) => ID);
 }
 
 /** Throws if Compose's containers would start beside a job that is not stopped here, such as one in another namespace. */

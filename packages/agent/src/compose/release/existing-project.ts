@@ -4,8 +4,8 @@
 import { hostname } from 'node:os';
 import type { HostVolumeStub, Job } from '@serai/api';
 import { AppError, UsageError } from '#base';
+import { tasksOf } from '#model';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
-import { tasksOf } from './converted-job.ts';
 import { dataHosts } from './data-mounts.ts';
 
 /** What a user asks of `compose up`. Settings that are undefined stay as the project has them. */
@@ -21,7 +21,8 @@ export interface UpRequest {
   readonly build: boolean | undefined;
   readonly migrate: boolean;
   readonly pull: boolean;
-  readonly detach: boolean;
+  /** The Git commit of the project's directory, or ''. */
+  readonly commit: string;
   readonly sharesData: boolean;
   readonly allowEgress: boolean;
   /** Whether the user has chosen the project's name. */
@@ -36,10 +37,6 @@ export interface ExistingProject {
   /** Undefined unless this machine is the project's node, and this user can reach its Docker daemon. */
   readonly local: LocalComposeProject | undefined;
 }
-
-/** Whether a job is from Serai 0.3.0, which packed services into shared groups. */
-export const hasSharedGroups = (job: Job | undefined): boolean =>
-  job !== undefined && job.Meta?.['compose_layout'] === undefined;
 
 /** Whether the job has already taken over from Docker Compose, so that another `-migrate` is only an update. */
 export const isMigrated = ({ job, local }: ExistingProject): boolean =>
@@ -103,7 +100,7 @@ export async function volumeMode(
   // Nothing here shows whether another machine has Docker volumes of the project.
   if (!local)
     return namespace === 'default' && request.hostname !== '' && allowsPaths !== false ? 'docker' : 'host';
-  // Volumes that a job created have no Compose label, and a stopped job is garbage-collected with its recorded mode.
+  // Volumes that a job created have no Compose label, and a purged job takes its recorded mode with it.
   const inUse = (await local.jobContainers()).flatMap(({ writableMounts }) =>
     writableMounts.map(({ source }) => source),
   );

@@ -2,16 +2,16 @@
 // The first step of `compose up`: reads what the cluster and this machine have of a project. It changes nothing.
 
 import { hostname } from 'node:os';
-import { type AllocListStub, type Job, routes, unlessStatus, type Variable } from '@serai/api';
+import { type AllocListStub, type Project, routes, unlessStatus, type Variable } from '@serai/api';
 import { UsageError } from '#base';
-import { noMemoryLimit, noOversubscriptionWarning, pinnedReference } from '#model';
+import { noMemoryLimit, noOversubscriptionWarning, pinnedReference, tasksOf } from '#model';
 import { type ComposeProject, composeNames, convertCompose } from '../convert/convert.ts';
 import { LocalComposeProject } from '../docker/local-docker.ts';
-import { composeJobOf, tasksOf } from './converted-job.ts';
+import { composeJobOf } from './converted-job.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
 import { type ExistingProject, isMigrated, type UpRequest, volumeMode } from './existing-project.ts';
 import { findTargetNode, type TargetNode } from './nodes.ts';
-import { type ComposeSession, checkComposeOwner, findComposeJob } from './session.ts';
+import { type ComposeSession, checkComposeOwner, checkServersRelease, findComposeJob } from './session.ts';
 import { withSwarmVariables } from './swarm-files.ts';
 import { composeHostVolumes } from './volumes.ts';
 
@@ -21,10 +21,9 @@ export interface Inspection extends ExistingProject {
   readonly request: UpRequest;
   readonly project: string;
   readonly namespace: string;
-  /** The stored versions of the job. */
-  readonly versions: readonly Job[];
+  readonly record: Pick<Project, 'Variables' | 'Basis'> | undefined;
   readonly allocs: readonly Pick<AllocListStub, 'TaskGroup' | 'NodeID' | 'CreateIndex'>[];
-  readonly variable: Pick<Variable, 'Items' | 'ModifyIndex'> | undefined;
+  readonly variable: Pick<Variable, 'Items'> | undefined;
   /** Whether the token may not read that variable. */
   readonly isVariableDenied: boolean;
   readonly node: TargetNode;
@@ -46,6 +45,9 @@ export async function inspectProject(
   if (request.migrate && ![hostname(), ''].includes(request.hostname))
     throw new UsageError('-migrate takes over containers of this machine, so -hostname cannot name another');
   const { project, job: id } = composeNames(given);
+  await checkServersRelease(session);
+  // Read before the job, so that the servers notice any change in between.
+  const record = await unlessStatus([404], client.value(routes.project.get, { params: { id } }));
   const job = await findComposeJob(session, id);
   checkComposeOwner(job, project);
   const node = await findTargetNode(session, request.migrate ? hostname() : request.hostname);
@@ -55,7 +57,8 @@ export async function inspectProject(
     local:
       node.isThisMachine || request.migrate ? await LocalComposeProject.find(project, session) : undefined,
   };
-  const source = withSwarmVariables(given, session, { request, existing });
+  const earlierProfiles = record?.Profiles ?? { services: tasksOf(job).map(({ Name }) => Name) };
+  const source = withSwarmVariables({ ...given, earlierProfiles }, session, { request, existing });
   const dockerVolumesIn = (volumes: 'docker' | 'host'): string[] => {
     const stack = convertCompose({ ...source, profiles: request.profiles, namespace, volumes });
     return dockerVolumesOf(tasksOf(composeJobOf(stack, session.cwd).job)).map(({ name }) => name);
@@ -76,7 +79,7 @@ export async function inspectProject(
     project,
     namespace,
     node,
-    versions: (job && (await client.value(routes.jobs.versions, ofJob)).Versions) ?? [],
+    record,
     allocs: (job && (await client.value(routes.jobs.allocations, ofJob))) ?? [],
     variable: stored?.variable,
     isVariableDenied: stored === undefined,

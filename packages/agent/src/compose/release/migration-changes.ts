@@ -4,11 +4,10 @@
 import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Task, TaskGroup } from '@serai/api';
-import { isSystemPath } from '#model';
+import { isSystemPath, mountSources, mountsOf } from '#model';
 import type { ProcessSettings } from '../convert/service-context.ts';
 import type { ComposeContainer, NetworkNeighbors } from '../docker/docker-containers.ts';
 import type { ContainerSettings } from '../docker/local-docker.ts';
-import { mountSources, mountsOf } from './data-mounts.ts';
 
 /**
  * Describes the running services and the data of a Compose project's containers that its job would not take over.

@@ -2,9 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Job } from '@serai/api';
-import { findTaskGroup, tasksUpdated } from '#model';
-import { rollbackTarget, scalingProblem } from './changes.ts';
+import { findTaskGroup, mustStopBetween, scalingProblem, withCreatedVolumes } from '#model';
 import { planRelease, type ReleasePlan } from './plan.ts';
 
 const local: Readonly<Record<string, object>> = { './public': { mode: 0o755, directory: 'filled' } };
@@ -20,7 +18,6 @@ function plan(services: object, seen: object = {}): ReleasePlan {
     source: { text, files, variables: { PW: 'hunter2' } },
     request: { profiles: [], hostname: '' },
     namespace: 'a',
-    versions: [],
     allocs: [],
     hostVolumes: [],
     node: {},
@@ -33,7 +30,6 @@ function plan(services: object, seen: object = {}): ReleasePlan {
 
 const after = ({ job, items }: ReleasePlan): object => ({
   job,
-  versions: [job],
   variable: { Items: Object.fromEntries(items) },
 });
 const db = { image: 'db', restart: 'always', volumes: ['data:/data'] };
@@ -71,18 +67,65 @@ test('each service is a group with its own order, updates and limits', () => {
   assert.equal(scalingProblem(job, 'web', 3), undefined);
 });
 
-test('a changed value gets a new item, and replaces only its service', () => {
-  const first = plan(shop('first'));
-  const second = plan(shop('second'), after(first));
-  assert.deepEqual([second.items.get('web__MODE'), second.items.get('web__MODE__v2')], ['first', 'second']);
-  assert.deepEqual(
-    ['db', 'web'].map((name) => tasksUpdated(first.job, second.job, name)),
-    [false, true],
-  );
+test('a changed value keeps its name, and a latest image is pulled again unless it has data', () => {
+  const second = plan(shop('second'), after(plan(shop('first'))));
+  assert.equal(second.items.get('web__MODE'), 'second');
   assert.deepEqual(second.pulled, ['web'], 'a database is not upgraded');
-  assert.equal(plan(shop('second'), after(second)).items.has('web__MODE'), false);
-  const versions = [first, second].map(({ job }, Version): Job => ({ ...job, Version, Stable: true }));
-  assert.equal(rollbackTarget(second.job, versions)?.Version, 0);
+});
+
+test('a release is refused if it would empty a variable of the project by accident', () => {
+  for (const environment of [
+    { A: '${PW}', B: '${OPTIONAL}', C: '${OPTIONAL:-x}', D: '${MODE:-live}' },
+    ['PW'],
+  ]) {
+    const text = JSON.stringify({ services: { db: { image: 'db:1', environment } } });
+    const withValues = (variables: object, record?: object): ReleasePlan =>
+      plan({}, { record, source: { text, variables, envPaths: ['/shop/.env'] } });
+    const record = { Variables: withValues({ PW: 'hunter2', MODE: 'test' }).stack.variableNames.filled };
+    assert.throws(
+      () => withValues({}, record),
+      /the variable PW is unset, .* in \/shop\/\.env or .* set PW=$/,
+    );
+    withValues({ PW: '' }, record);
+    withValues({});
+  }
+});
+
+test('profiles stay selected until others are, also in a project without a record of them', () => {
+  const services = {
+    web: { image: 'a:1' },
+    mail: { image: 'a:1', profiles: ['mail', 'all'] },
+    debug: { image: 'a:1', profiles: ['all'] },
+  };
+  const running = (earlierProfiles: object, ...profiles: string[]): string | undefined =>
+    plan(
+      {},
+      {
+        source: { text: JSON.stringify({ services }), earlierProfiles },
+        request: { profiles, hostname: '' },
+      },
+    )
+      .job.TaskGroups?.map(({ Name }) => Name)
+      .join();
+  assert.deepEqual(
+    [running(['mail']), running({ services: ['web', 'mail'] }), running(['mail'], '')],
+    ['web,mail', 'web,mail', 'web'],
+  );
+});
+
+test('a shared value counts once, and too large an environment names the Compose file', () => {
+  const sharing = (size: number): object =>
+    Object.fromEntries(
+      [...'abcdefghij'].map((name) => [name, { image: 'a:1', environment: { BIG: 'x'.repeat(size) } }]),
+    );
+  assert.equal(plan(sharing(7_000)).items.size, 10);
+  assert.throws(() => plan(sharing(30_000)), /compose\.yaml: .* The largest is a__BIG/);
+});
+
+test('an empty volume that the CLI of 0.3.0 has left does not replace the one in use', () => {
+  const job = withCreatedVolumes({ ...plan({ db }).job, Namespace: 'a' });
+  const hostVolumes = [{ Name: 'a/shop--data' }, { Name: 'a--shop--data' }];
+  assert.deepEqual(plan({ db }, { job, hostVolumes }).stack.hostVolumes, ['a/shop--data']);
 });
 
 test("the project's files travel, an empty directory becomes a volume, and a missing one is an error", () => {
@@ -109,7 +152,11 @@ test('a project of 0.3.0 keeps its data and its node, from any directory', () =>
   );
   const group = findTaskGroup(next.job, 'db');
   assert.deepEqual(
-    [next.stopsFirst, group?.Constraints?.[0]?.RTarget, group?.Tasks?.[0]?.Config?.['volumes']],
+    [
+      mustStopBetween(job as never, next.job),
+      group?.Constraints?.[0]?.RTarget,
+      group?.Tasks?.[0]?.Config?.['volumes'],
+    ],
     [true, 'n1', ['/old/rows:/data']],
   );
 });
@@ -140,7 +187,7 @@ test('the command for a missing secret keeps the other items and names the names
   const withVariable = (variable?: object): ReleasePlan => plan({}, { source: { text, files }, variable });
   assert.throws(() => withVariable(), /"serai var put -namespace a nomad\/jobs\/shop two=…"/);
   assert.throws(() => withVariable({ Items: { one: '1' } }), /"serai var patch -namespace a /);
-  assert.deepEqual([...withVariable({ Items: { one: '1', two: '2' } }).items.keys()], ['one', 'two']);
+  assert.deepEqual([...withVariable({ Items: { one: '1', two: '2' } }).items.keys()], []);
 });
 
 test('a secret file that is not text is uploaded instead of being corrupted', () => {

@@ -2,23 +2,23 @@
 // The second step of `compose up`: decides what a release registers, stores and pulls. Pure.
 
 import { posix } from 'node:path';
-import type { Job, Task, TaskGroup } from '@serai/api';
+import type { Task, TaskGroup } from '@serai/api';
 import { AppError } from '#base';
-import { findTaskGroup, isPushedImage } from '#model';
+import {
+  findTaskGroup,
+  hasSharedGroups,
+  isPushedImage,
+  mountsOf,
+  pinnedHostOf,
+  projectMounts,
+  tasksOf,
+} from '#model';
 import { type ComposeProject, convertCompose } from '../convert/convert.ts';
 import { type Finding, findingsOf, rankedFindings } from '../convert/findings.ts';
 import type { EarlierService, PushedContent } from '../convert/service-context.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
-import { type ComposeJob, composeJobOf, tasksOf } from './converted-job.ts';
-import {
-  dataChangingGroup,
-  dockerVolumesOf,
-  forgottenVolumeNotes,
-  isAnonymousVolume,
-  mountsOf,
-  pinnedHostOf,
-} from './data-mounts.ts';
-import { hasSharedGroups } from './existing-project.ts';
+import { type ComposeJob, composeJobOf } from './converted-job.ts';
+import { dockerVolumesOf, forgottenVolumeNotes, isAnonymousVolume } from './data-mounts.ts';
 import type { Inspection } from './inspect.ts';
 import {
   privilegesLostByMigration,
@@ -33,18 +33,11 @@ export interface ReleasePlan extends ComposeJob {
   readonly stack: ConvertedStack;
   /** The most important first. */
   readonly findings: readonly Finding[];
-  /** All items of the job's variable. */
+  /** The values that the files have for the job's variable. */
   readonly items: ReadonlyMap<string, string>;
   /** The groups whose tags are pulled and pinned again. */
   readonly pulled: readonly string[];
-  /** Whether the running job must stop before this one starts. */
-  readonly stopsFirst: boolean;
 }
-
-/** Whether an old and a new task could write to the same data, or could not reach each other, between two jobs. */
-export const mustStopBetween = (previous: Job, next: Job): boolean =>
-  (hasSharedGroups(previous) !== hasSharedGroups(next) && tasksOf(previous).length > 1) ||
-  dataChangingGroup(previous.TaskGroups ?? [], next.TaskGroups ?? []) !== undefined;
 
 /** Plans a release. Before anything is `pushed`, the plan says what to push. @throws AppError `invalid` */
 export function planRelease(
@@ -52,15 +45,11 @@ export function planRelease(
   pushed: PushedContent = { images: new Map(), files: new Map() },
 ): ReleasePlan {
   const { job: previous, request } = seen;
-  const options = { ...optionsOf(seen), pushed };
-  let stack = convertCompose(options);
-  let converted = composeJobOf(stack, '.');
-  const stopsFirst = previous !== undefined && !previous.Stop && mustStopBetween(previous, converted.job);
-  if (stopsFirst || seen.isMigration) {
-    // The servers would go back without that stop, so `compose up` does.
-    stack = convertCompose({ ...options, reverts: false });
-    converted = composeJobOf(stack, '.');
-  }
+  // A migration that fails goes back to Docker Compose, not to an earlier release.
+  const stack = convertCompose({ ...optionsOf(seen), pushed, reverts: !seen.isMigration });
+  const withoutVariable = seen.isVariableDenied ? checkWithoutVariable(stack, seen) : [];
+  const items = variableItems(stack, seen);
+  const converted = composeJobOf(stack, '.');
   if (stack.unpinned.length > 0)
     throw new AppError(
       'invalid',
@@ -83,7 +72,7 @@ export function planRelease(
   );
   const [tasks, migrated] = [tasksOf(job), seen.isMigration ? (seen.local?.containers ?? []) : []];
   const findings = [
-    ...(seen.isVariableDenied ? checkWithoutVariable(stack, seen) : []),
+    ...withoutVariable,
     ...findingsOf('risk', [
       ...forgottenVolumeNotes(tasksOf(previous), tasks),
       ...abandonedVolumeNotes(previous, tasks),
@@ -110,9 +99,8 @@ export function planRelease(
   return {
     ...converted,
     stack,
-    stopsFirst,
     findings: rankedFindings(findings),
-    items: variableItems(stack, seen),
+    items,
     pulled: [...new Set(pulled.map(({ group }) => group))],
   };
 }
@@ -135,6 +123,10 @@ function optionsOf(seen: Inspection): ComposeProject {
   const mountsPaths = isMigration
     ? node.allowsPaths !== false
     : node.isThisMachine && node.allowsPaths === true;
+  // The CLI of 0.3.0 creates empty volumes under its own names before the servers reject its job.
+  const strays = new Set(
+    projectMounts(job).flatMap(({ Source }) => (Source.includes('/') ? Source.replace('/', '--') : [])),
+  );
   return {
     ...source,
     profiles: request.profiles,
@@ -152,7 +144,7 @@ function optionsOf(seen: Inspection): ComposeProject {
     portHost: isChosen ? node.pin?.hostname : keptHost,
     hostPaths: !mountsPaths ? 'none' : isMigration ? 'all' : 'data',
     createsVolumes: seen.hostVolumes !== undefined,
-    existingVolumes: new Set(seen.hostVolumes?.map(({ Name }) => Name)),
+    existingVolumes: new Set(seen.hostVolumes?.map(({ Name }) => Name)).difference(strays),
     withoutVariable: seen.isVariableDenied,
     stored: new Map(Object.entries(seen.variable?.Items ?? {})),
     anonymousVolumes:
@@ -195,7 +187,7 @@ function earlierServices({
         )
         .map(({ source, target: path }) => [posix.resolve('/', path), source] as const);
       const node = hostname === undefined ? undefined : { hostname, id: id ?? latest?.NodeID };
-      return [task.Name, { count: group.Count, node, binds: new Map(binds) }];
+      return [task.Name, { node, binds: new Map(binds) }];
     });
   });
   return new Map(entries);

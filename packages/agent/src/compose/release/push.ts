@@ -11,7 +11,7 @@ import {
   pushFiles,
   pushLocalImage,
 } from '#images';
-import { pushedNameOf } from '../convert/builds.ts';
+import { pushedNameOf } from '#model';
 import type { ComposeBuild, PushedContent } from '../convert/service-context.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
 import type { ComposeSession } from './session.ts';

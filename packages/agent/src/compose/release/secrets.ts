@@ -1,46 +1,40 @@
 // SPDX-License-Identifier: MPL-2.0
-// Decides which items the variable of a Compose project has after a release. Pure.
+// Checks the environment and secrets of a release before anything is built. Pure.
 
 import { AppError } from '#base';
+import {
+  environmentSizeError,
+  hasSharedGroups,
+  lostVariablesError,
+  missingSecretError,
+  tasksOf,
+} from '#model';
 import { type Finding, findingsOf } from '../convert/findings.ts';
-import { environmentPrefix, unversionedKey } from '../convert/secrets.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
-import { tasksOf } from './converted-job.ts';
-import { hasSharedGroups } from './existing-project.ts';
+import { variablePlaces } from '../read/interpolate.ts';
 import type { Inspection } from './inspect.ts';
 
-/**
- * Returns the items that a release needs, those of the job's stored versions, and those that the project does not own.
- * Earlier values that no version reads any longer are dropped. @throws AppError `invalid` if a secret has no value
- */
+/** Returns the values that the project's files have. @throws AppError `invalid` if one is missing, or they are too large */
 export function variableItems(
-  { job, secretItems, environments }: ConvertedStack,
-  { variable, versions, namespace }: Pick<Inspection, 'variable' | 'versions' | 'namespace'>,
+  { job: ID, secretItems, variableNames }: ConvertedStack,
+  { variable, namespace, record, source }: Pick<Inspection, 'variable' | 'namespace' | 'record' | 'source'>,
 ): Map<string, string> {
-  const templates = versions.flatMap(tasksOf).flatMap(({ Templates }) => Templates ?? []);
-  const read = new Set(
-    templates.flatMap(({ EmbeddedTmpl }) =>
-      [...EmbeddedTmpl.matchAll(/\{\{ \.(\w+)/g)].map(([, key]) => key),
-    ),
+  const lost = lostVariablesError(
+    variableNames.unset,
+    record?.Variables ?? [],
+    variablePlaces(source.envPaths),
   );
-  const bases = new Set([...secretItems.keys()].map(unversionedKey));
-  const prefixes = [...environments.keys()].map(environmentPrefix);
-  const isOwn = (key: string): boolean =>
-    bases.has(unversionedKey(key)) || prefixes.some((prefix) => key.startsWith(prefix));
-  const items = new Map(
-    Object.entries(variable?.Items ?? {}).filter(
-      ([key]) => read.has(key) || secretItems.has(key) || !isOwn(key),
-    ),
-  );
-  for (const [key, source] of secretItems)
-    if ('value' in source) items.set(key, source.value);
-    else if (!items.has(key)) {
-      const scope = namespace === 'default' ? '' : ` -namespace ${namespace}`;
+  if (lost) throw new AppError('invalid', lost);
+  const items = new Map<string, string>();
+  for (const [key, item] of secretItems)
+    if ('value' in item) items.set(key, item.value);
+    else if (!Object.hasOwn(variable?.Items ?? {}, key))
       throw new AppError(
         'invalid',
-        `the secret ${key} has no value: add it as an item of the variable, as in "serai var ${variable ? 'patch' : 'put'}${scope} nomad/jobs/${job} ${key}=…"`,
+        missingSecretError(key, { Namespace: namespace, ID }, variable !== undefined),
       );
-    }
+  const tooLarge = environmentSizeError(items);
+  if (tooLarge) throw new AppError('invalid', `${source.filename ?? 'compose.yaml'}: ${tooLarge}`);
   return items;
 }
 

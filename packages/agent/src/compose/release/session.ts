@@ -1,7 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // What the commands of a Compose project work with: a client of the cluster, and somebody to tell about progress.
 
-import { type ApiClient, type Job, routes, unlessStatus } from '@serai/api';
+import {
+  type ApiClient,
+  ApiError,
+  hasApiReason,
+  type Job,
+  type Operation,
+  routes,
+  unlessStatus,
+} from '@serai/api';
 import { AppError, type Clock, UsageError } from '#base';
 
 /** The connection and process that a Compose command runs in. */
@@ -18,6 +26,8 @@ export interface ComposeSession {
   readonly step: (text: string) => void;
   readonly note: (text: string) => void;
   readonly warn: (text: string) => void;
+  /** Shows an operation, and returns it once it has ended. Throws if `signal` aborts. */
+  readonly follow: (operation: Operation, signal: AbortSignal) => Promise<Operation>;
 }
 
 /** Returns a Compose project's job, if it exists. Throws if the job of that name did not come from a Compose file. */
@@ -54,4 +64,17 @@ export async function requireComposeJob(session: ComposeSession, id: string): Pr
     'not-found',
     `there is no project "${id}" in namespace "${session.namespace}": start it with "serai compose up"`,
   );
+}
+
+/** Throws if the agent or the leader is from before the servers carried out releases. */
+export async function checkServersRelease({ client }: ComposeSession): Promise<void> {
+  // Only the leader answers this, and no ID has this prefix.
+  await client.value(routes.operation.list, { options: { prefix: '-' } }).catch((error: unknown) => {
+    if (!(error instanceof ApiError) || !(error.status === 404 || hasApiReason(error, 'unknown-method')))
+      throw error;
+    throw new AppError(
+      'unsupported',
+      'the cluster runs Serai 0.4.0 or earlier: upgrade the servers first, or change the project with the CLI of their version',
+    );
+  });
 }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkNoTaskRuns, lostTaskWarnings } from './stop.ts';
+import { checkNoTaskRuns } from './stop.ts';
 
 const clock = { sleep: () => Promise.resolve() };
 
@@ -20,11 +20,4 @@ test("a rollback refuses while Docker runs a container of the job's lost allocat
     checkNoTaskRuns(api, { jobContainers: async () => [{ project, service: 'db' } as never] }, 'shop');
   await check('other');
   await assert.rejects(check('own'), /containers of db are still running/);
-});
-
-test('stopping warns about a lost allocation only while its tasks were last seen running', () => {
-  const warnings = (ClientStatus: string, State: string): string[] =>
-    lostTaskWarnings([{ ClientStatus, NodeName: 'm2', TaskStates: { db: { State } as never } }]);
-  assert.match(warnings('lost', 'running').join(), /^Node m2 went down/);
-  assert.deepEqual([warnings('lost', 'dead'), warnings('complete', 'dead')], [[], []]);
 });

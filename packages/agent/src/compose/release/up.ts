@@ -1,19 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // `compose up`: inspects a project, plans its release, checks that no data is at stake, builds, and applies the plan.
 
-import { ApiError, allowListAttribute, type Job, routes, routeUrls } from '@serai/api';
-import { publishedClusterPorts } from '#model';
+import { allowListAttribute, routes } from '@serai/api';
+import { tasksOf } from '#model';
 import type { ComposeProject } from '../convert/convert.ts';
 import { type Finding, findingsOf, rankedFindings } from '../convert/findings.ts';
 import { readLocalDockerSettings } from '../docker/local-settings.ts';
-import { type ApplySession, applyRelease, checkAdmission, type ReleaseOutcome } from './apply.ts';
+import { applyRelease, checkAdmission, type ReleaseOutcome } from './apply.ts';
 import { findingsForIngress } from './certificates.ts';
-import { tasksOf } from './converted-job.ts';
 import { checkJobType, checkProjectData } from './data-checks.ts';
 import { checkSameProject, type UpRequest } from './existing-project.ts';
 import { checkDockerFirewall, hostSettingNotes } from './host-settings.ts';
 import { type Inspection, inspectProject } from './inspect.ts';
-import { checkLostVariables } from './lost-variables.ts';
 import { filesOmittedByMigration } from './migration-changes.ts';
 import { readableNodes } from './nodes.ts';
 import { planRelease, type ReleasePlan } from './plan.ts';
@@ -22,7 +20,7 @@ import type { ComposeSession } from './session.ts';
 import { checkWritableLayers } from './writable-layer.ts';
 
 /** A session for `compose up`. */
-export interface UpSession extends ApplySession, PushSession {
+export interface UpSession extends PushSession {
   /** Receives all findings once, before anything is built or changed. */
   readonly report: (findings: readonly Finding[]) => void;
 }
@@ -37,7 +35,6 @@ export async function composeUp(
   if (request.migrate && !seen.isMigration)
     session.note('the project is already migrated, so this is an update');
   const draft = planRelease(seen);
-  await checkLostVariables(session, seen, draft.stack);
   const findings = [...(await checkRelease(session, seen, draft)), ...draft.findings];
   session.report(rankedFindings(await findingsForIngress(session, findings)));
   await checkAdmission(session, seen, draft);
@@ -88,27 +85,10 @@ async function haveAllowLists(session: ComposeSession): Promise<boolean> {
 }
 
 /** Returns where a running project is reached: its URLs at the ingress, and its published ports. */
-export async function composeAddresses({ client, namespace }: ComposeSession, job: Job): Promise<string[]> {
-  const groups = job.TaskGroups ?? [];
-  const hasRoutes = groups.some(({ Services }) => Services?.length);
-  const status = await (hasRoutes
-    ? client.value(routes.ingress.status, {})
-    : Promise.resolve(undefined)
-  ).catch((error: unknown) => {
-    if (!(error instanceof ApiError)) throw error;
-    return undefined;
-  });
-  const addresses = routeUrls(status?.Routes ?? [], { ID: job.ID, Namespace: namespace });
-  const publishing = groups
-    .filter(({ Networks }) => (Networks ?? []).flatMap(publishedClusterPorts).length > 0)
-    .map(({ Name }) => Name);
-  const allocs =
-    publishing.length > 0 ? await client.value(routes.jobs.allocations, { params: { id: job.ID } }) : [];
-  for (const { ID: id, TaskGroup, ClientStatus, DesiredStatus } of allocs ?? []) {
-    if (!publishing.includes(TaskGroup) || ClientStatus !== 'running' || DesiredStatus !== 'run') continue;
-    const { AllocatedResources } = await client.value(routes.allocations.get, { params: { id } });
-    for (const { HostIP, Value } of AllocatedResources?.Shared.Ports ?? [])
-      addresses.push(`${HostIP}:${Value} (${TaskGroup})`);
-  }
-  return addresses;
+export async function composeAddresses({ client }: ComposeSession, id: string): Promise<string[]> {
+  const { URLs, Services } = await client.value(routes.project.get, { params: { id } });
+  const ports = Services?.flatMap(
+    ({ Name, Addresses }) => Addresses?.map((each) => `${each} (${Name})`) ?? [],
+  );
+  return [...(URLs ?? []), ...(ports ?? [])];
 }

@@ -2,17 +2,8 @@
 // The host volumes of a Compose project.
 
 import { type HostVolumeStub, type Job, routes, type Task, unlessStatus } from '@serai/api';
-import { hostVolumePrefixes } from '../convert/volumes.ts';
+import { isProjectVolume } from '#model';
 import type { ComposeSession } from './session.ts';
-
-/** Returns a host volume's name without the index of its replica. */
-export const withoutReplicaIndex = (name: string): string => name.replace(/\[\d+\]$/, '');
-
-/** Returns the names of the volumes that stand for a job's anonymous volumes. */
-export const anonymousHostVolumes = (job: Job | undefined): string[] =>
-  (job?.TaskGroups ?? [])
-    .flatMap(({ Volumes }) => Object.values(Volumes ?? {}))
-    .flatMap(({ PerAlloc, Source }) => (PerAlloc ? Source : []));
 
 /** Describes the volumes that belong to a service by its name, such as an image's `VOLUME`, if the next job lacks it. Pure. */
 export function abandonedVolumeNotes(
@@ -40,9 +31,7 @@ export async function composeHostVolumes(
 ): Promise<HostVolumeStub[] | undefined> {
   const all = await unlessStatus([403], client.value(routes.volumes.list, { query: { type: 'host' } }));
   if (all === undefined) return undefined;
-  const [prefixes, anonymous] = [hostVolumePrefixes(namespace, id), anonymousHostVolumes(job)];
-  return ((all ?? []) as readonly HostVolumeStub[]).filter(
-    ({ Name }) =>
-      prefixes.some((prefix) => Name.startsWith(prefix)) || anonymous.includes(withoutReplicaIndex(Name)),
+  return ((all ?? []) as readonly HostVolumeStub[]).filter(({ Name }) =>
+    isProjectVolume(Name, { Namespace: namespace, ID: id }, job),
   );
 }

@@ -3,7 +3,7 @@
 
 import type { Task } from '@serai/api';
 import { AppError } from '#base';
-import { mountTargets } from './data-mounts.ts';
+import { mountTargets } from '#model';
 
 /** Temporary files, and what Docker itself adds. */
 const disposable =

@@ -65,7 +65,7 @@ export const jobHandlers: HandlersOf<typeof routes.jobs> = {
   validate: async (call) => {
     const { Job: spec, ...body } = call.body;
     // Missing fields, even the ID, are reported in the response.
-    const { job, write } = await prepare(call, spec, body, { needsId: false });
+    const { job, write } = await prepareJob(call, spec, body, { needsId: false });
     const reply = await call.services.rpc.call(Job_Validate, { ...write, Job: job }, call);
     return await withKeyProblems(reply, call.body);
   },
@@ -125,7 +125,7 @@ export const jobHandlers: HandlersOf<typeof routes.jobs> = {
 
   plan: async (call) => {
     const { Job: spec, ...body } = call.body;
-    const { job, write } = await prepare(call, spec, body);
+    const { job, write } = await prepareJob(call, spec, body);
     checkPath(job, call.params.id);
     const reply = await call.services.rpc.call(
       Job_Plan,
@@ -236,7 +236,7 @@ type RegisterCall = Pick<Call, 'write' | 'named' | 'agentRegion' | 'services' | 
 
 async function register(call: RegisterCall, pathId: string | undefined): Promise<Outcome> {
   const { Job: spec, Submission, ...body } = call.body;
-  const { job, write } = await prepare(call, spec, body);
+  const { job, write } = await prepareJob(call, spec, body);
   if (pathId !== undefined) checkPath(job, pathId);
   checkPriority(body.EvalPriority);
   const reply = await call.services.rpc.call(
@@ -265,7 +265,7 @@ async function withKeyProblems(reply: object, body: object, meta?: Meta): Promis
 }
 
 /** The job with its defaults, and namespace and region by Nomad's order of precedence. */
-async function prepare(
+export async function prepareJob(
   call: Pick<Call, 'write' | 'named' | 'agentRegion'>,
   spec: Input<JobSpec> | null | undefined,
   body: { readonly Region?: string | null | undefined; readonly Namespace?: string | null | undefined },

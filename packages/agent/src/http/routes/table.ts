@@ -30,6 +30,7 @@ import { nodePoolHandlers } from './node-pools.ts';
 import { nodeHandlers } from './nodes.ts';
 import { operatorHandlers } from './operator.ts';
 import { overviewHandlers } from './overview.ts';
+import { projectHandlers } from './project.ts';
 import { quotaHandlers } from './quotas.ts';
 import { scalingHandlers } from './scaling.ts';
 import { sentinelHandlers } from './sentinel.ts';
@@ -46,6 +47,7 @@ type Handlers = {
 };
 
 const handlers: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
+  project: projectHandlers,
   jobs: jobHandlers,
   allocations: allocationHandlers,
   evaluations: evaluationHandlers,

@@ -22,6 +22,7 @@ import { anonymousId } from '../authz/principal.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { Keyring } from '../keyring/keyring.ts';
 import { withConfinement } from './confinement.ts';
+import { withProjectValues } from './project-jobs.ts';
 import type { AdmissionResult, Submitter } from './rule.ts';
 import { admissionRules } from './rules.ts';
 import { lookUpVaultTokens, type VaultTokenLookups } from './vault-token-lookup.ts';
@@ -128,7 +129,7 @@ export async function withJobDefaults(
   );
   const state = context.store.snapshot();
   const pinned = withPinnedImages(job, (reference) => findImage(state, job.Namespace, reference));
-  const confined = withConfinement(state, withCreatedVolumes(pinned), submitter);
+  const confined = withConfinement(state, withProjectValues(state, withCreatedVolumes(pinned)), submitter);
   return withImpliedConstraints({
     ...withVaultLogins(
       context,

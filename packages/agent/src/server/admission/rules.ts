@@ -15,6 +15,7 @@ import { meshRule } from './rules/mesh.ts';
 import { multiregionRule } from './rules/multiregion.ts';
 import { namespaceRule } from './rules/namespace.ts';
 import { nodePoolRule } from './rules/node-pool.ts';
+import { projectVolumesRule } from './rules/project-volumes.ts';
 import { pushedImagesRule } from './rules/pushed-images.ts';
 import { regionRule } from './rules/region.ts';
 import { reservedServiceRule } from './rules/reserved-service.ts';
@@ -57,6 +58,7 @@ export const admissionRules: readonly AdmissionRule[] = [
   surgeRule,
   volumeWritersRule,
   createdVolumesRule,
+  projectVolumesRule,
   systemRolloutRule,
   dependenciesRule,
   identityRule,

@@ -77,6 +77,7 @@ export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): N
   });
   for (const { ID } of [...tx.list('backupOperations')]) tx.delete('backupOperations', ID);
   for (const { ID } of [...tx.list('operations')]) tx.delete('operations', ID);
+  for (const { OperationID } of [...tx.list('releaseDrafts')]) tx.delete('releaseDrafts', OperationID);
   for (const row of [...tx.list('backupSources')])
     updateBackupSource(tx, row, ({ Pinned, Backups, NodeID }) => ({
       HeldBy: '',

@@ -9,7 +9,9 @@ import {
   isServerTerminal,
   isTerminal,
   jobSpecChanged,
+  mustStopBetween,
   rollbackSuffix,
+  runningMigration,
   runsOnce,
   withRevertedRelease,
 } from '#model';
@@ -81,6 +83,8 @@ export function advanceDeployment(tx: Tx, deploymentId: string, options: Deploym
     (!isServerTerminal(alloc) && !hasRescheduleAttempts(alloc, stamp.nowNs));
   const fatal = unhealthy.find((alloc) => isFinal(alloc) || deadlineOf(deployment, alloc) === 0);
   if (fatal) {
+    // The rollback would kill the migration. Its end advances the deployment again.
+    if (isComposeJob(job) && runningMigration(tx.allocsByDeployment(deploymentId))) return;
     failDeployment(tx, { deployment, description: withFailureCause(failedByAllocation, fatal) }, options);
     return;
   }
@@ -228,6 +232,9 @@ function rollbackTarget(
       text: ` - not rolling back to stable job version ${stable.Version} as current job has same specification`,
     };
   }
+  // The release's operation does that, with the stop.
+  if (isComposeJob(job) && mustStopBetween(job, stable))
+    return { text: ' - the project must stop before it can go back' };
   const errors = rerunErrors(state, { job: stable, accessorId: job.NomadTokenID, nowMs });
   if (errors.length > 0) {
     const reasons = errors.join('; ');

@@ -38,7 +38,7 @@ export function requireSentinelOverride(guard: Pick<AccessGuard, 'demand'>, name
 
 /** Requires the permissions for a job's volumes, CSI plugins and policy override. @throws AppError `denied` */
 export function requireJobPermissions(
-  guard: AccessGuard,
+  guard: Pick<AccessGuard, 'demand'>,
   { job, override }: { readonly job: Job | null; readonly override: boolean },
 ): void {
   if (!job) return;

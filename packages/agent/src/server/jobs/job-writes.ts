@@ -17,8 +17,10 @@ import {
   formatWarnings,
   groupRelease,
   groupsToPull,
+  isComposeJob,
   isParameterized,
   isPeriodic,
+  isProjectJob,
   jobSpecChanged,
 } from '#model';
 import {
@@ -32,6 +34,7 @@ import {
   upsertJob,
 } from '#state';
 import { admitSpecification, checkJob } from '../admission/admission.ts';
+import { checkMigrationSurvives } from '../admission/project-jobs.ts';
 import { checkEvalPriority, checkRegistrationAllowed, withServerFields } from '../admission/requests.ts';
 import type { Submitter } from '../admission/rule.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
@@ -40,6 +43,7 @@ import { type Stamp, stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import type { JobContext } from './context.ts';
 import { requireJobPermissions, submitterOf, tokenIdOf } from './job-permissions.ts';
+import { ProjectValues } from './project-values.ts';
 
 /** Returns the RPC endpoints that register, validate and deregister jobs. */
 export function jobWriteEndpoints(context: JobContext): readonly Endpoint[] {
@@ -88,8 +92,10 @@ async function register(
   });
   const submission = keptSubmission(context, args.Submission);
   const stamp = stampFor(context);
-  const { index, result } = await context.writes.write('register job', (tx) =>
-    registerJob(
+  const { index, result } = await context.writes.write('register job', (tx) => {
+    if (isProjectJob(tx.job(job.Namespace, job.ID)) && !isComposeJob(job))
+      new ProjectValues(context, tx, job).flatten(tx);
+    return registerJob(
       tx,
       {
         job: { ...job, NomadTokenID: tokenIdOf(submitter) },
@@ -103,8 +109,8 @@ async function register(
         ...(args.EnforceIndex ? { enforceIndex: args.JobModifyIndex } : {}),
       },
       stamp(),
-    ),
-  );
+    );
+  });
   const all = [...warnings, ...submission.warnings, ...pullWarnings(result.job, args.PullGroups ?? [])];
   return jobRegisterResponse({ ...result, index, warnings: all });
 }
@@ -131,7 +137,7 @@ export function jobRegisterResponse(of: {
 }
 
 /** Discards a job source that is too large, with a warning. */
-function keptSubmission(
+export function keptSubmission(
   context: JobContext,
   submission: JobSubmission | null,
 ): { kept: JobSubmission | null; warnings: readonly string[] } {
@@ -159,7 +165,7 @@ interface JobRegistration {
 }
 
 /** State operation that stores a job, unless its specification is unchanged, and creates an evaluation. */
-function registerJob(
+export function registerJob(
   tx: Tx,
   of: JobRegistration,
   stamp: Stamp,
@@ -188,6 +194,7 @@ function registerJob(
     );
     return { job: existing, evalId };
   }
+  checkMigrationSurvives(tx, existing, job);
   const stored = upsertJob(tx, {
     job,
     submission: of.submission,
@@ -304,6 +311,7 @@ function deregisterJob(
   const evals = deregisterEvaluations(context, { ...of, job: existing });
   if (args.NoShutdownDelay) skipShutdownDelay(tx, { namespace, jobId, nowNs: stamp.nowNs });
   if (existing) forgetInterruptedRun(tx, existing);
+  if (existing && args.Purge && isProjectJob(existing)) new ProjectValues(context, tx, existing).flatten(tx);
   if (existing && args.Purge) deleteJob(tx, { namespace, jobId, evals });
   else if (existing && !existing.Stop) {
     const { jobTrackedVersions: trackedVersions } = context.options;

@@ -183,7 +183,8 @@ function withCount({ Origin: _, ...job }: Job, name: string, count: number): Job
   return { ...job, TaskGroups: groups, Status: '', StatusDescription: '', VersionTag: null };
 }
 
-function checkCount(state: StateReader, of: { job: Job; group: TaskGroup; count: number }): void {
+/** @throws AppError `invalid` if a group can't be scaled to this count now */
+export function checkCount(state: StateReader, of: { job: Job; group: TaskGroup; count: number }): void {
   const { job, group, count } = of;
   if (job.Type === 'system' && count > 1)
     throw invalid('jobs of type "system" can only be scaled between 0 and 1');

@@ -43,6 +43,9 @@ export const notifyTargetPurpose = (name: string): string => `notification targe
 /** Returns the associated data for encrypting a Git source's credentials and ACL token. */
 export const gitSourcePurpose = (name: string): string => `Git source ${name}`;
 
+/** The associated data for encrypting the environment of a queued release. */
+export const releaseDraftPurpose = 'release draft';
+
 /** The associated data for encrypting the region's replication token. */
 export const replicationTokenPurpose = 'replication token';
 
@@ -55,6 +58,12 @@ const sealedFields: readonly SealedField[] = [
     table: 'variables',
     read: (row) => row.Sealed,
     purpose: variablePurpose,
+    replace: (row, Sealed) => ({ ...row, Sealed }),
+  }),
+  field<'releaseDrafts'>({
+    table: 'releaseDrafts',
+    read: (row) => row.Sealed,
+    purpose: () => releaseDraftPurpose,
     replace: (row, Sealed) => ({ ...row, Sealed }),
   }),
   field<'pkiAuthorities'>({

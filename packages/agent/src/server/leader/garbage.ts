@@ -11,6 +11,7 @@ import {
   isClientTerminal,
   isOfSameRun,
   isParameterized,
+  isProjectJob,
   isServerTerminal,
   isSinceStart,
   isTerminal,
@@ -143,6 +144,8 @@ function* deadJobsExcept(
     if (found.look()) yield;
     if (job.Status !== 'dead' || job.ModifyIndex > cutoff || !isJobCollectable(job)) continue;
     if (job.Stop !== isStopped || kept.has(jobKey(job.Namespace, job.ID))) continue;
+    // A Compose project's job says where its data is, so it stays until it is purged.
+    if (isProjectJob(job)) continue;
     // Jobs with tagged versions are kept.
     if (state.jobVersionRows(job.Namespace, job.ID).some(({ Tag }) => Tag !== null)) continue;
     // So are those with sticky claims, without which they could start again on another volume.

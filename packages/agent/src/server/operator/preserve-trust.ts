@@ -28,6 +28,8 @@ export function preserveTrust(restored: Tx, current: StateReader): void {
   const clusterId = (state: StateReader): string | undefined => clusterMetadata(state)?.ClusterID;
   // Nobody expects a snapshot's operations to go on, at the time of its restore.
   for (const { ID } of [...restored.list('operations')]) restored.delete('operations', ID);
+  for (const { OperationID } of [...restored.list('releaseDrafts')])
+    restored.delete('releaseDrafts', OperationID);
   if (clusterId(current) === undefined || clusterId(current) !== clusterId(restored)) return;
   if (hasRotatedCa(restored, current)) {
     for (const { ID } of listCas(restored)) restored.delete('pkiAuthorities', ID);

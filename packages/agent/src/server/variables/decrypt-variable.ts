@@ -2,8 +2,10 @@
 // Converts stored variables to their API form.
 
 import { make, Variable, VariableMetadata } from '@serai/api';
-import type { VariableRow } from '#state';
+import type { StateReader, VariableRow } from '#state';
+import { ProjectValues } from '../jobs/project-values.ts';
 import { variablePurpose } from '../keyring/sealed-fields.ts';
+import { projectOfVariable } from '../projects/environment.ts';
 import type { VariableContext } from './context.ts';
 
 /** Returns a variable's metadata without the lock ID, which only the lock's owner may know. */
@@ -17,4 +19,12 @@ export function variableMetadata(row: VariableRow): VariableMetadata {
 export function decryptVariable(context: VariableContext, row: VariableRow): Variable {
   const items = context.keyring.open(row.Sealed, variablePurpose(row));
   return make(Variable, { ...variableMetadata(row), Items: JSON.parse(items) as Record<string, string> });
+}
+
+/** Decrypts a variable for anyone but the tasks of its job. That of a Compose project shows only its live values. */
+export function visibleVariable(context: VariableContext, state: StateReader, row: VariableRow): Variable {
+  const project = projectOfVariable(state, row);
+  if (!project) return decryptVariable(context, row);
+  const Items = Object.fromEntries(new ProjectValues(context, state, project).view());
+  return make(Variable, { ...variableMetadata(row), Items });
 }

@@ -9,13 +9,13 @@ import {
   Variables_RenewLock,
 } from '@serai/api';
 import { AppError } from '#base';
-import { namespaceIdToken, paginate, type Tokenizer } from '#model';
+import { namespaceIdToken, paginate, projectVariablePath, type Tokenizer } from '#model';
 import { findVariable, type StateSnapshot, unlockVariable, type VariableRow, variableKey } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf, query } from '../core/query.ts';
 import type { VariableContext } from './context.ts';
-import { decryptVariable, variableMetadata } from './decrypt-variable.ts';
+import { decryptVariable, variableMetadata, visibleVariable } from './decrypt-variable.ts';
 import { applyVariable } from './variable-writes.ts';
 
 /** Returns the RPC endpoints that list, read and write variables and renew their locks. */
@@ -29,20 +29,34 @@ export function variableEndpoints(context: VariableContext): readonly Endpoint[]
       }),
     ),
     endpoint(Variables_Read, async (args, rpc) => {
-      const { row, ...meta } = await query(context, { args, rpc }, (snapshot, watch) => {
+      const { row, state, ...meta } = await query(context, { args, rpc }, (snapshot, watch) => {
         const namespace = namespaceOf(args);
         rpc.guard.demand({ on: 'variable', namespace, path: args.Path, capability: 'read' });
         watch.row('variables', variableKey(namespace, args.Path));
         const found = findVariable(snapshot, { namespace, path: args.Path });
-        return { index: found?.ModifyIndex ?? snapshot.tableIndex('variables'), value: { row: found } };
+        return {
+          index: found?.ModifyIndex ?? snapshot.tableIndex('variables'),
+          value: { row: found, state: snapshot },
+        };
       });
       // After a rotation, a follower can see the re-encrypted variable before it has loaded the new key.
       await context.keyring.settled();
-      return { ...meta, Data: row ? decryptVariable(context, row) : null };
+      if (!row) return { ...meta, Data: null };
+      const isStoredForm = isOwnTask(row, args.AuthToken, rpc.guard);
+      return {
+        ...meta,
+        Data: isStoredForm ? decryptVariable(context, row) : visibleVariable(context, state, row),
+      };
     }),
     endpoint(Variables_Apply, (args, { guard }) => applyVariable(context, args, guard)),
     endpoint(Variables_RenewLock, (args, { guard }) => renewLock(context, args, guard)),
   ];
+}
+
+/** Whether a task reads its job's variable. Without ACLs no caller is identified, but only a workload identity has dots. */
+function isOwnTask({ Namespace, Path }: VariableRow, token: string, { caller }: AccessGuard): boolean {
+  if (caller.jobId === undefined) return token.includes('.');
+  return caller.namespace === Namespace && projectVariablePath(caller.jobId) === Path;
 }
 
 const pathToken: Tokenizer<VariableRow> = {

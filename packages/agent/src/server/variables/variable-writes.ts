@@ -18,9 +18,11 @@ import { storageCheck } from '../admission/storage-quota.ts';
 import type { AccessGuard } from '../authz/guard.ts';
 import type { Args, Reply } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
+import { stampFor } from '../core/stamp.ts';
 import { variablePurpose } from '../keyring/sealed-fields.ts';
+import { editEnvironment, projectOfVariable } from '../projects/environment.ts';
 import type { VariableContext } from './context.ts';
-import { decryptVariable } from './decrypt-variable.ts';
+import { decryptVariable, visibleVariable } from './decrypt-variable.ts';
 
 type ApplyArgs = Args<typeof Variables_Apply>;
 
@@ -35,9 +37,21 @@ export async function applyVariable(
   const variable = { ...args.Var, Namespace: namespace };
   const on = { on: 'variable', namespace, path: variable.Path } as const;
   guard.demand({ ...on, capability: args.Op.startsWith('delete') ? 'destroy' : 'write' });
-  const operation = operationOf(context, args.Op, variable);
-  const { index, result } = await context.writes.write(`variable ${args.Op}`, operation);
-  const found = result.row ? decryptVariable(context, result.row) : null;
+  const isProject = projectOfVariable(context.store.snapshot(), variable) !== undefined;
+  const replacesItems =
+    ['set', 'cas', 'lock-acquire'].includes(args.Op) && Object.keys(variable.Items ?? {}).length > 0;
+  const operation =
+    isProject && replacesItems
+      ? editOf(context, { op: args.Op, variable, guard })
+      : operationOf(context, args.Op, variable);
+  const { index, result } = await context.writes.write(`variable ${args.Op}`, (tx) => {
+    const outcome = operation(tx);
+    return {
+      ...outcome,
+      shown: isProject && outcome.row ? visibleVariable(context, tx, outcome.row) : undefined,
+    };
+  });
+  const found = result.shown ?? (result.row ? decryptVariable(context, result.row) : null);
   const reply = { Op: args.Op, Input: null, Error: null, Index: index };
   const mayRead = guard.allows({ ...on, capability: 'read' });
   if (result.kind === 'conflict') {
@@ -50,6 +64,37 @@ export async function applyVariable(
   const Items = mayRead ? found.Items : variable.Items;
   const Lock = args.Op === 'lock-acquire' ? (result.row?.Lock ?? null) : (found.Lock ?? null);
   return { ...reply, Result: 'ok', Conflict: null, Output: { ...found, Items, ...(Lock ? { Lock } : {}) } };
+}
+
+/** Builds the state operation that replaces the items of a Compose project's variable. */
+function editOf(
+  context: VariableContext,
+  { op, variable, guard }: { readonly op: string; readonly variable: Variable; readonly guard: AccessGuard },
+): (tx: Tx) => VariableOutcome {
+  if (op === 'lock-acquire')
+    throw new AppError(
+      'invalid',
+      "a lock can't replace the items of a Compose project: acquire it without items",
+    );
+  // A project has its own limit on the size of its values.
+  const Items = Object.fromEntries(Object.keys(variable.Items ?? {}).map((key) => [key, '']));
+  throwIfInvalid(validateVariable({ ...variable, Items }));
+  const place: VariableRef = { namespace: variable.Namespace, path: variable.Path };
+  const check = {
+    checkIndex: op === 'cas' ? variable.ModifyIndex : undefined,
+    lockId: variable.Lock?.ID ?? '',
+  };
+  const stamp = stampFor(context);
+  return (tx) => {
+    const [project, at] = [projectOfVariable(tx, variable), stamp()];
+    if (!project) return operationOf(context, op, variable)(tx);
+    // Writing the stored items again checks the index and the lock.
+    const sealed = findVariable(tx, place)?.Sealed ?? context.keyring.seal('{}', variablePurpose(variable));
+    const outcome = setVariable(tx, place, { ...check, sealed, nowNs: at.nowNs });
+    if (outcome.kind === 'conflict') return outcome;
+    editEnvironment(context, tx, { project, variable, caller: guard.caller, stamp: at });
+    return { kind: 'ok', row: findVariable(tx, place) };
+  };
 }
 
 /** Builds the state operation. @throws AppError `invalid` if the variable is invalid */

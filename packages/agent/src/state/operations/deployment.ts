@@ -16,6 +16,7 @@ import { AllocWriter } from './alloc/alloc-writer.ts';
 import { upsertEvals } from './evaluation.ts';
 import { upsertJob } from './job/job.ts';
 import { setStable } from './job/job-version.ts';
+import { updateProject } from './project/project.ts';
 import { addNsToIso, nsToIso } from './timestamp.ts';
 
 /** Whether a deployment is finished: failed, successful or canceled. */
@@ -41,9 +42,9 @@ export function writeDeploymentStatus(tx: Tx, update: DeploymentStatusUpdate): v
     StatusDescription: update.StatusDescription,
     ModifyIndex: tx.index,
   });
-  if (update.Status !== 'successful') return;
   const { Namespace: namespace, JobID: jobId, JobVersion: version } = deployment;
-  setStable(tx, { namespace, jobId, version }, true);
+  if (update.Status === 'successful') setStable(tx, { namespace, jobId, version }, true);
+  updateProject(tx, { Namespace: namespace, ID: jobId });
 }
 
 /** A job and evaluations to write in the same commit as a deployment update. */

@@ -33,10 +33,11 @@ export function findImage(
   return imagesOf(state, namespace).find(({ Names }) => Names.includes(name));
 }
 
-/** Returns the jobs of a namespace that use each image, by image ID. Every stored version counts. */
+/** Returns the jobs of a namespace that use each image, by image ID. Every stored version and queued release counts. */
 export function imageUsers(state: StateReader, namespace: string): ReadonlyMap<string, ReadonlySet<string>> {
   const users = new Map<string, Set<string>>();
-  for (const { Job: job } of state.list('jobVersions', { prefix: jobPrefix(namespace, '') }))
+  const drafts = state.list('releaseDrafts').filter(({ Job }) => Job.Namespace === namespace);
+  for (const { Job: job } of [...state.list('jobVersions', { prefix: jobPrefix(namespace, '') }), ...drafts])
     for (const id of pinnedImageIds(job.TaskGroups ?? []))
       users.set(id, (users.get(id) ?? new Set<string>()).add(job.ParentID || job.ID));
   return users;

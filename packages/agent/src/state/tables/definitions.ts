@@ -354,6 +354,8 @@ const tableDefinitions = {
     key: (row: ImageBlobRow) => imageKey(row.Namespace, row.Digest),
     indexes: { namespace: (row: ImageBlobRow) => row.Namespace },
   },
+  projects: { key: (row) => jobKey(row.Namespace, row.ID), indexes: {} },
+  releaseDrafts: { key: (row) => row.OperationID, indexes: {} },
   notifyTargets: named,
   notifyMessages: { key: notifyMessageKey, indexes: {} },
   ingressCertificates: { key: (row) => row.ID, indexes: {} },

@@ -64,6 +64,7 @@ import type {
 import type { NotifyMessageRow, NotifyTargetRow } from './notify-rows.ts';
 import type { OperationRow } from './operation-rows.ts';
 import type { CaRow, CertSubjectRow, ClusterMetadata, JoinTokenRow, PkiCertificateRow } from './pki-rows.ts';
+import type { ProjectRow, ReleaseDraftRow } from './project-rows.ts';
 import type { RootKeyRow, VariableRow, VaultAccessorRow } from './secret-rows.ts';
 
 /** A registered version of a job. */
@@ -233,6 +234,8 @@ export interface TableRows {
   deletions: DeletionRow;
   appliedObjects: AppliedObjectRow;
   gitSources: GitSourceRow;
+  projects: ProjectRow;
+  releaseDrafts: ReleaseDraftRow;
   images: ImageRow;
   imageBlobs: ImageBlobRow;
   backupSettings: BackupSettingsRow;
@@ -323,6 +326,8 @@ export const tableNames = [
   'networkMembers',
   'networkAddresses',
   'networkNames',
+  'projects',
+  'releaseDrafts',
   'images',
   'imageBlobs',
 ] as const satisfies readonly TableName[];

@@ -101,8 +101,10 @@ if (isInDockerBox(import.meta.filename))
     await visit(1);
 
     assert.match((await machine.serai('compose up')).stderr, /Docker Compose is running this project/);
-    machine.file('big.yaml', 'services: { db: { mem_limit: 900g } }');
-    assert.equal((await machine.serai('compose up -migrate -f compose.yaml -f big.yaml')).code, 2);
+    machine.file('big.yaml', 'services: { db: { mem_limit: 900g, image: "shop/base:2" } }');
+    const big = await machine.serai('compose up -migrate -verbose -f compose.yaml -f big.yaml');
+    assert.equal(big.code, 2);
+    assert.deepEqual(big.stdout.match(/\w+(?=: its container has another image)/g), ['db']);
     machine.file('other.yaml', 'volumes: { rows: { name: other } }');
     const { stderr } = await machine.serai('compose up -migrate -f compose.yaml -f other.yaml');
     assert.match(stderr, /db has \w+_rows at \S+, which the job does not mount/);
@@ -112,7 +114,6 @@ if (isInDockerBox(import.meta.filename))
     );
     const moved = await machine.serai('compose up -migrate -f compose.yaml -f moved.yaml');
     assert.match(moved.stderr, /^ {2}db was started with other values of PGDATA$/m);
-    assert.deepEqual(moved.stdout.match(/\w+(?=: its container has another image)/g), ['db']);
     machine.file('token.yaml', 'secrets: { token: { environment: OTHER } }');
     const token = await machine.serai('compose up -migrate -f compose.yaml -f token.yaml');
     assert.match(token.stderr, /^ {2}db was started with other values of \/run\/secrets\/token$/m);

@@ -40,6 +40,10 @@ const allMethods: readonly HttpMethod[] = ['GET', 'PUT', 'POST', 'DELETE'];
 /** A request that the route accepts. */
 const valid: Readonly<Record<string, { readonly query?: string; readonly body?: object }>> = {
   'jobs.register': { body: { Job: { ID: 'x1' } } },
+  'project.release': { body: { Job: { ID: 'x1' } } },
+  'project.rollback': { body: {} },
+  'project.scale': { body: {} },
+  'project.down': { body: {} },
   'jobs.update': { body: { Job: { ID: 'x1' } } },
   'jobs.plan': { body: { Job: { ID: 'x1' } } },
   'jobs.validate': { body: { Job: { ID: 'x1' } } },
@@ -226,7 +230,7 @@ function prepare({ rpc, agent }: TestHttp): void {
 }
 
 const missingObject =
-  /^(job|alloc|eval|deployment|node|Namespace|job source|job versions|node pool|policy|Sentinel policy|posture report|(attention|impact|audit) report|node map|job overview|quota|key|variable|volume|(backup )?operation|plugin|ACL (policy|token|role|refusal|auth-method|binding rule)).* not found$/;
+  /^(job|project|alloc|eval|deployment|node|Namespace|job source|job versions|node pool|policy|Sentinel policy|posture report|(attention|impact|audit) report|node map|job overview|quota|key|variable|volume|(backup )?operation|plugin|ACL (policy|token|role|refusal|auth-method|binding rule)).* not found$/;
 
 test('every route serves each of its methods and reaches its handler', async (t) => {
   const http = await testHttp(t);

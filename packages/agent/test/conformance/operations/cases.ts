@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { OperationCase } from './case.ts';
+import { projectCases } from './project-cases.ts';
 
 /** Together they must take every step of every kind. */
-export const cases: readonly OperationCase[] = [];
+export const cases: readonly OperationCase[] = [...projectCases];

@@ -27,7 +27,10 @@ no Compose file, it deletes all of the project's.`,
     ...composeProjectFlags,
     ...composeProfileFlag,
     ...removeOrphansFlag,
-    purge: { kind: 'bool', help: 'Also delete the job, its variable, and its host volumes with their data.' },
+    purge: {
+      kind: 'bool',
+      help: 'Also delete the job, its releases, images and variable, and its host volumes with their data.',
+    },
     volumes: { kind: 'bool', alias: 'v', hidden: true, help: 'A flag of Docker Compose: see -purge.' },
     rollback: {
       kind: 'bool',

@@ -21,6 +21,7 @@ import type { ApiFlag } from '../../api-flags.ts';
 import type { CommandContext } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
+import { followOperation } from '../../operations/follow.ts';
 
 /** The flags that select a Compose project. */
 export const composeProjectFlags = {
@@ -140,7 +141,8 @@ export async function selectedComposeNames(
 }
 
 /** Returns the session in which the `compose` module works, and which prints what it reports. */
-export function composeSession(api: Api, { ui, cwd, env, clock, signal }: CommandContext): ComposeSession {
+export function composeSession(api: Api, context: CommandContext): ComposeSession {
+  const { ui, cwd, env, clock, signal } = context;
   return {
     client: api.client,
     namespace: api.namespace,
@@ -152,6 +154,7 @@ export function composeSession(api: Api, { ui, cwd, env, clock, signal }: Comman
     step: (text) => ui.output(`==> ${text}`),
     note: (text) => ui.output(`note  ${text}`),
     warn: (text) => ui.warn(text),
+    follow: (operation, until) => followOperation({ ...context, signal: until }, api, { operation }),
   };
 }
 

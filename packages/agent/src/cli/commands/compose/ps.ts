@@ -9,8 +9,7 @@ import {
   type TaskState,
 } from '@serai/api';
 import { UsageError } from '#base';
-import { errorExitCode } from '#compose';
-import { groupRelease } from '#model';
+import { errorExitCode, groupRelease } from '#model';
 import { defineCommand } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import { dataFlags, printData } from '../../output/data.ts';

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import { routes } from '@serai/api';
 import { UsageError } from '#base';
-import { composeRollback } from '#compose';
+import { checkServersRelease } from '#compose';
 import { defineCommand } from '../../command.ts';
 import { detachFlag, verboseFlag } from '../../common-flags.ts';
-import { followUnlessDetached } from '../../monitor/follow.ts';
+import { awaitProject, detachFromProject } from './follow.ts';
 import { composeProjectFlags, selectedComposeJob } from './project.ts';
 
 /** The `serai compose rollback` command. */
@@ -21,11 +22,16 @@ A second rollback undoes the first. For an older release, use "serai job history
   run: async (context, flags, args) => {
     if (args.length > 0) throw new UsageError('this command takes no arguments');
     const { api, session, job } = await selectedComposeJob(context, flags);
-    const evalId = await composeRollback(session, job);
-    return await followUnlessDetached(api, context, {
-      flags,
-      evalId,
-      done: `==> Registered job "${job.ID}"`,
+    await checkServersRelease(session);
+    const { ID: id } = job;
+    const operation = await api.client.value(routes.project.rollback, {
+      params: { id },
+      body: { Release: 0 },
     });
+    const change = { id, operation, verb: 'roll back' };
+    if (flags.bool('detach')) return await detachFromProject(context, api, change);
+    const code = await awaitProject(context, api, change);
+    if (code === 0) session.step(`Rolled back "${id}"`);
+    return code;
   },
 });

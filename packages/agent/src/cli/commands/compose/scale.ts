@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { routes } from '@serai/api';
-import { AppError, UsageError } from '#base';
-import { scalingProblem } from '#compose';
+import { UsageError } from '#base';
+import { checkServersRelease, groupOfService } from '#compose';
 import { defineCommand } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
-import { attempting } from '../../failure.ts';
-import { EvaluationMonitor } from '../../monitor/evaluation-monitor.ts';
+import { awaitProject } from './follow.ts';
 import { composeProjectFlags, selectedComposeJob } from './project.ts';
 
 /** The `serai compose scale` command. */
@@ -24,25 +23,14 @@ export const command = defineCommand({
     if (args.length === 0 || wanted.includes(null))
       throw new UsageError('this command takes arguments such as web=3');
     const counts = wanted.map((match) => [match?.[1] ?? '', Number(match?.[2])] as const);
-    const { api, job } = await selectedComposeJob(context, flags);
-    const problem = counts.map(([service, count]) => scalingProblem(job, service, count)).find(Boolean);
-    if (problem) throw new AppError('invalid', problem);
-    for (const [Group, Count] of counts) {
-      const body = {
-        Count,
-        Target: { Group },
-        Message: 'serai compose scale',
-        Error: false,
-        Meta: null,
-        PolicyOverride: false,
-      };
-      const request = api.client.value(routes.scaling.scaleJob, { params: { id: job.ID }, body });
-      const { EvalID } = await attempting(`Error scaling ${Group}`, request);
-      const code = await new EvaluationMonitor(api, context, { verbose: flags.bool('verbose') }).follow(
-        EvalID,
-      );
-      if (code !== 0) return code;
-    }
-    return 0;
+    const { api, session, job } = await selectedComposeJob(context, flags);
+    for (const [service] of counts) groupOfService(job, service);
+    await checkServersRelease(session);
+    const { ID: id } = job;
+    const body = { Counts: Object.fromEntries(counts) };
+    const operation = await api.client.value(routes.project.scale, { params: { id }, body });
+    const code = await awaitProject(context, api, { id, operation, verb: 'scale' });
+    if (code === 0) session.step(`Scaled "${id}"`);
+    return code;
   },
 });

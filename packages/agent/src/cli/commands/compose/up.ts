@@ -1,16 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { counted, UsageError } from '#base';
-import { composeAddresses, composeUp, type Finding, leadingFindings, type UpSession } from '#compose';
+import { isOperationOpen } from '@serai/api';
+import { counted, runProgram, UsageError } from '#base';
+import {
+  composeAddresses,
+  composeNames,
+  composeUp,
+  type Finding,
+  leadingFindings,
+  type UpSession,
+} from '#compose';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
 import { withHangupAsInterrupt } from '../../hangup.ts';
-import { EvaluationMonitor, monitorExit } from '../../monitor/evaluation-monitor.ts';
-import { taskProblems } from '../../monitor/task-problems.ts';
+import { monitorExit } from '../../monitor/evaluation-monitor.ts';
 import { withPushProgress } from '../../output/push-progress.ts';
 import { failedGroups } from '../../sections/placement-failures.ts';
+import { awaitProject, detachFromProject, followProject } from './follow.ts';
 import {
   composeConversionFlags,
   composeProjectFlags,
@@ -27,6 +35,8 @@ Runs or updates the Compose project in the working directory as a job, with one 
 pushes the images and mounted files, replaces the services that have changed, waits until they are healthy, and prints
 the project's URLs. If the release fails, the previous one is restored. -verbose shows all notes.
 
+The servers carry out the release, so it continues if this command ends. It waits for any other change of the project.
+
 -migrate takes over a project that Docker Compose runs on this machine, with the data in its volumes. It stops the
 containers only after the cluster has accepted the job's plan, and starts them again if the job fails.
 
@@ -35,6 +45,10 @@ an option that no node allows.`,
   flags: {
     ...composeProjectFlags,
     ...composeConversionFlags,
+    profile: {
+      ...composeConversionFlags.profile,
+      help: 'Include the services of this profile; * for all, or empty for none. Default: as before.',
+    },
     ingress: {
       kind: 'bool',
       help: 'Convert Traefik labels to ingress tags. Default: as before; true for a new project.',
@@ -61,7 +75,11 @@ an option that no node allows.`,
       help: 'Build the services that have both "build" and "image". Default: as before; true for a new project.',
     },
     pull: { kind: 'bool', help: 'Pull every image again, and replace the services whose image has changed.' },
-    detach: { kind: 'bool', alias: 'd', help: 'Return once the job is registered.' },
+    detach: {
+      kind: 'bool',
+      alias: 'd',
+      help: 'Return once the job is registered, or the release is queued.',
+    },
     wait: { kind: 'bool', help: 'Wait until the services are healthy, also with -detach.' },
     ...removeOrphansFlag,
     ...verboseFlag,
@@ -84,7 +102,9 @@ const detaches = (flags: Flags<'detach' | 'wait'>): boolean => flags.bool('detac
 async function release(context: CommandContext, flags: FlagsOf<typeof command>): Promise<number> {
   const { ui } = context;
   const source = await readComposeProject(context, flags, flags.list('file'));
-  const session = upSession(connect(context, flags), context, flags.bool('verbose'));
+  const api = connect(context, flags);
+  const { job: id } = composeNames(source);
+  const session = upSession(api, context, { id, verbose: flags.bool('verbose') });
   const chosen = (name: 'ingress' | 'swarm' | 'build'): boolean | undefined =>
     flags.has(name) ? flags.bool(name) : undefined;
   const { plan, outcome } = await composeUp(session, source, {
@@ -98,46 +118,52 @@ async function release(context: CommandContext, flags: FlagsOf<typeof command>):
     build: chosen('build'),
     migrate: flags.bool('migrate'),
     pull: flags.bool('pull'),
-    detach: detaches(flags),
+    commit: await commitOf(source.files?.absolute('.') ?? context.cwd, context),
     sharesData: flags.bool('share-data'),
     allowEgress: flags.bool('open-internal-networks'),
   });
-  const { ID: id } = plan.job;
-  switch (outcome.kind) {
-    case 'registered':
-      ui.output(`==> Registered job "${id}"\nEvaluation ID: ${outcome.evalId}`);
-      ui.warn('Whether the release succeeds is not known yet: see "serai compose ps", or pass -wait.');
-      return monitorExit.ok;
-    case 'released':
-      ui.output([`==> Released "${id}"`, ...(await composeAddresses(session, plan.job))].join('\n    '));
-      return monitorExit.ok;
-    case 'blocked':
-      return monitorExit.placementFailure;
-    case 'interrupted':
-      ui.error(`==> The release of "${id}" continues in the cluster: see "serai compose ps"`);
-      return monitorExit.error;
-    case 'failed': {
-      const again = outcome.restarted?.length
-        ? ` again, after a restart of ${outcome.restarted.join(', ')}`
-        : '';
-      const serving = outcome.isRolledBack ? `. The previous release is serving${again}` : '';
-      ui.error([`==> Failed to release "${id}"${serving}`, ...taskProblems(outcome.allocs)].join('\n    '));
-      return monitorExit.error;
-    }
-    case 'unplaced':
-      for (const { title, reasons } of failedGroups(outcome.groups, plan.spec))
-        ui.error([title, ...reasons].join('\n  '));
-      // If a node was only short of resources, its settings are fine.
-      if (
-        plan.requirements !== '' &&
-        Object.values(outcome.groups).some(({ NodesExhausted }) => NodesExhausted === 0)
-      )
-        ui.error(plan.requirements);
-      return monitorExit.placementFailure;
+  if ('unplaced' in outcome) {
+    for (const { title, reasons } of failedGroups(outcome.unplaced, plan.spec))
+      ui.error([title, ...reasons].join('\n  '));
+    // If a node was only short of resources, its settings are fine.
+    if (
+      plan.requirements !== '' &&
+      Object.values(outcome.unplaced).some(({ NodesExhausted }) => NodesExhausted === 0)
+    )
+      ui.error(plan.requirements);
+    return monitorExit.placementFailure;
   }
+  const change = { id, operation: outcome.operation, verb: 'release' };
+  if (detaches(flags)) return await detachFromProject(context, api, change);
+  if (isOperationOpen(change.operation)) session.step(`Releasing "${id}"`);
+  const code = await awaitProject(context, api, change);
+  if (code === monitorExit.ok)
+    ui.output([`==> Released "${id}"`, ...(await composeAddresses(session, id))].join('\n    '));
+  return code;
 }
 
-function upSession(api: Api, context: CommandContext, verbose: boolean): UpSession {
+/** Milliseconds that Git has to name the project's commit. Then the release records none. */
+const gitTimeoutMs = 5_000;
+
+async function commitOf(cwd: string, { env }: CommandContext): Promise<string> {
+  const args = [
+    '-c',
+    'core.fsmonitor=false',
+    'describe',
+    '--always',
+    '--dirty',
+    '--abbrev=40',
+    '--exclude=*',
+  ];
+  const result = await runProgram('git', args, { cwd, env, timeoutMs: gitTimeoutMs }).catch(() => undefined);
+  return result?.exitCode === 0 ? result.stdout.trim() : '';
+}
+
+function upSession(
+  api: Api,
+  context: CommandContext,
+  { id, verbose }: { readonly id: string; readonly verbose: boolean },
+): UpSession {
   const session = composeSession(api, context);
   return {
     ...session,
@@ -149,15 +175,6 @@ function upSession(api: Api, context: CommandContext, verbose: boolean): UpSessi
     },
     buildOutput: (chunk) => void context.ui.writeError(chunk).catch(() => {}),
     pushing: (name, push) => withPushProgress(context, name, push),
-    follow: async (evalId, printedWarnings, signal) => {
-      const monitor = new EvaluationMonitor(
-        api,
-        { ...context, signal },
-        { verbose, printedWarnings, showsCrashes: true },
-      );
-      const code = evalId === '' ? monitorExit.ok : await monitor.follow(evalId);
-      if (code === monitorExit.error && signal.aborted) return 'interrupted';
-      return code === monitorExit.ok ? 'released' : code === monitorExit.error ? 'failed' : 'blocked';
-    },
+    follow: (operation, signal) => followProject({ ...context, signal }, api, { id, operation }),
   };
 }

@@ -7,6 +7,7 @@ import { AppError } from '#base';
 import { jobVersionKey, jobVersionsPrefix, submissionKey } from '../../tables/keys.ts';
 import { type JobVersion, jobVersionOf } from '../../tables/rows.ts';
 import type { Tx } from '../../tx.ts';
+import { releasedVersions } from '../project/project.ts';
 
 /** Default number of versions kept per job (`job_tracked_versions`). */
 export const trackedVersions = 6;
@@ -25,12 +26,14 @@ export function storedVersion(tx: Tx, job: Job): Job {
 
 /**
  * Deletes a job's old versions and their source, except for the newest `tracked` ones, the newest stable one, tagged
- * ones and those that allocations refer to.
+ * ones, a Compose project's releases and those that allocations refer to.
  */
 export function pruneVersions(tx: Tx, namespace: string, jobId: string, tracked = trackedVersions): void {
   const rows = tx.jobVersionRows(namespace, jobId);
-  const kept = keptVersions(tx.job(namespace, jobId), rows, tracked);
-  const candidates = rows.filter((row) => !kept.has(row));
+  const current = tx.job(namespace, jobId);
+  const kept = keptVersions(current, rows, tracked);
+  const released = current ? releasedVersions(tx, current) : [];
+  const candidates = rows.filter((row) => !kept.has(row) && !released.includes(row.Job.Version));
   if (candidates.length === 0) return;
   const used = new Set<string>();
   for (const { Job: job } of tx.allocOutlinesByJob(namespace, jobId)) if (job) used.add(jobVersionKey(job));

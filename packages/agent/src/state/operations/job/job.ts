@@ -8,6 +8,7 @@ import { jobVersionOf } from '../../tables/rows.ts';
 import type { Tx } from '../../tx.ts';
 import { upsertDeployment } from '../deployment-row.ts';
 import { upsertEvals } from '../evaluation.ts';
+import { recordProjectVersion, withProjectPast } from '../project/project.ts';
 import { deleteVolumeClaims } from '../volumes/host-volume.ts';
 import { computeJobStatus, countChild } from './job-status.ts';
 import { ensureSummary } from './job-summary.ts';
@@ -39,7 +40,7 @@ export function upsertJob(tx: Tx, input: UpsertJob): Job {
   // One version of a job per index: JobModifyIndex is what check-and-set compares.
   if (existing?.JobModifyIndex === tx.index) tx.defer();
   checkIndex(existing, input.enforceIndex);
-  const job = numbered(tx, existing, input);
+  const job = withProjectPast(tx, numbered(tx, existing, input), existing);
   const stored = { ...job, Status: computeJobStatus(tx, job) };
   tx.put('jobs', stored);
   if (!existing || !input.keepVersion) tx.put('jobVersions', jobVersionOf(stored));
@@ -50,6 +51,7 @@ export function upsertJob(tx: Tx, input: UpsertJob): Job {
   syncPeriodicLaunch(tx, existing, stored);
   if (input.submission) putSubmission(tx, stored, input.submission);
   if (!existing || !input.keepVersion) {
+    recordProjectVersion(tx, stored, existing);
     pruneVersions(tx, namespace, id, input.trackedVersions);
     pruneSubmissions(tx, namespace, id);
   }
@@ -155,6 +157,7 @@ export function deleteJob(tx: Tx, input: DeleteJob): void {
   if (job.JobModifyIndex === tx.index) tx.defer();
   tx.delete('jobs', jobKey(namespace, jobId));
   tx.delete('jobSummaries', jobKey(namespace, jobId));
+  tx.delete('projects', jobKey(namespace, jobId));
   deleteScaling(tx, namespace, jobId);
   forgetPeriodicLaunch(tx, job);
   deleteVolumeClaims(tx, namespace, jobId);

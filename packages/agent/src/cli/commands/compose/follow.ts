@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: MPL-2.0
+// Follows an operation on a Compose project, and explains its failure with what only the nodes and the scheduler know.
+
+import { type AllocListStub, isOperationOpen, type Operation, routes } from '@serai/api';
+import { poll } from '#base';
+import type { CommandContext } from '../../command.ts';
+import type { Api } from '../../connection/api.ts';
+import { monitorExit } from '../../monitor/evaluation-monitor.ts';
+import { type Excerpt, failedOutput, firstCrashOutput } from '../../monitor/failed-output.ts';
+import { explainEvaluation } from '../../monitor/missing-drivers.ts';
+import { taskProblems } from '../../monitor/task-problems.ts';
+import { followOperation, outcomeOf } from '../../operations/follow.ts';
+import { ProgressDisplay } from '../../operations/progress.ts';
+import { shortId } from '../../output/format.ts';
+
+/** Milliseconds between two looks at the tasks that an operation has started. */
+const tasksEveryMs = 1_000;
+
+interface ProjectChange {
+  /** The project's job. */
+  readonly id: string;
+  readonly operation: Operation;
+}
+
+/** Prints the problems and the output of the tasks that an operation has started, each once. */
+class TaskReporter {
+  readonly #api: Api;
+  readonly #display: ProgressDisplay;
+  readonly #printed = new Set<string>();
+  readonly #crashes: ReturnType<typeof firstCrashOutput>;
+  readonly #signal: AbortSignal;
+
+  constructor(api: Api, display: ProgressDisplay, signal: AbortSignal) {
+    this.#api = api;
+    this.#display = display;
+    this.#signal = signal;
+    this.#crashes = firstCrashOutput(api, signal);
+  }
+
+  async report(
+    id: string,
+    { sinceIndex, hasFailed }: { readonly sinceIndex: number; readonly hasFailed: boolean },
+  ): Promise<void> {
+    const all = await this.#api.client.value(routes.jobs.allocations, {
+      params: { id },
+      signal: this.#signal,
+    });
+    // A task that is stopped for a rollback exits with an error too.
+    const isSuspect = ({
+      CreateIndex,
+      DesiredStatus,
+      ClientStatus,
+      DeploymentStatus,
+    }: AllocListStub): boolean =>
+      CreateIndex > sinceIndex &&
+      (ClientStatus === 'failed' || !(DeploymentStatus?.Healthy ?? DesiredStatus !== 'run'));
+    const allocs = (all ?? []).filter(isSuspect);
+    const excerpts: Excerpt[] = [
+      ...taskProblems(allocs).map((title) => ({ title, lines: [] })),
+      ...(await (hasFailed ? failedOutput(this.#api, allocs, this.#signal) : this.#crashes(allocs))),
+    ];
+    for (const { title, lines } of excerpts) {
+      const text = [`    ${title}`, ...lines].join('\n      ');
+      if (!this.#printed.has(text)) await this.#display.print('output', text);
+      this.#printed.add(text);
+    }
+  }
+}
+
+/** Follows an operation on a project, and returns it once it has ended. */
+export async function followProject(
+  context: CommandContext,
+  api: Api,
+  { id, operation }: ProjectChange,
+): Promise<Operation> {
+  const display = new ProgressDisplay(context);
+  const tasks = new TaskReporter(api, display, context.signal);
+  let [sinceIndex, nextMs] = [operation.ModifyIndex, 0];
+  const onState = async ({ Status, ModifyIndex, Position }: Operation): Promise<void> => {
+    if (Position === 0) sinceIndex = ModifyIndex;
+    const hasFailed = Status === 'failed' || Status === 'undoing';
+    if (
+      Position === 0 ||
+      Status === 'succeeded' ||
+      (Status !== 'failed' && context.clock.monotonicMs() < nextMs)
+    )
+      return;
+    nextMs = context.clock.monotonicMs() + tasksEveryMs;
+    // The operation's result doesn't depend on these details.
+    await tasks.report(id, { sinceIndex, hasFailed }).catch(() => undefined);
+  };
+  return await followOperation(context, api, { operation, display, onState });
+}
+
+/** Follows an operation unless it has ended, reports a failure, and returns the exit code. */
+export async function awaitProject(
+  context: CommandContext,
+  api: Api,
+  change: ProjectChange & { readonly verb: string },
+): Promise<number> {
+  const { id, operation, verb } = change;
+  const ended = isOperationOpen(operation) ? await followProject(context, api, change) : operation;
+  if (ended.Status === 'succeeded') return monitorExit.ok;
+  const isPlain = ended.Status === 'failed' && ended.UndoError === '';
+  context.ui.error(`==> ${isPlain ? `Failed to ${verb} "${id}": ${ended.Error}` : outcomeOf(ended)}`);
+  const evals = await api.client.value(routes.jobs.evaluations, { params: { id } });
+  const blocked = evals?.find(({ Status, FailedTGAllocs }) => Status === 'blocked' && FailedTGAllocs);
+  if (!blocked) return monitorExit.error;
+  const { groups, advice } = await explainEvaluation(api, context, blocked);
+  for (const { title, reasons } of groups) context.ui.error([title, ...reasons].join('\n  '));
+  for (const text of advice) context.ui.error(text);
+  return monitorExit.placementFailure;
+}
+
+/** For `-detach`: waits until an operation has stored the job, unless it must wait for another, and returns the exit code. */
+export async function detachFromProject(
+  context: CommandContext,
+  api: Api,
+  change: ProjectChange & { readonly verb: string },
+): Promise<number> {
+  const { id, operation } = change;
+  let now = operation;
+  const isStored = (): boolean => now.Position >= (now.Steps?.length ?? 0) - 1;
+  await poll(context, { everyMs: 100, forMs: Infinity }, async () => {
+    now = await api.client.value(routes.operation.get, { params: { id: operation.ID } });
+    return isStored() || now.WaitingFor !== '' || now.Error !== '';
+  });
+  if (now.Error !== '' && !isStored()) return await awaitProject(context, api, change);
+  for (const { Text } of now.Log ?? []) context.ui.output(`    ${Text}`);
+  if (isStored()) {
+    const evals = await api.client.value(routes.jobs.evaluations, { params: { id } });
+    const own = evals?.find(
+      ({ TriggeredBy, CreateIndex }) => TriggeredBy === 'job-register' && CreateIndex > operation.ModifyIndex,
+    );
+    context.ui.output(`==> Registered job "${id}"\nEvaluation ID: ${own?.ID ?? ''}`);
+  } else context.ui.output(`==> The ${now.Description} is waiting for ${now.WaitingFor}`);
+  context.ui.warn(`Whether it succeeds is not known yet: see "serai operation follow ${shortId(now.ID)}".`);
+  return monitorExit.ok;
+}

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import { decode, Project_Release, type routes } from '@serai/api';
+import type { HandlersOf } from '../request/call.ts';
+import { json } from '../response/outcome.ts';
+import { prepareJob } from './jobs.ts';
+
+/** HTTP handlers for Compose projects. */
+export const projectHandlers: HandlersOf<typeof routes.project> = {
+  release: async (call) => {
+    const { Job: spec, ...rest } = call.body;
+    const { job, write } = await prepareJob(call, spec, {});
+    const { Items, Options } = decode(Project_Release.request, rest);
+    const reply = await call.services.rpc.call(Project_Release, { ...write, Job: job, Items, Options }, call);
+    return json(reply.Operation, { Index: reply.Index });
+  },
+};

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: MPL-2.0
+// Which items of its variable a Compose project's job reads. A stored item never changes: a new value of the name
+// `web__TOKEN` gets a key of its own, such as `web__TOKEN__v2`, so that a job version always has the same values. Pure.
+
+import type { Job, Task, Template } from '@serai/api';
+import { maxVariableBytes } from '../validate/variable.ts';
+import { tasksOf } from './project.ts';
+
+/** Maximum size in bytes of the environments and secrets of all services of a Compose project together. */
+export const maxProjectEnvironmentBytes = 256 * 1024;
+
+/** Returns the path of a project's variable. */
+export const projectVariablePath = (id: string): string => `nomad/jobs/${id}`;
+
+/** Returns the name that a stored key holds a value of. */
+export const unversionedKey = (key: string): string => key.replace(/__v\d+$/, '');
+
+const itemPattern = /(?<=\{\{ \.)\w+/g;
+
+const readsProject = (job: Job, { EmbeddedTmpl: text }: Template): boolean =>
+  text.trimStart().startsWith(`{{ with nomadVar "${projectVariablePath(job.ParentID || job.ID)}" }}`) &&
+  text.match(/\{\{-? *(with|range)\b/g)?.length === 1;
+
+/** One use of an item by a service. */
+interface ItemUse {
+  readonly service: string;
+  readonly name: string;
+  readonly key: string;
+  /** The environment variable that it sets, or undefined if it is a file. */
+  readonly variable: string | undefined;
+}
+
+/** Lists the items that a job's services read. */
+export function itemUses(job: Job): ItemUse[] {
+  return tasksOf(job).flatMap(({ Name: service, Templates }) =>
+    (Templates ?? [])
+      .filter((template) => readsProject(job, template))
+      .flatMap(({ EmbeddedTmpl, Envvars }) =>
+        EmbeddedTmpl.split('\n').flatMap((line) => {
+          const variable = Envvars ? line.split('=', 1)[0]?.trim() : undefined;
+          return (line.match(itemPattern) ?? []).map((key) => ({
+            service,
+            name: unversionedKey(key),
+            key,
+            variable,
+          }));
+        }),
+      ),
+  );
+}
+
+/** Returns the stored key of each name that a job reads. */
+export const bindingsOf = (job: Job | undefined): Map<string, string> =>
+  new Map(job && itemUses(job).map(({ name, key }) => [name, key]));
+
+/** Returns a job that reads other keys. Those for which `keyFor` returns undefined stay. */
+export function withBindings(job: Job, keyFor: (key: string) => string | undefined): Job {
+  const bound = (template: Template): Template =>
+    readsProject(job, template)
+      ? { ...template, EmbeddedTmpl: template.EmbeddedTmpl.replace(itemPattern, (key) => keyFor(key) ?? key) }
+      : template;
+  const boundTask = (task: Task): Task => ({ ...task, Templates: task.Templates?.map(bound) ?? null });
+  const TaskGroups = job.TaskGroups?.map((group) => ({
+    ...group,
+    Tasks: group.Tasks?.map(boundTask) ?? null,
+  }));
+  return { ...job, TaskGroups: TaskGroups ?? null };
+}
+
+/** Returns why a project can't have these items, or undefined. A value that several services share counts once. */
+export function environmentSizeError(items: ReadonlyMap<string, string>): string | undefined {
+  const bytes = (texts: Iterable<string>): number => Buffer.byteLength([...texts].join(''));
+  if (
+    bytes(new Set(items.values())) <= maxVariableBytes &&
+    bytes([...items].flat()) <= maxProjectEnvironmentBytes
+  )
+    return undefined;
+  const [largest] = [...items].reduce((a, b) => (b[1].length > a[1].length ? b : a));
+  return `the environment and secrets are limited to ${maxVariableBytes / 1024} KiB of distinct values, and ${maxProjectEnvironmentBytes / 1024} KiB for all services together. The largest is ${largest}: mount large values as files`;
+}
+
+/** Says how to supply a secret that a project's files have no value for. */
+export function missingSecretError(
+  name: string,
+  { Namespace, ID }: Pick<Job, 'Namespace' | 'ID'>,
+  hasVariable: boolean,
+): string {
+  const scope = Namespace === 'default' ? '' : ` -namespace ${Namespace}`;
+  return `the secret ${name} has no value: add it as an item of the variable, as in "serai var ${hasVariable ? 'patch' : 'put'}${scope} ${projectVariablePath(ID)} ${name}=…"`;
+}

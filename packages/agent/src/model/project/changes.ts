@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: MPL-2.0
+// Compares two releases of a Compose project. Pure.
+
+import type { Job, Task, TaskGroup } from '@serai/api';
+import { findTaskGroup } from '../alloc.ts';
+import { equalObjects } from '../equality.ts';
+import { jobSpecChanged } from '../job-changed.ts';
+import { pushedImageOf } from '../pushed-images.ts';
+import { pinnedReference } from '../release/release.ts';
+import { tasksUpdated } from '../tasks-updated.ts';
+import { itemUses } from './bindings.ts';
+import { changedMounts } from './mounts.ts';
+import { withCounts } from './project.ts';
+
+/** Number of characters that the description of one service's changes keeps. */
+const keptChangeLength = 300;
+/** Number of services whose changes a release lists. */
+const keptChanges = 30;
+
+/** Whether two job versions differ only in their counts, or in being stopped. */
+export function isSameRelease(a: Job, b: Job): boolean {
+  const scaled = withCounts(b, ({ Name }) => findTaskGroup(a, Name)?.Count);
+  return (
+    !jobSpecChanged(a, { ...scaled, Stop: a.Stop }) &&
+    !b.TaskGroups?.some(({ Name }) => tasksUpdated(a, b, Name))
+  );
+}
+
+interface Service {
+  readonly group: TaskGroup;
+  readonly task: Task;
+  readonly pin: string | undefined;
+  /** Something that changes with the value of each environment variable and secret. */
+  readonly values: ReadonlyMap<string, string>;
+}
+
+function servicesOf(job: Job | undefined): Map<string, Service> {
+  const uses = Map.groupBy(job ? itemUses(job) : [], ({ service }) => service);
+  const services = new Map<string, Service>();
+  for (const group of job?.TaskGroups ?? [])
+    for (const task of group.Tasks ?? []) {
+      const values = new Map(Object.entries(task.Env ?? {}));
+      for (const { variable, name, key } of uses.get(task.Name) ?? []) values.set(variable ?? name, key);
+      services.set(task.Name, { group, task, values, pin: pinnedReference(job, group.Name, task.Name) });
+    }
+  return services;
+}
+
+/** Describes what a release changes, with one line for each service and without any value of the environment. */
+export function releaseChanges(previous: Job | undefined, next: Job): string[] {
+  const [before, after] = [servicesOf(previous), servicesOf(next)];
+  const moved = previous ? changedMounts(previous, next) : [];
+  const lines = [...new Set([...after.keys(), ...before.keys()])].flatMap((name) => {
+    const [a, b] = [before.get(name), after.get(name)];
+    if (!a || !b) return `${name}: ${b ? 'added' : 'removed'}`;
+    const data = moved.flatMap(({ from, to }) =>
+      to?.Service === name ? `${to.Target} is on ${to.Source} instead of ${from.Source}` : [],
+    );
+    const parts = [...data, ...serviceChanges(a, b)];
+    return parts.length > 0 ? `${name}: ${parts.join(', ')}`.slice(0, keptChangeLength).toWellFormed() : [];
+  });
+  return lines.length > keptChanges
+    ? [...lines.slice(0, keptChanges), `and ${lines.length - keptChanges} more`]
+    : lines;
+}
+
+function* serviceChanges(a: Service, b: Service): Generator<string> {
+  const differs = (part: (service: Service) => unknown): boolean => !equalObjects(part(a), part(b));
+  if (differs(({ task }) => task.Config?.['image']))
+    yield pushedImageOf(b.task) ? 'new image' : `image ${b.task.Config?.['image']}`;
+  else if (a.pin && b.pin && a.pin !== b.pin) yield 'new image';
+  if (differs(({ task }) => task.Artifacts)) yield 'new files';
+  if (differs(({ task }) => [task.Config?.['command'], task.Config?.['args']])) yield 'new command';
+  for (const name of new Set([...b.values.keys(), ...a.values.keys()]))
+    if (a.values.get(name) !== b.values.get(name))
+      yield `${name} ${!a.values.has(name) ? 'added' : b.values.has(name) ? 'changed' : 'removed'}`;
+  if (differs(otherSettings)) yield 'settings changed';
+}
+
+function otherSettings({ group, task }: Service): unknown {
+  const Config = { ...task.Config, image: '', command: '', args: null };
+  return [
+    { ...group, Count: 0, Tasks: null, Scaling: null, Constraints: null },
+    { ...task, Config, Artifacts: null, Templates: null, Env: null, Constraints: null },
+  ];
+}

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: MPL-2.0
+// Where the services of a Compose project keep their data. Pure.
+
+import { posix } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import type { Constraint, Job, ProjectVolume, Task } from '@serai/api';
+import { isSystemPath } from '../drivers/system-paths.ts';
+import { singleWriterMode } from '../release/volume-writers.ts';
+
+/** The key of a pinned group's metadata with the host name that its node had when it was chosen. */
+export const pinnedHostKey = 'compose_host';
+
+/** Returns the Docker volumes and host paths that a task converted from a Compose service mounts. */
+export const mountSources = (task: Pick<Task, 'Config'>): string[] =>
+  mountsOf(task).map(({ source }) => source);
+
+/** Returns the same volumes and paths, each with its path in the container. */
+export const mountsOf = (task: Pick<Task, 'Config'>): { source: string; target: string }[] =>
+  configuredMounts(task).filter(({ source }) => source !== '');
+
+/** Returns all paths in a task's container at which something is mounted. */
+export const mountTargets = (task: Pick<Task, 'Config' | 'VolumeMounts'>): string[] =>
+  [
+    ...configuredMounts(task).map(({ target }) => target),
+    ...(task.VolumeMounts ?? []).map(({ Destination }) => Destination),
+  ].map((path) => posix.resolve('/', path));
+
+/** The source of a tmpfs or a new anonymous volume is empty. */
+function configuredMounts({ Config }: Pick<Task, 'Config'>): { source: string; target: string }[] {
+  const mounts = (Config?.['mount'] ?? []) as readonly {
+    readonly source?: string;
+    readonly target?: string;
+  }[];
+  const binds = ((Config?.['volumes'] ?? []) as readonly string[]).map((bind) => bind.split(':'));
+  return [
+    ...mounts.map(({ source = '', target = '' }) => ({ source, target })),
+    ...binds.map(([source = '', target = '']) => ({ source, target })),
+  ];
+}
+
+/** The fields of a group that say where it runs. */
+export interface PlacedGroup {
+  readonly Meta?: Readonly<Record<string, string>> | null;
+  readonly Constraints?: readonly Pick<Constraint, 'LTarget' | 'Operand' | 'RTarget'>[] | null;
+  readonly Tasks?: readonly Pick<Task, 'Name' | 'Config'>[] | null;
+}
+
+/** Returns the host name of the node that a group is constrained to, as it was when that node was chosen. */
+export const pinnedHostOf = ({ Meta, Constraints }: PlacedGroup): string | undefined =>
+  Meta?.[pinnedHostKey] ??
+  Constraints?.find(({ LTarget, Operand }) => LTarget === '${attr.unique.hostname}' && Operand === '=')
+    ?.RTarget;
+
+/** Returns the Docker volumes and host paths with data that a task can write to. */
+export function writableSources({ Config }: Pick<Task, 'Config'>): string[] {
+  const mounts = (Config?.['mount'] ?? []) as readonly { readonly readonly?: boolean }[];
+  const binds = (Config?.['volumes'] ?? []) as readonly string[];
+  const writable = {
+    mount: mounts.filter((each) => !each.readonly),
+    volumes: binds.filter((bind) => bind.startsWith('/') && !/[:,]ro(,|$)/.test(bind)),
+  };
+  return mountSources({ Config: writable }).filter((source) => !isSystemPath(source));
+}
+
+/** The fields of a group that say what its tasks write to. */
+export interface WritingGroup {
+  readonly Name: string;
+  readonly Volumes?: Readonly<
+    Record<string, { readonly Source: string; readonly AccessMode?: string }>
+  > | null;
+  readonly Tasks?:
+    | readonly (Pick<Task, 'Name' | 'Config'> & {
+        readonly VolumeMounts?: readonly { readonly Volume: string; readonly ReadOnly: boolean }[] | null;
+      })[]
+    | null;
+}
+
+/** Lists who writes to each volume and path for which no client enforces a single writer. */
+export function dataWriters(
+  groups: readonly WritingGroup[],
+): { group: string; service: string; source: string }[] {
+  return groups.flatMap(({ Name: group, Volumes, Tasks }) =>
+    (Tasks ?? []).flatMap((task) => {
+      const hostVolumes = (task.VolumeMounts ?? []).flatMap(({ Volume, ReadOnly }) =>
+        // The client itself waits for a single writer. The servers put the namespace before a created volume's name.
+        ReadOnly || Volumes?.[Volume]?.AccessMode === singleWriterMode
+          ? []
+          : (Volumes?.[Volume]?.Source.replace(/^.*\//, '') ?? []),
+      );
+      return [...writableSources(task), ...hostVolumes].map((source) => ({
+        group,
+        service: task.Name,
+        source,
+      }));
+    }),
+  );
+}
+
+/**
+ * Returns a volume or path that an update hands over from a task of one group to a task of another. An allocation waits
+ * only for its predecessor in the same group, so both tasks would write to it while the old one shuts down.
+ */
+export function dataChangingGroup(
+  previous: readonly WritingGroup[],
+  next: readonly WritingGroup[],
+): string | undefined {
+  const [before, after] = [dataWriters(previous), dataWriters(next)];
+  const added = after.filter((writer) => !before.some((other) => isDeepStrictEqual(writer, other)));
+  const removed = before.filter((writer) => !after.some((other) => isDeepStrictEqual(writer, other)));
+  return added.find(({ group, source }) =>
+    removed.some((old) => old.source === source && old.group !== group),
+  )?.source;
+}
+
+/** Returns how the names of a project's host volumes begin: those that its job creates, and those of Serai 0.3.0. */
+export const hostVolumePrefixes = (
+  namespace: string,
+  job: string,
+): readonly [created: string, older: string] => [`${namespace}/${job}--`, `${namespace}--${job}--`];
+
+/** Returns a host volume's name without the index of its replica. */
+export const withoutReplicaIndex = (name: string): string => name.replace(/\[\d+\]$/, '');
+
+/** Returns the names of the volumes that stand for a job's anonymous volumes. */
+export const anonymousHostVolumes = (job: Job | undefined): string[] =>
+  (job?.TaskGroups ?? [])
+    .flatMap(({ Volumes }) => Object.values(Volumes ?? {}))
+    .flatMap(({ PerAlloc, Source }) => (PerAlloc ? Source : []));
+
+/** Whether a host volume belongs to a project, by its name. */
+export const isProjectVolume = (
+  name: string,
+  { Namespace, ID }: Pick<Job, 'Namespace' | 'ID'>,
+  job: Job | undefined,
+): boolean =>
+  hostVolumePrefixes(Namespace, ID).some((prefix) => name.startsWith(prefix)) ||
+  anonymousHostVolumes(job).includes(withoutReplicaIndex(name));
+
+type DataMount = Omit<ProjectVolume, 'VolumeIDs'>;
+
+/** Lists the host volumes that a job mounts, and the Docker volumes and paths that it writes to. */
+export function projectMounts(job: Job | undefined): DataMount[] {
+  return (job?.TaskGroups ?? []).flatMap((group) =>
+    (group.Tasks ?? []).flatMap((task) => {
+      const mount = (Kind: string, Source: string, target: string): DataMount => ({
+        Service: task.Name,
+        Target: posix.resolve('/', target),
+        Kind,
+        Source,
+        Host: pinnedHostOf(group) ?? '',
+      });
+      const written = writableSources(task);
+      return [
+        ...(task.VolumeMounts ?? []).map(({ Volume, Destination }) =>
+          mount('host', group.Volumes?.[Volume]?.Source ?? '', Destination),
+        ),
+        ...mountsOf(task)
+          .filter(({ source }) => written.includes(source))
+          .map(({ source, target }) => mount(source.includes('/') ? 'path' : 'docker', source, target)),
+      ];
+    }),
+  );
+}
+
+/** Lists the mounts of `previous` that have other data in `next`. `to` is undefined if nothing is mounted there. */
+export function changedMounts(
+  previous: Job,
+  next: Job,
+): { readonly from: DataMount; readonly to: DataMount | undefined }[] {
+  const after = new Map(projectMounts(next).map((each) => [`${each.Service}:${each.Target}`, each]));
+  return projectMounts(previous)
+    .map((from) => ({ from, to: after.get(`${from.Service}:${from.Target}`) }))
+    .filter(({ from, to }) => from.Source !== to?.Source);
+}

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: MPL-2.0
+// Rules for the job of a Compose project. Pure.
+
+import type { Allocation, Job, Task, TaskGroup, TaskState } from '@serai/api';
+import { findTaskGroup, isTerminal } from '../alloc.ts';
+import { isComposeJob } from '../healthcheck.ts';
+import { runsOnce } from '../release/release.ts';
+import { dataChangingGroup } from './mounts.ts';
+
+/** Whether a job is that of a Compose project, and not one of its one-off runs. */
+export const isProjectJob = (job: Job | undefined): boolean => isComposeJob(job) && job?.ParentID === '';
+
+/** Returns the tasks of all of a job's groups. */
+export const tasksOf = (job: Job | undefined): readonly Task[] =>
+  (job?.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
+
+/** Whether a job is from Serai 0.3.0, which packed services into shared groups. */
+export const hasSharedGroups = (job: Job | undefined): boolean =>
+  job !== undefined && job.Meta?.['compose_layout'] === undefined;
+
+/** Whether an old and a new task could write to the same data, or could not reach each other, between two jobs. */
+export const mustStopBetween = (previous: Job, next: Job): boolean =>
+  (hasSharedGroups(previous) !== hasSharedGroups(next) && tasksOf(previous).length > 1) ||
+  dataChangingGroup(previous.TaskGroups ?? [], next.TaskGroups ?? []) !== undefined;
+
+/** Returns the name of a group with `run = "once"` whose run is under way. */
+export const runningMigration = (allocs: readonly Allocation[]): string | undefined =>
+  allocs.find((alloc) => !isTerminal(alloc) && runsOnce(findTaskGroup(alloc.Job, alloc.TaskGroup)))
+    ?.TaskGroup;
+
+/** Whether a group is one instance that clients reach at a fixed port of its node. */
+export const hasFixedAddress = ({ Count, Networks }: TaskGroup): boolean =>
+  Count <= 1 && (Networks ?? []).some(({ Mode, ReservedPorts }) => Mode === 'host' || ReservedPorts?.length);
+
+/** Returns why a service can't have this many replicas, or undefined if it can. */
+export function scalingProblem(job: Job, service: string, count: number): string | undefined {
+  const group = job.TaskGroups?.find(({ Tasks }) => Tasks?.some(({ Name }) => Name === service));
+  if (!group) return `there is no service ${JSON.stringify(service)}`;
+  if (hasSharedGroups(job))
+    return 'the project is from Serai 0.3.0: convert it with "serai compose up" first';
+  if (group.Name !== service) return `${service} shares the network of ${group.Name}: scale that service`;
+  if (count > 1 && runsOnce(group)) return `${service} runs once per release`;
+  return count > (group.Scaling?.Max ?? Infinity)
+    ? `${service} writes to a volume, which a second instance could corrupt. If that is safe, set "deploy.replicas" in the Compose file`
+    : undefined;
+}
+
+/** Returns a job with the counts that `countOf` gives its groups. */
+export const withCounts = (job: Job, countOf: (group: TaskGroup) => number | undefined): Job => ({
+  ...job,
+  TaskGroups: (job.TaskGroups ?? []).map((group) => ({ ...group, Count: countOf(group) ?? group.Count })),
+});
+
+/** Starts the comment in a job's source in which the CLI of Serai 0.4.0 keeps the names of the variables with a value. */
+export const variablesComment = '# Compose variables with a value: ';
+
+/** Returns why a release must not empty variables that have a value, or undefined. `places` says where to set them. */
+export function lostVariablesError(
+  unset: readonly string[],
+  filled: readonly string[],
+  places: string,
+): string | undefined {
+  const lost = unset.filter((name) => filled.includes(name));
+  if (lost.length === 0) return undefined;
+  const [subject, them] =
+    lost.length === 1
+      ? [`the variable ${lost[0]} is unset, but has a value`, 'it']
+      : [`the variables ${lost.join(', ')} are unset, but have values`, 'them'];
+  const emptied = lost.map((name) => `${name}=`).join(' ');
+  return `${subject} in the current release: set ${them} ${places}. To make ${them} empty on purpose, set ${emptied}`;
+}
+
+const pathPart = (text: string): string =>
+  text
+    .toLowerCase()
+    .replace(/[^a-z0-9]+/g, '-')
+    .replace(/^-|-$/g, '') || 'x';
+
+/** Returns the name under which a service's image or files are pushed. */
+export const pushedNameOf = (job: string, service: string, content: 'image' | 'files'): string =>
+  `${pathPart(job)}/${pathPart(service)}${content === 'files' ? ':files' : ''}`;
+
+/** Returns the exit code of a task that has ended by itself with an error, or else undefined. */
+export function errorExitCode({ State, Events }: Pick<TaskState, 'State' | 'Events'>): number | undefined {
+  const last = Events?.findLast(({ Type }) => ['Terminated', 'Killed', 'Started'].includes(Type));
+  return State === 'dead' && last?.Type === 'Terminated' ? last.ExitCode || undefined : undefined;
+}

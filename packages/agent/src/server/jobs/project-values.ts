@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: MPL-2.0
+// The values in a Compose project's variable. It stores those of all kept job versions, each under a key that never gets
+// another value, and the project's tasks read it that way. Everyone else sees one value for each name: the live one.
+
+import type { Job } from '@serai/api';
+import { AppError } from '#base';
+import { bindingsOf, isTerminal, projectVariablePath, unversionedKey } from '#model';
+import {
+  findProject,
+  findVariable,
+  type ProjectRow,
+  type StateReader,
+  setVariable,
+  type Tx,
+  visibleKeys,
+} from '#state';
+import { storageCheck } from '../admission/storage-quota.ts';
+import { variablePurpose } from '../keyring/sealed-fields.ts';
+import type { JobContext } from './context.ts';
+
+/** Maximum size in bytes of the values that a Compose project keeps. Beyond it, its oldest releases can't be rolled back to. */
+const maxProjectValueBytes = 768 * 1024;
+
+type Context = Pick<JobContext, 'keyring' | 'options' | 'clock'>;
+
+/** The decrypted items of a project's variable. The project need not exist yet. */
+export class ProjectValues {
+  /** The values by their stored keys. */
+  readonly stored: Map<string, string>;
+  readonly #context: Context;
+  readonly #job: Pick<Job, 'Namespace' | 'ID'>;
+  readonly #text: string;
+  readonly #keys: Set<string>;
+  readonly #names: ReadonlySet<string>;
+  readonly #visible: ReadonlyMap<string, string>;
+
+  constructor(context: Context, state: StateReader, job: Pick<Job, 'Namespace' | 'ID'>) {
+    const row = findVariable(state, { namespace: job.Namespace, path: projectVariablePath(job.ID) });
+    const project = findProject(state, job.Namespace, job.ID);
+    this.#context = context;
+    this.#job = job;
+    this.#text = row ? context.keyring.open(row.Sealed, variablePurpose(row)) : '{}';
+    this.stored = new Map(Object.entries<string>(JSON.parse(this.#text)));
+    this.#keys = new Set(project?.Keys);
+    this.#names = new Set(project?.Keys.map(unversionedKey));
+    this.#visible = project ? visibleKeys(state, project) : new Map();
+  }
+
+  /** Whether the project has values of this name. Any other item is the user's own, and is stored as it is. */
+  owns(name: string): boolean {
+    return this.#names.has(unversionedKey(name));
+  }
+
+  /** Returns the stored key of the value that users see under a name, if there is one. */
+  keyOf(name: string): string | undefined {
+    const key = this.owns(name) ? this.#visible.get(name) : name;
+    return key !== undefined && this.stored.has(key) ? key : undefined;
+  }
+
+  /** Returns the items as users see them. */
+  view(): Map<string, string> {
+    const view = new Map<string, string>();
+    for (const name of [...this.#visible.keys(), ...this.stored.keys()]) {
+      const value = this.stored.get(this.keyOf(name) ?? '');
+      if (value !== undefined) view.set(name, value);
+    }
+    return view;
+  }
+
+  /** Returns the key that holds this value of a name, and adds one if there is none. */
+  add(name: string, value: string): string {
+    const holdsIt = (key: string): boolean => this.stored.get(key) === value && unversionedKey(key) === name;
+    const live = this.keyOf(name) ?? name;
+    const same = holdsIt(live) ? live : this.stored.keys().find(holdsIt);
+    let key = same ?? name;
+    for (let version = 2; !same && (this.stored.has(key) || this.#keys.has(key)); version++)
+      key = `${name}__v${version}`;
+    this.stored.set(key, value);
+    this.#keys.add(key);
+    return key;
+  }
+
+  /** Whether all values that a job version reads are stored. */
+  hasAllOf(job: Job): boolean {
+    return bindingsOf(job)
+      .values()
+      .every((key) => this.stored.has(key));
+  }
+
+  /** Stores the values that the project needs after its other changes in `tx`. */
+  save(tx: Tx): void {
+    const project = findProject(tx, this.#job.Namespace, this.#job.ID);
+    if (!project) return;
+    const { needed, earlier } = keysInUse(tx, project);
+    const kept = new Map([...this.stored].filter(([key]) => needed.has(key) || !this.owns(key)));
+    let bytes = Buffer.byteLength(JSON.stringify([...kept]));
+    if (bytes > maxProjectValueBytes)
+      throw new AppError(
+        'invalid',
+        `the values that the project uses exceed ${maxProjectValueBytes} bytes: mount large ones as files`,
+      );
+    for (const key of earlier) {
+      const value = this.stored.get(key);
+      if (value === undefined || kept.has(key)) continue;
+      bytes += Buffer.byteLength(JSON.stringify([key, value]));
+      if (bytes <= maxProjectValueBytes) kept.set(key, value);
+    }
+    tx.put('projects', { ...project, Keys: [...needed.union(earlier)] });
+    this.#write(
+      tx,
+      [...this.stored].filter(([key]) => kept.has(key)),
+    );
+  }
+
+  /** Leaves an ordinary variable with the live values, for when the project ends without it. */
+  flatten(tx: Tx): void {
+    this.#write(tx, [...this.view()]);
+  }
+
+  #write(tx: Tx, items: readonly (readonly [string, string])[]): void {
+    const text = JSON.stringify(Object.fromEntries(items));
+    if (text === this.#text) return;
+    const { keyring, clock, options } = this.#context;
+    const [namespace, path] = [this.#job.Namespace, projectVariablePath(this.#job.ID)];
+    const sealed = keyring.seal(text, variablePurpose({ Namespace: namespace, Path: path }));
+    const before = findVariable(tx, { namespace, path });
+    storageCheck(tx, { namespace, region: options.region, kind: 'variables' })(
+      sealed.length - (before?.Sealed.length ?? 0),
+    );
+    const nowNs = clock.nowNs();
+    if (before) tx.put('variables', { ...before, Sealed: sealed, ModifyIndex: tx.index, ModifyTime: nowNs });
+    else setVariable(tx, { namespace, path }, { sealed, lockId: '', nowNs });
+  }
+}
+
+/** Returns the keys that are or may soon be read, and those of all other job versions, the newest first. */
+function keysInUse(
+  state: StateReader,
+  { Namespace, ID, Edits, Releases }: ProjectRow,
+): { readonly needed: Set<string>; readonly earlier: Set<string> } {
+  const keysOf = (job: Job | null | undefined): string[] => [...bindingsOf(job ?? undefined).values()];
+  const versions = state.jobVersions(Namespace, ID);
+  const active = new Set([
+    versions[0],
+    versions.find(({ Stable }) => Stable),
+    ...state.allocsByJob(Namespace, ID).flatMap((alloc) => (isTerminal(alloc) ? [] : alloc.Job)),
+    ...state.jobsByParent(Namespace, ID).filter(({ Status }) => Status !== 'dead'),
+  ]);
+  const named = [...Edits, ...Releases.flatMap(({ Inputs }) => Inputs.Overridden)].map(([, key]) => key);
+  return {
+    needed: new Set([...named, ...[...active].flatMap(keysOf)]),
+    earlier: new Set(versions.flatMap(keysOf)),
+  };
+}

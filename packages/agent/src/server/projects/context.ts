@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import type { Job } from '@serai/api';
+import type { IngressContext } from '../ingress/context.ts';
+import type { JobContext } from '../jobs/context.ts';
+import type { OperationContext } from '../operations/context.ts';
+
+/** The server's services that Compose projects use. */
+export interface ProjectContext extends JobContext, IngressContext, OperationContext {}
+
+/** Identifies a project and its job. */
+export type ProjectName = Pick<Job, 'Namespace' | 'ID'>;
+
+/** Returns what an operation on a project is started with. `what` is a noun, such as `release`. */
+export const onProject = ({ Namespace, ID }: ProjectName, what: string) => ({
+  namespace: Namespace,
+  description: `${what} of project ${ID}`,
+  locks: [`project/${Namespace}/${ID}`],
+});

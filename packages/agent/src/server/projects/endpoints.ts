@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: MPL-2.0
+// Project.*: reads Compose projects, and authorizes and starts their operations.
+
+import {
+  anyOf,
+  type Operation,
+  Project_Down,
+  Project_Get,
+  Project_List,
+  Project_Release,
+  Project_Rollback,
+  Project_Scale,
+} from '@serai/api';
+import { AppError } from '#base';
+import {
+  bindingsOf,
+  environmentSizeError,
+  isProjectJob,
+  projectVariablePath,
+  unversionedKey,
+  withBindings,
+} from '#model';
+import { findProject, findVariable, type Tx } from '#state';
+import { admitSpecification } from '../admission/admission.ts';
+import type { AccessGuard } from '../authz/guard.ts';
+import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
+import { namespaceOf, queryMetaAt } from '../core/query.ts';
+import { type Stamp, stampFor } from '../core/stamp.ts';
+import { ingressStatus } from '../ingress/status.ts';
+import { requireJobPermissions, submitterOf, tokenIdOf } from '../jobs/job-permissions.ts';
+import { ProjectValues } from '../jobs/project-values.ts';
+import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
+import { startOperation } from '../operations/start.ts';
+import { onProject, type ProjectContext, type ProjectName } from './context.ts';
+import { downKind } from './down.ts';
+import { releaseKind } from './release.ts';
+import { rollbackKind } from './rollback.ts';
+import { projectJob } from './rollout.ts';
+import { scaleKind } from './scale.ts';
+import { projectStub, projectView } from './view.ts';
+
+/** Maximum size in bytes of the commit, profiles and variable names that a release records. More is rejected. */
+const maxReleaseNoteBytes = 16 * 1024;
+/** Maximum number of characters in the name of a project that is stopped. A longer one is rejected. */
+const maxProjectNameLength = 512;
+
+type Started = Promise<Reply<typeof Project_Release>>;
+
+const nameOf = (args: { readonly Namespace: string; readonly JobID: string }): ProjectName => ({
+  Namespace: namespaceOf(args),
+  ID: args.JobID,
+});
+
+/** Returns the `Project.*` endpoints. */
+export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
+  const { store, keyring } = context;
+  return [
+    endpoint(Project_List, (_, { guard }) => {
+      const [state, isListed] = [store.snapshot(), guard.listFilter()];
+      const routes = ingressStatus(context, guard).Routes ?? [];
+      const jobs = [...state.jobs()].filter((job) => isProjectJob(job) && isListed(job));
+      const projects = jobs.flatMap(({ Namespace, ID }) => findProject(state, Namespace, ID) ?? []);
+      return {
+        ...queryMetaAt(state.index),
+        Projects: projects.map((each) => projectStub(state, each, routes)),
+      };
+    }),
+    endpoint(Project_Get, async (args, { guard }) => {
+      const state = store.snapshot();
+      const project = findProject(state, namespaceOf(args), args.JobID);
+      if (!project) return { ...queryMetaAt(state.index), Project: null };
+      await keyring.settled();
+      const routes = ingressStatus(context, guard).Routes ?? [];
+      const values = new ProjectValues(context, state, project);
+      return { ...queryMetaAt(state.index), Project: projectView(state, project, { routes, values, guard }) };
+    }),
+    endpoint(Project_Release, (args, { guard }) => release(context, args, guard)),
+    endpoint(Project_Rollback, (request, { guard }) => {
+      const args = { ...nameOf(request), Release: request.Release };
+      return start(context, (tx, stamp) =>
+        startOperation(
+          tx,
+          { ...onProject(projectJob(tx, args), 'rollback'), kind: rollbackKind, args, by: guard.caller },
+          stamp,
+        ),
+      );
+    }),
+    endpoint(Project_Scale, (request, { guard }) => {
+      const args = { ...nameOf(request), Counts: Object.entries(request.Counts ?? {}) };
+      if (args.Counts.length === 0 || args.Counts.some(([, count]) => count < 0))
+        throw new AppError('invalid', 'Counts must name a service, with a count of 0 or more');
+      return start(context, (tx, stamp) =>
+        startOperation(
+          tx,
+          { ...onProject(projectJob(tx, args), 'scaling'), kind: scaleKind, args, by: guard.caller },
+          stamp,
+        ),
+      );
+    }),
+    endpoint(Project_Down, (args, { guard }) => down(context, args, guard)),
+  ];
+}
+
+async function start(context: ProjectContext, write: (tx: Tx, stamp: Stamp) => Operation): Started {
+  const stamp = stampFor(context);
+  const { index, result } = await context.writes.write('start project operation', (tx) => write(tx, stamp()));
+  return { Operation: result, Index: index };
+}
+
+async function release(
+  context: ProjectContext,
+  request: Args<typeof Project_Release>,
+  guard: AccessGuard,
+): Started {
+  const { Job: given, Options } = request;
+  if (!given || !isProjectJob(given))
+    throw new AppError('invalid', 'a release needs a job that was converted from a Compose file');
+  const [namespace, items] = [namespaceOf(request), new Map(Object.entries(request.Items ?? {}))];
+  requireJobPermissions(guard, { job: given, override: false });
+  for (const capability of items.size > 0 ? (['read', 'write'] as const) : [])
+    guard.demand({ on: 'variable', namespace, path: projectVariablePath(given.ID), capability });
+  if (
+    Buffer.byteLength(JSON.stringify([Options.Commit, Options.Profiles, Options.Variables])) >
+    maxReleaseNoteBytes
+  )
+    throw new AppError(
+      'invalid',
+      `its commit, profiles and variable names exceed ${maxReleaseNoteBytes} bytes`,
+    );
+  const submitter = submitterOf(guard);
+  const { job } = await admitSpecification(context, given, { namespace, submitter });
+  const unread = [...new Set(items.keys()).difference(bindingsOf(job))];
+  const problem =
+    environmentSizeError(items) ?? (unread.length > 0 && `the job does not read the item ${unread[0]}`);
+  if (problem) throw new AppError('invalid', problem);
+  const Job = { ...withBindings(job, unversionedKey), NomadTokenID: tokenIdOf(submitter) };
+  const args = { Namespace: namespace, ID: job.ID };
+  return await start(context, (tx, stamp) => {
+    const operation = startOperation(
+      tx,
+      { ...onProject(args, 'release'), kind: releaseKind, args, by: guard.caller },
+      stamp,
+    );
+    const Sealed = context.keyring.seal(JSON.stringify(request.Items ?? {}), releaseDraftPurpose);
+    tx.put('releaseDrafts', { OperationID: operation.ID, Job, Options, Sealed });
+    return operation;
+  });
+}
+
+function down(context: ProjectContext, request: Args<typeof Project_Down>, guard: AccessGuard): Started {
+  const args = { ...nameOf(request), KeepVolumes: request.KeepVolumes ?? [] };
+  const variable = { namespace: args.Namespace, path: projectVariablePath(args.ID) };
+  const state = context.store.snapshot();
+  if (!state.namespace(args.Namespace) || args.ID.length > maxProjectNameLength)
+    throw new AppError('not-found', 'project not found');
+  const steps = ['check', 'stop'];
+  if (request.Purge) {
+    guard.require(anyOf('submit-job', 'purge-job'));
+    if (state.job(args.Namespace, args.ID) && findVariable(state, variable))
+      guard.demand({ on: 'variable', ...variable, capability: 'destroy' });
+    steps.push(...(guard.has('host-volume-read') ? ['volumes'] : []), 'purge');
+  }
+  const what = request.Purge ? 'purge' : 'shutdown';
+  return start(context, (tx, stamp) =>
+    startOperation(tx, { ...onProject(args, what), kind: downKind, args, steps, by: guard.caller }, stamp),
+  );
+}

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: MPL-2.0
+// An edit of a project's variable: stores the new values beside the old ones, and rolls them out like a release.
+
+import type { Variable } from '@serai/api';
+import { AppError } from '#base';
+import {
+  bindingsOf,
+  environmentSizeError,
+  projectVariablePath,
+  unversionedKey,
+  withBindings,
+  withRelease,
+} from '#model';
+import {
+  currentRelease,
+  findProject,
+  type ItemKeys,
+  type ProjectRow,
+  type StateReader,
+  type Tx,
+  touchProjectVariable,
+  updateProject,
+  withCurrentRelease,
+} from '#state';
+import type { Principal } from '../authz/principal.ts';
+import type { Stamp } from '../core/stamp.ts';
+import type { JobContext } from '../jobs/context.ts';
+import { ProjectValues } from '../jobs/project-values.ts';
+import { callerName, startOperation } from '../operations/start.ts';
+import { onProject, type ProjectName } from './context.ts';
+import { storeVersion } from './job-steps.ts';
+import { type Change, type Rollout, type RolloutKind, rolloutKind } from './rollout.ts';
+
+interface EnvironmentArgs extends ProjectName {
+  readonly Edits: ItemKeys;
+  readonly By: string;
+}
+
+/** The servers start it, since whoever may write the variable may change what its tasks read. */
+export const environmentKind: RolloutKind<EnvironmentArgs> = {
+  ...rolloutKind({ name: 'project-environment', needs: 'submit-job', plan }),
+  onEnd: (tx, { Args, Data, IsCanceled }) => {
+    // The variable must not show values that were rolled back. Those that were never tried wait for the next release.
+    if (!IsCanceled && Data.Outcome !== 'failed') return;
+    const own = new Map(Args.Edits);
+    updateProject(tx, Args, (project) => ({
+      ...project,
+      Edits: project.Edits.filter(([name, key]) => own.get(name) !== key),
+    }));
+    touchProjectVariable(tx, Args);
+  },
+};
+
+function plan(state: StateReader, run: Rollout<EnvironmentArgs>): Change | undefined {
+  const { Namespace, ID, By, Edits } = run.args;
+  const current = state.job(Namespace, ID);
+  // A new version would run a finished batch job again.
+  if (!current || current.Stop || (current.Type.endsWith('batch') && current.Status === 'dead'))
+    return undefined;
+  const [open, bound] = [new Map(findProject(state, Namespace, ID)?.Edits), bindingsOf(current)];
+  const due = new Map(
+    Edits.filter(([name, key]) => open.get(name) === key && (bound.get(name) ?? key) !== key),
+  );
+  if (due.size === 0) return undefined;
+  // The code is the same, so its migrations don't run again.
+  const job = withBindings(withRelease(current, current), (key) => due.get(unversionedKey(key)));
+  const before = currentRelease(findProject(state, Namespace, ID));
+  const store: Change['store'] = (tx, stamp) => {
+    const stored = storeVersion(tx, run, { job, stamp });
+    updateProject(tx, stored, (project) => {
+      const release = currentRelease(project);
+      if (!before || release?.JobVersion !== stored.Version) return project;
+      const Inputs = { ...before.Inputs, Overridden: release.Inputs.Overridden };
+      return withCurrentRelease(project, { Kind: 'environment', By, Commit: before.Commit, Inputs });
+    });
+    return stored;
+  };
+  return { job, store };
+}
+
+/** Returns the project whose variable this is, if any. */
+export function projectOfVariable(
+  state: StateReader,
+  { Namespace, Path }: Pick<Variable, 'Namespace' | 'Path'>,
+): ProjectRow | undefined {
+  const prefix = projectVariablePath('');
+  return Path.startsWith(prefix) ? findProject(state, Namespace, Path.slice(prefix.length)) : undefined;
+}
+
+/** Replaces the items that users see in a project's variable. An item that a service reads stays if it is left out. */
+export function editEnvironment(
+  context: Pick<JobContext, 'keyring' | 'options' | 'clock'>,
+  tx: Tx,
+  {
+    project,
+    variable,
+    caller,
+    stamp,
+  }: {
+    readonly project: ProjectRow;
+    readonly variable: Variable;
+    readonly caller: Principal;
+    readonly stamp: Stamp;
+  },
+): void {
+  const { Namespace, ID } = project;
+  const values = new ProjectValues(context, tx, project);
+  const [before, bound] = [values.view(), bindingsOf(tx.job(Namespace, ID))];
+  const items = new Map([
+    ...[...before].filter(([name]) => bound.has(name)),
+    ...Object.entries(variable.Items ?? {}),
+  ]);
+  const tooLarge = environmentSizeError(items);
+  if (tooLarge) throw new AppError('invalid', tooLarge);
+  for (const name of before.keys()) if (!values.owns(name) && !items.has(name)) values.stored.delete(name);
+  const changed = new Map<string, string>();
+  for (const [name, value] of [...items].filter((item) => before.get(item[0]) !== item[1])) {
+    const awaited = bound.get(name);
+    if (!values.owns(name)) values.stored.set(name, value);
+    // The job was registered before its variable was written.
+    else if (awaited && !values.stored.has(awaited)) values.stored.set(awaited, value);
+    else changed.set(name, values.add(unversionedKey(name), value));
+  }
+  const edits = new Map([
+    ...project.Edits.filter(([name]) => before.has(name) && items.has(name)),
+    ...changed,
+  ]);
+  const isOpen = ([name, key]: ItemKeys[number]): boolean => !changed.has(name) || bound.get(name) !== key;
+  tx.put('projects', { ...project, Edits: [...edits].filter(isOpen) });
+  values.save(tx);
+  const Edits = [...changed].filter((edit) => bound.has(edit[0]) && isOpen(edit));
+  if (Edits.length === 0) return;
+  const args = { Namespace, ID, Edits, By: callerName(caller) };
+  startOperation(
+    tx,
+    { ...onProject(project, 'environment change'), kind: environmentKind, args, by: null },
+    stamp,
+  );
+}

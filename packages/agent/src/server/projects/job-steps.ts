@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: MPL-2.0
+// What the operations on a project do with its job: store a version, and wait for its effect.
+
+import type { Job } from '@serai/api';
+import { runningMigration } from '#model';
+import { jobKey, type StateReader, type Tx, upsertJob } from '#state';
+import type { Stamp } from '../core/stamp.ts';
+import { jobEvaluation } from '../evals/evaluations.ts';
+import { jobNeedsEvaluation } from '../jobs/job-writes.ts';
+import type { OperationRun } from '../operations/kind.ts';
+import type { ProjectContext, ProjectName } from './context.ts';
+import { isActive, lostTaskWarnings, type RolloutStatus, rolloutLines, rolloutStatus } from './progress.ts';
+
+/** Milliseconds for which a service must stay unplaced. The scheduler tries again when an allocation has stopped. */
+const blockedForMs = 3_000;
+
+type Run = Omit<OperationRun<ProjectContext, ProjectName, unknown>, 'save'>;
+
+/** Resolves with the first result of `look`, which runs whenever something changes about the project's job. */
+export function untilJob<T>(
+  { until, args }: Run,
+  look: (state: StateReader) => T | false | undefined,
+): Promise<T> {
+  const key = jobKey(args.Namespace, args.ID);
+  return until((state, watch) => {
+    watch
+      .row('jobs', key)
+      .index('allocs', 'job', key)
+      .index('evals', 'job', key)
+      .index('deployments', 'job', key);
+    return look(state);
+  });
+}
+
+/** Stores a job that is derived from one of its stored versions, whose source it keeps. */
+export function storeVersion(
+  tx: Tx,
+  { context, stored }: Run,
+  of: { readonly job: Job; readonly stamp: Stamp },
+): Job {
+  const { job, stamp } = of;
+  const { Starter } = stored();
+  const triggeredBy = job.Stop ? 'job-deregister' : 'job-register';
+  return upsertJob(tx, {
+    job: { ...job, SubmitTime: stamp.nowNs, NomadTokenID: Starter?.Kind === 'token' ? Starter.ID : '' },
+    submission: tx.jobSubmission(job.Namespace, job.ID, job.Version) ?? null,
+    evals: jobNeedsEvaluation(job) ? [jobEvaluation(job, { triggeredBy }, stamp)] : [],
+    trackedVersions: context.options.jobTrackedVersions,
+  });
+}
+
+/** Waits for a migration that no operation is in charge of, such as that of an earlier CLI's release. */
+export async function awaitMigration(run: Run): Promise<void> {
+  const running = (state: StateReader): string | undefined =>
+    runningMigration(state.allocsByJob(run.args.Namespace, run.args.ID));
+  const name = running(run.context.store.snapshot());
+  if (name === undefined) return;
+  await run.log(`Waiting for the migration "${name}" to end`);
+  await run.waitFor(
+    `the migration "${name}"`,
+    untilJob(run, (state) => running(state) === undefined),
+  );
+}
+
+/** If the job is stopped, waits until none of its tasks runs, so that its volumes and ports are free. */
+export async function awaitStopped(run: Run): Promise<void> {
+  const { Namespace, ID } = run.args;
+  const stopped = untilJob(run, (state) => {
+    if (state.job(Namespace, ID)?.Stop === false) return [];
+    const allocs = state.allocsByJob(Namespace, ID);
+    return !allocs.some(isActive) && lostTaskWarnings(allocs);
+  });
+  await run.log(...(await stopped));
+}
+
+/** Logs the steps of a job version's services until it has a result. The deployment's deadlines limit the wait. */
+export async function followVersion(
+  run: Run,
+  {
+    version,
+    sinceIndex = 0,
+    suffix = '',
+  }: { readonly version: number; readonly sinceIndex?: number; readonly suffix?: string },
+): Promise<RolloutStatus> {
+  const logged = new Set<string>();
+  const look = (
+    state: StateReader,
+  ): { readonly status: RolloutStatus; readonly lines: readonly string[] } => {
+    const job = state.jobVersion(run.args.Namespace, run.args.ID, version);
+    if (!job) return { status: { kind: 'superseded', reason: 'its job was purged' }, lines: [] };
+    const lines =
+      job.JobModifyIndex < sinceIndex ? [] : [...new Set(rolloutLines(state, job)).difference(logged)];
+    return { status: rolloutStatus(state, job, sinceIndex), lines };
+  };
+  for (;;) {
+    const news = untilJob(run, (state) => {
+      const seen = look(state);
+      return (seen.status.kind !== 'running' || seen.lines.length > 0) && seen;
+    });
+    const { status, lines } = await run.waitFor('the services', news);
+    for (const line of lines) logged.add(line);
+    await run.log(...lines.map((line) => line + suffix));
+    if (status.kind === 'running') continue;
+    if (status.kind !== 'blocked') return status;
+    await run.context.clock.sleep(blockedForMs, run.signal);
+    if (look(run.context.store.snapshot()).status.kind === 'blocked') return status;
+  }
+}
+
+/** Milliseconds that the tasks of a project have to stop. Then the operation fails. */
+export const projectStopTimeoutMs = 3_600_000;

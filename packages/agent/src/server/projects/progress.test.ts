@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { lostTaskWarnings, rolloutLines, rolloutStatus } from './progress.ts';
+
+test('stopping warns about a lost allocation only while its tasks were last seen running', () => {
+  const warnings = (ClientStatus: string, State: string): string[] =>
+    lostTaskWarnings([{ ClientStatus, NodeName: 'm2', TaskStates: { db: { State } as never } }]);
+  assert.match(warnings('lost', 'running').join(), /^Node m2 went down/);
+  assert.deepEqual([warnings('lost', 'dead'), warnings('complete', 'dead')], [[], []]);
+});
+
+test('without a deployment, a service that may exit and has failed is a line, and a failed allocation a failure', () => {
+  const job = { Version: 0, JobModifyIndex: 1, TaskGroups: [{ Name: 'seed' }] } as never;
+  const seed = { State: 'dead', Events: [{ Type: 'Started' }, { Type: 'Terminated', ExitCode: 3 }] };
+  const alloc = {
+    Job: job,
+    TaskGroup: 'seed',
+    CreateIndex: 2,
+    DesiredStatus: 'run',
+    PreviousAllocation: '',
+    TaskStates: { seed },
+  };
+  const stateWith = (ClientStatus: string): never =>
+    ({
+      job: () => job,
+      deploymentsByJob: () => [],
+      evalsByJob: () => [],
+      allocsByJob: () => [{ ...alloc, ClientStatus }],
+    }) as never;
+  assert.deepEqual(
+    ['pending', 'running', 'failed'].map((status) => rolloutStatus(stateWith(status), job).kind),
+    ['running', 'done', 'failed'],
+  );
+  assert.deepEqual(rolloutLines(stateWith('running'), job), [
+    'seed: starting',
+    'seed: exited with code 3: see "serai compose logs seed"',
+  ]);
+});

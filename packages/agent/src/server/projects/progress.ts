@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: MPL-2.0
+// Reads from the state how far a version of a project's job has been rolled out.
+
+import type { Allocation, Deployment, Job, TaskGroup } from '@serai/api';
+import {
+  errorExitCode,
+  groupsToPull,
+  hasFinished,
+  isClientTerminal,
+  isServerTerminal,
+  keepsCrashing,
+  runsOnce,
+} from '#model';
+import { deploymentOfVersion, isTerminalDeployment, type StateReader } from '#state';
+import { withFailureCause } from '../deployments/failure-cause.ts';
+
+/** A `blocked` rollout goes on when a node has capacity. */
+export type RolloutStatus =
+  | { readonly kind: 'running' | 'done' }
+  | { readonly kind: 'failed' | 'blocked' | 'superseded'; readonly reason: string };
+
+/** The triggers of the evaluations that may still start a deployment. */
+const startingTriggers: readonly string[] = ['job-register', 'job-scaling', 'deployment-watcher'];
+
+const isStopping = (alloc: Allocation): boolean => isServerTerminal(alloc) && !isClientTerminal(alloc);
+
+/** Returns the status of a job version. A deployment that succeeded before `sinceIndex` proves nothing about it now. */
+export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): RolloutStatus {
+  const deployment = deploymentOfVersion(state, job);
+  if (deployment?.Status === 'failed') return { kind: 'failed', reason: deployment.StatusDescription };
+  if (job.Stop || (deployment?.Status === 'successful' && deployment.ModifyIndex > sinceIndex))
+    return { kind: 'done' };
+  const current = state.job(job.Namespace, job.ID);
+  if (current?.JobModifyIndex !== job.JobModifyIndex)
+    return {
+      kind: 'superseded',
+      reason: `its job was ${current?.Stop === false ? 'changed' : 'stopped'} by another command`,
+    };
+  const evals = state.evalsByJob(job.Namespace, job.ID);
+  if (evals.some(({ Status, TriggeredBy }) => Status === 'pending' && startingTriggers.includes(TriggeredBy)))
+    return { kind: 'running' };
+  const allocs = state.allocsByJob(job.Namespace, job.ID);
+  const waiting = evals.flatMap(({ Status, FailedTGAllocs }) =>
+    Status === 'blocked' ? Object.entries(FailedTGAllocs ?? {}) : [],
+  );
+  const unplaced = waiting.flatMap(([name, { WaitingFor }]) => (WaitingFor ? [] : name));
+  if (unplaced.length > 0 && !allocs.some(isStopping))
+    return {
+      kind: 'blocked',
+      reason: `no node can run ${unplaced.join(', ')} now. The change takes effect when one can`,
+    };
+  if (waiting.length > 0 || (deployment && !isTerminalDeployment(deployment))) return { kind: 'running' };
+  return statusOfAllocs(
+    allocs.filter(
+      (each) => each.Job?.Version === job.Version && !isServerTerminal(each) && !each.NextAllocation,
+    ),
+  );
+}
+
+/** Not every change has a deployment. */
+function statusOfAllocs(allocs: readonly Allocation[]): RolloutStatus {
+  const failed = allocs.find(
+    ({ ClientStatus, TaskStates }) =>
+      ClientStatus === 'failed' ||
+      (ClientStatus === 'pending' && Object.values(TaskStates ?? {}).some(keepsCrashing)),
+  );
+  if (failed)
+    return { kind: 'failed', reason: withFailureCause(`${failed.TaskGroup} does not start`, failed) };
+  return { kind: allocs.some(({ ClientStatus }) => ClientStatus === 'pending') ? 'running' : 'done' };
+}
+
+/** Returns a line for each step that a service has reached in a job version. Services that keep their tasks have none. */
+export function rolloutLines(state: StateReader, job: Job): string[] {
+  const allocs = Map.groupBy(state.allocsByJob(job.Namespace, job.ID), ({ TaskGroup: name }) => name);
+  const deployment = deploymentOfVersion(state, job);
+  return [
+    ...groupsToPull(job).map(({ Name }) => `${Name}: pulling its image`),
+    ...(job.TaskGroups ?? []).flatMap((group) =>
+      [...stepsOf(group, { job, deployment, allocs: allocs.get(group.Name) ?? [] })].map(
+        (step) => `${group.Name}: ${step}`,
+      ),
+    ),
+  ];
+}
+
+function* stepsOf(
+  group: TaskGroup,
+  {
+    job,
+    deployment,
+    allocs,
+  }: {
+    readonly job: Job;
+    readonly deployment: Deployment | undefined;
+    readonly allocs: readonly Allocation[];
+  },
+): Generator<string> {
+  const started = allocs.filter(
+    (each) => each.CreateIndex > job.JobModifyIndex && each.Job?.Version === job.Version,
+  );
+  if (started.length === 0) return;
+  const stopsFirst =
+    !group.Update?.Surge && started.some(({ PreviousAllocation }) => PreviousAllocation !== '');
+  if (runsOnce(group)) yield 'running';
+  else yield stopsFirst ? 'restarting, with the old instance stopped first' : 'starting';
+  for (const [name, task] of started.flatMap(({ TaskStates }) => Object.entries(TaskStates ?? {}))) {
+    const code = errorExitCode(task);
+    if (code !== undefined) yield `exited with code ${code}: see "serai compose logs ${name}"`;
+  }
+  const counts = deployment?.TaskGroups?.[group.Name];
+  if (started.every(hasFinished)) yield 'completed';
+  else if (counts && !runsOnce(group) && counts.HealthyAllocs >= counts.DesiredTotal) yield 'healthy';
+}
+
+/** Whether an allocation may still use its volumes and ports. */
+export const isActive = (alloc: Allocation): boolean =>
+  !isClientTerminal(alloc) || (alloc.ClientStatus !== 'lost' && hasRunningTask(alloc));
+
+/** Describes the nodes that went down while they ran tasks. The servers count those tasks as stopped. */
+export function lostTaskWarnings(
+  allocs: readonly Pick<Allocation, 'ClientStatus' | 'NodeName' | 'TaskStates'>[],
+): string[] {
+  const lost = allocs.filter(
+    ({ ClientStatus, TaskStates }) => ClientStatus === 'lost' && hasRunningTask({ TaskStates }),
+  );
+  return [...new Set(lost.map(({ NodeName }) => NodeName))].map(
+    (node) =>
+      `Node ${node} went down while it ran this project. Its containers may keep running until its agent reconnects, so don't start anything else on their data before then.`,
+  );
+}
+
+const hasRunningTask = ({ TaskStates }: Pick<Allocation, 'TaskStates'>): boolean =>
+  Object.values(TaskStates ?? {}).some(({ State }) => State === 'running');

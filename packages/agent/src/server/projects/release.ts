@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: MPL-2.0
+// A release: merges what the Compose files say with what has happened to the project, when the release has its turn.
+
+import { type Job, Job_Plan, JobSubmission, make, Project_Release, type ReleaseOptions } from '@serai/api';
+import { AppError } from '#base';
+import {
+  bindingsOf,
+  findTaskGroup,
+  hasSharedGroups,
+  isProjectJob,
+  lostVariablesError,
+  missingSecretError,
+  projectMounts,
+  runsOnce,
+  unversionedKey,
+  variablesComment,
+  withBindings,
+  withCounts,
+} from '#model';
+import {
+  currentRelease,
+  findProject,
+  type ItemKeys,
+  type ProjectRow,
+  type StateReader,
+  updateProject,
+  withCurrentRelease,
+} from '#state';
+import { keptSubmission, registerJob } from '../jobs/job-writes.ts';
+import { ProjectValues } from '../jobs/project-values.ts';
+import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
+import type { ProjectName } from './context.ts';
+import { type Change, type Rollout, type RolloutKind, rolloutKind } from './rollout.ts';
+
+/** The operation behind `compose up`. Its job and values wait in a row of their own, so that its record has no secret. */
+export const releaseKind: RolloutKind<ProjectName> = {
+  ...rolloutKind({ name: 'project-release', needs: Project_Release.access.capability, plan, check }),
+  onEnd: (tx, { ID }) => tx.delete('releaseDrafts', ID),
+};
+
+/** The cluster and the starter's permissions may have changed while the release was queued. */
+async function check(run: Rollout<ProjectName>): Promise<void> {
+  const { FailedTGAllocs } = await run.call(Job_Plan, { Job: plan(run.context.store.snapshot(), run).job });
+  const unplaced = Object.keys(FailedTGAllocs ?? {});
+  if (unplaced.length > 0)
+    throw new AppError('unavailable', `no node can run ${unplaced.join(', ')}, so nothing was changed`);
+}
+
+function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change {
+  const draft = state.get('releaseDrafts', id);
+  if (!draft) throw new AppError('conflict', 'a snapshot was restored after it was submitted');
+  const { Job: given, Options, Sealed } = draft;
+  const [current, project] = [
+    state.job(given.Namespace, given.ID),
+    findProject(state, given.Namespace, given.ID),
+  ];
+  if (current) checkAgainst(current, { project, given, Options });
+  const values = new ProjectValues(context, state, given);
+  const files = new Map(
+    Object.entries<string>(JSON.parse(context.keyring.open(Sealed, releaseDraftPurpose))),
+  );
+  const { keys, Overridden, notes } = mergeValues(given, { files, values, current, project });
+  const job = withCounts(
+    withBindings(given, (name) => keys.get(name)),
+    (group) => {
+      const isFixed =
+        Options.FixedCounts?.includes(group.Name) ||
+        group.Scaling ||
+        runsOnce(group) ||
+        hasSharedGroups(current);
+      return isFixed ? undefined : Math.max(group.Count, findTaskGroup(current, group.Name)?.Count ?? 0);
+    },
+  );
+  const Inputs = { Profiles: Options.Profiles ?? [], Variables: Options.Variables ?? [], Overridden };
+  const comment = Inputs.Variables.length > 0 ? `${variablesComment}${Inputs.Variables.join(' ')}\n` : '';
+  const registration = {
+    job,
+    submission: Options.Source
+      ? keptSubmission(context, make(JobSubmission, { Source: comment + Options.Source, Format: 'hcl2' }))
+          .kept
+      : null,
+    origin: null,
+    evalPriority: 0,
+    preserveCounts: false,
+    // A secret or an image may have been fixed since a failure, although the job is unchanged.
+    retryFailed: true,
+    pulled: Options.PullGroups ?? [],
+    trackedVersions: context.options.jobTrackedVersions,
+  };
+  const store: Change['store'] = (tx, stamp) => {
+    const stored = registerJob(tx, registration, stamp).job;
+    updateProject(tx, stored, (now) => {
+      const Edits = now.Edits.filter(
+        ([name, key]) => name === unversionedKey(name) && (keys.get(name) ?? key) === key,
+      );
+      const isNew = now.Current !== project?.Current && currentRelease(now)?.JobVersion === stored.Version;
+      return withCurrentRelease(
+        { ...now, Edits },
+        isNew ? { Inputs, Commit: Options.Commit ?? '' } : { Inputs },
+      );
+    });
+    values.save(tx);
+    return stored;
+  };
+  return { job, notes, store };
+}
+
+/** The settings in a job's metadata that later conversions keep. */
+const keptSettings = ['volumes', 'ingress', 'build', 'swarm', 'port_host'];
+
+/** Returns what the conversion of a project's files takes from its job and record. */
+export function basisOf(job: Job, profiles: readonly string[] | null | undefined): Map<string, string> {
+  return new Map([
+    ...keptSettings.map((name) => [`the setting "${name}"`, job.Meta?.[`compose_${name}`] ?? ''] as const),
+    ['the profiles', (profiles ?? []).toSorted().join()],
+    ...projectMounts(job).map(
+      ({ Service, Target, Source, Host }) =>
+        [`the data in ${Target} of ${Service}`, `${Host}:${Source}`] as const,
+    ),
+  ]);
+}
+
+function checkAgainst(
+  current: Job,
+  {
+    project,
+    given,
+    Options,
+  }: { readonly project: ProjectRow | undefined; readonly given: Job; readonly Options: ReleaseOptions },
+): void {
+  if (!isProjectJob(current) || current.Meta?.['compose_project'] !== given.Meta?.['compose_project'])
+    throw new AppError(
+      'conflict',
+      `job "${current.ID}" does not belong to this Compose project: choose another name`,
+    );
+  const inputs = currentRelease(project)?.Inputs;
+  const lost = lostVariablesError(Options.UnsetVariables ?? [], inputs?.Variables ?? [], 'in .env');
+  if (lost) throw new AppError('invalid', lost);
+  const next = basisOf(given, Options.Profiles);
+  for (const [what, value] of basisOf(current, inputs?.Profiles))
+    if (value !== Options.Basis?.[what] && value !== (next.get(what) ?? value))
+      throw new AppError(
+        'conflict',
+        `another release has set ${what}, which this one would undo: run "serai compose up" again`,
+      );
+}
+
+/** A value that was edited in the cluster stays, unless the files' value has changed since. */
+function mergeValues(
+  job: Job,
+  of: {
+    readonly files: ReadonlyMap<string, string>;
+    readonly values: ProjectValues;
+    readonly current: Job | undefined;
+    readonly project: ProjectRow | undefined;
+  },
+): { readonly keys: ReadonlyMap<string, string>; readonly Overridden: ItemKeys; readonly notes: string[] } {
+  const { files, values } = of;
+  const ofFiles = new Map([
+    ...bindingsOf(of.current),
+    ...(currentRelease(of.project)?.Inputs.Overridden ?? []),
+  ]);
+  const [keys, overridden] = [new Map<string, string>(), new Map<string, string>()];
+  const notes: string[] = [];
+  for (const name of bindingsOf(job).keys()) {
+    const [value, live, base] = [files.get(name), values.keyOf(name), ofFiles.get(name)];
+    const key = value === undefined ? live : values.add(name, value);
+    if (key === undefined)
+      throw new AppError('invalid', missingSecretError(name, job, values.stored.size > 0));
+    keys.set(name, key);
+    if (live === undefined || base === undefined || live === base || live === key) continue;
+    if (values.stored.get(base) === value) {
+      keys.set(name, live);
+      overridden.set(name, base);
+      notes.push(`${name} keeps the value that was set in the cluster, which differs from the files`);
+    } else
+      notes.push(
+        `${name} was changed both in the cluster and in the files: the files' value replaces the other`,
+      );
+  }
+  const unused = [...values.view().keys()].filter(
+    (name) => name.includes('__') && !values.owns(name) && !keys.has(unversionedKey(name)),
+  );
+  if (unused.length > 0)
+    notes.push(`No service reads ${unused.join(', ')}: to use an item, name it in the Compose file`);
+  return { keys, Overridden: [...overridden], notes };
+}

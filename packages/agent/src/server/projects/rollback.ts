@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: MPL-2.0
+// A rollback: runs an earlier successful release again, with the current counts.
+
+import { type Job, Project_Rollback } from '@serai/api';
+import { type Action, describeAction } from '#acl';
+import { AppError, must } from '#base';
+import {
+  findTaskGroup,
+  hasSharedGroups,
+  isSameRelease,
+  runsOnce,
+  tasksOf,
+  withCounts,
+  withRevertedRelease,
+} from '#model';
+import { findProject, isGoodRelease, type ReleaseRow, type StateReader } from '#state';
+import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
+import { withConfinement } from '../admission/confinement.ts';
+import { requireJobPermissions, submitterOf } from '../jobs/job-permissions.ts';
+import { ProjectValues } from '../jobs/project-values.ts';
+import type { ProjectName } from './context.ts';
+import { storeVersion } from './job-steps.ts';
+import { type Change, projectJob, type Rollout, rolloutKind } from './rollout.ts';
+
+interface RollbackArgs extends ProjectName {
+  /** 0 for the latest. */
+  readonly Release: number;
+}
+
+/** The operation behind `compose rollback`. */
+export const rollbackKind = rolloutKind({
+  name: 'project-rollback',
+  needs: Project_Rollback.access.capability,
+  plan,
+});
+
+/** Returns the releases that a project can go back to, the oldest first. */
+export function rollbackTargets(
+  state: StateReader,
+  current: Job,
+  values: ProjectValues,
+): { readonly release: ReleaseRow; readonly job: Job }[] {
+  const good = findProject(state, current.Namespace, current.ID)?.Releases.filter(isGoodRelease) ?? [];
+  return good.flatMap((release) => {
+    const job = state.jobVersion(current.Namespace, current.ID, release.JobVersion);
+    return job && !isSameRelease(current, job) && values.hasAllOf(job) ? { release, job } : [];
+  });
+}
+
+function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
+  const { context, args } = run;
+  const current = projectJob(state, args);
+  const targets = rollbackTargets(state, current, new ProjectValues(context, state, args));
+  const target = targets.findLast(({ release }) => [0, release.Number].includes(args.Release));
+  if (!target)
+    throw new AppError(
+      'not-found',
+      `the project "${args.ID}" has no earlier release ${args.Release ? `${args.Release} ` : ''}that succeeded`,
+    );
+  if (tasksOf(target.job).some(({ Vault }) => Vault?.Policies?.length))
+    throw new AppError(
+      'invalid',
+      `its Vault policies need a token: run "serai job revert ${args.ID} ${target.job.Version}"`,
+    );
+  const scaled = withCounts(target.job, (group) =>
+    hasSharedGroups(target.job) || group.Scaling || runsOnce(group)
+      ? undefined
+      : findTaskGroup(current, group.Name)?.Count,
+  );
+  const caller = context.authorizer.byReference(must(run.stored().Starter, 'starter'));
+  const demand = (action: Action): void => {
+    if (!caller.acl.allows(action))
+      throw new AppError('denied', `that release needs ${describeAction(action)}`);
+  };
+  // An old release may mount volumes that the starter could not submit.
+  requireJobPermissions({ demand }, { job: scaled, override: false });
+  const submitter = submitterOf({ caller });
+  const job = withConfinement(
+    state,
+    withVaultLogins(context, withRevertedRelease(scaled, current)),
+    submitter,
+  );
+  admitDerivedJob(context, state, { job, submitter });
+  return {
+    job,
+    notes: [`Rolling back to release ${target.release.Number}`],
+    store: (tx, stamp) => storeVersion(tx, run, { job, stamp }),
+  };
+}

@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: MPL-2.0
+// The steps that a release, a rollback, a scaling and an edit of the environment share, and the way back from them.
+
+import type { Job, Requirement } from '@serai/api';
+import { AppError } from '#base';
+import { isSameRelease, mustStopBetween, withRevertedRelease } from '#model';
+import {
+  currentRelease,
+  deploymentOfVersion,
+  findProject,
+  isTerminalDeployment,
+  type StateReader,
+  setStable,
+  type Tx,
+  updateProject,
+  withCurrentRelease,
+} from '#state';
+import { withConfinement } from '../admission/confinement.ts';
+import { checkMigrationSurvives } from '../admission/project-jobs.ts';
+import { checkRegistrationAllowed } from '../admission/requests.ts';
+import { rerunErrors } from '../admission/rerun.ts';
+import type { Stamp } from '../core/stamp.ts';
+import type { OperationKind, OperationRun } from '../operations/kind.ts';
+import type { ProjectContext, ProjectName } from './context.ts';
+import {
+  awaitMigration,
+  awaitStopped,
+  followVersion,
+  projectStopTimeoutMs,
+  storeVersion,
+  untilJob,
+} from './job-steps.ts';
+import { type RolloutStatus, rolloutStatus } from './progress.ts';
+
+/** What the steps of a rollout save. */
+interface RolloutData {
+  /** The job version before the operation, or -1 if there was no job. */
+  readonly From: number;
+  /** The newest job version that the operation has written. */
+  readonly Written: number;
+  /** The version to roll out, and the index at which that began. */
+  readonly Target: { readonly version: number; readonly sinceIndex: number };
+  readonly Notes: readonly string[];
+  readonly Outcome: RolloutStatus['kind'];
+  readonly Back: 'begun' | 'stored';
+}
+
+/** A rollout as its steps see it. */
+export type Rollout<Args> = OperationRun<ProjectContext, Args, RolloutData>;
+
+/** The change that a rollout would make now. */
+export interface Change {
+  readonly job: Job;
+  readonly notes?: readonly string[];
+  /** Makes the change, and returns the job as it is stored. */
+  readonly store: (tx: Tx, stamp: Stamp) => Job;
+}
+
+interface RolloutSpec<Args> {
+  readonly name: string;
+  readonly needs: Requirement;
+  /** Derives the change from the project's state when it has its turn. Throws if it is not possible. */
+  readonly plan: (state: StateReader, run: Rollout<Args>) => Change | undefined;
+  readonly check?: (run: Rollout<Args>) => Promise<void>;
+}
+
+/** A kind of operation that gives a project's job a new version. */
+export type RolloutKind<Args> = OperationKind<ProjectContext, Args, RolloutData>;
+
+/** Declares a kind of rollout. */
+export function rolloutKind<Args extends ProjectName>(spec: RolloutSpec<Args>): RolloutKind<Args> {
+  return {
+    name: spec.name,
+    permissions: () => ({ read: 'read-job', write: spec.needs }),
+    steps: {
+      check: {
+        description: 'Check the project',
+        run: (run) => awaitOthers(run).then(() => spec.check?.(run)),
+      },
+      stop: {
+        description: 'Stop what must stop first',
+        stallMs: projectStopTimeoutMs,
+        run: (run) => stopFirst(run, spec),
+      },
+      store: { description: 'Store the job', run: (run) => store(run, spec) },
+      deploy: { description: 'Start the services', run: deploy },
+    },
+    undo: goBack,
+  };
+}
+
+/** Returns the job of a project. @throws AppError `not-found` */
+export function projectJob(state: StateReader, { Namespace, ID }: ProjectName): Job {
+  const job = findProject(state, Namespace, ID) && state.job(Namespace, ID);
+  if (job) return job;
+  throw new AppError(
+    'not-found',
+    `there is no project "${ID}" in namespace "${Namespace}": start it with "serai compose up"`,
+  );
+}
+
+/** A job that was registered directly has a deployment, but no operation to queue behind. */
+async function awaitOthers(run: Rollout<ProjectName>): Promise<void> {
+  const { Namespace, ID } = run.args;
+  const isIdle = (state: StateReader): boolean => {
+    const job = state.job(Namespace, ID);
+    const deployment = job && deploymentOfVersion(state, job);
+    return (
+      !job ||
+      !deployment ||
+      isTerminalDeployment(deployment) ||
+      deployment.Status === 'paused' ||
+      rolloutStatus(state, job).kind !== 'running'
+    );
+  };
+  const state = run.context.store.snapshot();
+  if (!isIdle(state)) {
+    const by = state.get('aclTokens', state.job(Namespace, ID)?.NomadTokenID ?? '')?.Name;
+    const what = `the running deployment${by ? `, started by ${by}` : ''}`;
+    await run.log(`Waiting for ${what}`);
+    await run.waitFor(what, untilJob(run, isIdle));
+  }
+  await awaitMigration(run);
+}
+
+async function stopFirst<Args extends ProjectName>(
+  run: Rollout<Args>,
+  { plan }: RolloutSpec<Args>,
+): Promise<void> {
+  if (run.stored().Data.From === undefined)
+    await run.save((tx, stamp) => {
+      checkRegistrationAllowed(tx);
+      const [current, next] = [tx.job(run.args.Namespace, run.args.ID), plan(tx, run)?.job];
+      const From = current?.Version ?? -1;
+      if (!current || current.Stop || !next || !mustStopBetween(current, next)) return { From };
+      checkMigrationSurvives(tx, current);
+      return { From, Written: storeVersion(tx, run, { job: { ...current, Stop: true }, stamp }).Version };
+    });
+  if (run.stored().Data.Written !== undefined)
+    await run.log('Services move to other groups, so the project stops first');
+  await awaitStopped(run);
+}
+
+async function store<Args extends ProjectName>(
+  run: Rollout<Args>,
+  { plan }: RolloutSpec<Args>,
+): Promise<void> {
+  const { Data, StartedBy } = run.stored();
+  if (!Data.Target)
+    await run.save((tx, stamp) => {
+      const current = tx.job(run.args.Namespace, run.args.ID);
+      const change = plan(tx, run);
+      if (!change) return undefined;
+      if ((current?.Version ?? -1) !== (Data.Written ?? Data.From))
+        throw new AppError('conflict', 'its job was changed by another command');
+      checkMigrationSurvives(tx, current);
+      const job = change.store(tx, stamp);
+      const Target = { version: job.Version, sinceIndex: tx.index };
+      const Notes = change.notes ?? [];
+      if (job.Version === current?.Version) return { Target, Notes: [...Notes, 'Nothing has changed'] };
+      const release = currentRelease(findProject(tx, job.Namespace, job.ID));
+      if (release?.JobVersion !== job.Version) return { Target, Notes, Written: job.Version };
+      updateProject(tx, job, (project) =>
+        withCurrentRelease(project, { OperationID: run.id, By: StartedBy || release.By }),
+      );
+      return { Target, Notes: [...Notes, ...((current && release.Changes) ?? [])], Written: job.Version };
+    });
+  await run.log(...(run.stored().Data.Notes ?? []));
+}
+
+async function deploy(run: Rollout<ProjectName>): Promise<void> {
+  const { Target } = run.stored().Data;
+  if (!Target) return;
+  const status = await followVersion(run, Target);
+  await run.save((tx) => {
+    const job = tx.jobVersion(run.args.Namespace, run.args.ID, Target.version);
+    // A change without a deployment has nothing else that marks it.
+    if (status.kind === 'done' && job && !job.Stop) markStable(tx, job, true);
+    return { Outcome: status.kind };
+  });
+  if ('reason' in status) throw new AppError('unavailable', status.reason);
+}
+
+function markStable(tx: Tx, job: Job, isStable: boolean): void {
+  setStable(tx, { namespace: job.Namespace, jobId: job.ID, version: job.Version }, isStable);
+  updateProject(tx, job);
+}
+
+/** Restores the job that ran before, unless its deployment has done so already, and waits until that is healthy. */
+async function goBack(run: Rollout<ProjectName>): Promise<void> {
+  const { Namespace, ID } = run.args;
+  const { Data, IsCanceled } = run.stored();
+  if (Data.Written === undefined || (Data.Outcome === 'blocked' && !IsCanceled)) return;
+  if (!IsCanceled && !Data.Back) await awaitMigration(run);
+  if (!Data.Back) await run.save((tx, stamp) => beginWayBack(tx, run, stamp));
+  await awaitStopped(run);
+  if (run.stored().Data.Back === 'begun') await run.save((tx, stamp) => restore(tx, run, stamp));
+  const state = run.context.store.snapshot();
+  const [job, before] = [state.job(Namespace, ID), state.jobVersion(Namespace, ID, Data.From ?? -1)];
+  if (!job || job.Stop || job.Version === Data.Target?.version || !before || !isSameRelease(job, before))
+    return;
+  const status = await followVersion(run, { version: job.Version, suffix: ' (going back)' });
+  await run.log(
+    'reason' in status
+      ? `The previous release is not serving either: ${status.reason}`
+      : 'The previous release is serving',
+  );
+}
+
+/** Records the release's end. If the operation itself must go back, stops the job first where that is needed. */
+function beginWayBack(tx: Tx, run: Rollout<ProjectName>, stamp: Stamp): Partial<RolloutData> | undefined {
+  const { Data, IsCanceled, Error: error } = run.stored();
+  const job = tx.job(run.args.Namespace, run.args.ID);
+  if (!job || job.Version !== Data.Written) return undefined;
+  markStable(tx, job, false);
+  const end = { Status: IsCanceled ? 'canceled' : 'failed', Error: error };
+  updateProject(tx, job, (project) =>
+    currentRelease(project)?.OperationID === run.id ? withCurrentRelease(project, end) : project,
+  );
+  const before = tx.jobVersion(job.Namespace, job.ID, Data.From ?? -1);
+  const mustStop = !before || before.Stop || mustStopBetween(job, before);
+  // Where no stop is needed, `auto_revert` has already decided.
+  if (!IsCanceled && !job.Stop && !(before?.Stop === false && mustStop)) return undefined;
+  if (job.Stop) return { Back: 'begun' };
+  if (!mustStop) return restore(tx, run, stamp);
+  return { Back: 'begun', Written: storeVersion(tx, run, { job: { ...job, Stop: true }, stamp }).Version };
+}
+
+function restore(tx: Tx, run: Rollout<ProjectName>, stamp: Stamp): Partial<RolloutData> {
+  const { From = -1, Written } = run.stored().Data;
+  const { Namespace, ID } = run.args;
+  const [current, before] = [tx.job(Namespace, ID), tx.jobVersion(Namespace, ID, From)];
+  if (!current || current.Version !== Written || !before) return { Back: 'stored' };
+  const errors = rerunErrors(tx, { job: before, accessorId: current.NomadTokenID, nowMs: stamp.nowMs });
+  if (errors.length > 0)
+    throw new AppError('denied', `the previous release is no longer allowed: ${errors.join('; ')}`);
+  const job = withConfinement(tx, withRevertedRelease(before, current), {
+    controlsNodes: () => !current.ConfinedAs,
+  });
+  return { Back: 'stored', Written: storeVersion(tx, run, { job, stamp }).Version };
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: MPL-2.0
+// A scaling: changes the counts of a project's services in one job version.
+
+import { make, Project_Scale, ScalingEvent } from '@serai/api';
+import { AppError, must } from '#base';
+import { findTaskGroup, scalingProblem, withCounts, withRelease } from '#model';
+import { addScalingEvent, type StateReader } from '#state';
+import { admitDerivedJob } from '../admission/admission.ts';
+import { submitterOf } from '../jobs/job-permissions.ts';
+import { checkCount } from '../jobs/scaling.ts';
+import type { ProjectName } from './context.ts';
+import { storeVersion } from './job-steps.ts';
+import { type Change, projectJob, type Rollout, rolloutKind } from './rollout.ts';
+
+interface ScaleArgs extends ProjectName {
+  readonly Counts: readonly (readonly [service: string, count: number])[];
+}
+
+/** The operation behind `compose scale`. */
+export const scaleKind = rolloutKind({ name: 'project-scale', needs: Project_Scale.access.capability, plan });
+
+function plan(state: StateReader, run: Rollout<ScaleArgs>): Change {
+  const { context, args } = run;
+  // No file or commit declares the new counts.
+  const { Origin: _, ...current } = projectJob(state, args);
+  const changes = args.Counts.map(([service, count]) => {
+    const problem = scalingProblem(current, service, count);
+    if (problem) throw new AppError('invalid', problem);
+    const group = must(findTaskGroup(current, service), 'group');
+    checkCount(state, { job: current, group, count });
+    return { group, count };
+  });
+  const counts = new Map(args.Counts);
+  const job = withRelease(
+    withCounts(current, ({ Name }) => counts.get(Name)),
+    current,
+  );
+  const caller = context.authorizer.byReference(must(run.stored().Starter, 'starter'));
+  admitDerivedJob(context, state, { job, submitter: submitterOf({ caller }) });
+  return {
+    job,
+    notes: changes.map(({ group, count }) => `${group.Name}: scaling from ${group.Count} to ${count}`),
+    store: (tx, stamp) => {
+      for (const { group, count } of changes) {
+        const event = make(ScalingEvent, {
+          Time: stamp.nowNs,
+          Count: count,
+          PreviousCount: group.Count,
+          Message: 'serai compose scale',
+        });
+        addScalingEvent(tx, { namespace: job.Namespace, jobId: job.ID, group: group.Name, event });
+      }
+      return storeVersion(tx, run, { job, stamp });
+    },
+  };
+}

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: MPL-2.0
+// Presents a project as its owner thinks of it.
+
+import {
+  type Allocation,
+  type IngressRoute,
+  type Job,
+  type Project,
+  type ProjectItem,
+  type ProjectRelease,
+  type ProjectService,
+  type ProjectStub,
+  routeUrls,
+} from '@serai/api';
+import {
+  hasFinished,
+  isServerTerminal,
+  isServing,
+  itemUses,
+  projectMounts,
+  projectVariablePath,
+  publishedClusterPorts,
+  readinessOf,
+  runsOnce,
+  scalingProblem,
+  withoutReplicaIndex,
+} from '#model';
+import {
+  currentRelease,
+  deploymentOfVersion,
+  isTerminalDeployment,
+  type ProjectRow,
+  type StateReader,
+} from '#state';
+import type { AccessGuard } from '../authz/guard.ts';
+import type { ProjectValues } from '../jobs/project-values.ts';
+import { basisOf } from './release.ts';
+import { rollbackTargets } from './rollback.ts';
+import { projectJob } from './rollout.ts';
+
+/** Returns a project's entry in a list. */
+export function projectStub(
+  state: StateReader,
+  project: ProjectRow,
+  routes: readonly IngressRoute[],
+): ProjectStub {
+  const job = projectJob(state, project);
+  const Services = servicesOf(state, job);
+  const deployment = deploymentOfVersion(state, job);
+  const isHealthy = Services.every(
+    ({ RunsOnce, Ready, Completed, Count }) => RunsOnce || Ready + Completed >= Count,
+  );
+  const health = isHealthy ? 'healthy' : 'unhealthy';
+  return {
+    Namespace: job.Namespace,
+    ID: job.ID,
+    Status: job.Stop ? 'stopped' : deployment && !isTerminalDeployment(deployment) ? 'releasing' : health,
+    URLs: routeUrls(routes, job),
+    Services,
+    Release: project.Current,
+  };
+}
+
+function servicesOf(state: StateReader, job: Job): ProjectService[] {
+  const wanted = state.allocsByJob(job.Namespace, job.ID).filter((alloc) => !isServerTerminal(alloc));
+  const isReady = ({ ID }: Allocation): boolean =>
+    isServing(readinessOf({ Checks: state.checksOfAlloc(ID).map(({ check }) => check) }));
+  return (job.TaskGroups ?? []).flatMap((group) => {
+    const allocs = wanted.filter(({ TaskGroup }) => TaskGroup === group.Name);
+    const publishes = (group.Networks ?? []).flatMap(publishedClusterPorts).length > 0;
+    return (group.Tasks ?? []).map(({ Name, Config }) => {
+      const running = allocs.filter(
+        ({ ClientStatus, TaskStates }) =>
+          ClientStatus === 'running' && TaskStates?.[Name]?.State === 'running',
+      );
+      const ports =
+        publishes && Name === group.Name
+          ? running.flatMap(({ AllocatedResources }) => AllocatedResources?.Shared.Ports ?? [])
+          : [];
+      return {
+        Name,
+        Group: group.Name,
+        Image: String(Config?.['image'] ?? ''),
+        Count: group.Count,
+        Running: running.length,
+        Ready: running.filter(isReady).length,
+        Completed: Math.min(group.Count, allocs.filter(hasFinished).length),
+        RunsOnce: runsOnce(group),
+        ScalingProblem: scalingProblem(job, Name, 2) ?? '',
+        Addresses: ports.map(({ HostIP, Value }) => `${HostIP}:${Value}`),
+      };
+    });
+  });
+}
+
+interface Reading {
+  readonly routes: readonly IngressRoute[];
+  readonly values: ProjectValues;
+  readonly guard: AccessGuard;
+}
+
+/** Returns all that a caller may know about a project. */
+export function projectView(state: StateReader, project: ProjectRow, reading: Reading): Project {
+  const job = projectJob(state, project);
+  const inputs = currentRelease(project)?.Inputs;
+  const volumes = reading.guard.has('host-volume-read', job.Namespace)
+    ? state.hostVolumesOf(job.Namespace)
+    : [];
+  const targets = rollbackTargets(state, job, reading.values).map(({ release }) => release.Number);
+  return {
+    ...projectStub(state, project, reading.routes),
+    Releases: project.Releases.toReversed().map(
+      ({ Inputs: _, ...release }): ProjectRelease => ({
+        ...release,
+        DeploymentID: deploymentOfVersion(state, { ...job, Version: release.JobVersion })?.ID ?? '',
+        CanRollBack: targets.includes(release.Number),
+      }),
+    ),
+    Volumes: projectMounts(job).map((mount) => ({
+      ...mount,
+      VolumeIDs: volumes.flatMap(({ ID, Name }) =>
+        mount.Kind === 'host' && withoutReplicaIndex(Name) === mount.Source ? ID : [],
+      ),
+    })),
+    VariablePath: projectVariablePath(job.ID),
+    Environment: itemsOf(job, project, reading),
+    Profiles: inputs?.Profiles ?? null,
+    Variables: inputs?.Variables ?? [],
+    Basis: Object.fromEntries(basisOf(job, inputs?.Profiles)),
+  };
+}
+
+/** The job shows the names that it reads. Any others need the permission to read the variable. */
+function itemsOf(job: Job, project: ProjectRow, { values, guard }: Reading): ProjectItem[] {
+  const uses = Map.groupBy(itemUses(job), ({ name }) => name);
+  const [pending, overridden] = [new Map(project.Edits), new Map(currentRelease(project)?.Inputs.Overridden)];
+  const mayRead = guard.allows({
+    on: 'variable',
+    namespace: job.Namespace,
+    path: projectVariablePath(job.ID),
+    capability: 'read',
+  });
+  return [...new Set([...uses.keys(), ...(mayRead ? values.view().keys() : [])])].sort().map((Key) => ({
+    Key,
+    Name: uses.get(Key)?.[0]?.variable ?? Key,
+    Services: [...new Set(uses.get(Key)?.map(({ service }) => service))],
+    State: !uses.has(Key) ? 'unused' : pending.has(Key) ? 'pending' : 'live',
+    IsEdited: uses.has(Key) && (pending.has(Key) || overridden.has(Key)),
+  }));
+}

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: MPL-2.0
+// Derives the record of a Compose project from its job's versions. Every way of changing the job is therefore recorded
+// alike, and so are the versions that a server of Serai 0.4.0 has written.
+
+import type { Deployment, Job } from '@serai/api';
+import {
+  bindingsOf,
+  isProjectJob,
+  isSameRelease,
+  itemUses,
+  releaseChanges,
+  unversionedKey,
+  variablesComment,
+} from '#model';
+import type { StateReader } from '../../reader.ts';
+import { jobKey } from '../../tables/keys.ts';
+import type { ItemKeys, ProjectRow, ReleaseInputs, ReleaseRow } from '../../tables/project-rows.ts';
+
+/** Maximum number of successful releases that a Compose project keeps, and of others that it lists. Older ones are dropped. */
+export const maxProjectReleases = 10;
+
+/** Whether a release has succeeded. */
+export const isGoodRelease = ({ Status }: ReleaseRow): boolean => Status === 'successful';
+
+/** Returns the release that a project's job has. */
+export const currentRelease = (project: ProjectRow | undefined): ReleaseRow | undefined =>
+  project?.Releases.find(({ Number: number }) => number === project.Current);
+
+/** Returns the job version of a release, if it is still stored. */
+export const jobOfRelease = (
+  state: StateReader,
+  { Namespace, ID }: ProjectRow,
+  release: ReleaseRow | undefined,
+): Job | undefined => release && state.jobVersion(Namespace, ID, release.JobVersion);
+
+/** Returns the latest deployment of a job version. */
+export const deploymentOfVersion = (state: StateReader, job: Job): Deployment | undefined =>
+  state
+    .deploymentsByJob(job.Namespace, job.ID)
+    .filter(
+      ({ JobCreateIndex, JobVersion }) => JobCreateIndex === job.CreateIndex && JobVersion === job.Version,
+    )
+    .sort((a, b) => b.CreateIndex - a.CreateIndex)[0];
+
+/** Returns a project with a change to its current release. */
+export const withCurrentRelease = (project: ProjectRow, change: Partial<ReleaseRow>): ProjectRow => ({
+  ...project,
+  Releases: project.Releases.map((each) => (each.Number === project.Current ? { ...each, ...change } : each)),
+});
+
+/** Returns the up-to-date record of a project, or undefined if there is no such Compose job. */
+export function findProject(state: StateReader, Namespace: string, ID: string): ProjectRow | undefined {
+  const job = state.job(Namespace, ID);
+  if (!job || !isProjectJob(job)) return undefined;
+  const stored = state.get('projects', jobKey(Namespace, ID));
+  let project: ProjectRow =
+    stored?.JobCreateIndex === job.CreateIndex
+      ? withOutcome(state, stored)
+      : {
+          Namespace,
+          ID,
+          JobCreateIndex: job.CreateIndex,
+          JobVersion: -1,
+          IsAdopted: true,
+          Releases: [],
+          Current: 0,
+          Edits: [],
+          Keys: [],
+        };
+  if (project.JobVersion === job.Version) return project;
+  for (const version of state.jobVersions(Namespace, ID).toReversed()) {
+    if (version.Version <= project.JobVersion) continue;
+    project = withOutcome(state, {
+      ...withVersion(state, project, version),
+      JobVersion: version.Version,
+      Edits: editsAfter(project, jobOfRelease(state, project, currentRelease(project)), version),
+      Keys: [...new Set([...project.Keys, ...bindingsOf(version).values()])],
+    });
+  }
+  return project;
+}
+
+function withVersion(state: StateReader, project: ProjectRow, job: Job): ProjectRow {
+  const current = currentRelease(project);
+  const isRunning = current?.Status === 'running';
+  const matches = (release: ReleaseRow): boolean => {
+    const other = jobOfRelease(state, project, release);
+    return other !== undefined && isSameRelease(other, job);
+  };
+  if (job.Stop && isRunning) return withCurrentRelease(project, { Status: 'canceled' });
+  if (isRunning && matches(current)) return withCurrentRelease(project, { JobVersion: job.Version });
+  const ended = isRunning ? withCurrentRelease(project, { Status: 'superseded' }) : project;
+  const good = project.Releases.filter(isGoodRelease);
+  const same = good.findLast(matches);
+  // A scaling, a start after a stop, or the way back from a failure.
+  if (same && same === good.at(-1)) return { ...ended, Current: same.Number };
+  if (job.Stop) return project;
+  const restored = job.Release?.IsRollback ? same : undefined;
+  const release: ReleaseRow = {
+    Number: (project.Releases.at(-1)?.Number ?? 0) + 1,
+    Kind: restored ? 'rollback' : 'release',
+    Status: 'running',
+    Error: '',
+    By: state.get('aclTokens', job.NomadTokenID)?.Name ?? '',
+    Time: job.SubmitTime,
+    Commit: restored?.Commit ?? job.Origin?.Commit ?? '',
+    Changes: releaseChanges(jobOfRelease(state, project, good.at(-1)), job),
+    JobVersion: job.Version,
+    OperationID: '',
+    Inputs: restored?.Inputs ?? inputsOf(state, project, job),
+  };
+  return trimmed({ ...ended, Releases: [...ended.Releases, release], Current: release.Number });
+}
+
+/** Returns what can be known about the files of a job that was registered directly. */
+function inputsOf(state: StateReader, project: ProjectRow, job: Job): ReleaseInputs {
+  const current = currentRelease(project);
+  const before = bindingsOf(jobOfRelease(state, project, current));
+  const [edits, overridden] = [new Map(project.Edits), new Map(current?.Inputs.Overridden)];
+  const [first = ''] = state.jobSubmission(job.Namespace, job.ID, job.Version)?.Source.split('\n', 1) ?? [];
+  return {
+    Profiles: null,
+    Variables: first.startsWith(variablesComment)
+      ? first.slice(variablesComment.length).split(' ')
+      : (current?.Inputs.Variables ?? []),
+    Overridden: [...bindingsOf(job)].flatMap(([name, key]) => {
+      const ofFile = overridden.get(name) ?? before.get(name) ?? key;
+      return ofFile !== key && [before.get(name), edits.get(name)].includes(key)
+        ? [[name, ofFile] as const]
+        : [];
+    }),
+  };
+}
+
+/** A secret that no service reads any longer stays in the variable, since it may exist nowhere else. */
+function editsAfter({ Edits }: ProjectRow, previous: Job | undefined, job: Job): ItemKeys {
+  const [before, after] = [bindingsOf(previous), bindingsOf(job)];
+  const unread = (previous ? itemUses(previous) : []).filter(
+    ({ name, variable }) => !variable && !after.has(name),
+  );
+  const open = Edits.filter(([name, key]) =>
+    name === unversionedKey(name)
+      ? before.has(name) || !after.has(name)
+      : after.get(unversionedKey(name)) !== key,
+  );
+  return [...new Map([...unread.map(({ name, key }) => [name, key] as const), ...open])];
+}
+
+/** Records the result of the running release, once there is one. */
+function withOutcome(state: StateReader, project: ProjectRow): ProjectRow {
+  const release = currentRelease(project);
+  const job = release?.Status === 'running' ? jobOfRelease(state, project, release) : undefined;
+  if (!release || !job) return project;
+  if (!job.Stable) {
+    const deployment = deploymentOfVersion(state, job);
+    if (deployment?.Status !== 'failed') return project;
+    return withCurrentRelease(project, { Status: 'failed', Error: deployment.StatusDescription });
+  }
+  const bindings = bindingsOf(job);
+  const Edits = project.Edits.filter(([name, key]) => bindings.get(name) !== key);
+  const previous = project.Releases.findLast(isGoodRelease);
+  const before = jobOfRelease(state, project, previous);
+  // A pull that found the same image must not push a real release out of the history.
+  if (previous && before && isSameRelease(before, job)) {
+    const Releases = project.Releases.filter((each) => each !== release);
+    return withCurrentRelease(
+      { ...project, Edits, Releases, Current: previous.Number },
+      { Inputs: release.Inputs },
+    );
+  }
+  return trimmed(
+    withCurrentRelease({ ...project, Edits }, { Status: 'successful', Changes: releaseChanges(before, job) }),
+  );
+}
+
+function trimmed(project: ProjectRow): ProjectRow {
+  const kinds = [...Map.groupBy(project.Releases, isGoodRelease).values()];
+  const kept = kinds.flatMap((releases) => releases.slice(-maxProjectReleases));
+  return { ...project, Releases: kept.sort((a, b) => a.Number - b.Number) };
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: MPL-2.0
+// The rows of Compose projects. A release's job and values are in a job version and in the project's variable.
+
+import type { Job, ProjectRelease, ReleaseOptions } from '@serai/api';
+
+/** Stored keys of a project's variable, by name. */
+export type ItemKeys = readonly (readonly [name: string, key: string])[];
+
+/** What the next `compose up` needs to know about the files of a release. A rollback restores it. */
+export interface ReleaseInputs {
+  /** Null if they are unknown. */
+  readonly Profiles: readonly string[] | null;
+  /** The interpolated variables that have a value. */
+  readonly Variables: readonly string[];
+  /** The files' values of the items that were edited in the cluster. */
+  readonly Overridden: ItemKeys;
+}
+
+/** A release in the record of its project. */
+export interface ReleaseRow extends Omit<ProjectRelease, 'DeploymentID' | 'CanRollBack'> {
+  readonly Inputs: ReleaseInputs;
+}
+
+/** The record of a Compose project. It lasts as long as its job, which is never garbage-collected. */
+export interface ProjectRow {
+  readonly Namespace: string;
+  readonly ID: string;
+  readonly JobCreateIndex: number;
+  /** The newest job version that the record accounts for. */
+  readonly JobVersion: number;
+  /** Whether its job is from Serai 0.4.0 or earlier. */
+  readonly IsAdopted: boolean;
+  /** The oldest first. */
+  readonly Releases: readonly ReleaseRow[];
+  /** The number of the release that the job has. */
+  readonly Current: number;
+  /** The values that users have written to the variable, until a successful release has them. */
+  readonly Edits: ItemKeys;
+  /** The stored keys of the variable that hold the project's values. Any others are the user's own. */
+  readonly Keys: readonly string[];
+}
+
+/** A submitted release that waits for its turn. */
+export interface ReleaseDraftRow {
+  readonly OperationID: string;
+  /** It has passed admission, and reads its items by their names. */
+  readonly Job: Job;
+  readonly Options: ReleaseOptions;
+  /** The files' values by name, as encrypted JSON. */
+  readonly Sealed: string;
+}

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: MPL-2.0
+// Compose projects and their releases. A project has the ID of its job. Not in Nomad.
+
+import { bool, int, list, map, opt, type Static, str, struct, uint } from '../schema.ts';
+
+/** One release of a project. Scaling, stopping and starting it again are not releases. */
+export const ProjectRelease = struct('ProjectRelease', {
+  Number: uint,
+  /** `release`, `rollback`, or `environment` for an edit of the project's variable. */
+  Kind: str,
+  /** `running`, `successful`, `failed`, `canceled`, or `superseded` if another job version came before its result. */
+  Status: str,
+  /** Why it failed. */
+  Error: str,
+  /** The name of the token that started it, if known. */
+  By: str,
+  /** When it began, in Unix nanoseconds. */
+  Time: int,
+  /** The Git commit of its files, if known. It ends in `-dirty` if they had uncommitted changes. */
+  Commit: str,
+  /** Such as `web: new image`. Never contains a value of the environment. */
+  Changes: list(str),
+  /** Its allocations have this job version. */
+  JobVersion: uint,
+  /** Empty if the job was registered or reverted directly. The operation may have been deleted since. */
+  OperationID: str,
+  /** Empty once the deployment has been garbage-collected. */
+  DeploymentID: str,
+  CanRollBack: bool,
+});
+export interface ProjectRelease extends Static<typeof ProjectRelease> {}
+
+/** A service of a project. */
+export const ProjectService = struct('ProjectService', {
+  Name: str,
+  /** Its own name, unless it shares the network of another service. */
+  Group: str,
+  Image: str,
+  Count: int,
+  Running: int,
+  /** The running instances that may get traffic. */
+  Ready: int,
+  /** The instances that have exited with 0 and are not restarted. */
+  Completed: int,
+  RunsOnce: bool,
+  /** Why it can't have several instances, or ''. */
+  ScalingProblem: str,
+  /** Its published ports, as `ip:port`. */
+  Addresses: list(str),
+});
+export interface ProjectService extends Static<typeof ProjectService> {}
+
+/** Where the data of one mount is. */
+export const ProjectVolume = struct('ProjectVolume', {
+  Service: str,
+  /** The path in the container. */
+  Target: str,
+  /** `host` for a host volume, `docker` for a Docker volume, or `path` for a directory of the node. */
+  Kind: str,
+  /** The volume's name, without the index of a replica, or the path. */
+  Source: str,
+  /** The host name that the service is constrained to, or ''. */
+  Host: str,
+  /** The IDs of the host volumes, if the caller may read them. */
+  VolumeIDs: list(str),
+});
+export interface ProjectVolume extends Static<typeof ProjectVolume> {}
+
+/** An item of a project's variable, without its value. */
+export const ProjectItem = struct('ProjectItem', {
+  /** Its key in the variable, such as `web__API_KEY`. */
+  Key: str,
+  /** The environment variable or secret, such as `API_KEY`. */
+  Name: str,
+  Services: list(str),
+  /** `live`, `pending` until its value has been rolled out, or `unused` if no service reads it. */
+  State: str,
+  /** Whether it was changed in the cluster, and so differs from the project's files. */
+  IsEdited: bool,
+});
+export interface ProjectItem extends Static<typeof ProjectItem> {}
+
+const summary = {
+  Namespace: str,
+  ID: str,
+  /** `stopped`, `releasing`, `healthy` or `unhealthy`. */
+  Status: str,
+  URLs: list(str),
+  Services: list(ProjectService),
+  /** The number of the release that the job has now. */
+  Release: uint,
+};
+
+/** A project in a list. */
+export const ProjectStub = struct('ProjectStub', summary);
+export interface ProjectStub extends Static<typeof ProjectStub> {}
+
+/** A Compose project. */
+export const Project = struct('Project', {
+  ...summary,
+  /** The newest first. */
+  Releases: list(ProjectRelease),
+  Volumes: list(ProjectVolume),
+  /** The variable that has the values of `Environment`. A write to it rolls the changed ones out. */
+  VariablePath: str,
+  Environment: list(ProjectItem),
+  /** Null if they are unknown, because the job was registered directly. */
+  Profiles: list(str),
+  /** The interpolated variables that have a value. */
+  Variables: list(str),
+  /** What a conversion of the project's files depends on. Pass it on with the release. */
+  Basis: map(str),
+});
+export interface Project extends Static<typeof Project> {}
+
+/** What a release needs besides its job and values. */
+export const ReleaseOptions = struct('ReleaseOptions', {
+  /** The job file, which is stored with the job version. */
+  Source: opt(str),
+  Commit: opt(str),
+  Profiles: opt(list(str)),
+  /** The interpolated variables that have a value. */
+  Variables: opt(list(str)),
+  /** Those that are unset and have no default. The release fails if the project has a value for one. */
+  UnsetVariables: opt(list(str)),
+  /** The groups whose count the files set. Others keep a higher count that they were scaled to. */
+  FixedCounts: opt(list(str)),
+  /** The groups whose tags are pulled and pinned again. */
+  PullGroups: opt(list(str)),
+  /** The project's `Basis` when the files were converted. The release fails instead of undoing a later change to it. */
+  Basis: opt(map(str)),
+});
+export interface ReleaseOptions extends Static<typeof ReleaseOptions> {}

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import { JobSpec } from '../objects/job.ts';
+import { Operation } from '../objects/operation.ts';
+import { Project, ProjectStub, ReleaseOptions } from '../objects/project.ts';
+import {
+  Project_Down,
+  Project_Get,
+  Project_List,
+  Project_Release,
+  Project_Rollback,
+  Project_Scale,
+} from '../rpc/project.ts';
+import { bool, int, list, map, ptr, str, struct, uint } from '../schema.ts';
+import { route, routeGroup } from './declare.ts';
+import { forward, found } from './forward.ts';
+import { body, jobBodyBytes, json, smallBodyBytes, sparseBody } from './route.ts';
+
+/** HTTP route declarations for Compose projects. */
+export const projectRoutes = routeGroup('project', {
+  list: forward({
+    by: Project_List,
+    path: '/v1/projects',
+    response: json(list(ProjectStub)),
+    result: (reply) => reply.Projects ?? [],
+  }),
+  get: forward({
+    by: Project_Get,
+    path: '/v1/project/:id',
+    response: json(Project),
+    args: ({ params }) => ({ JobID: params.id }),
+    result: (reply) => found(reply.Project, 'project not found'),
+  }),
+  /** For a pasted file, `Job` is the parsed `JobHCL` of `jobs.convertCompose`, and `Items` are its `Secrets`. */
+  release: route({
+    by: Project_Release,
+    path: '/v1/projects',
+    request: sparseBody(struct('', { Job: ptr(JobSpec), Items: map(str), Options: ReleaseOptions })),
+    response: json(Operation),
+    security: { bodyLimitBytes: jobBodyBytes, rate: 'expensive', audit: 'critical' },
+  }),
+  rollback: forward({
+    by: Project_Rollback,
+    path: '/v1/project/:id/rollback',
+    request: body(struct('', { Release: uint })),
+    response: json(Operation),
+    security: { bodyLimitBytes: smallBodyBytes },
+    args: ({ params, body }) => ({ JobID: params.id, Release: body.Release }),
+    result: (reply) => reply.Operation,
+  }),
+  scale: forward({
+    by: Project_Scale,
+    path: '/v1/project/:id/scale',
+    request: body(struct('', { Counts: map(int) })),
+    response: json(Operation),
+    security: { bodyLimitBytes: smallBodyBytes },
+    args: ({ params, body }) => ({ JobID: params.id, Counts: body.Counts }),
+    result: (reply) => reply.Operation,
+  }),
+  down: forward({
+    by: Project_Down,
+    path: '/v1/project/:id/down',
+    request: body(struct('', { Purge: bool, KeepVolumes: list(str) })),
+    response: json(Operation),
+    security: { bodyLimitBytes: smallBodyBytes },
+    args: ({ params, body }) => ({ JobID: params.id, Purge: body.Purge, KeepVolumes: body.KeepVolumes }),
+    result: (reply) => reply.Operation,
+  }),
+});

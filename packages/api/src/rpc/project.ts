@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: MPL-2.0
+// Project.*: Compose projects. Each change starts an operation, and those of one project take turns.
+
+import { Job } from '../objects/job.ts';
+import { Project, ProjectStub, ReleaseOptions } from '../objects/project.ts';
+import { lists, reads, writes } from '../permissions/access.ts';
+import { anyOf } from '../permissions/requirement.ts';
+import { bool, int, list, map, ptr, str, struct, uint } from '../schema.ts';
+import { GenericRequest, method, queryMeta, queryOptions, writeRequest } from './method.ts';
+import { OperationResponse } from './operation.ts';
+
+/** RPC that lists the Compose projects. */
+export const Project_List = method('Project.List', lists('read-job'), {
+  request: GenericRequest,
+  reply: struct('ProjectListResponse', { Projects: list(ProjectStub), ...queryMeta }),
+});
+/** RPC that returns a project with its releases, but without the values of its environment. */
+export const Project_Get = method('Project.Get', reads('read-job'), {
+  request: struct('ProjectRequest', { JobID: str, ...queryOptions }),
+  reply: struct('SingleProjectResponse', { Project: ptr(Project), ...queryMeta }),
+});
+/** RPC that releases a converted Compose file. With `Items`, the caller must be able to read and write the job's variable. */
+export const Project_Release = method('Project.Release', writes(anyOf('submit-job', 'register-job')), {
+  request: struct('ProjectReleaseRequest', {
+    Job: ptr(Job),
+    Items: map(str),
+    Options: ReleaseOptions,
+    ...writeRequest,
+  }),
+  reply: OperationResponse,
+});
+/** RPC that goes back to a successful release, or with 0 to the latest one that differs from the current one. */
+export const Project_Rollback = method('Project.Rollback', writes(anyOf('submit-job', 'revert-job')), {
+  request: struct('ProjectRollbackRequest', { JobID: str, Release: uint, ...writeRequest }),
+  reply: OperationResponse,
+});
+/** RPC that sets the number of replicas of services. */
+export const Project_Scale = method('Project.Scale', writes(anyOf('scale-job', 'submit-job')), {
+  request: struct('ProjectScaleRequest', { JobID: str, Counts: map(int), ...writeRequest }),
+  reply: OperationResponse,
+});
+/** RPC that stops a project. `Purge` also deletes all that it owns, except for the host volumes with these IDs. */
+export const Project_Down = method(
+  'Project.Down',
+  writes(anyOf('submit-job', 'deregister-job', 'purge-job')),
+  {
+    request: struct('ProjectDownRequest', {
+      JobID: str,
+      Purge: bool,
+      KeepVolumes: list(str),
+      ...writeRequest,
+    }),
+    reply: OperationResponse,
+  },
+);

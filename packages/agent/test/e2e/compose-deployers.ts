@@ -23,7 +23,7 @@ services:
   app:
     <<: *base
     restart: always
-    command: sleep 999
+    command: [sh, -c, "echo $$SECRET >/secret; exec sleep 999"]
     environment: [SECRET]
     volumes: ["./version:/version:ro", "data:/data:ro"]
     depends_on: { schema: { condition: service_completed_successfully } }
@@ -76,7 +76,7 @@ async function compare(
       containers.map((id) => machine.daemon.docker('exec', id, 'sh', '-c', script).trim());
     const count = project.Services?.find(({ Name }) => Name === 'app')?.Count;
     assert.deepEqual(
-      inEach('echo $(cat /version) $SECRET'),
+      inEach('echo $(cat /version) $(cat /secret)'),
       Array(count).fill(`${good?.Commit} ${good?.Commit}`),
     );
     assert.equal(project.Status, 'healthy');

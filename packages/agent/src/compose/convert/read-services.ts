@@ -17,7 +17,7 @@ import {
 import { buildOf, isBuilt } from './builds.ts';
 import { serviceVariables } from './environment.ts';
 import { networkOwnerOf } from './network.ts';
-import { composeRestart } from './restart.ts';
+import { awaitedServices, composeRestart } from './restart.ts';
 import type { ComposeService, StackOptions } from './service-context.ts';
 
 /** Maximum number of services in a Compose project. Larger projects are rejected. */
@@ -46,8 +46,13 @@ export function readComposeServices(source: ComposeFile, reading: Reading): Comp
   const builds = new Map(
     services.flatMap(({ raw, build }) => (build && raw['image'] ? [[raw['image'], build] as const] : [])),
   );
+  const awaited = awaitedServices(services);
   return services.map((service) => ({
     ...service,
+    restart:
+      reading.restartsByDefault && !reading.swarm && !awaited.has(service.name)
+        ? composeRestart(service.raw, 'on-failure')
+        : service.restart,
     build: service.build ?? builds.get(service.raw['image'] ?? ''),
   }));
 }
@@ -92,7 +97,7 @@ function serviceOf(
     build,
     count,
     hasCount: given !== undefined,
-    restart: composeRestart(section, reading.swarm === true),
+    restart: composeRestart(section, reading.swarm ? 'any' : 'no'),
     network: networkOf(section, source.services),
     networks: [],
     isInternal: false,

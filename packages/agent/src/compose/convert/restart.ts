@@ -21,12 +21,12 @@ const migrationRetries = 20;
 const lifetimeInterval = '8760h';
 
 /** Reads when a service is restarted. Compose's default is never, and Swarm's is always. */
-export function composeRestart(service: YamlMapping, isSwarm: boolean): ComposeRestart {
+export function composeRestart(service: YamlMapping, byDefault: 'no' | 'on-failure' | 'any'): ComposeRestart {
   const deploy = mappingOf(service['deploy']);
   const policy = mappingOf(deploy['restart_policy']);
   const restart = scalarString(service['restart']);
   const isJob = scalarString(deploy['mode'])?.endsWith('-job');
-  const fallback = isJob ? 'on-failure' : isSwarm || Object.keys(policy).length > 0 ? 'any' : 'no';
+  const fallback = isJob ? 'on-failure' : Object.keys(policy).length > 0 ? 'any' : byDefault;
   // The policy overrides `restart`.
   const [how = '', given] = (scalarString(policy['condition']) || restart || fallback).split(':');
   // To Docker, a limit of 0 means no limit.

@@ -88,6 +88,8 @@ export interface StackOptions {
   readonly oversubscribes?: boolean;
   /** Whether the servers roll a failed release back. Default: true. */
   readonly reverts?: boolean;
+  /** Whether a service without `restart` is restarted after a crash, as in Serai 0.3.0. The job records it. */
+  readonly restartsByDefault?: boolean;
   /** Whether the file is read as Swarm reads it. The job records it for later updates. */
   readonly swarm?: boolean;
   /** Gives the services of internal networks outbound access. */

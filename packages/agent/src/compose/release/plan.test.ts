@@ -220,3 +220,19 @@ test('renaming a service says that the data of its own volumes stays behind', ()
   );
   assert.ok(!plan({ redis }, before).findings.some(({ text }) => text.includes('stays behind')));
 });
+
+test('a project of 0.3.0 keeps restarting the services without "restart", except for its migrations', () => {
+  const services = {
+    migrate: { image: 'a:1' },
+    web: { image: 'a:1', depends_on: { migrate: { condition: 'service_completed_successfully' } } },
+    seed: { image: 'a:1', restart: 'no' },
+  };
+  const restarted = ({ job }: ReleasePlan): string | undefined =>
+    job.TaskGroups?.flatMap(({ Name, Tasks }) => (Tasks?.[0]?.RestartPolicy?.Attempts ? Name : [])).join();
+  const converted = plan(services, { job: { Type: 'service', Meta: { compose_project: 'shop' } } });
+  assert.deepEqual([plan(services), converted, plan(services, after(converted))].map(restarted), [
+    '',
+    'web',
+    'web',
+  ]);
+});

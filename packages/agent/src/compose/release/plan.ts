@@ -139,6 +139,8 @@ function optionsOf(seen: Inspection): ComposeProject {
     ingress: request.ingress ?? meta['compose_ingress'] !== 'false',
     // A project that runs from its `image` so far keeps doing so.
     prefersBuild: request.build ?? (job ? meta['compose_build'] === 'true' : !isMigration),
+    restartsByDefault:
+      meta['compose_restart'] !== undefined || (hasSharedGroups(job) && job?.Type === 'service'),
     node: isChosen ? node.pin : (kept ?? node.pin),
     // Clients keep finding the ports of a migrated stack on this machine, also after later updates.
     portHost: isChosen ? node.pin?.hostname : keptHost,

@@ -4,6 +4,7 @@
 import type { Job } from '@serai/api';
 import { AppError } from '#base';
 import {
+  bindingsOf,
   findTaskGroup,
   groupRelease,
   isComposeJob,
@@ -12,7 +13,14 @@ import {
   unversionedKey,
   withBindings,
 } from '#model';
-import { currentRelease, findProject, type StateReader, visibleKeys } from '#state';
+import {
+  currentRelease,
+  findProject,
+  type StateReader,
+  type Tx,
+  touchProjectVariable,
+  visibleKeys,
+} from '#state';
 
 /**
  * Makes a submitted job read the values that its submitter saw in the project's variable. Serai 0.4.0's CLI adds an item
@@ -28,6 +36,29 @@ export function withProjectValues(state: StateReader, job: Job): Job {
     return key !== undefined && key === overridden.get(name) ? visible.get(name) : key;
   });
 }
+
+/** Removes the items that Serai 0.4.0's CLI has added for a job that is now registered. Returns warnings for those it doesn't get. */
+export function dropAddedItems(
+  tx: Tx,
+  { submitted, job }: { readonly submitted: Job; readonly job: Job },
+): string[] {
+  const project = findProject(tx, job.Namespace, job.ID);
+  if (!project) return [];
+  const [given, bound] = [bindingsOf(submitted), bindingsOf(job)];
+  const added = project.Edits.filter(
+    ([name]) => !given.has(name) && given.get(unversionedKey(name)) === name,
+  );
+  if (added.length === 0) return [];
+  tx.put('projects', { ...project, Edits: project.Edits.filter((each) => !added.includes(each)) });
+  touchProjectVariable(tx, job);
+  return added.flatMap(([name, key]) =>
+    bound.get(unversionedKey(name)) === key ? [] : keptEditNote(unversionedKey(name)),
+  );
+}
+
+/** Says that a release has not applied the files' value of an item. */
+export const keptEditNote = (name: string): string =>
+  `${name} keeps the value that was set in the cluster, which differs from the files`;
 
 /** @throws AppError `conflict` if a project's migration is running, unless `next` lets that run go on */
 export function checkMigrationSurvives(state: StateReader, current: Job | undefined, next?: Job): void {

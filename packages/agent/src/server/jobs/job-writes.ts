@@ -34,7 +34,7 @@ import {
   upsertJob,
 } from '#state';
 import { admitSpecification, checkJob } from '../admission/admission.ts';
-import { checkMigrationSurvives } from '../admission/project-jobs.ts';
+import { checkMigrationSurvives, dropAddedItems } from '../admission/project-jobs.ts';
 import { checkEvalPriority, checkRegistrationAllowed, withServerFields } from '../admission/requests.ts';
 import type { Submitter } from '../admission/rule.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
@@ -95,7 +95,7 @@ async function register(
   const { index, result } = await context.writes.write('register job', (tx) => {
     if (isProjectJob(tx.job(job.Namespace, job.ID)) && !isComposeJob(job))
       new ProjectValues(context, tx, job).flatten(tx);
-    return registerJob(
+    const registered = registerJob(
       tx,
       {
         job: { ...job, NomadTokenID: tokenIdOf(submitter) },
@@ -110,8 +110,14 @@ async function register(
       },
       stamp(),
     );
+    return { ...registered, notes: dropAddedItems(tx, { submitted: must(args.Job, 'Job'), job }) };
   });
-  const all = [...warnings, ...submission.warnings, ...pullWarnings(result.job, args.PullGroups ?? [])];
+  const all = [
+    ...warnings,
+    ...result.notes,
+    ...submission.warnings,
+    ...pullWarnings(result.job, args.PullGroups ?? []),
+  ];
   return jobRegisterResponse({ ...result, index, warnings: all });
 }
 

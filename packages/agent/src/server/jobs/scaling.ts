@@ -139,6 +139,9 @@ function scaleGroup(
     const scaled = withRelease(withCount(job, group.Name, args.Count), job);
     options.admit(scaled);
     checkCount(tx, { job, group, count: args.Count });
+    const deployment = tx.latestDeployment(job.Namespace, job.ID);
+    const active = deployment?.JobCreateIndex === job.CreateIndex && !isTerminalDeployment(deployment);
+    if (active) throw invalid('job scaling blocked due to active deployment');
     const evals = jobNeedsEvaluation(job)
       ? [jobEvaluation(scaled, { triggeredBy: 'job-scaling' }, stamp)]
       : [];
@@ -195,9 +198,6 @@ export function checkCount(state: StateReader, of: { job: Job; group: TaskGroup;
     throw invalid(`group count was less than scaling policy minimum: ${count} < ${policy.Min}`);
   if (policy && count > policy.Max)
     throw invalid(`group count was greater than scaling policy maximum: ${count} > ${policy.Max}`);
-  const deployment = state.latestDeployment(job.Namespace, job.ID);
-  const active = deployment?.JobCreateIndex === job.CreateIndex && !isTerminalDeployment(deployment);
-  if (active) throw invalid('job scaling blocked due to active deployment');
   if (hasFailedStep(state, job))
     throw invalid(
       `job scaling blocked because the deployment of version ${job.Version} failed before its images were pulled or its groups with run = "once" completed: revert the job or run it again`,

@@ -133,6 +133,30 @@ test('an edit is rolled out, and stays until the value in the files changes', as
   assert.deepEqual(await project.items(), { web__KEY: 'newer', web__EXTRA: 'x' });
 });
 
+test('an edit with which the service fails is rolled back, also in the variable', async (t) => {
+  const { cluster, project, history } = await start(t);
+  await project.release('one');
+  cluster.nodeOf(cluster.live(JobID)[0] ?? assert.fail()).outcome = ({ Job }) => ({
+    status: 'running',
+    healthy: Job?.Version !== 1,
+  });
+  await project.patch({ web__KEY: 'typo' });
+  await project.idle();
+  assert.deepEqual([await project.running(), await project.items()], ['one:a', { web__KEY: 'a' }]);
+  assert.deepEqual(await history(), ['release successful', 'environment failed']);
+});
+
+test('values beyond the limit cost the oldest rollbacks, not the release', async (t) => {
+  const { project } = await start(t);
+  // JSON needs six bytes for each of these characters.
+  for (const code of 'abc') await project.release(code, code.padEnd(60_000, '\x01'));
+  assert.deepEqual(
+    (await project.get()).Releases?.map(({ CanRollBack }) => CanRollBack),
+    [false, true, false],
+  );
+  await assert.rejects(project.patch({ web__KEY: 'x'.repeat(70_000) }), /limited to 64 KiB/);
+});
+
 test('a release that must stop the project first goes back by itself', async (t) => {
   const { project } = await start(t);
   await project.ends(project.submit(mockProjectJob('one', { isOldLayout: true })));
@@ -157,6 +181,7 @@ test('a scaling that no node has capacity for says so, and does not hold the pro
     project.submit(mockProjectJob('one', { web: { Constraints: [{ Operand: 'distinct_hosts' }] } })),
   );
   assert.match(await scale(2, 'failed'), /no node can run web now/);
+  await scale(1);
   await down();
 });
 
@@ -187,6 +212,7 @@ test("a project of 0.4.0 is adopted without a restart, and that release's CLI ke
   await project.patch({ web__KEY: 'rotated' });
   await project.idle();
   assert.equal(await oldUp('three', 'c'), 'three:rotated');
+  assert.deepEqual(await project.items(), { web__KEY: 'rotated' });
 });
 
 test('an earlier CLI cannot move a service to an empty volume under its own name', async (t) => {

@@ -26,6 +26,7 @@ import {
   updateProject,
   withCurrentRelease,
 } from '#state';
+import { keptEditNote } from '../admission/project-jobs.ts';
 import { keptSubmission, registerJob } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
@@ -172,7 +173,7 @@ function mergeValues(
     if (values.stored.get(base) === value) {
       keys.set(name, live);
       overridden.set(name, base);
-      notes.push(`${name} keeps the value that was set in the cluster, which differs from the files`);
+      notes.push(keptEditNote(name));
     } else
       notes.push(
         `${name} was changed both in the cluster and in the files: the files' value replaces the other`,

@@ -3,15 +3,7 @@
 // alike, and so are the versions that a server of Serai 0.4.0 has written.
 
 import type { Deployment, Job } from '@serai/api';
-import {
-  bindingsOf,
-  isProjectJob,
-  isSameRelease,
-  itemUses,
-  releaseChanges,
-  unversionedKey,
-  variablesComment,
-} from '#model';
+import { bindingsOf, isProjectJob, isSameRelease, itemUses, releaseChanges, variablesComment } from '#model';
 import type { StateReader } from '../../reader.ts';
 import { jobKey } from '../../tables/keys.ts';
 import type { ItemKeys, ProjectRow, ReleaseInputs, ReleaseRow } from '../../tables/project-rows.ts';
@@ -138,11 +130,7 @@ function editsAfter({ Edits }: ProjectRow, previous: Job | undefined, job: Job):
   const unread = (previous ? itemUses(previous) : []).filter(
     ({ name, variable }) => !variable && !after.has(name),
   );
-  const open = Edits.filter(([name, key]) =>
-    name === unversionedKey(name)
-      ? before.has(name) || !after.has(name)
-      : after.get(unversionedKey(name)) !== key,
-  );
+  const open = Edits.filter(([name]) => before.has(name) || !after.has(name));
   return [...new Map([...unread.map(({ name, key }) => [name, key] as const), ...open])];
 }
 

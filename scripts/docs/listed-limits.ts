@@ -59,8 +59,9 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
   Backups: [
     'maxKeptBackups',
     'maxBackupPauseMs',
-    'maxOpenBackupOperations',
     'maxBackupsAtOnce',
+    'maxRunningBackups',
+    'maxUnattendedMs',
     'nodeSilenceTimeoutMs',
     'backupStallTimeoutMs',
     'pausedStallTimeoutMs',
@@ -241,6 +242,5 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'snapshotBodyBytes',
     'maxImportBytes',
     'maxExpandedSize',
-    'maxOperationRepeats',
   ],
 };

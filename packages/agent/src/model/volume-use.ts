@@ -123,3 +123,12 @@ export const hasUnlistedVolumes = ({ TaskGroups }: Job): boolean =>
         ({ Type, ReadOnly, Create }) => Type !== 'csi' && !ReadOnly && !Create,
       ) || (Tasks ?? []).some((task) => task.Driver === 'docker' && dockerUses(task).length > 0),
   );
+
+/**
+ * Returns how often restores and moves have taken a volume from its writers. Above 0, other nodes may have an outdated
+ * copy. A server of 0.4.0 records only whether that is so.
+ */
+export const volumeGeneration = (record: {
+  readonly Generation?: number;
+  readonly Pinned: boolean;
+}): number => (record.Pinned ? record.Generation || 1 : 0);

@@ -38,6 +38,7 @@ export {
 export { planEvenSpread, type SpreadMove, type UnevenGroup } from './explain/even-spread.ts';
 export { type Move, simulateMoves } from './explain/moves.ts';
 export type { ObstacleKind } from './explain/obstacles.ts';
+export { volumeMoveRefusal } from './explain/volume-move.ts';
 export { csiRule } from './feasible/csi-volumes.ts';
 export { hasDevices, isVolumeElsewhere, missingVolumes, nodeRefusal } from './feasible/group-checks.ts';
 export {

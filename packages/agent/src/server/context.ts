@@ -7,7 +7,7 @@ import type { AllocContext } from './allocs/context.ts';
 import type { ApplyContext } from './apply/context.ts';
 import type { Reauthorizer } from './authz/reauthorizer.ts';
 import type { TokenRateLimiter } from './authz/token-rates.ts';
-import type { BackupEndpointContext } from './backup/context.ts';
+import type { BackupContext } from './backup/context.ts';
 import type { ClusterContext } from './cluster/context.ts';
 import type { OldCopy } from './cluster/old-copy.ts';
 import type { CatalogContext } from './consul/context.ts';
@@ -35,7 +35,7 @@ export interface ServerContext
   extends AclContext,
     AllocContext,
     ApplyContext,
-    BackupEndpointContext,
+    BackupContext,
     CatalogContext,
     ClusterContext,
     EventContext,

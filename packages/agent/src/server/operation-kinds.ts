@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // All kinds of operation, in one list.
 
+import { backupKinds } from './backup/kinds.ts';
 import type { ServerContext } from './context.ts';
 import type { OperationKind } from './operations/kind.ts';
 import { downKind } from './projects/down.ts';
@@ -20,4 +21,5 @@ export const operationKinds: readonly OperationKind<ServerContext>[] = [
   listed(scaleKind),
   listed(environmentKind),
   listed(downKind),
+  ...backupKinds,
 ];

@@ -325,7 +325,6 @@ export class Server {
       operationKinds: this.#deps.operationKinds ?? operationKinds,
       operationActivity: (id: string) => this.#leader.operationActivity(id),
       backupTools: this.#deps.backupTools,
-      backupProgress: (id: string) => this.#leader.backupProgress(id),
       readGitSource,
       stateMembers,
       gossip,

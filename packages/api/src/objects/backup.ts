@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Backups of the cluster state and of volumes, and the operations that make, verify, restore and move them. Not in Nomad.
 
-import { bool, duration, int, list, opt, ptr, type Static, str, struct, time } from '../schema.ts';
+import { bool, duration, int, list, map, opt, ptr, type Static, str, struct, time } from '../schema.ts';
+import { OperationProgress } from './operation.ts';
 
 /** Where backups are stored, with the credentials for it. They are stored encrypted and never returned. */
 export const BackupTargetSpec = struct('BackupTargetSpec', {
@@ -67,6 +68,8 @@ export const KeptCopy = struct('KeptCopy', {
   Time: time,
   /** Whether its node still has to set it aside, for example because the node is down. */
   Pending: bool,
+  /** Whether its node was away during a restore, so that it may have writes that exist nowhere else. It does not expire. */
+  Diverged: opt(bool),
 });
 export interface KeptCopy extends Static<typeof KeptCopy> {}
 
@@ -99,21 +102,22 @@ export const BackupSource = struct('BackupSource', {
   RepositoryError: str,
   /** When all its data in the target was last read back. */
   Verified: time,
+  /** Grows each time that a restore or move takes the volume from its writers. */
+  Generation: opt(int),
+  /** The time between its backups, if it has its own. */
+  Interval: opt(duration),
+  /** Whether two scheduled backups in a row are missing. */
+  Overdue: opt(bool),
+  /** The backup from before a sharp shrink, which does not expire. */
+  BeforeShrink: opt(str),
+  /** Whether its node is down or disconnected, so that its tasks may still run. */
+  CutOff: opt(bool),
+  /** The allocations that use it, or used it last. */
+  AllocIDs: opt(list(str)),
 });
 export interface BackupSource extends Static<typeof BackupSource> {}
 
-/** What an operation is doing with one volume. */
-export const BackupProgress = struct('BackupProgress', {
-  Name: str,
-  Step: str,
-  DoneBytes: int,
-  /** 0 if it is unknown. */
-  TotalBytes: int,
-  DoneFiles: opt(int),
-});
-export interface BackupProgress extends Static<typeof BackupProgress> {}
-
-/** A backup, verification, restore or move that the leader carries out. */
+/** A backup, verification, restore or move: a view of the `Operation` with the same ID. */
 export const BackupOperation = struct('BackupOperation', {
   ID: str,
   /** `backup`, `verify`, `restore` or `move`. */
@@ -129,7 +133,7 @@ export const BackupOperation = struct('BackupOperation', {
   /** The ID of the backup or kept copy that a restore uses, or `empty`. */
   Backup: str,
   Scheduled: bool,
-  /** `queued`, `running`, `succeeded` or `failed`. */
+  /** `queued`, `running`, `succeeded` or `failed`. A canceled one has failed. */
   Status: str,
   Errors: list(str),
   /** The longest time for which it froze or stopped tasks. */
@@ -137,9 +141,25 @@ export const BackupOperation = struct('BackupOperation', {
   Created: time,
   Ended: time,
   /** Only while it runs, and only when it is read by ID. */
-  Progress: list(BackupProgress),
+  Progress: list(OperationProgress),
+  /** The operation that a queued one waits for. */
+  WaitingFor: opt(str),
+  /** What its starter should know, only when it is read by ID. */
+  Notes: opt(list(str)),
 });
 export interface BackupOperation extends Static<typeof BackupOperation> {}
+
+/** Describes an operation, such as `restore of volume db from 1a2b3c4d on node m2`. */
+export function backupOperationText({
+  Kind,
+  Subject,
+  Backup = '',
+  NodeName,
+}: Partial<BackupOperation>): string {
+  if (Kind === 'move') return `move of ${Subject} to node ${NodeName}`;
+  if (Kind !== 'restore') return `${Kind === 'verify' ? 'verification' : Kind} of ${Subject}`;
+  return `restore of ${Subject} ${Backup === 'empty' ? 'as empty' : `from ${Backup.slice(0, 8)}`} on node ${NodeName}`;
+}
 
 /** The backups that a caller may see. */
 export const BackupOverview = struct('BackupOverview', {
@@ -152,6 +172,8 @@ export const BackupOverview = struct('BackupOverview', {
   Sources: list(BackupSource),
   /** Recent operations, newest first. */
   Operations: list(BackupOperation),
+  /** Whether the servers offer `/v1/backup/drain`, which those of 0.4.0 don't. */
+  CanDrain: opt(bool),
 });
 export interface BackupOverview extends Static<typeof BackupOverview> {}
 
@@ -175,3 +197,27 @@ export const VolumeRestore = struct('VolumeRestore', {
   /** The ID of a backup or a kept copy, or `empty`. Defaults to the newest backup. */
   Backup: str,
 });
+
+/** A request to restore a backup or kept copy as a new host volume. It has its own route, since 0.4.0 would ignore `As`. */
+export const VolumeClone = struct('VolumeClone', { VolumeID: str, Node: str, Backup: str, As: str });
+
+/** A request to stop keeping a volume's diverged copies, its backup from before a shrink, or its lost data. */
+export const VolumeDismissal = struct('VolumeDismissal', { VolumeID: str });
+
+/** A request to move a node's volumes to other nodes, and then to drain it. */
+export const VolumeDrain = struct('VolumeDrain', {
+  NodeID: str,
+  Deadline: duration,
+  IgnoreSystemJobs: bool,
+  Meta: map(str),
+});
+export interface VolumeDrain extends Static<typeof VolumeDrain> {}
+
+/** The arguments of `serai restore`. A repetition may leave out `Backup` and `Surviving`. */
+export const ClusterRestore = struct('ClusterRestore', {
+  URL: str,
+  Backup: str,
+  Trial: bool,
+  Surviving: list(str),
+});
+export interface ClusterRestore extends Static<typeof ClusterRestore> {}

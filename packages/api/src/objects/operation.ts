@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Operations: long work that the leader carries out in stored steps, such as a release or a restore.
 
-import { bool, int, list, type Static, str, struct, time, uint } from '../schema.ts';
+import { bool, int, list, opt, type Static, str, struct, time, uint } from '../schema.ts';
 
 /** What an operation is doing with one object at this moment. */
 export const OperationProgress = struct('OperationProgress', {
@@ -10,6 +10,7 @@ export const OperationProgress = struct('OperationProgress', {
   DoneBytes: int,
   /** 0 if it is unknown. */
   TotalBytes: int,
+  DoneFiles: opt(int),
 });
 export interface OperationProgress extends Static<typeof OperationProgress> {}
 

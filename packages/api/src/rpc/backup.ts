@@ -4,14 +4,17 @@
 import {
   BackupOperation,
   BackupOverview,
-  BackupProgress,
   BackupSelection,
   BackupSettings,
   BackupSetup,
   BackupTargetSpec,
+  ClusterRestore,
+  VolumeClone,
+  VolumeDrain,
   VolumeMove,
   VolumeRestore,
 } from '../objects/backup.ts';
+import { Operation, OperationProgress } from '../objects/operation.ts';
 import { atLeader, lists, manages, onNode, readsObject, writes } from '../permissions/access.ts';
 import { allOf, anyOf } from '../permissions/requirement.ts';
 import { bool, duration, int, list, ptr, type Static, str, struct } from '../schema.ts';
@@ -33,16 +36,15 @@ export const backupPermissions = {
   readVolume: anyOf('host-volume-read', 'host-volume-register', 'host-volume-write'),
   readCluster: anyOf('operator:read', 'operator:snapshot-save'),
   runCluster: anyOf('management', 'operator:snapshot-save'),
+  runVolume: anyOf('host-volume-create', 'host-volume-write', 'operator:snapshot-save'),
+  replaceVolume: anyOf('host-volume-write', allOf('host-volume-create', 'host-volume-delete')),
   /** To replace the contents of a directory that an operator provided. */
   replaceDirectory: anyOf('host-volume-register', 'host-volume-write'),
 } as const;
 
 const toRead = anyOf(backupPermissions.readVolume, backupPermissions.readCluster);
-const toRun = writes(anyOf('host-volume-create', 'host-volume-write', 'operator:snapshot-save'), 'object');
-const toReplace = writes(
-  anyOf('host-volume-write', allOf('host-volume-create', 'host-volume-delete')),
-  'object',
-);
+const toRun = writes(backupPermissions.runVolume, 'object');
+const toReplace = writes(backupPermissions.replaceVolume, 'object');
 const started = struct('BackupStartResponse', { Operation: BackupOperation, ...writeMeta });
 const selecting = {
   request: struct('BackupSelectionRequest', { Selection: BackupSelection, ...writeRequest }),
@@ -85,6 +87,32 @@ export const Backup_MoveVolume = method('Backup.MoveVolume', toReplace, {
   reply: started,
 });
 
+/** RPC that starts restoring a backup as a new volume. */
+export const Backup_Clone = method('Backup.Clone', toReplace, {
+  request: struct('VolumeCloneRequest', { Clone: VolumeClone, ...writeRequest }),
+  reply: started,
+});
+
+/** RPC that lets the data expire that is kept of a volume until someone decides. */
+export const Backup_Dismiss = method('Backup.Dismiss', toReplace, {
+  request: struct('VolumeDismissRequest', { VolumeID: str, ...writeRequest }),
+  reply: struct('VolumeDismissResponse', { ...writeMeta }),
+});
+
+const startedOperation = struct('VolumesOperationResponse', { Operation, ...writeMeta });
+
+/** RPC that starts a drain that takes volumes along. It also needs the permissions to move each of them. */
+export const Backup_Drain = method('Backup.Drain', writes('node:write', 'none'), {
+  request: struct('VolumeDrainRequest', { Drain: VolumeDrain, ...writeRequest }),
+  reply: startedOperation,
+});
+
+/** RPC that returns the operation that restores a restored cluster's volumes, and starts it again if it has failed. */
+export const Backup_Resume = method('Backup.Resume', manages, {
+  request: struct('ClusterRestoreRequest', { Restore: ClusterRestore, ...writeRequest }),
+  reply: startedOperation,
+});
+
 /** A volume in a leader's order to a node, with its repository if the order needs that. */
 export const OrderedVolume = struct('OrderedVolume', {
   ID: str,
@@ -105,7 +133,7 @@ export interface OrderedVolume extends Static<typeof OrderedVolume> {}
  * Serai 0.4.0 rejects them as `unsupported`, so ask both nodes for the `status` first, and else use `send` and `receive`.
  *
  * - `stage`: checks `MustBeNew`, and fills the stage from `Backup`. If that is '', it takes the payloads of one `copy`,
- *   followed by the signal `end`.
+ *   followed by the signal `end`. With the `Mode` `dump`, the backup becomes the file `dump`.
  * - `copy`, on the source: streams the files that `Pass` selects, of the volume or of the kept copy `CopyID`.
  * - `commit`: puts a `staged` stage in place, with `Create` and `MustBeNew`, and keeps the old contents as `CopyID`. It
  *   goes on if the stream closes. A repetition returns the same result, and leaves the data alone.
@@ -181,7 +209,7 @@ export const BackupFrame = struct('BackupFrame', {
    * Sent when the step or a count has changed. In between, empty frames show that the node is alive. The node itself
    * fails work that stalls, since only it knows how long a step may be quiet. Serai 0.4.0 repeats its last progress.
    */
-  Progress: ptr(BackupProgress),
+  Progress: ptr(OperationProgress),
   Results: list(BackupOrderResult),
 });
 export interface BackupFrame extends Static<typeof BackupFrame> {}

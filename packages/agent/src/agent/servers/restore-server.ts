@@ -27,8 +27,10 @@ type Recovery = Parameters<typeof adoptRecoveredState>[1];
 
 /** Which backup to restore, and where. */
 interface ServerRestore extends Pick<Recovery, 'target' | 'key' | 'epoch' | 'surviving' | 'token'> {
-  /** Its `server` directory must not exist. */
+  /** Its `server` directory must hold no state. */
   readonly dataDir: string;
+  /** A directory on the same file system, which is created and deleted again. */
+  readonly download: string;
   readonly snapshot: Snapshot;
 }
 
@@ -53,10 +55,10 @@ export async function restoreServer(
   request: ServerRestore,
   deps: RestoreDependencies,
 ): Promise<RestoredServer> {
-  const { snapshot } = request;
+  const { snapshot, download } = request;
   const directory = join(request.dataDir, 'server');
   const serverId = await loadServerId(directory, deps.random);
-  const download = join(directory, 'download');
+  await rm(download, { recursive: true, force: true });
   await deps.restic.restore(repositoryAt(request, stateSourceId), { id: snapshot.id, into: download }, deps);
   const Bytes = await bytesBelow(download);
   const manifest = decode(

@@ -1,16 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { existsSync } from 'node:fs';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import {
-  type BackupOperation,
-  type BackupSource,
-  type BackupTargetSpec,
-  type Node,
-  routes,
-} from '@serai/api';
+import { ApiError, type BackupTargetSpec, type Node, type Operation, routes } from '@serai/api';
 import {
   chooseStateSnapshot,
   hasResticFault,
@@ -20,17 +14,7 @@ import {
   repositoryAt,
   type Snapshot,
 } from '#backup';
-import {
-  AppError,
-  LogHub,
-  nullMetrics,
-  poll,
-  Secret,
-  Semaphore,
-  systemRandom,
-  UsageError,
-  writeFileAtomic,
-} from '#base';
+import { AppError, LogHub, nullMetrics, Secret, systemRandom, UsageError, writeFileAtomic } from '#base';
 import {
   type DataDirLayout,
   dataDirectory,
@@ -46,10 +30,11 @@ import { type CommandContext, defineCommand, type FlagsOf } from '../command.ts'
 import { exactArgs } from '../common-flags.ts';
 import { type Api, connect } from '../connection/api.ts';
 import { parseFlags } from '../flags.ts';
+import { followOperation, outcomeOf } from '../operations/follow.ts';
 import { ProgressDisplay } from '../operations/progress.ts';
 import { formatAge, formatTime } from '../output/format.ts';
 import { formatList } from '../output/ui.ts';
-import { followOperation, readOverview, sourceName } from './backup/operations.ts';
+import { readOverview, sourceName } from './backup/operations.ts';
 import { givenRecoveryKey, readTarget, recoveryKeyFlag, targetFlags, targetHelp } from './backup/target.ts';
 import { command as up } from './up.ts';
 
@@ -67,7 +52,8 @@ The region comes from the backup. -datacenter, -node-pool, -ingress and -raw-exe
 Repeat any other settings in the directory serai.hcl.d of the data directory, before you run the command.
 
 With its first backup, this cluster takes over the target, and the old one can no longer write to it. To rehearse a
-restore while the cluster is running, use -trial. If the command is interrupted, run it again.`,
+restore while the cluster is running, use -trial. If the command is interrupted, run it again with the same
+arguments.`,
   usesApi: false,
   flagsAnywhere: true,
   finishesWithoutReader: true,
@@ -95,36 +81,41 @@ restore while the cluster is running, use -trial. If the command is interrupted,
     useStandardUmask();
     const isRoot = process.getuid?.() === 0;
     const layout = dataDirLayout(dataDirectory(flags.text('data-dir'), { ...context, isRoot }));
-    const stage = await readFile(markerFile(layout), 'utf8').catch(() => undefined);
-    const isResumed = stage === 'restored' && existsSync(layout.configFile) && !flags.bool('list');
+    const URL = args[0] ?? '';
+    const isRepeated = existsSync(layout.configFile) && !flags.bool('list');
     let derived: readonly string[] = [];
-    if (!isResumed) {
-      if (!flags.bool('list')) requireEmpty(layout, stage !== undefined);
+    if (!isRepeated) {
+      if (!flags.bool('list') && storedRole(layout) !== undefined && !existsSync(downloadOf(layout)))
+        throw occupied(layout);
       const access = {
-        target: await readTarget(context, flags, args[0] ?? ''),
+        target: await readTarget(context, flags, URL),
         key: await recoveryKey(context, flags),
       };
       const settings = await download(context, flags, { layout, ...access });
       if (!settings) return 0;
       derived = ['-new-config', ...settings, ...ownSettings(flags)];
     }
-    const started = await up.run(
-      context,
-      parseFlags(up.flags, [`-data-dir=${layout.dataDir}`, ...derived]).flags,
-      [],
-    );
-    if (started !== 0) return started;
-    const api = connect(context, flags.withDefaults(apiFlags));
-    const isComplete = await restoreVolumes(context, api);
-    if (!isComplete) {
-      context.ui.error(
-        '\n==> The cluster runs, but some volumes are missing. Fix the cause, and run this command again.',
+    if (existsSync(downloadOf(layout))) {
+      const started = await up.run(
+        context,
+        parseFlags(up.flags, [`-data-dir=${layout.dataDir}`, ...derived]).flags,
+        [],
       );
-      return 1;
+      if (started !== 0) return started;
+      await rm(downloadOf(layout), { recursive: true });
     }
-    await rm(markerFile(layout));
-    const { Trial } = await readOverview(api);
-    context.ui.output(`\n${Trial ? trialSteps : nextSteps}`);
+    const api = connect(context, flags.withDefaults(apiFlags));
+    const body = {
+      URL,
+      Backup: flags.text('backup'),
+      Trial: flags.bool('trial'),
+      Surviving: flags.list('surviving'),
+    };
+    const operation = await api.client.value(routes.backup.resume, { body }).catch((error: unknown) => {
+      throw isRepeated && !(error instanceof ApiError && error.status === 409) ? occupied(layout) : error;
+    });
+    if (!(await followVolumes(context, api, operation))) return 1;
+    context.ui.output(`\n${body.Trial ? trialSteps : nextSteps}`);
     return 0;
   },
 });
@@ -138,20 +129,13 @@ const nextSteps = `==> The cluster is restored, and its jobs are starting: see "
 const trialSteps = `==> The trial cluster is restored, and its jobs are starting: see "serai attention".
     It makes no backups, and leaves the target to the original cluster.`;
 
-/** Milliseconds for which a restore waits until a node has detected Docker, if there are Docker volumes. */
-const dockerWaitMs = 45_000;
-/** Number of volumes that are restored at the same time: half of the unfinished operations that a namespace may have. */
-const restoredAtOnce = 8;
+/** Returns where the backup of the state is downloaded. It is deleted once the server runs. */
+const downloadOf = ({ dataDir }: DataDirLayout): string => join(dataDir, 'server', 'download');
 
-/** Exists from the first change until the last volume is restored. It holds `restored` once the state is complete. */
-const markerFile = ({ dataDir }: DataDirLayout): string => join(dataDir, 'restoring');
-
-function requireEmpty(layout: DataDirLayout, wasInterrupted: boolean): void {
-  if (existsSync(layout.configFile) || (storedRole(layout) !== undefined && !wasInterrupted))
-    throw new UsageError(
-      `${layout.dataDir} already holds an agent, and nothing was changed. Use an empty machine, or another -data-dir. In a running cluster, use "serai volume restore" or "serai operator snapshot restore"`,
-    );
-}
+const occupied = ({ dataDir }: DataDirLayout): UsageError =>
+  new UsageError(
+    `${dataDir} already holds an agent, and nothing was changed. Use an empty machine, or another -data-dir. In a running cluster, use "serai volume restore" or "serai operator snapshot restore". To continue a restore whose agent has stopped, run "serai up" first`,
+  );
 
 async function recoveryKey(context: CommandContext, flags: RestoreFlags): Promise<Secret> {
   const given = await givenRecoveryKey(context, flags);
@@ -187,8 +171,7 @@ async function download(
     const snapshot = chooseStateSnapshot(snapshots, flags.text('backup'));
     ui.output(`==> Restoring backup ${snapshot.id}, made ${formatAge(snapshot.timeMs, clock.nowMs())}`);
     await makeDataDirectory(layout);
-    await writeFileAtomic(markerFile(layout), 'downloading');
-    await rm(join(layout.dataDir, 'server'), { recursive: true, force: true });
+    await clearServer(layout);
     const token = new Secret(systemRandom.uuid());
     const epoch = flags.bool('trial') ? 0 : 1 + Math.max(...snapshots.map((each) => lineageOf(each).Epoch));
     const onProgress = (DoneBytes: number, TotalBytes: number): void =>
@@ -199,7 +182,15 @@ async function download(
     const { restoreServer } = await import('#agent');
     const log = new LogHub(clock, 'error').logger('restore');
     const { region, lost } = await restoreServer(
-      { ...access, dataDir: layout.dataDir, snapshot, epoch, token, surviving: flags.list('surviving') },
+      {
+        ...access,
+        dataDir: layout.dataDir,
+        download: join(downloadOf(layout), snapshot.id),
+        snapshot,
+        epoch,
+        token,
+        surviving: flags.list('surviving'),
+      },
       { restic, onProgress, signal, clock, random: systemRandom, log, metrics: nullMetrics },
     );
     await writeFileAtomic(layout.operatorTokenFile, `${token.reveal()}\n`);
@@ -207,12 +198,19 @@ async function download(
       await writeFileAtomic(join(`${layout.configFile}.d`, '00-restored.hcl'), dockerVolumes, {
         directoryMode: 0o700,
       });
-    await writeFileAtomic(markerFile(layout), 'restored');
     return [`-region=${region}`, ...settingsOf(lost)];
   } finally {
     await display.clear();
     await rm(work, { recursive: true, force: true });
   }
+}
+
+/** Deletes what an interrupted command has stored, except its download. */
+async function clearServer(layout: DataDirLayout): Promise<void> {
+  const server = join(layout.dataDir, 'server');
+  await mkdir(downloadOf(layout), { recursive: true, mode: 0o700 });
+  for (const name of await readdir(server))
+    if (join(server, name) !== downloadOf(layout)) await rm(join(server, name), { recursive: true });
 }
 
 const dockerVolumes = `# Written by "serai restore", because the lost nodes allowed jobs to use Docker volumes and host paths.
@@ -253,73 +251,23 @@ const ownSettings = ({ inOrder }: RestoreFlags): string[] =>
     .filter(({ name }) => name in setupFlags || name in uiPortFlag)
     .map(({ name, value }) => `-${name}=${value}`);
 
-/** Restores the volumes whose node has left the cluster, or whose dump is not loaded. Returns whether all that have a backup are back. */
-async function restoreVolumes(context: CommandContext, api: Api): Promise<boolean> {
+/** Follows the restore of the volumes. Returns whether all that can be restored are back. */
+async function followVolumes(context: CommandContext, api: Api, operation: Operation): Promise<boolean> {
   const { ui } = context;
-  const { Sources, Operations } = await readOverview({ ...api, namespaceGiven: false });
-  const lost = (Sources ?? []).filter(
-    ({ NodeID, NodeName, AwaitsDump }) => NodeID !== '' && (NodeName === '' || AwaitsDump),
-  );
-  // What an interrupted command has started continues without it.
-  const open = (Operations ?? []).filter(
-    ({ Kind, Status }) => Kind === 'restore' && (Status === 'queued' || Status === 'running'),
-  );
-  if (lost.length > 0) ui.output('');
-  if (lost.some(({ Kind }) => Kind === 'docker')) await untilDocker(context, api);
-  const restorable = lost.filter(({ Mode, Backups }) => Mode === 'off' || Backups?.length);
-  for (const source of lost.filter((each) => !restorable.includes(each)))
-    ui.warn(
-      `==> Volume ${sourceName(source)} has no backup, so its job waits. To start it without data: serai volume restore -backup=empty ${source.ID}`,
+  const ended = await followOperation(context, api, { operation, prefix: '==> ', isWatching: true });
+  if (ended.Status !== 'succeeded') {
+    ui.error(`==> ${outcomeOf(ended)}`);
+    ui.error(
+      '\n==> The cluster runs, but some volumes are missing. Fix the cause, and run this command again.',
     );
-  // Small ones first, so that most jobs start early. Dumps last, since they wait for tasks that may need the others.
-  const isDump = ({ Backups }: BackupSource): number => Number(Backups?.[0]?.Mode === 'dump');
-  const bytesOf = ({ Backups }: BackupSource): number => Backups?.[0]?.Bytes ?? 0;
-  const [slots, display] = [new Semaphore(restoredAtOnce), new ProgressDisplay(context)];
-  const outcomes = await Promise.all(
-    restorable
-      .toSorted((a, b) => isDump(a) - isDump(b) || bytesOf(a) - bytesOf(b))
-      .map((source) => {
-        const started = open.find(({ VolumeIDs }) => VolumeIDs?.includes(source.ID));
-        return slots.run(context.signal, () => restoreVolume(context, api, { source, started, display }));
-      }),
-  );
-  return outcomes.every(Boolean);
-}
-
-/** A new agent can be ready before its driver is. Without Docker, the restore of each Docker volume says so. */
-async function untilDocker({ ui, clock, signal }: CommandContext, { client }: Api): Promise<void> {
-  const onWait = (waits: number) =>
-    waits === 0 && ui.output('==> Waiting for Docker, which some volumes need');
-  await poll({ clock, signal }, { everyMs: 500, retries: dockerWaitMs / 500, onWait }, async () => {
-    const nodes = await client.value(routes.nodes.list, {});
-    return nodes?.some(({ Status, Drivers }) => Status === 'ready' && Drivers?.['docker']?.Healthy);
-  });
-}
-
-async function restoreVolume(
-  context: CommandContext,
-  api: Api,
-  of: {
-    readonly source: BackupSource;
-    readonly started: BackupOperation | undefined;
-    readonly display: ProgressDisplay;
-  },
-): Promise<boolean> {
-  const { source, started, display } = of;
-  try {
-    const body = {
-      VolumeID: source.ID,
-      Node: '',
-      Backup: source.Mode === 'off' && !source.Backups?.length ? 'empty' : '',
-    };
-    return await followOperation(context, api, {
-      operation: started ?? (await api.client.value(routes.backup.restore, { body })),
-      display,
-    });
-  } catch (error) {
-    if (context.signal.aborted) throw error;
-    const { message } = AppError.from(error);
-    await display.print('error', `==> Volume ${sourceName(source)} was not restored: ${message}`);
     return false;
   }
+  const { Sources } = await readOverview({ ...api, namespaceGiven: false });
+  for (const source of (Sources ?? []).filter(({ NodeID, NodeName }) => NodeID !== '' && NodeName === ''))
+    ui.warn(
+      source.Backups?.length
+        ? `==> One volume named ${sourceName(source)} was not restored, because another has a newer backup. To restore it: serai volume restore ${source.ID}`
+        : `==> Volume ${sourceName(source)} has no backup, so its job waits. To start it without data: serai volume restore -backup=empty ${source.ID}`,
+    );
+  return true;
 }

@@ -19,6 +19,8 @@ interface Following {
   readonly isWatching?: boolean;
   /** Receives each state that is read, after its lines have been printed. */
   readonly onState?: (operation: Operation) => Promise<void>;
+  /** Precedes each line of the log. An indent by default. */
+  readonly prefix?: string;
 }
 
 /** Prints an operation's log and progress, and returns it once it has ended. The caller reports the outcome. */
@@ -28,14 +30,15 @@ export async function followOperation(
   following: Following,
 ): Promise<Operation> {
   const { operation, display = new ProgressDisplay(terminal) } = following;
-  const { ID, Description } = operation;
+  const { ID } = operation;
   try {
     let seen: Operation | undefined;
     for (;;) {
       terminal.signal.throwIfAborted();
       const now = await nextState(terminal, api, seen ?? { ...operation, ModifyIndex: 0 });
       for (const { Number: number, Text } of now.Log ?? [])
-        if (number > (seen?.Log?.at(-1)?.Number ?? 0)) await display.print('output', `    ${Text}`);
+        if (number > (seen?.Log?.at(-1)?.Number ?? 0))
+          await display.print('output', `${following.prefix ?? '    '}${Text}`);
       await following.onState?.(now);
       if (!isOperationOpen(now)) return now;
       if (now.Status === 'queued' && now.WaitingFor !== '' && now.WaitingFor !== seen?.WaitingFor)
@@ -44,18 +47,30 @@ export async function followOperation(
       seen = now;
     }
   } catch (error) {
-    const advice = `Follow it with "serai operation follow ${shortId(ID)}", or cancel it with "serai operation cancel ${shortId(ID)}"`;
-    if (!terminal.signal.aborted)
-      throw new Error(
-        `Lost track of the ${Description}, which may continue: ${(error as Error).message}. ${advice}`,
-        { cause: error },
-      );
-    if (!following.isWatching && (await withdraw(terminal, api, operation)))
-      throw new Error(`Interrupted. The ${Description} had not begun, and was withdrawn`);
-    throw new Error(`Interrupted. The ${Description} continues. ${advice}`);
+    throw await lostTrack(terminal, api, following, error);
   } finally {
     await display.clear(ID);
   }
+}
+
+/** Returns the error for an operation that is no longer followed. After Ctrl-C, it withdraws one that is still queued. */
+export async function lostTrack(
+  terminal: Terminal,
+  api: Api,
+  following: Following,
+  error: unknown,
+): Promise<Error> {
+  const { operation } = following;
+  const { ID, Description } = operation;
+  const advice = `Follow it with "serai operation follow ${shortId(ID)}", or cancel it with "serai operation cancel ${shortId(ID)}"`;
+  if (!terminal.signal.aborted)
+    return new Error(
+      `Lost track of the ${Description}, which may continue: ${(error as Error).message}. ${advice}`,
+      { cause: error },
+    );
+  if (!following.isWatching && (await withdraw(terminal, api, operation)))
+    return new Error(`Interrupted. The ${Description} had not begun, and was withdrawn`);
+  return new Error(`Interrupted. The ${Description} continues. ${advice}`);
 }
 
 /** Describes what an open operation is doing. */

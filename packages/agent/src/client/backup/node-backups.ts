@@ -66,6 +66,7 @@ export class NodeBackups {
       store: this.#store,
       volumes: this.#volumes,
       restic: this.#restic,
+      downloadDump: (session, file) => this.#downloadDump(session, file),
       whileUnused: (volume, work) => this.#whileUnused(volume, work),
     });
     this.#workDirectory = join(directory, 'tar');

@@ -5,8 +5,8 @@ import {
   BackupFrame,
   type BackupOrder,
   type BackupOrderResult,
-  BackupProgress,
   make,
+  OperationProgress,
   type OrderedVolume,
 } from '@serai/api';
 import { backupFaultOf, type Repository, type ResticProgress } from '#backup';
@@ -72,9 +72,9 @@ export async function serveOrder(
     if (next.done) throw new AppError('canceled', 'the leader canceled the operation');
     return next.value as BackupFrame;
   };
-  let Progress = make(BackupProgress, { Step: 'starting' });
+  let Progress = make(OperationProgress, { Step: 'starting' });
   const step: Session['step'] = (Step) => {
-    Progress = make(BackupProgress, { Step });
+    Progress = make(OperationProgress, { Step });
     return (DoneBytes, TotalBytes, DoneFiles = 0) => {
       Progress = { Name: '', Step, DoneBytes, TotalBytes, DoneFiles };
     };

@@ -46,6 +46,7 @@ interface StageDependencies {
   readonly store: VolumeStore;
   readonly volumes: NodeVolumes;
   readonly restic: Restic;
+  readonly downloadDump: (session: Session, file: string) => Promise<void>;
   readonly whileUnused: <T>(volume: OrderedVolume, work: () => Promise<T>) => Promise<T>;
 }
 
@@ -96,6 +97,7 @@ export class Stages {
       let isComplete = true;
       if (order.Backup === '')
         isComplete = await receivePass(await this.#runIn(directory, contents, session), payloadsOf(session));
+      else if (order.Mode === 'dump') await this.#deps.downloadDump(session, join(contents, 'dump'));
       else if (order.Backup !== 'empty') {
         const what = { id: order.Backup, into: { volume: contents } };
         await restic.restore(repositoryOf(order, volume), what, { onProgress: step('downloading'), signal });

@@ -2,7 +2,7 @@
 // Keeps a group with its data: away from a volume that is being moved or restored, and from the copy that this left behind.
 
 import type { Job, Node, TaskGroup } from '@serai/api';
-import { isSystemLike, isUseOf, type VolumeUse, volumeUses } from '#model';
+import { isSystemLike, isUseOf, type VolumeUse, volumeGeneration, volumeUses } from '#model';
 import type { StateView } from '../fleet/state-view.ts';
 import type { VolumeUser } from './host-volumes.ts';
 
@@ -38,10 +38,11 @@ function locationCheck(
   use: VolumeUse,
 ): ((node: Node) => string | undefined) | undefined {
   const { name } = use;
-  const records = (state.volumeRecords?.(job.Namespace, name) ?? []).filter(({ Kind }) =>
-    isUseOf(use, { Kind, Name: name }),
+  const records = (state.volumeRecords?.(job.Namespace, name) ?? []).filter(
+    ({ ID, Kind, HeldBy }) =>
+      isUseOf(use, { Kind, Name: name }) && (Kind !== 'host' || HeldBy !== '' || state.hostVolume?.(ID)),
   );
-  if (!records.some(({ Pinned }) => Pinned)) return undefined;
+  if (!records.some((record) => volumeGeneration(record) > 0)) return undefined;
   const elsewhere = `volume ${name} is on another node`;
   const mustFollow = !wantsVolumePerNode(job, group) || records.some(({ HeldBy }) => HeldBy !== '');
   return (node) => {
@@ -50,7 +51,7 @@ function locationCheck(
       id === '' ? record.Kind !== 'host' && record.NodeID === node.ID : record.ID === id,
     );
     if (here?.HeldBy) return `volume ${name} ${held}`;
-    if (id !== '') return here?.Pinned && state.hostVolume?.(id)?.NodeID !== node.ID ? elsewhere : undefined;
+    if (id !== '') return here && state.hostVolume?.(id)?.NodeID !== node.ID ? elsewhere : undefined;
     return !here && mustFollow ? elsewhere : undefined;
   };
 }

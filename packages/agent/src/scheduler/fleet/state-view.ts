@@ -79,6 +79,7 @@ interface VolumeRecord {
   readonly NodeID: string;
   /** Not '' while it is being moved or restored. */
   readonly HeldBy: string;
-  /** Whether other nodes may have an outdated copy. */
+  /** `volumeGeneration` reads these two. */
+  readonly Generation?: number;
   readonly Pinned: boolean;
 }

@@ -4,7 +4,7 @@
 
 import { Alloc_CheckDependencies, type Allocation, ClientAllocations_Health, make } from '@serai/api';
 import { AppError } from '#base';
-import { findTaskGroup, volumeUses } from '#model';
+import { findTaskGroup, volumeGeneration, volumeUses } from '#model';
 import { hasReason } from '#rpc';
 import { dependencyWaitMessage, healthyAllocsByGroup, longRunningDependencies } from '#scheduler';
 import { type BackupSourceRow, dumpedVolumes, type StateReader, volumeNodeId } from '#state';
@@ -51,7 +51,8 @@ function groupWithoutDump(state: StateReader, { Job: job, TaskGroup }: Allocatio
   const lacksDump = (row: BackupSourceRow): boolean => {
     const nodeId = volumeNodeId(state, row);
     // In a restored cluster, jobs are placed before the restore of a lost machine's volume has begun.
-    return nodeId !== '' && (row.AwaitsDump || (!state.node(nodeId) && row.Backups[0]?.Mode === 'dump'));
+    const isAwaited = !state.node(nodeId) && (row.Kind === 'host' || volumeGeneration(row) > 0);
+    return nodeId !== '' && (row.AwaitsDump || (isAwaited && row.Backups[0]?.Mode === 'dump'));
   };
   const names = new Set(dependenciesOf(TaskGroup));
   // A set's iterator also visits the entries that are added on the way.

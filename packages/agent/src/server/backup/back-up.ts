@@ -1,220 +1,240 @@
 // SPDX-License-Identifier: MPL-2.0
-// Carries out a backup: the volumes on their nodes, then the state that records them, then the retention.
+// The operation that backs up the state, or one set of volumes that are read together.
 
-import type { BackupEntry, BackupOrderResult } from '@serai/api';
-import { applyRetention, repositoryAt } from '#backup';
+import type { Operation } from '@serai/api';
+import { repositoryAt } from '#backup';
 import { AppError, counted } from '#base';
 import { isClientTerminal } from '#model';
-import { type BackupSourceRow, endDumpWait, updateBackupSource } from '#state';
-import type { OperationRun } from './context.ts';
-import { NodeOrder, orderedVolume } from './node-order.ts';
-import { cleanRepositories, coveredRows } from './repositories.ts';
-import { labelOf, linkedSets, type Source, sourceOf, stateSourceRow } from './sources.ts';
+import {
+  type BackupSourceRow,
+  endDumpWait,
+  type RecordedBackup,
+  type Tx,
+  updateBackupSource,
+  volumeLock,
+} from '#state';
+import type { Stamp } from '../core/stamp.ts';
+import { startOperation } from '../operations/start.ts';
+import { NodeOrder, orderCall, orderedVolume } from './node-order.ts';
+import {
+  awaitWork,
+  type BackupKind,
+  type BackupRun,
+  coverageOf,
+  type Listed,
+  runPermissions,
+} from './operation.ts';
+import { requireNoErrors } from './parts.ts';
+import { failureOf, retained, withBackup } from './records.ts';
+import type { Placed } from './schedule.ts';
+import { backupSets, labelOf, type Source, sourceOf, stateSourceRow, storedSources } from './sources.ts';
 import { backUpState, countMissingLayers } from './state-backup.ts';
 import { type OpenTarget, openTarget, requireOwnTarget } from './target.ts';
 
-/** Whether a volume exists and is meant to be backed up. */
-export const isBackedUp = ({ nodeId, mode }: Source): boolean => nodeId !== '' && mode !== 'off';
+/** `interim`: the state lacks volumes' backups. `named`: a request that names the volume, and so accepts its contents. */
+type Cause = 'schedule' | 'interim' | 'request' | 'named';
 
-/** Splits volumes into the sets that are read together, so that a group's volumes are of the same moment. */
-function backupSets(sources: readonly Source[]): Source[][] {
-  const pauses = ({ mode }: Source): boolean => mode === 'freeze' || mode === 'stop';
-  const wanted = sources.filter(isBackedUp);
-  return [
-    ...linkedSets(wanted.filter(pauses)),
-    ...wanted.filter((each) => !pauses(each)).map((each) => [each]),
-  ];
+interface Args extends Listed, Placed {
+  readonly IDs: readonly string[];
+  readonly Cause: Cause;
 }
 
-/** Carries out a backup. One volume's failure does not keep the others from being backed up. */
-export async function backUp(run: OperationRun): Promise<void> {
-  const { context, signal } = run;
-  const open = openTarget(context);
-  const current = (rows: readonly BackupSourceRow[]): Source[] =>
-    rows.map((row) => sourceOf(context.store.snapshot(), row));
-  const rows = coveredRows(run).filter(({ Kind }) => Kind !== 'state');
-  const stateRow = stateSourceRow(context.store.snapshot());
-  const sets = backupSets(current(rows)).map((set) => ({
-    nodeId: set[0]?.nodeId ?? '',
-    rows: set.map(({ row }) => row),
-  }));
+type Run = BackupRun<Args>;
+
+const sourcesOf = ({ context, args }: Run): Source[] => storedSources(context.store.snapshot(), args.IDs);
+
+/** The backup of the state, or of one set of volumes. */
+export const sourceBackup: BackupKind<Args> = {
+  name: 'backup',
+  permissions: runPermissions,
+  steps: {
+    connect: { description: 'Check the target', run: (run) => connectFor(run, sourcesOf(run)) },
+    copy: { description: 'Copy the data', run: (run) => awaitWork(run, copy(run)) },
+  },
+};
+
+/** Starts the backup of the state, or of one set of volumes. A request has checked the target already. */
+export function startBackup(
+  tx: Tx,
+  { sources, cause }: { readonly sources: readonly Source[]; readonly cause: Cause },
+  stamp: Stamp,
+): Operation {
+  const rows = sources.map(({ row }) => row);
+  for (const row of rows) updateBackupSource(tx, row, () => ({ AttemptedMs: stamp.nowMs }));
+  const coverage = coverageOf(rows);
+  const Scheduled = cause === 'schedule' || cause === 'interim';
+  const [IDs, RunsOn] = [rows.map(({ ID }) => ID), sources[0]?.nodeId];
+  const request = {
+    kind: sourceBackup,
+    namespace: coverage.Namespace,
+    description: `backup of ${coverage.Subject}`,
+    locks: IDs.map(volumeLock),
+    args: {
+      IDs,
+      Cause: cause,
+      ...(RunsOn && { RunsOn }),
+      ...(Scheduled && { Listing: { ...coverage, Kind: 'backup', Scheduled } }),
+    },
+    by: null,
+    steps: Scheduled ? ['connect', 'copy'] : ['copy'],
+  };
+  return startOperation(tx, request, stamp);
+}
+
+/** Checks the target before any task is paused. A failure counts as that of each source's backup. */
+export async function connectFor(run: BackupRun, sources: readonly Source[]): Promise<void> {
   run.report('the backup target', { Step: 'connecting', DoneBytes: 0, TotalBytes: 0 });
+  await noteInterruption(run, sources);
   try {
-    await requireOwnTarget(open, signal);
+    await requireOwnTarget(openTarget(run.context), run.signal);
   } catch (error) {
-    await recordFailure(run, [...sets.flatMap((set) => set.rows), stateRow], error);
+    await recordFailure(run, sources, error);
     throw error;
   }
-  run.report('the backup target', undefined);
-  const backUpSet = async (set: readonly BackupSourceRow[]): Promise<void> => {
-    // A volume may have moved while this waited for it.
-    for (const sources of backupSets(current(set)))
-      await attempt(
-        run,
-        sources.map(({ row }) => row),
-        (label) => backUpVolumes(run, open, { sources, label }),
-      );
-  };
-  await Promise.all(
-    sets.map(({ nodeId, rows: set }) =>
-      run.slots.for(nodeId).run(signal, () =>
-        run.exclusively(
-          set.map(({ ID }) => ID),
-          () => backUpSet(set),
-        ),
-      ),
-    ),
-  );
-  await run.exclusively([stateRow.ID], () =>
-    attempt(run, [stateRow], async (label) => {
-      const onProgress = (DoneBytes: number, TotalBytes: number): void =>
-        run.report(label, { Step: 'copying', DoneBytes, TotalBytes });
-      onProgress(0, 0);
-      const missing = await countMissingLayers(context);
-      const { id, bytes } = await backUpState(context, open, { onProgress, signal });
-      await recordBackup(run, open, { row: stateRow, backup: { ID: id, Bytes: bytes, Mode: '', Pause: 0 } });
-      // The state is worth restoring even without them.
-      if (missing > 0)
-        throw new AppError(
-          'not-found',
-          `it was backed up without ${counted(missing, 'layer')} of pushed images, which the leader lacks: see "serai attention"`,
-        );
-    }),
-  );
-  await cleanRepositories(run, open, [...rows, stateRow]);
 }
 
-/** Runs `work`, and records its failure for each of the rows. */
-async function attempt(
-  run: OperationRun,
-  rows: readonly BackupSourceRow[],
-  work: (label: string) => Promise<void>,
-): Promise<void> {
-  const label = rows.map(labelOf).join(', ');
-  try {
-    await work(label);
-  } catch (error) {
-    await recordFailure(run, rows, error);
-    run.fail(`${label}: ${AppError.from(error).message}`);
-  } finally {
-    run.report(label, undefined);
-  }
+/** What has no backup at all gets attention as soon as its first one is interrupted. */
+async function noteInterruption(run: BackupRun, sources: readonly Source[]): Promise<void> {
+  if (run.stored().Resumptions === 0) return;
+  const error = new AppError('unavailable', 'it was interrupted, because the leader stopped or changed');
+  await recordFailure(
+    run,
+    sources.filter(({ row }) => row.Backups.length === 0 && row.Error === ''),
+    error,
+  );
 }
 
-async function recordFailure(
-  run: OperationRun,
-  rows: readonly BackupSourceRow[],
-  error: unknown,
-): Promise<void> {
-  run.signal.throwIfAborted();
-  const { message } = AppError.from(error);
-  const nowMs = run.context.clock.nowMs();
+async function recordFailure(run: BackupRun, sources: readonly Source[], error: unknown): Promise<void> {
   // One write each, since a commit holds a limited number of rows.
-  for (const row of rows)
-    await run.context.writes.write('record failed backup', (tx) =>
-      updateBackupSource(tx, row, ({ FailingSinceMs }) => ({
-        Error: message,
-        FailingSinceMs: FailingSinceMs || nowMs,
-      })),
+  for (const { row } of sources)
+    await run.save(
+      (tx, { nowMs }) => void updateBackupSource(tx, row, () => failureOf(sourceOf(tx, row), error, nowMs)),
     );
 }
 
-/** All backups of an operation get its time, so that the retention keeps a state together with its volumes' backups. */
-async function recordBackup(
-  { context, operation }: OperationRun,
-  { settings }: OpenTarget,
-  { row, backup }: { readonly row: BackupSourceRow; readonly backup: Omit<BackupEntry, 'Time'> },
-): Promise<void> {
-  const [nowMs, nowNs] = [context.clock.nowMs(), context.clock.nowNs()];
-  await context.writes.write('record backup', (tx) => {
+async function fail(run: Run, sources: readonly Source[], error: unknown): Promise<void> {
+  await recordFailure(run, sources, error);
+  const message = `${sources.map(({ row }) => labelOf(row)).join(', ')}: ${AppError.from(error).message}`;
+  await run.save(() => ({ Errors: [...(run.stored().Data.Errors ?? []), message] }));
+}
+
+async function copy(run: Run): Promise<void> {
+  const all = sourcesOf(run);
+  await noteInterruption(run, all);
+  const isState = all[0]?.row.Kind === 'state';
+  for (const sources of isState ? [all] : backupSets(all))
+    await (isState ? copyState(run) : copyVolumes(run, sources)).catch((error: unknown) =>
+      fail(run, sources, error),
+    );
+  requireNoErrors(run);
+}
+
+async function copyState(run: Run): Promise<void> {
+  const { context, signal, args } = run;
+  const [row, Time] = [stateSourceRow(context.store.snapshot()), context.clock.nowIso()];
+  const onProgress = (DoneBytes: number, TotalBytes: number): void =>
+    run.report(labelOf(row), { Step: 'copying', DoneBytes, TotalBytes });
+  onProgress(0, 0);
+  const missing = await countMissingLayers(context);
+  const { id, bytes, index } = await backUpState(context, openTarget(context), { onProgress, signal });
+  await recordBackup(run, row, {
+    ID: id,
+    Time,
+    Bytes: bytes,
+    Mode: '',
+    Pause: 0,
+    Index: index,
+    IsInterim: args.Cause === 'interim',
+  });
+  // The state is worth restoring even without them.
+  if (missing > 0)
+    throw new AppError(
+      'not-found',
+      `it was backed up without ${counted(missing, 'layer')} of pushed images, which the leader lacks: see "serai attention"`,
+    );
+}
+
+async function recordBackup(run: Run, row: BackupSourceRow, backup: RecordedBackup): Promise<void> {
+  const { settings } = openTarget(run.context);
+  await run.save((tx, { nowMs, nowNs }) => {
     endDumpWait(tx, row.ID, nowNs);
     updateBackupSource(tx, row, (stored) => {
-      const { kept, expired } = applyRetention(
-        [{ ...backup, Time: operation.Created }, ...stored.Backups],
-        settings,
-      );
+      const next = withBackup(stored, { Index: tx.index, ...backup });
       return {
-        Backups: kept,
-        Expired: [...stored.Expired, ...expired.map(({ ID }) => ID)],
+        ...retained(next, settings, stateSourceRow(tx).Backups),
+        Shrink: next.Shrink ?? null,
         Spec: tx.hostVolume(row.ID) ?? stored.Spec,
         CleanedMs: stored.CleanedMs || nowMs,
         Error: '',
         FailingSinceMs: 0,
+        Backoff: null,
       };
     });
+    return { PauseMs: Math.max(run.stored().Data.PauseMs ?? 0, backup.Pause / 1e6) };
   });
 }
 
-async function backUpVolumes(
-  run: OperationRun,
-  open: OpenTarget,
-  { sources, label }: { readonly sources: readonly Source[]; readonly label: string },
-): Promise<void> {
-  const { context, operation, signal } = run;
+async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> {
   const [first] = sources;
   if (!first) return;
-  if (sources.some(({ row }) => row.AwaitsDump) && !operation.VolumeIDs?.length)
+  if (sources.some(({ row }) => row.AwaitsDump) && run.args.Cause !== 'named')
     throw new AppError(
       'conflict',
       'its dump was not loaded after its restore. Restore it again, or back it up by name to accept its present contents',
     );
+  const open = openTarget(run.context);
   const rows: BackupSourceRow[] = [];
   for (const { row } of sources)
-    rows.push(row.Repository === '' ? await createRepository(run, open, { row, label }) : row);
+    rows.push(row.Repository === '' ? await createRepository(run, open, row) : row);
   const order = {
     NodeID: first.nodeId,
     Action: 'backup',
     Volumes: rows.map((row) => orderedVolume(row, open)),
     Target: open.target,
     Mode: sources.some(({ mode }) => mode === 'stop') ? 'stop' : first.mode,
-    MaxPause: Math.min(...sources.map(({ maxPause }) => maxPause)),
+    MaxPause: Math.min(...sources.map(({ policy }) => policy.MaxPause)),
   };
-  const results = await NodeOrder.carryOut(order, {
-    context,
-    signal,
-    onProgress: (step) => run.report(label, step),
-  });
-  for (const source of sources)
-    await recordResult(run, open, {
-      source,
-      result: results.find(({ VolumeID }) => VolumeID === source.row.ID),
-    });
+  const Time = run.context.clock.nowIso();
+  const results = await NodeOrder.carryOut(order, orderCall(run, rows.map(labelOf).join(', ')));
+  for (const source of sources) {
+    const result = results.find(({ VolumeID, Missing }) => VolumeID === source.row.ID && !Missing);
+    if (result)
+      await recordBackup(run, source.row, {
+        ID: result.Backup,
+        Time,
+        Bytes: result.Bytes,
+        Mode: result.Mode,
+        Pause: result.Pause,
+      });
+    else await recordMissing(run, source);
+  }
 }
 
-async function recordResult(
-  run: OperationRun,
-  open: OpenTarget,
-  { source, result }: { readonly source: Source; readonly result: BackupOrderResult | undefined },
-): Promise<void> {
+async function recordMissing(run: Run, source: Source): Promise<void> {
   const { row, users } = source;
-  if (result && !result.Missing) {
-    const { Backup: ID, Bytes, Mode, Pause } = result;
-    run.notePause(Pause / 1e6);
-    return await recordBackup(run, open, { row, backup: { ID, Bytes, Mode, Pause } });
-  }
   const isUnnamed = row.Name.includes('${');
   // Nothing tells the servers when somebody removes a Docker volume.
-  if (row.Kind === 'docker' && !isUnnamed && users.every(isClientTerminal)) {
-    const change = { NodeID: '', Pinned: false, Error: '', FailingSinceMs: 0 };
-    await run.context.writes.write('forget Docker volume', (tx) => updateBackupSource(tx, row, () => change));
-    return;
-  }
+  if (row.Kind === 'docker' && !isUnnamed && users.every(isClientTerminal))
+    return await run.save(
+      (tx) =>
+        void updateBackupSource(tx, row, () => ({ NodeID: '', Generation: 0, Error: '', FailingSinceMs: 0 })),
+    );
   const message = isUnnamed
     ? 'its name has a variable that only its node knows: use a fixed name, or a host volume'
     : 'its directory is missing on its node';
-  await recordFailure(run, [row], new AppError('not-found', message));
-  run.fail(`${labelOf(row)}: ${message}`);
+  await fail(run, [source], new AppError('not-found', message));
 }
 
 /** The path is new for each attempt, because an interrupted `restic init` leaves its path unusable. */
 async function createRepository(
-  { context, signal, report }: OperationRun,
+  { context, signal, report, save }: Run,
   open: OpenTarget,
-  { row, label }: { readonly row: BackupSourceRow; readonly label: string },
+  row: BackupSourceRow,
 ): Promise<BackupSourceRow> {
-  report(label, { Step: 'creating its repository', DoneBytes: 0, TotalBytes: 0 });
+  report(labelOf(row), { Step: 'creating its repository', DoneBytes: 0, TotalBytes: 0 });
   const change = { Repository: `volumes/${context.random.uuid()}`, CleanedMs: context.clock.nowMs() };
   await open.restic.init(repositoryAt(open, change.Repository), signal);
-  await context.writes.write('create backup repository', (tx) => updateBackupSource(tx, row, () => change));
+  await save((tx) => void updateBackupSource(tx, row, () => change));
+  report(labelOf(row), undefined);
   return { ...row, ...change };
 }

@@ -2,11 +2,20 @@
 // Chooses the node for a moved or restored volume, and what the volume becomes there. Pure.
 
 import { HostVolume, make, type Node } from '@serai/api';
-import { AppError, type Random } from '#base';
-import { allocatedResourcesTotal, allowsPool, isNomadNode, isTerminal } from '#model';
-import { chooseVolumeNode, groupRefusals } from '#scheduler';
+import { AppError } from '#base';
+import { allocatedResourcesTotal, allocIndex, allowsPool, isNomadNode, isTerminal } from '#model';
+import { chooseVolumeNode, groupRefusals, volumeMoveRefusal } from '#scheduler';
 import type { BackupSourceRow, StateReader } from '#state';
-import { groupsUsing, labelOf, type Source, type UsingGroup } from './sources.ts';
+import type { BackupContext } from './context.ts';
+import {
+  groupsUsing,
+  isNamesake,
+  isPerNode,
+  labelOf,
+  type Source,
+  type UsingGroup,
+  volumeSources,
+} from './sources.ts';
 
 /** What a volume becomes on a node. */
 export interface Arrival {
@@ -23,12 +32,7 @@ export function arrivalOn(node: Node, source: Source, all: readonly Source[]): A
   const { row, volume, nodeId } = source;
   const offered = node.HostVolumes?.[row.Name];
   if (row.Kind === 'docker' || (row.Kind === 'static' && offered && !offered.ID)) {
-    const replaces = all.find(
-      (other) =>
-        other.nodeId === node.ID &&
-        other.row.ID !== row.ID &&
-        (['Kind', 'Namespace', 'Name'] as const).every((field) => other.row[field] === row[field]),
-    );
+    const replaces = all.find((other) => other.nodeId === node.ID && isNamesake(other.row, row));
     return { source, kind: row.Kind, spec: undefined, replaces: replaces?.row };
   }
   const { ID, Namespace, Name } = row;
@@ -46,8 +50,7 @@ interface DestinationRequest {
   readonly isMove: boolean;
   /** A node's name or ID prefix, or '' for the best one. */
   readonly wanted: string;
-  readonly region: string;
-  readonly random: Random;
+  readonly context: Pick<BackupContext, 'options' | 'random' | 'clock'>;
 }
 
 /**
@@ -59,11 +62,13 @@ export function chooseDestination(state: StateReader, request: DestinationReques
   const { sources, isMove, wanted } = request;
   const own = state.node(sources[0]?.nodeId ?? '');
   if (!isMove && wanted === '' && own?.Status === 'ready') return own;
+  const successor = !isMove && wanted === '' ? successorNode(state, sources[0]) : undefined;
+  if (successor) return successor;
   const groups = sources.flatMap(({ row }) => groupsUsing(state, row));
   const judged = (wanted === '' ? [...state.nodes()] : [namedNode(state, wanted)]).map((node) => {
     const doubts = doubtsAbout(state, node, { ...request, groups });
     const refusals = [...refusalsOf(state, node, request), ...(isMove ? doubts : [])];
-    return { node, doubts, refusal: refusals[0], freeMb: freeResources(state, node).memoryMb };
+    return { node, doubts, refusal: refusals[0], freeMb: freeMemoryMb(state, node) };
   });
   const [best] = judged
     .filter(({ refusal }) => refusal === undefined)
@@ -81,6 +86,17 @@ export function chooseDestination(state: StateReader, request: DestinationReques
     'invalid',
     `${wanted === '' ? 'no node can' : `node ${wanted} cannot`} take ${sources.map(({ row }) => labelOf(row)).join(', ')}: ${reasons.join('; ') || 'there are no nodes'}`,
   );
+}
+
+/** A job that has started on an empty static or Docker volume elsewhere gets its data only if that one is replaced. */
+function successorNode(state: StateReader, source: Source | undefined): Node | undefined {
+  if (!source || source.row.Kind === 'host') return undefined;
+  const [only, other] = volumeSources(state).filter(
+    (each) =>
+      isNamesake(each.row, source.row) && !isPerNode(each) && each.users.some((alloc) => !isTerminal(alloc)),
+  );
+  const node = other ? undefined : state.node(only?.nodeId ?? '');
+  return node?.Status === 'ready' ? node : undefined;
 }
 
 /** A machine that was replaced under its name leaves a node that is down, so those count last. */
@@ -131,8 +147,13 @@ function refusalsOf(state: StateReader, node: Node, { sources, isMove }: Destina
 function doubtsAbout(
   state: StateReader,
   node: Node,
-  { sources, groups, region, random }: DestinationRequest & { readonly groups: readonly UsingGroup[] },
+  { sources, groups, context }: DestinationRequest & { readonly groups: readonly UsingGroup[] },
 ): string[] {
+  const {
+    random,
+    clock,
+    options: { region },
+  } = context;
   const arriving = sources.map(({ row }) => row.Name);
   const ofVolumes = sources.flatMap(({ volume, row }) => {
     const known = volume ?? row.Spec;
@@ -141,34 +162,46 @@ function doubtsAbout(
     const found = chooseVolumeNode([node], request, random);
     return 'refused' in found ? [...found.refused.keys()] : [];
   });
-  const users = new Map(sources.flatMap((source) => source.users).map((alloc) => [alloc.ID, alloc]));
-  const needs = [...users.values()]
-    .filter((alloc) => !isTerminal(alloc))
-    .map(({ AllocatedResources }) => allocatedResourcesTotal(AllocatedResources));
-  const free = freeResources(state, node);
-  const lacks = (['cpuShares', 'memoryMb'] as const).some(
-    (key) => needs.reduce((sum, each) => sum + each[key], 0) > Math.max(0, free[key]),
-  );
-  return [
+  const doubts = [
     ...(node.SchedulingEligibility === 'eligible' ? [] : ['it is not eligible']),
     ...ofVolumes,
     ...groups.flatMap((of) =>
       groupRefusals(of, node, arriving).map((reason) => `job ${of.job.ID}: ${reason}`),
     ),
-    ...(lacks ? ["it lacks the CPU or memory for the volume's tasks"] : []),
   ];
+  if (doubts.length > 0) return doubts;
+  const deps = { random, region, nowNs: () => clock.nowNs() };
+  const refusal = volumeMoveRefusal(state, { deps, node, arriving, ...followersOf(state, sources, groups) });
+  return refusal === undefined ? [] : [refusal];
 }
 
-function freeResources(state: StateReader, node: Node): { cpuShares: number; memoryMb: number } {
-  const { NodeResources: has, ReservedResources: reserved } = node;
-  const free = {
-    cpuShares: (has?.Cpu.CpuShares ?? 0) - (reserved?.Cpu.CpuShares ?? 0),
-    memoryMb: (has?.Memory.MemoryMB ?? 0) - (reserved?.Memory.MemoryMB ?? 0),
-  };
-  for (const alloc of state.allocsByNode(node.ID).filter((each) => !isTerminal(each))) {
-    const used = allocatedResourcesTotal(alloc.AllocatedResources);
-    free.cpuShares -= used.cpuShares;
-    free.memoryMb -= used.memoryMb;
-  }
-  return free;
+/** Returns the allocations that stop for some volumes, and the instances that must follow: those, and any that wait for them. */
+function followersOf(state: StateReader, sources: readonly Source[], groups: readonly UsingGroup[]) {
+  const live = sources.flatMap(({ users }) => users).filter((alloc) => !isTerminal(alloc));
+  const stopped = [...new Map(live.map((alloc) => [alloc.ID, alloc])).values()];
+  const users = groups.flatMap(({ job, group, index }) => {
+    const running = state
+      .allocsByJob(job.Namespace, job.ID)
+      .filter((alloc) => alloc.TaskGroup === group.Name && !isTerminal(alloc));
+    const names = running
+      .filter(({ ID }) => stopped.some((alloc) => alloc.ID === ID))
+      .map(({ Name }) => Name);
+    const waits =
+      names.length === 0 && index < group.Count && !running.some(({ Name }) => allocIndex(Name) === index);
+    return (waits ? [`${job.ID}.${group.Name}[${index}]`] : names).map((name) => ({ job, group, name }));
+  });
+  return { stopped, users: [...new Map(users.map((user) => [user.name, user])).values()] };
+}
+
+function freeMemoryMb(
+  state: StateReader,
+  { ID, NodeResources: has, ReservedResources: reserved }: Node,
+): number {
+  return state
+    .allocsByNode(ID)
+    .filter((alloc) => !isTerminal(alloc))
+    .reduce(
+      (free, alloc) => free - allocatedResourcesTotal(alloc.AllocatedResources).memoryMb,
+      (has?.Memory.MemoryMB ?? 0) - (reserved?.Memory.MemoryMB ?? 0),
+    );
 }

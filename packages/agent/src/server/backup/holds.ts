@@ -2,7 +2,7 @@
 // Takes a volume from its allocations while it is moved or restored, and gives it back. State operations.
 
 import type { Allocation } from '@serai/api';
-import { isClientTerminal, isServerTerminal } from '#model';
+import { isClientTerminal, isServerTerminal, volumeGeneration } from '#model';
 import {
   type BackupSourceRow,
   type StateReader,
@@ -17,7 +17,7 @@ import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import { abandonLostAllocs } from '../nodes/lost-allocs.ts';
 import { markAllocsLost } from '../nodes/node-status.ts';
-import { groupsUsing, usersOn } from './sources.ts';
+import { groupsUsing, isCutOff, usersOn } from './sources.ts';
 
 /** Returns the allocations that may still have one of the volumes open. */
 export function liveUsers(state: StateReader, rows: readonly BackupSourceRow[]): Allocation[] {
@@ -27,12 +27,9 @@ export function liveUsers(state: StateReader, rows: readonly BackupSourceRow[]):
   );
 }
 
-const isCutOff = (state: StateReader, { NodeID }: Allocation): boolean =>
-  ['down', 'disconnected'].includes(state.node(NodeID)?.Status ?? 'down');
-
 /** Whether `holdVolumes` has something to do for an allocation, rather than waiting for it to stop. */
 export const needsStopping = (state: StateReader, alloc: Allocation): boolean =>
-  isCutOff(state, alloc) ||
+  isCutOff(state, alloc.NodeID) ||
   !(isServerTerminal(alloc) || (alloc.DesiredTransition.Migrate && !alloc.DesiredTransition.Surge));
 
 /** Stops allocations whose node can't be asked, so that they don't resume when it returns. */
@@ -45,20 +42,23 @@ export function giveUpAllocs(tx: Tx, allocs: readonly Allocation[], description:
   );
 }
 
-/** Keeps new allocations off some volumes, and stops those that use them. */
+/** Raises the generation of some volumes, keeps new allocations off them, and stops those that use them. */
 export function holdVolumes(
   tx: Tx,
   rows: readonly BackupSourceRow[],
   operationId: string,
   stamp: Stamp,
 ): void {
-  for (const row of rows) updateBackupSource(tx, row, () => ({ HeldBy: operationId, Pinned: true }));
+  for (const row of rows)
+    updateBackupSource(tx, row, (stored) =>
+      stored.HeldBy === operationId ? {} : { HeldBy: operationId, Generation: volumeGeneration(stored) + 1 },
+    );
   for (const row of rows) abandonLostAllocs(tx, usersOn(tx, row, volumeNodeId(tx, row)), stamp);
   const users = liveUsers(tx, rows).filter((alloc) => needsStopping(tx, alloc));
-  const reachable = users.filter((alloc) => !isCutOff(tx, alloc));
+  const reachable = users.filter((alloc) => !isCutOff(tx, alloc.NodeID));
   giveUpAllocs(
     tx,
-    users.filter((alloc) => isCutOff(tx, alloc)),
+    users.filter((alloc) => isCutOff(tx, alloc.NodeID)),
     'its volume is restored on another node',
     stamp,
   );
@@ -88,6 +88,11 @@ export function holdVolumes(
 export function releaseVolumes(tx: Tx, operationId: string, stamp: Stamp): void {
   const rows = [...tx.list('backupSources')].filter(({ HeldBy }) => HeldBy === operationId);
   for (const row of rows) updateBackupSource(tx, row, () => ({ HeldBy: '' }));
+  rescheduleUsers(tx, rows, stamp);
+}
+
+/** Has the jobs that use some volumes scheduled again. */
+export function rescheduleUsers(tx: Tx, rows: readonly BackupSourceRow[], stamp: Stamp): void {
   const jobs = new Set(rows.flatMap((row) => groupsUsing(tx, row)).map(({ job }) => job));
   upsertEvals(
     tx,

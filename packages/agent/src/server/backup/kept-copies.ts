@@ -1,10 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
 // Looks after what restores and moves leave behind: has nodes set superseded copies aside, and deletes kept ones in time.
 
-import type { KeptCopy } from '@serai/api';
-import { type BackupSourceRow, type StateReader, updateBackupSource, volumeNodeId } from '#state';
-import type { BackupContext } from './context.ts';
-import { NodeOrder, orderedVolume } from './node-order.ts';
+import type { KeptCopy, Operation } from '@serai/api';
+import {
+  type BackupSourceRow,
+  type StateReader,
+  type Tx,
+  updateBackupSource,
+  volumeLock,
+  volumeNodeId,
+} from '#state';
+import type { Stamp } from '../core/stamp.ts';
+import { startOperation } from '../operations/start.ts';
+import { NodeOrder, orderCall, orderedVolume } from './node-order.ts';
+import { awaitWork, type BackupKind, type BackupRun, replacePermissions } from './operation.ts';
+import { labelOf } from './sources.ts';
 
 const dayMs = 86_400_000;
 /** Maximum age in milliseconds of the data that a restore or move has replaced. After it, the data is deleted. */
@@ -20,21 +30,51 @@ export function dueCopy(
   { Copies }: BackupSourceRow,
   nowMs: number,
 ): KeptCopy | undefined {
-  const kept = Copies.filter(({ Pending }) => !Pending);
+  const kept = Copies.filter(({ Pending, Diverged }) => !Pending && !Diverged);
   return Copies.find((copy) => {
     const ageMs = nowMs - Date.parse(copy.Time);
     const node = state.node(copy.NodeID);
     if (!node) return ageMs > lostCopyMs;
     return (
       node.Status === 'ready' &&
-      (copy.Pending || ageMs > maxKeptCopyAgeMs || kept.indexOf(copy) >= maxKeptCopies)
+      (copy.Pending || (ageMs > maxKeptCopyAgeMs && !copy.Diverged) || kept.indexOf(copy) >= maxKeptCopies)
     );
   });
 }
 
-/** Handles the next due copy of a volume. The caller must keep restores and moves of that volume out. */
-export async function settleCopy(context: BackupContext, id: string, signal: AbortSignal): Promise<void> {
-  const { store, clock, writes } = context;
+/** The operation that sets aside or deletes the next due copy of a volume. Its argument is the volume's ID. */
+export const copyCleanup: BackupKind<string> = {
+  name: 'volume-cleanup',
+  permissions: replacePermissions,
+  steps: {
+    settle: {
+      description: 'Set aside or delete the copy',
+      isIrreversible: true,
+      run: (run) => awaitWork(run, settleCopy(run)),
+    },
+  },
+};
+
+/** Starts `copyCleanup`. */
+export function startCopyCleanup(tx: Tx, row: BackupSourceRow, stamp: Stamp): Operation {
+  const description = `cleanup of a replaced copy of ${labelOf(row)}`;
+  return startOperation(
+    tx,
+    {
+      kind: copyCleanup,
+      namespace: row.Namespace,
+      description,
+      locks: [volumeLock(row.ID)],
+      args: row.ID,
+      by: null,
+    },
+    stamp,
+  );
+}
+
+async function settleCopy(run: BackupRun<string>): Promise<void> {
+  const { store, clock } = run.context;
+  const id = run.args;
   const state = store.snapshot();
   const row = state.get('backupSources', id);
   const copy = row && dueCopy(state, row, clock.nowMs());
@@ -46,14 +86,15 @@ export async function settleCopy(context: BackupContext, id: string, signal: Abo
     (other.ID === id || (row.Kind === 'docker' && other.Kind === 'docker' && other.Name === row.Name));
   const needsNode = state.node(NodeID) && !(Pending && state.list('backupSources').some(isCurrent));
   const order = { NodeID, Action: Pending ? 'retire' : 'discard', Volumes: [orderedVolume(row)], CopyID };
-  const [result] = needsNode ? await NodeOrder.carryOut(order, { context, signal }) : [];
+  const [result] = needsNode ? await NodeOrder.carryOut(order, orderCall(run, labelOf(row))) : [];
   const kept = result?.KeptPath
     ? [{ ...copy, Pending: false, Path: result.KeptPath, Time: clock.nowIso() }]
     : [];
-  await writes.write('settle kept copy', (tx) =>
-    updateBackupSource(tx, row, ({ Copies }) => ({
-      Copies: [...kept, ...Copies.filter(({ ID }) => ID !== CopyID)],
-    })),
+  await run.save(
+    (tx) =>
+      void updateBackupSource(tx, row, ({ Copies }) => ({
+        Copies: [...kept, ...Copies.filter(({ ID }) => ID !== CopyID)],
+      })),
   );
 }
 

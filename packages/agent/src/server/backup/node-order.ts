@@ -5,10 +5,10 @@ import {
   BackupFrame,
   BackupOrder,
   type BackupOrderResult,
-  type BackupProgress,
   ClientBackup_Run,
   make,
   type Node,
+  type OperationProgress,
   OrderedVolume,
 } from '@serai/api';
 import { repositoryAt } from '#backup';
@@ -18,22 +18,38 @@ import { frameError, type RpcStream } from '#rpc';
 import type { BackupSourceRow } from '#state';
 import { streamNode } from '../cluster/to-node.ts';
 import type { BackupContext } from './context.ts';
+import type { BackupRun } from './operation.ts';
 import type { TargetSecrets } from './target.ts';
 
 /** Timeout in milliseconds for a node that backs up, restores or moves a volume to report progress. After it, the operation fails. */
 const nodeSilenceTimeoutMs = 120_000;
+/** Timeout in milliseconds for a node of 0.4.0, which fails no stall itself, to report new progress of a backup. */
+const oldBackupTimeoutMs = 3_600_000;
+/** Timeout in milliseconds for its other orders, some of which report no progress. */
+const oldOrderTimeoutMs = 86_400_000;
 const reconnectMs = 1_000;
 
 /** What the leader gives and takes during an order. */
 interface OrderCall {
   readonly context: BackupContext;
   readonly signal: AbortSignal;
-  readonly onProgress?: (progress: BackupProgress) => void;
-  /** If given, a node that is ready but does not respond is waited for, and this is called meanwhile. */
-  readonly onWaiting?: () => void;
+  readonly onProgress?: (progress: OperationProgress) => void;
+  /** Whether to wait for a node that is down, too. One that only does not respond is always waited for. */
+  readonly awaitsReturn?: boolean;
   /** The node waits until the result settles. */
   readonly onPayload?: (payload: Uint8Array) => Promise<void>;
 }
+
+/** Returns the call of an operation's order, whose progress is shown under `name`. */
+export const orderCall = ({ context, signal, report }: BackupRun, name: string): OrderCall => ({
+  context,
+  signal,
+  onProgress: (progress) => report(name, progress),
+});
+
+/** Whether an order failed because the connection to its node broke, as when a server between them stops. */
+export const isConnectionLost = (error: unknown): boolean =>
+  AppError.from(error).context['isConnectionLost'] === true;
 
 /** Returns a volume for an order. With `secrets`, the node can open its repository. */
 export function orderedVolume(row: BackupSourceRow, secrets?: TargetSecrets): OrderedVolume {
@@ -57,14 +73,21 @@ export class NodeOrder {
   readonly #reading: Promise<void>;
   #failure: AppError | undefined;
   #fault = '';
+  #isRejected = false;
 
-  private constructor(stream: RpcStream, nodeName: string, call: OrderCall) {
+  private constructor(stream: RpcStream, nodeName: string, call: OrderCall, repeatsMs: number) {
     this.#stream = stream;
-    this.#reading = this.#read(call).then((reason) => {
+    this.#reading = this.#read(call, repeatsMs).then((reason) => {
       const { code, message } = AppError.from(reason);
       // A relayed archive can also fail at the node that receives it.
       const text = message.startsWith('node ') ? message : `node ${nodeName}: ${message}`;
-      this.#failure = new AppError(code, text, { cause: reason, context: { backupFault: this.#fault } });
+      const isLost = code === 'unavailable' && !this.#isRejected && this.#fault === '';
+      const context = {
+        backupFault: this.#fault,
+        isConnectionLost: isLost,
+        ...(text === message && AppError.from(reason).context),
+      };
+      this.#failure = new AppError(code, text, { cause: reason, context });
       this.#changed.notify();
     });
   }
@@ -74,23 +97,31 @@ export class NodeOrder {
     order: Partial<BackupOrder> & { readonly NodeID: string },
     call: OrderCall,
   ): Promise<NodeOrder> {
-    const { context, signal, onWaiting } = call;
+    const { context, signal, onProgress, awaitsReturn } = call;
     const args = make(BackupOrder, { ...order, Region: context.options.region });
     const method = ClientBackup_Run;
     for (let waitedMs = 0; ; waitedMs += reconnectMs) {
       const node = context.store.snapshot().node(order.NodeID);
-      if (node?.Status !== 'ready') {
+      if (!node || (['down', 'disconnected'].includes(node.Status) && !awaitsReturn)) {
         const what = node ? `node ${node.Name} is ${node.Status}` : 'its node is no longer in the cluster';
-        const next = waitedMs > 0 ? ': repeat the command to use another node' : '';
-        throw new AppError('unavailable', `${what}${next}`);
+        throw new AppError('unavailable', what);
       }
       try {
         const request = { nodeId: node.ID, from: method, to: method, args, rpc: { signal } };
-        return new NodeOrder(await streamNode(context, request), node.Name, call);
+        return new NodeOrder(
+          await streamNode(context, request),
+          node.Name,
+          call,
+          order.Action === 'backup' ? oldBackupTimeoutMs : oldOrderTimeoutMs,
+        );
       } catch (cause) {
-        if (!onWaiting || !takesOrders(node) || waitedMs >= nodeSilenceTimeoutMs)
-          throw unreachable(node, cause);
-        onWaiting();
+        if (!takesOrders(node) || waitedMs >= nodeSilenceTimeoutMs) throw unreachable(node, cause);
+        onProgress?.({
+          Name: '',
+          Step: `waiting until node ${node.Name} responds or is marked down`,
+          DoneBytes: 0,
+          TotalBytes: 0,
+        });
       }
       await context.clock.sleep(reconnectMs, signal);
     }
@@ -127,11 +158,19 @@ export class NodeOrder {
   }
 
   /** Reads until the stream ends, and returns why that is a failure for whoever still waits. */
-  async #read({ context, signal, onProgress, onPayload }: OrderCall): Promise<unknown> {
+  async #read({ context, signal, onProgress, onPayload }: OrderCall, repeatsMs: number): Promise<unknown> {
     const { clock } = context;
     const ended = Promise.withResolvers<unknown>();
     const onAbort = (): void => ended.resolve(signal.reason);
     let heardMs = clock.monotonicMs();
+    let last = { text: '', sinceMs: heardMs };
+    const noteProgress = (progress: OperationProgress): void => {
+      const text = JSON.stringify(progress);
+      if (text !== last.text) last = { text, sinceMs: heardMs };
+      if (heardMs - last.sinceMs > repeatsMs)
+        ended.resolve(new AppError('timeout', `it made no progress while ${progress.Step}`));
+      onProgress?.(progress);
+    };
     const timer = clock.every(nodeSilenceTimeoutMs / 10, () => {
       if (clock.monotonicMs() - heardMs > nodeSilenceTimeoutMs)
         ended.resolve(new AppError('timeout', 'it stopped responding'));
@@ -139,11 +178,12 @@ export class NodeOrder {
     const readAll = async (): Promise<unknown> => {
       for await (const each of this.#stream.frames()) {
         const [frame, error] = [each as BackupFrame, frameError(each)];
+        this.#isRejected = error !== undefined;
         if (error) return error;
         heardMs = clock.monotonicMs();
         if (frame.Payload?.length) await onPayload?.(frame.Payload);
         if (frame.Reason) this.#fault = frame.Reason;
-        if (frame.Progress) onProgress?.(frame.Progress);
+        if (frame.Progress) noteProgress(frame.Progress);
         if (frame.Signal) this.#signals.set(frame.Signal, frame);
         this.#changed.notify();
       }

@@ -4,7 +4,7 @@
 import { ACLToken, type BackupEntry, make, type Node } from '@serai/api';
 import { recoveryKeyId } from '#backup';
 import { AppError, type Secret } from '#base';
-import { isClientTerminal } from '#model';
+import { isClientTerminal, volumeGeneration } from '#model';
 import type { Sealer } from '#secrets';
 import {
   aclBootstrap,
@@ -20,6 +20,7 @@ import {
 } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { nodeEvaluations } from '../nodes/node-evaluations.ts';
+import { missingVolumes, startClusterRestore } from './cluster-restore.ts';
 import { giveUpAllocs } from './holds.ts';
 import { stateSourceRow } from './sources.ts';
 import { sealTarget, type TargetSecrets } from './target.ts';
@@ -73,19 +74,23 @@ export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): N
     Sealed: sealTarget(sealer, recovery),
     Epoch: recovery.epoch,
     Writer: stamp.uuid(),
+    RoundMs: 0,
+    QuietUntilMs: stamp.nowMs + firstBackupMs,
     NextRun: new Date(stamp.nowMs + firstBackupMs).toISOString(),
   });
   for (const { ID } of [...tx.list('backupOperations')]) tx.delete('backupOperations', ID);
   for (const { ID } of [...tx.list('operations')]) tx.delete('operations', ID);
   for (const { OperationID } of [...tx.list('releaseDrafts')]) tx.delete('releaseDrafts', OperationID);
   for (const row of [...tx.list('backupSources')])
-    updateBackupSource(tx, row, ({ Pinned, Backups, NodeID }) => ({
-      HeldBy: '',
-      Error: '',
-      FailingSinceMs: 0,
-      // Its job must wait for the data, instead of starting on an empty Docker volume.
-      Pinned: Pinned || (Backups.length > 0 && lost.some(({ ID }) => ID === NodeID)),
-    }));
+    updateBackupSource(tx, row, () => ({ HeldBy: '', Error: '', FailingSinceMs: 0 }));
+  // Their jobs must wait for the data, instead of starting on an empty Docker volume.
+  for (const { row, isLost } of missingVolumes(tx))
+    if (isLost) updateBackupSource(tx, row, () => ({ Generation: volumeGeneration(row) + 1 }));
+  startClusterRestore(
+    tx,
+    { URL: target.URL, Backup: recovery.backup.ID, Trial: recovery.epoch === 0, Surviving: surviving },
+    stamp,
+  );
   updateBackupSource(tx, stateSourceRow(tx), ({ Backups }) => ({
     Backups: [recovery.backup, ...Backups],
     CleanedMs: stamp.nowMs,

@@ -1,259 +1,161 @@
 // SPDX-License-Identifier: MPL-2.0
-// Carries out a restore or a move. The new contents are staged on the destination first, so that any failure before the
-// switch leaves the volume as it was.
+// The operations that restore and move volumes. The new contents are staged on the destination while the tasks run, so
+// any failure before the switch leaves the volume as it was.
 
-import type { BackupOrderResult, KeptCopy, Node } from '@serai/api';
+import { backupOperationText, type Operation } from '@serai/api';
 import { AppError, must } from '#base';
-import { type BackupSourceRow, endDumpWait, putHostVolume, type Tx, updateBackupSource } from '#state';
-import { type Stamp, stampFor } from '../core/stamp.ts';
-import { nodeVolumeOrder } from '../volumes/volume-writes.ts';
-import type { OperationRun } from './context.ts';
-import { type Arrival, arrivalOn } from './destination.ts';
-import { holdVolumes, liveUsers, needsStopping, releaseVolumes } from './holds.ts';
-import { NodeOrder, orderedVolume } from './node-order.ts';
-import { labelOf, volumeSources } from './sources.ts';
-import { openTarget } from './target.ts';
+import {
+  type OperationRow,
+  requireSettledVolume,
+  type Tx,
+  updateBackupSource,
+  updateOperation,
+  volumeLock,
+} from '#state';
+import type { Principal } from '../authz/principal.ts';
+import type { Stamp } from '../core/stamp.ts';
+import { startOperation } from '../operations/start.ts';
+import { sourceBackup } from './back-up.ts';
+import type { BackupContext } from './context.ts';
+import { chooseDestination } from './destination.ts';
+import { isConnectionLost } from './node-order.ts';
+import { attend, awaitWork, type BackupKind, coverageOf, replacePermissions } from './operation.ts';
+import { repositoryCheck } from './repositories.ts';
+import { isCutOff, type Source, sourceOf } from './sources.ts';
+import { removeStages, switchOver, undoSwitch } from './switch.ts';
+import {
+  planTransfer,
+  type Relocation,
+  type RelocationArgs,
+  type RelocationRun,
+  volumeRow,
+} from './transfer.ts';
+import { ordersOf } from './transfer-orders.ts';
 
-/** Timeout in milliseconds for the tasks of a volume that is moved or restored to stop. After it, the operation fails. */
-const volumeStopTimeoutMs = 900_000;
-/** Milliseconds for which the switch waits until the destination offers the volume, so that its jobs are placed at once. */
-const offerWaitMs = 15_000;
-const pollMs = 100;
+/** Maximum number of times that a step of a restore or move is repeated because the connection to a node broke. */
+const maxReconnections = 3;
+const reconnectMs = 1_000;
 
-/** A volume on its way to the destination. */
-interface Transfer extends Arrival {
-  readonly order: NodeOrder;
-  /** The node and the kept copy, or '' for the volume itself, whose files are relayed. Undefined for a backup. */
-  readonly from: { readonly NodeID: string; readonly CopyID: string } | undefined;
-  readonly isDump: boolean;
-  /** Whether the new contents still lack a dump. A move does not make up for one that failed to load. */
-  readonly awaitsDump: boolean;
-  /** The ID under which the destination keeps what is replaced. */
-  readonly copyId: string;
-}
-
-/** Carries out a restore or a move. */
-export async function relocate(run: OperationRun): Promise<void> {
-  const { context, operation } = run;
-  const ids = operation.VolumeIDs ?? [];
-  await run.exclusively(ids, async () => {
-    const state = context.store.snapshot();
-    const node = state.node(operation.NodeID);
-    if (!node) throw new AppError('not-found', `node ${operation.NodeName} is no longer in the cluster`);
-    const all = volumeSources(state);
-    const sources = all.filter(({ row }) => ids.includes(row.ID));
-    if (sources.length < ids.length) throw new AppError('not-found', 'the volume no longer exists');
-    const transfers: Transfer[] = [];
-    const dumps = new Map<Transfer, NodeOrder>();
-    try {
-      for (const source of sources) transfers.push(await begin(run, node, arrivalOn(node, source, all)));
-      for (const transfer of transfers.filter(({ isDump }) => isDump))
-        dumps.set(transfer, await fetchDump(run, node, transfer));
-      for (const dump of dumps.values()) await dump.until('staged');
-      await switchOver(run, node, transfers);
-      for (const [{ source }, dump] of dumps) await loadDump(run, source.row, dump);
-    } finally {
-      for (const { order } of transfers) order[Symbol.dispose]();
-      for (const dump of dumps.values()) dump[Symbol.dispose]();
+/** Returns a step that is repeated if the connection to a node breaks. */
+const onNodes =
+  (work: (run: RelocationRun) => Promise<void>) =>
+  async (run: RelocationRun): Promise<void> => {
+    for (let count = 0; ; count++) {
+      try {
+        return await awaitWork(run, work(run));
+      } catch (error) {
+        if (!isConnectionLost(error) || count >= maxReconnections) throw error;
+      }
+      await run.context.clock.sleep(reconnectMs, run.signal);
     }
-  });
+  };
+
+/** The move of the volumes that some allocations use. */
+export const volumeMove: BackupKind<RelocationArgs, Relocation> = {
+  name: 'volume-move',
+  permissions: replacePermissions,
+  steps: {
+    stage: { description: 'Copy the data while the tasks run', run: onNodes(stage) },
+    switch: { description: 'Stop the tasks and put the data in place', run: onNodes(switchOver) },
+    clean: { description: 'Clean up', run: onNodes(finish) },
+  },
+  undo: onNodes(undoSwitch),
+};
+
+/** The restore of a volume. */
+export const volumeRestore: typeof volumeMove = {
+  ...volumeMove,
+  name: 'volume-restore',
+  preempts: [sourceBackup.name, repositoryCheck.name],
+};
+
+interface RelocationRequest {
+  readonly context: BackupContext;
+  readonly sources: readonly Source[];
+  /** A node's name or ID prefix, or '' for the best one. */
+  readonly wanted: string;
+  /** The ID of a backup or kept copy, or `empty`. A move has none. */
+  readonly backup?: string;
+  readonly cloneOf?: string;
+  readonly by: Principal | OperationRow;
 }
 
-/** Has the destination begin to stage a volume's new contents. */
-async function begin(run: OperationRun, node: Node, arrival: Arrival): Promise<Transfer> {
-  const { context, operation, signal } = run;
-  const { source, kind, spec, replaces } = arrival;
-  const { row, nodeId } = source;
-  const backup = row.Backups.find(({ ID }) => ID === operation.Backup);
-  const copy = row.Copies.find(({ ID }) => ID === operation.Backup);
-  const isMove = operation.Kind === 'move';
-  if (!isMove && !backup && !copy && operation.Backup !== 'empty')
-    throw new AppError('not-found', `backup ${operation.Backup} has expired`);
-  const from = isMove ? { NodeID: nodeId, CopyID: '' } : copy && { NodeID: copy.NodeID, CopyID: copy.ID };
-  const isDump = backup?.Mode === 'dump';
-  const open = backup && !isDump ? openTarget(context) : undefined;
-  const copyId = context.random.uuid();
-  const wasHere =
-    nodeId === node.ID || row.Copies.some(({ NodeID, Pending }) => Pending && NodeID === node.ID);
-  const order = await NodeOrder.start(
-    {
-      NodeID: node.ID,
-      Action: 'receive',
-      Volumes: [{ ...orderedVolume(row, open), Kind: kind }],
-      ...(open && { Target: open.target }),
-      Backup: from ? '' : open ? operation.Backup : 'empty',
-      CopyID: copyId,
-      Create: spec ? nodeVolumeOrder(spec, context.options.region) : null,
-      // Docker's names are not per namespace, so one that this namespace never used may be another's.
-      MustBeNew: kind === 'docker' && !wasHere && !replaces,
-    },
-    {
-      context,
-      signal,
-      onProgress: (progress) => run.report(labelOf(row), progress),
-      onWaiting: () =>
-        run.report(`node ${node.Name}`, {
-          Step: 'waiting until it responds or is marked down',
-          DoneBytes: 0,
-          TotalBytes: 0,
-        }),
-    },
-  );
-  run.report(`node ${node.Name}`, undefined);
-  return { ...arrival, order, from, isDump, awaitsDump: isMove ? row.AwaitsDump : isDump, copyId };
-}
-
-async function switchOver(run: OperationRun, node: Node, transfers: readonly Transfer[]): Promise<void> {
-  const { context, operation } = run;
-  const { writes, clock, store } = context;
-  const rows = transfers.flatMap(({ source, replaces }) =>
-    replaces ? [source.row, replaces] : [source.row],
-  );
-  // A restore's tasks keep running until the data is ready. A move copies only what they have finished writing.
-  const stoppedEarly = operation.Kind === 'move' ? await stopUsers(run, rows) : undefined;
-  for (const transfer of transfers) await stage(run, transfer);
-  const pausedMs = stoppedEarly ?? (await stopUsers(run, rows));
-  const intent = stampFor(context);
-  await writes.write('prepare volume switch', (tx) => {
-    const stamp = intent();
-    for (const transfer of transfers) recordIntent(tx, { transfer, node }, stamp);
-  });
-  const results = new Map<Transfer, BackupOrderResult>();
-  for (const transfer of transfers) {
-    await transfer.order.send({ Signal: 'commit' });
-    results.set(transfer, must((await transfer.order.until('done'))[0], 'result of the node'));
-  }
-  const isOffered = ({ spec }: Transfer): boolean =>
-    !spec || store.snapshot().node(node.ID)?.HostVolumes?.[spec.Name]?.ID === spec.ID;
-  for (let waitedMs = 0; waitedMs < offerWaitMs && !transfers.every(isOffered); waitedMs += pollMs)
-    await clock.sleep(pollMs, run.signal);
-  const outcome = stampFor(context);
-  await writes.write('switch volume', (tx) => {
-    const stamp = outcome();
-    for (const [transfer, result] of results) recordSwitch(tx, { transfer, node, result }, stamp);
-    releaseVolumes(tx, operation.ID, stamp);
-  });
-  if (pausedMs >= 0) run.notePause(clock.monotonicMs() - pausedMs);
-}
-
-/** Holds the volumes and waits until their tasks have stopped. Returns when that began, or -1 if none was running. */
-async function stopUsers(run: OperationRun, rows: readonly BackupSourceRow[]): Promise<number> {
-  const { context, operation, signal } = run;
-  const { clock, store, writes } = context;
-  const beganMs = clock.monotonicMs();
-  const hadUsers = liveUsers(store.snapshot(), rows).length > 0;
-  run.report('tasks', { Step: 'stopping', DoneBytes: 0, TotalBytes: 0 });
-  for (let isFirst = true; ; isFirst = false) {
-    const state = store.snapshot();
-    const users = liveUsers(state, rows);
-    if (isFirst || users.some((alloc) => needsStopping(state, alloc))) {
-      const stamp = stampFor(context);
-      await writes.write('hold volume', (tx) => holdVolumes(tx, rows, operation.ID, stamp()));
-    } else if (users.length === 0) break;
-    if (clock.monotonicMs() - beganMs > volumeStopTimeoutMs)
-      throw new AppError('timeout', `allocation ${users[0]?.ID.slice(0, 8)} did not stop`);
-    await clock.sleep(pollMs, signal);
-  }
-  run.report('tasks', undefined);
-  return hadUsers ? beganMs : -1;
-}
-
-/** Relays the files from their node if they come from one, and waits until the destination has them on its disk. */
-async function stage({ context, signal }: OperationRun, { source, from, order }: Transfer): Promise<void> {
-  if (from) {
-    await NodeOrder.carryOut(
-      { ...from, Action: 'send', Volumes: [orderedVolume(source.row)] },
-      { context, signal, onPayload: (Payload) => order.send({ Payload }) },
-    );
-    await order.send({ Signal: 'end' });
-  }
-  await order.until('staged');
-}
-
-const copyOn = (
-  NodeID: string,
-  NodeName: string,
-  fields: Pick<KeptCopy, 'ID' | 'Time' | 'Pending'>,
-): KeptCopy => ({
-  ...fields,
-  NodeID,
-  NodeName,
-  Path: '',
-});
-
-/** Records what the destination is about to hold, so that it is cleaned up even if the switch never happens. */
-function recordIntent(tx: Tx, { transfer, node }: { transfer: Transfer; node: Node }, stamp: Stamp): void {
-  const { source, kind, copyId } = transfer;
-  const Time = stamp.nowIso;
-  const replaced = copyOn(node.ID, node.Name, { ID: copyId, Time, Pending: false });
-  const leftover = copyOn(node.ID, node.Name, { ID: stamp.uuid(), Time, Pending: true });
-  // A Docker volume that the node refuses to replace is not this one's to retire.
-  const mayRemain = source.nodeId !== node.ID && kind === 'host';
-  updateBackupSource(tx, source.row, ({ Copies }) => ({
-    Copies: [replaced, ...(mayRemain ? [leftover] : []), ...Copies],
-  }));
-}
-
-/** Makes the destination's copy the volume. The old node sets its own aside as soon as it can be reached. */
-function recordSwitch(
+/** Starts a restore or move. @throws AppError if no node suits, or another one is under way */
+export function startRelocation(
   tx: Tx,
-  { transfer, node, result }: { transfer: Transfer; node: Node; result: BackupOrderResult },
+  { context, sources, wanted, backup = '', cloneOf = '', by }: RelocationRequest,
   stamp: Stamp,
-): void {
-  const { source, kind, spec, replaces, awaitsDump, copyId } = transfer;
-  const { row, nodeId } = source;
-  if (!tx.namespace(row.Namespace)) throw new AppError('not-found', `namespace ${row.Namespace} was deleted`);
-  const Spec =
-    spec &&
-    putHostVolume(tx, {
-      ...spec,
-      HostPath: result.HostPath,
-      CapacityBytes: spec.PluginID === '' ? spec.CapacityBytes : result.CapacityBytes,
-      CreateTime: spec.CreateTime || stamp.nowNs,
-      ModifyTime: stamp.nowNs,
-    });
-  if (replaces) updateBackupSource(tx, replaces, () => ({ NodeID: '', Pinned: false }));
-  const isLeft = nodeId !== '' && nodeId !== node.ID && row.Kind !== 'static';
-  const fields = { ID: stamp.uuid(), Time: stamp.nowIso, Pending: true };
-  updateBackupSource(tx, row, ({ Copies }) => ({
-    Kind: kind,
-    NodeID: kind === 'host' ? '' : node.ID,
-    Spec: Spec ?? null,
-    AwaitsDump: awaitsDump,
-    Copies: [
-      ...(isLeft ? [copyOn(nodeId, tx.node(nodeId)?.Name ?? '', fields)] : []),
-      ...Copies.map((copy) => (copy.ID === copyId ? { ...copy, Path: result.KeptPath } : copy)).filter(
-        (copy) => (copy.Pending ? copy.NodeID !== node.ID : copy.ID !== copyId || copy.Path !== ''),
-      ),
-    ],
-  }));
+): Operation {
+  const isMove = backup === '';
+  const { ID: NodeID, Name: NodeName } = chooseDestination(tx, { sources, wanted, isMove, context });
+  const rows = sources.map(({ row }) => row);
+  for (const row of rows) requireSettledVolume(tx, row);
+  for (const row of rows) updateBackupSource(tx, row, () => ({}));
+  const Listing = {
+    ...coverageOf(rows),
+    Kind: isMove ? 'move' : 'restore',
+    Backup: backup,
+    NodeID,
+    NodeName,
+  };
+  const request = {
+    kind: isMove ? volumeMove : volumeRestore,
+    namespace: Listing.Namespace,
+    description: backupOperationText(Listing),
+    locks: rows.map(({ ID }) => volumeLock(ID)),
+    args: { Listing, IsAnyNode: wanted === '', CloneOf: cloneOf },
+    by,
+  };
+  return startOperation(tx, request, stamp);
 }
 
-/** Has the destination begin to download a dump. It loads it only on `commit`. */
-async function fetchDump(run: OperationRun, node: Node, { source, kind }: Transfer): Promise<NodeOrder> {
-  const { context, operation, signal } = run;
-  const { row } = source;
-  const open = openTarget(context);
-  return await NodeOrder.start(
-    {
-      NodeID: node.ID,
-      Action: 'load',
-      Volumes: [{ ...orderedVolume(row, open), Kind: kind }],
-      Target: open.target,
-      Backup: operation.Backup,
-    },
-    { context, signal, onProgress: (progress) => run.report(`the dump of ${labelOf(row)}`, progress) },
-  );
+async function stage(run: RelocationRun): Promise<void> {
+  using _attended = await attend(run);
+  const { Listing, IsAnyNode } = run.args;
+  if (!run.stored().Data.Transfers) await plan(run, Listing.NodeID);
+  try {
+    await stageAhead(run);
+  } catch (error) {
+    // A machine that has just failed still counts as ready, so the servers may have chosen it.
+    const { NodeID, NodeName } = must(run.stored().Data.Node, 'destination');
+    if (!IsAnyNode || !isCutOff(run.context.store.snapshot(), NodeID)) throw error;
+    await run.log(`Node ${NodeName} is lost: repeating the ${Listing.Kind} on another node`);
+    await plan(run, '');
+    await stageAhead(run);
+  }
 }
 
-async function loadDump(
-  { context, report }: OperationRun,
-  row: BackupSourceRow,
-  dump: NodeOrder,
-): Promise<void> {
-  report(labelOf(row), undefined);
-  await dump.send({ Signal: 'commit' });
-  await dump.until('done');
-  const nowNs = context.clock.nowNs();
-  await context.writes.write('load dump', (tx) => endDumpWait(tx, row.ID, nowNs));
+/** Stores the plan for a node, or with '' for the best one. */
+async function plan({ context, args, id, save }: RelocationRun, nodeId: string): Promise<void> {
+  await save((tx, stamp) => {
+    const sources = (args.Listing.VolumeIDs ?? []).map((each) => sourceOf(tx, volumeRow(tx, each)));
+    const node =
+      tx.node(nodeId) ??
+      chooseDestination(tx, { sources, wanted: nodeId, isMove: args.Listing.Kind === 'move', context });
+    const Node = { NodeID: node.ID, NodeName: node.Name };
+    updateOperation(tx, id, { Description: backupOperationText({ ...args.Listing, ...Node }) });
+    return { Node, Transfers: sources.map((source) => planTransfer(tx, { source, node, args }, stamp)) };
+  });
+}
+
+async function stageAhead(run: RelocationRun): Promise<void> {
+  const all = ordersOf(run);
+  const HasStages = await must(all[0], 'transfer').haveStages();
+  if (!HasStages && run.args.CloneOf !== '')
+    throw new AppError(
+      'unsupported',
+      'a node that runs Serai 0.4.0 cannot restore under another name: upgrade it',
+    );
+  await run.save(() => ({ HasStages }));
+  if (HasStages) for (const orders of all) await orders.stageAhead();
+}
+
+async function finish(run: RelocationRun): Promise<void> {
+  await removeStages(run);
+  const { Node, Results = {} } = run.stored().Data;
+  if (run.args.CloneOf !== '')
+    for (const [id, { HostPath }] of Object.entries(Results))
+      await run.log(
+        `The files are in ${HostPath} on node ${Node?.NodeName}. To delete them: serai volume delete -type host -namespace ${run.stored().Namespace} ${id}`,
+      );
 }

@@ -1,112 +1,149 @@
 // SPDX-License-Identifier: MPL-2.0
-// Looks after the repositories from the leader: removes expired backups, and verifies the others.
+// The operation that looks after one repository from the leader: removes expired backups, and verifies the others.
 
+import type { Operation } from '@serai/api';
 import { hasResticFault, repositoryAt, retentionHorizonMs, snapshotsToForget } from '#backup';
 import { AppError } from '#base';
-import { type BackupSourceRow, updateBackupSource, volumeNodeId } from '#state';
-import type { OperationRun } from './context.ts';
-import { labelOf, stateSourceRow, volumeSources } from './sources.ts';
-import { type OpenTarget, openTarget } from './target.ts';
+import {
+  type BackupSourceRow,
+  type StateReader,
+  type Tx,
+  updateBackupSource,
+  volumeLock,
+  volumeNodeId,
+} from '#state';
+import type { Stamp } from '../core/stamp.ts';
+import { startOperation } from '../operations/start.ts';
+import { awaitWork, type BackupKind, type BackupRun, runPermissions } from './operation.ts';
+import { retained } from './records.ts';
+import type { Placed } from './schedule.ts';
+import { labelOf, stateSourceRow } from './sources.ts';
+import { openTarget, requireOwnTarget } from './target.ts';
 
-/** Interval in milliseconds at which a repository is pruned and its structure is checked. */
+/** Interval in milliseconds at which a repository is pruned and checked. */
 const cleanIntervalMs = 86_400_000;
+/** Milliseconds before a cleanup is tried again. */
+const cleanRetryMs = 3_600_000;
+/** Number of daily checks that together read all data of a repository. */
+const sampleParts = 30;
 
-/** Returns the rows that an operation covers, the state's last. */
-export function coveredRows({ context, operation }: OperationRun): BackupSourceRow[] {
-  const state = context.store.snapshot();
-  const ids = operation.VolumeIDs ?? [];
-  const rows = volumeSources(state).map(({ row }) => row);
-  return ids.length > 0 ? rows.filter(({ ID }) => ids.includes(ID)) : [...rows, stateSourceRow(state)];
+interface Args extends Placed {
+  readonly ID: string;
 }
 
-/** Works on one repository with the leader's restic, and records the outcome. `work` returns the row's changes. */
-async function maintain(
-  run: OperationRun,
-  { known, step }: { readonly known: BackupSourceRow; readonly step: string },
-  work: (row: BackupSourceRow) => Promise<Partial<BackupSourceRow>>,
-): Promise<void> {
-  const { context, signal } = run;
-  const label = labelOf(known);
-  await run.slots.for('').run(signal, () =>
-    run.exclusively([known.ID], async () => {
-      const row = context.store.snapshot().get('backupSources', known.ID);
-      if (!row) return;
-      run.report(label, { Step: step, DoneBytes: 0, TotalBytes: 0 });
-      const change = await work(row).catch((error: unknown): Partial<BackupSourceRow> => {
-        signal.throwIfAborted();
-        const { message } = AppError.from(error);
-        run.fail(`${label}: ${message}`);
-        return { RepositoryError: message };
-      });
-      run.report(label, undefined);
-      await context.writes.write('maintain backups', (tx) => updateBackupSource(tx, row, () => change));
+type Run = BackupRun<Args>;
+type Change = Partial<BackupSourceRow>;
+
+/** Returns a step that records what `work` returns, or its failure. */
+const step = (
+  description: string,
+  doing: string,
+  work: (run: Run, row: BackupSourceRow) => Promise<Change>,
+) => ({
+  description,
+  run: async (run: Run): Promise<void> => {
+    const row = run.context.store.snapshot().get('backupSources', run.args.ID);
+    if (!row?.Repository) return;
+    run.report(labelOf(row), { Step: doing, DoneBytes: 0, TotalBytes: 0 });
+    const change = await awaitWork(run, work(run, row)).catch(
+      (error: unknown): Change => ({ RepositoryError: AppError.from(error).message }),
+    );
+    await run.save((tx) => void updateBackupSource(tx, row, () => change));
+    if (change.RepositoryError)
+      throw new AppError('unavailable', `${labelOf(row)}: ${change.RepositoryError}`);
+  },
+});
+
+/** The cleanup or verification of one repository. */
+export const repositoryCheck: BackupKind<Args> = {
+  name: 'backup-check',
+  permissions: runPermissions,
+  steps: {
+    connect: {
+      description: 'Check the target',
+      run: ({ context, signal }) => requireOwnTarget(openTarget(context), signal),
+    },
+    prune: step('Remove expired backups', 'removing expired backups', prune),
+    sample: step('Read a sample of the data back', 'reading a sample back', async (run, row) => {
+      const nowMs = run.context.clock.nowMs();
+      await readBack(run, row, `${(Math.floor(nowMs / cleanIntervalMs) % sampleParts) + 1}/${sampleParts}`);
+      return { CleanedMs: nowMs };
     }),
-  );
+    verify: step('Read all data back', 'reading all data back', async (run, row) => {
+      await readBack(run, row, true);
+      return { VerifiedMs: run.context.clock.nowMs(), RepositoryError: '' };
+    }),
+  },
+};
+
+/** Starts some steps of `repositoryCheck`. */
+export function startRepositoryCheck(
+  tx: Tx,
+  { row, steps }: { readonly row: BackupSourceRow; readonly steps: readonly string[] },
+  stamp: Stamp,
+): Operation {
+  if (steps.includes('sample')) updateBackupSource(tx, row, () => ({ CleanAttemptedMs: stamp.nowMs }));
+  const request = {
+    kind: repositoryCheck,
+    namespace: row.Namespace,
+    description: `check of the backups of ${labelOf(row)}`,
+    locks: [volumeLock(row.ID)],
+    args: { ID: row.ID, RunsOn: '' },
+    by: null,
+    steps,
+  };
+  return startOperation(tx, request, stamp);
 }
 
-/** Removes expired backups: daily, and whenever a user asks for a backup. */
-export async function cleanRepositories(
-  run: OperationRun,
-  open: OpenTarget,
-  rows: readonly BackupSourceRow[],
+/** Whether a repository's daily cleanup is due. It follows a backup of the state, so never precedes a restored cluster's first. */
+export function isCleanupDue(
+  state: StateReader,
+  { Repository, CleanedMs, CleanAttemptedMs = 0 }: BackupSourceRow,
+): boolean {
+  const [last] = stateSourceRow(state).Backups;
+  const dueMs = Math.max(CleanedMs + cleanIntervalMs, CleanAttemptedMs + cleanRetryMs);
+  return Repository !== '' && last?.Index !== undefined && Date.parse(last.Time) >= dueMs;
+}
+
+async function prune({ context, signal, save }: Run, row: BackupSourceRow): Promise<Change> {
+  const [open, state] = [openTarget(context), context.store.snapshot()];
+  const beforeMs = context.clock.nowMs() - retentionHorizonMs(open.settings);
+  const isDeleted = row.Kind !== 'state' && volumeNodeId(state, row) === '';
+  const { Backups, Expired } = retained(row, open.settings, stateSourceRow(state).Backups);
+  const old = Backups.filter(({ Time }) => isDeleted && Date.parse(Time) < beforeMs);
+  const known = {
+    Backups: Backups.filter((each) => !old.includes(each)),
+    Expired: [...Expired, ...old.map(({ ID }) => ID)],
+  };
+  await save((tx) => void updateBackupSource(tx, row, () => known));
+  const repository = repositoryAt(open, row.Repository);
+  const ids = snapshotsToForget(await open.restic.snapshots(repository, signal), known, beforeMs);
+  try {
+    if (ids.length > 0) await open.restic.forget(repository, ids, signal);
+  } catch (error) {
+    // A backup that was killed on another machine leaves a lock, which counts as stale after half an hour.
+    if (hasResticFault(error, 'locked')) return {};
+    throw error;
+  }
+  return { Expired: [] };
+}
+
+/** A restored state may record older backups that have expired since, so a sample requires only the newest. */
+async function readBack(
+  { context, signal }: Run,
+  { Repository, Backups }: BackupSourceRow,
+  readData: true | string,
 ): Promise<void> {
-  const { context, operation, signal } = run;
-  const nowMs = context.clock.nowMs();
-  const beforeMs = nowMs - retentionHorizonMs(open.settings);
-  const isDaily = ({ CleanedMs }: BackupSourceRow): boolean => nowMs - CleanedMs >= cleanIntervalMs;
-  const clean = async (stored: BackupSourceRow): Promise<Partial<BackupSourceRow>> => {
-    const isGone = stored.Kind !== 'state' && volumeNodeId(context.store.snapshot(), stored) === '';
-    const Backups = stored.Backups.filter(({ Time }) => !isGone || Date.parse(Time) >= beforeMs);
-    const Expired = [
-      ...stored.Expired,
-      ...stored.Backups.filter((each) => !Backups.includes(each)).map(({ ID }) => ID),
-    ];
-    const repository = repositoryAt(open, stored.Repository);
-    const ids = snapshotsToForget(
-      await open.restic.snapshots(repository, signal),
-      { Backups, Expired },
-      beforeMs,
-    );
-    try {
-      if (ids.length > 0) await open.restic.forget(repository, ids, signal);
-    } catch (error) {
-      // A backup that was killed on another machine leaves a lock, which counts as stale after half an hour.
-      if (hasResticFault(error, 'locked')) return {};
-      throw error;
-    }
-    if (!isDaily(stored)) return { Backups, Expired: [] };
-    await open.restic.check(repository, { readData: false, signal });
-    return { Backups, Expired: [], CleanedMs: nowMs };
-  };
-  const state = context.store.snapshot();
-  const newestMs = ({ Backups: [newest] }: BackupSourceRow): number => (newest ? Date.parse(newest.Time) : 0);
-  const due = rows
-    .flatMap(({ ID }) => state.get('backupSources', ID) ?? [])
-    // While the state's backups fail, its last one still names what has expired since, and a restore needs that.
-    .filter((row) => newestMs(row) <= newestMs(stateSourceRow(state)))
-    .filter(
-      (row) => row.Repository !== '' && (isDaily(row) || (!operation.Scheduled && row.Expired.length > 0)),
-    );
-  await Promise.all(due.map((known) => maintain(run, { known, step: 'removing expired backups' }, clean)));
-}
-
-/** Carries out a verification: every recorded backup must be in the target, and all its data must be readable. */
-export async function verifyBackups(run: OperationRun): Promise<void> {
-  const { context, signal } = run;
   const open = openTarget(context);
-  const verify = async ({ Repository, Backups }: BackupSourceRow): Promise<Partial<BackupSourceRow>> => {
-    const repository = repositoryAt(open, Repository);
-    const snapshots = await open.restic.snapshots(repository, signal);
-    const missing = Backups.filter(({ ID }) => !snapshots.some(({ id }) => id === ID));
-    if (missing.length > 0)
-      throw new AppError(
-        'not-found',
-        `the target no longer has backup ${missing.map(({ ID }) => ID).join(', ')}`,
-      );
-    await open.restic.check(repository, { readData: true, signal });
-    return { VerifiedMs: context.clock.nowMs(), RepositoryError: '' };
-  };
-  const rows = coveredRows(run).filter(({ Backups }) => Backups.length > 0);
-  if (rows.length === 0) throw new AppError('not-found', 'there is no backup to verify yet');
-  await Promise.all(rows.map((known) => maintain(run, { known, step: 'reading all data back' }, verify)));
+  const repository = repositoryAt(open, Repository);
+  const snapshots = await open.restic.snapshots(repository, signal);
+  const missing = (readData === true ? Backups : Backups.slice(0, 1)).filter(
+    ({ ID }) => !snapshots.some(({ id }) => id === ID),
+  );
+  if (missing.length > 0)
+    throw new AppError(
+      'not-found',
+      `the target no longer has backup ${missing.map(({ ID }) => ID).join(', ')}`,
+    );
+  await open.restic.check(repository, { readData, signal });
 }

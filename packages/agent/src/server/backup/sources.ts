@@ -21,10 +21,12 @@ import {
   isUseOf,
   unqualifiedVolumeName,
   type VolumeUse,
+  volumeGeneration,
   volumeUses,
 } from '#model';
 import { wantsVolumePerNode } from '#scheduler';
 import {
+  type BackupPolicy,
   type BackupSourceRow,
   backupSettings,
   newBackupSource,
@@ -45,8 +47,9 @@ export interface Source {
   readonly mode: string;
   /** Whether it is a static volume whose mode is `off` only because none of its writers has a `backup` block. */
   readonly lacksBlock: boolean;
-  /** Nanoseconds */
-  readonly maxPause: number;
+  readonly policy: BackupPolicy;
+  /** Whether it is a static or Docker volume whose node has left the cluster. */
+  readonly isLost: boolean;
 }
 
 /** Returns the row of the cluster state's backups. */
@@ -85,12 +88,13 @@ export function sourceOf(state: StateReader, known: BackupSourceRow): Source {
   const newest = Math.max(...all.map(({ CreateIndex }) => CreateIndex));
   const users = live.length > 0 ? live : all.filter(({ CreateIndex }) => CreateIndex === newest);
   const uses = users.flatMap(allocVolumeUses).filter((use) => isUseOf(use, row));
-  const { Mode, MaxPause } = backupPolicyOf(uses);
+  const policy = (uses.every(({ readOnly }) => readOnly) && row.Policy) || backupPolicyOf(uses);
   const isUnwanted = row.Kind === 'static' && !uses.some((use) => backupBlockOf(use));
   const volume = row.Kind === 'host' && nodeId !== '' ? state.hostVolume(row.ID) : undefined;
-  const mode = row.Kind === 'state' ? '' : isUnwanted ? 'off' : Mode;
+  const mode = row.Kind === 'state' ? '' : isUnwanted ? 'off' : policy.Mode;
   const lacksBlock = isUnwanted && uses.some(({ readOnly }) => !readOnly);
-  return { row, nodeId, volume, users, mode, lacksBlock, maxPause: MaxPause };
+  const isLost = row.Kind !== 'host' && nodeId !== '' && !state.node(nodeId);
+  return { row, nodeId, volume, users, mode, lacksBlock, policy, isLost };
 }
 
 /** Lists all volumes that are backed up or could be, including deleted ones that still have backups. */
@@ -125,7 +129,8 @@ function unlistedRow(state: StateReader, alloc: Allocation, use: VolumeUse): Bac
   const same = state.volumeRecords(Namespace, use.name).filter((row) => isUseOf(use, row));
   if (same.some((row) => row.Kind === Kind && row.NodeID === NodeID)) return undefined;
   // A finished allocation says nothing about a volume that has since moved or disappeared.
-  if (isTerminal(alloc) && same.some((row) => row.Pinned || row.NodeID === '')) return undefined;
+  if (isTerminal(alloc) && same.some((row) => volumeGeneration(row) > 0 || row.NodeID === ''))
+    return undefined;
   for (let attempt = 0; ; attempt++) {
     const hex = createHash('sha256')
       .update(JSON.stringify([Kind, Namespace, use.name, NodeID, attempt]))
@@ -155,6 +160,8 @@ export interface UsingGroup {
   readonly job: Job;
   readonly group: TaskGroup;
   readonly uses: readonly VolumeUse[];
+  /** The index of the allocation that the volume's name implies, or 0. */
+  readonly index: number;
 }
 
 /** Returns the groups that should be running, and that use a volume of this name. */
@@ -166,7 +173,8 @@ export function groupsUsing(state: StateReader, row: BackupSourceRow): UsingGrou
     .flatMap((job) =>
       (job.TaskGroups ?? []).flatMap((group) => {
         const uses = volumeUses(job, group, `[${index}]`).filter((use) => isUseOf(use, row));
-        return uses.length > 0 ? [{ job, group, uses }] : [];
+        const isShared = volumeUses(job, group, '[0]').some((use) => isUseOf(use, row));
+        return uses.length > 0 ? [{ job, group, uses, index: isShared ? 0 : Number(index) }] : [];
       }),
     );
 }
@@ -177,3 +185,33 @@ export const isPerNode = ({ row, users }: Source): boolean =>
     const group = job?.TaskGroups?.find(({ Name }) => Name === name);
     return job && group && (row.Kind === 'host' ? isSystemLike(job.Type) : wantsVolumePerNode(job, group));
   });
+
+/** Whether a volume exists and is meant to be backed up. */
+export const isBackedUp = ({ nodeId, mode, isLost }: Source): boolean =>
+  nodeId !== '' && !isLost && mode !== 'off';
+
+/** Splits volumes into the sets that are read together, so that a group's volumes are of the same moment. */
+export function backupSets(sources: readonly Source[]): Source[][] {
+  const pauses = ({ mode }: Source): boolean => mode === 'freeze' || mode === 'stop';
+  const wanted = sources.filter(isBackedUp);
+  return [
+    ...linkedSets(wanted.filter(pauses)),
+    ...wanted.filter((each) => !pauses(each)).map((each) => [each]),
+  ];
+}
+
+/** Returns the volumes with these IDs that have a stored row, as all have that an operation works on. */
+export const storedSources = (state: StateReader, ids: readonly string[]): Source[] =>
+  ids.flatMap((id) => state.get('backupSources', id) ?? []).map((row) => sourceOf(state, row));
+
+/** Whether two rows are of volumes that a job can't tell apart. */
+export const isNamesake = (a: BackupSourceRow, b: BackupSourceRow): boolean =>
+  a.ID !== b.ID && a.Kind === b.Kind && a.Namespace === b.Namespace && a.Name === b.Name;
+
+/** Whether a node is down, disconnected or removed. Its tasks may still run. */
+export const isCutOff = (state: StateReader, nodeId: string): boolean =>
+  ['down', 'disconnected'].includes(state.node(nodeId)?.Status ?? 'down');
+
+/** Returns when a volume came into use, in Unix milliseconds. */
+export const createdMs = ({ volume, users }: Source): number =>
+  Math.min(...(volume ? [volume] : users).map(({ CreateTime }) => CreateTime / 1e6));

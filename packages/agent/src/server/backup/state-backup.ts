@@ -19,12 +19,12 @@ import { stateSourceId, writeArchive } from '#state';
 import type { BackupContext } from './context.ts';
 import type { OpenTarget } from './target.ts';
 
-/** Makes a snapshot of the state in the target, and returns its ID and size. */
+/** Makes a snapshot of the state in the target, and returns its ID, its size and an index that it includes. */
 export async function backUpState(
   context: BackupContext,
   open: OpenTarget,
   how: { readonly onProgress: ResticProgress; readonly signal: AbortSignal },
-): Promise<{ readonly id: string; readonly bytes: number }> {
+): Promise<{ readonly id: string; readonly bytes: number; readonly index: number }> {
   const { keyring, random, store } = context;
   const { directory: cwd } = open;
   const work = join(cwd, recoveryFiles.directory);
@@ -34,6 +34,7 @@ export async function backUpState(
     // The root keys travel under the recovery key, so no sealing key is needed later, and none can go out of date.
     const { active } = await staticSealingKeys(recoverySealingKey(open.key), random).open({ mayMake: false });
     const earlier = await keyring.exportRootKeys(active);
+    const { index } = store;
     const archive = await writeArchive(context, { directory: work });
     await writeFileAtomic(join(cwd, recoveryFiles.state), archive.body, { durable: false });
     const manifest: RecoveryManifest = {
@@ -59,7 +60,7 @@ export async function backUpState(
       exclude: ['*.tmp'],
     };
     const options = { ...how, tags: lineageTags(open.settings) };
-    return await open.restic.backup(repositoryAt(open, stateSourceId), input, options);
+    return { ...(await open.restic.backup(repositoryAt(open, stateSourceId), input, options)), index };
   } finally {
     await rm(work, { recursive: true, force: true });
   }

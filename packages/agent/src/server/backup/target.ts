@@ -27,7 +27,7 @@ import {
   type BackupSettingsRow,
   type BackupSourceRow,
   backupSettings,
-  openBackupOperations,
+  openOperations,
   stateSourceId,
   type Tx,
   updateBackupSource,
@@ -147,7 +147,7 @@ export async function setUpBackups(
     if (now?.KeyID !== before?.KeyID || now?.URL !== before?.URL || now?.Epoch !== before?.Epoch)
       throw new AppError('conflict', 'the backup target was changed at the same time: try again');
     if (held) keepHeldRecords(tx, held, isSame);
-    tx.put('backupSettings', { ...settings, ModifyIndex: tx.index });
+    tx.put('backupSettings', { ...settings, RoundMs: now?.RoundMs ?? 0, ModifyIndex: tx.index });
   });
   return { Settings: publicSettings({ ...settings, ModifyIndex: index }), Index: index };
 }
@@ -194,10 +194,13 @@ function keepHeldRecords(tx: Tx, { index, snapshots }: Held, isSame: boolean): v
     return !isSame || !ids || Backups.some(({ ID }) => !ids.includes(ID));
   };
   const rows = [...tx.list('backupSources')].filter(isOutdated);
-  if ((!isSame || rows.length > 0) && openBackupOperations(tx).some(({ Kind }) => Kind !== 'move'))
+  if (
+    (!isSame || rows.length > 0) &&
+    openOperations(tx).some(({ Kind }) => Kind.startsWith('backup') || Kind === 'volume-restore')
+  )
     throw new AppError(
       'conflict',
-      'a backup or restore is using the current target: wait until it has ended',
+      'a backup or restore is using the current target: wait until it has ended, or cancel it: see "serai operation list"',
     );
   for (const row of rows) {
     const ids = snapshots.get(row.Repository);

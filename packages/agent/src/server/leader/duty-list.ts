@@ -5,7 +5,7 @@
 import type { TaskSet } from '#base';
 import { recordSilentNodes, silentNodes } from '#state';
 import type { GitSourceSync } from '../apply/git-sync.ts';
-import type { BackupService } from '../backup/service.ts';
+import { BackupScheduler } from '../backup/scheduler.ts';
 import { LeadershipTransfer } from '../cluster/leadership/transfer.ts';
 import { publishServerHealth } from '../cluster/server-health.ts';
 import type { CatalogMirror } from '../consul/catalog-mirror.ts';
@@ -35,7 +35,6 @@ const reachabilityMs = 2_000;
 interface DutyServices {
   readonly tasks: TaskSet;
   readonly machines: MachineReconciler;
-  readonly backups: BackupService;
   readonly catalog: CatalogMirror;
   readonly notifications: NotificationService;
   readonly gitSources: GitSourceSync;
@@ -45,7 +44,8 @@ const restUnless = (hasWork: boolean): number => (hasWork ? 0 : Number.POSITIVE_
 
 /** Returns the recurring duties of one leadership term. */
 export function leaderDuties(context: LeaderContext, services: DutyServices): Duty[] {
-  const { tasks, machines, backups, notifications, gitSources } = services;
+  const { tasks, machines, notifications, gitSources } = services;
+  const backups = new BackupScheduler(context);
   const housekeeping = new Housekeeping(context);
   return [
     { name: 'machines', intervalMs: promptMs, run: () => machines.tick() },

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The leader-only services. Each commit's changed rows are passed to the interested queues, so writes need not know them.
 
-import type { Allocation, BackupProgress, Evaluation, Node } from '@serai/api';
+import type { Allocation, Evaluation, Node } from '@serai/api';
 import { TaskSet, type Timer } from '#base';
 import { hasQuotaUsageDropped, isClientTerminal, isLegacyNode } from '#model';
 import {
@@ -16,7 +16,7 @@ import {
 } from '#state';
 import { replicateFromAuthoritativeRegion } from '../acl/regions/replication.ts';
 import { GitSourceSync } from '../apply/git-sync.ts';
-import { BackupService } from '../backup/service.ts';
+import { adoptLegacyOperations } from '../backup/legacy.ts';
 import { GossipKeyRotator } from '../cluster/gossip/key-rotation.ts';
 import { makeInitialToken } from '../consul/acl/token-writes.ts';
 import { CatalogMirror } from '../consul/catalog-mirror.ts';
@@ -69,7 +69,6 @@ interface Term {
   readonly csiClaims: CsiClaimWatcher;
   readonly volumes: VolumeCreator;
   readonly machines: MachineReconciler;
-  readonly backups: BackupService;
   readonly operations: OperationDriver;
   readonly timers: Timer[];
   /** The functions that end the term's subscriptions. */
@@ -105,11 +104,6 @@ export class Leader {
     return this.#term?.revoker.waiting ?? 0;
   }
 
-  /** Returns what a running backup operation is doing. */
-  backupProgress(operationId: string): readonly BackupProgress[] {
-    return this.#term?.backups.progressOf(operationId) ?? [];
-  }
-
   /** Returns what an operation is doing, if this server is carrying it out. */
   operationActivity(id: string): Activity | undefined {
     return this.#term?.operations.activityOf(id);
@@ -133,7 +127,6 @@ export class Leader {
       csiClaims: new CsiClaimWatcher(this.#context, tasks),
       volumes: new VolumeCreator(this.#context, tasks),
       machines: new MachineReconciler(this.#context, tasks),
-      backups: new BackupService(this.#context, tasks),
       operations: new OperationDriver(this.#context, tasks),
       timers: [],
       subscriptions: [],
@@ -294,7 +287,7 @@ export class Leader {
     term.tasks.run('first token of the catalog', () => makeInitialToken(this.#context));
     term.csiClaims.restore(snapshot);
     term.volumes.restore(snapshot);
-    term.backups.tick();
+    term.tasks.run('backup operations of 0.4.0', () => adoptLegacyOperations(this.#context));
     term.operations.reconcile();
   }
 
@@ -328,7 +321,6 @@ export class Leader {
     term.catalog.onCommit(changes, snapshot);
     term.csiClaims.onCommit(changes, snapshot);
     term.volumes.onCommit(changes);
-    term.backups.onCommit(changes);
     term.operations.onCommit(changes);
   };
 

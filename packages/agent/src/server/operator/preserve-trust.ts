@@ -3,6 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { zeroTime } from '@serai/api';
+import { volumeGeneration } from '#model';
 import { rootKeyIdOf } from '#secrets';
 import {
   activeCa,
@@ -11,7 +12,6 @@ import {
   clusterMetadata,
   listCas,
   meshAuthorityKey,
-  openBackupOperations,
   rootKeys,
   type StateReader,
   type Tx,
@@ -56,10 +56,11 @@ function preserveBackups(restored: Tx, current: StateReader): void {
     if (!isNewer(row, restored.get('backupSources', row.ID))) continue;
     restored.put('backupSources', row);
     const volume = current.hostVolume(row.ID);
-    if (volume && row.Pinned && restored.hostVolume(row.ID)) restored.put('hostVolumes', volume);
+    if (volume && volumeGeneration(row) > 0 && restored.hostVolume(row.ID))
+      restored.put('hostVolumes', volume);
   }
   for (const row of [...restored.list('backupSources')])
-    if (row.HeldBy !== '' && !openBackupOperations(restored).some(({ ID }) => ID === row.HeldBy))
+    if (row.HeldBy !== '' && row.HeldBy !== current.get('backupSources', row.ID)?.HeldBy)
       restored.put('backupSources', { ...row, HeldBy: '' });
 }
 

@@ -1,18 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // State operations of backups.
 
-import type { Allocation, BackupOperation } from '@serai/api';
+import type { Allocation } from '@serai/api';
 import { AppError } from '#base';
-import { allocVolumeUses, backupBlockOf, isUseOf, type VolumeUse } from '#model';
+import { allocVolumeUses, backupBlockOf, isUseOf, type VolumeUse, volumeGeneration } from '#model';
 import type { StateReader } from '../reader.ts';
 import { type BackupSettingsRow, type BackupSourceRow, backupSettingsKey } from '../tables/backup-rows.ts';
 import type { Tx } from '../tx.ts';
 import { AllocWriter } from './alloc/alloc-writer.ts';
-
-/** Maximum number of unfinished backups, verifications, restores and moves of one namespace. More are rejected. */
-const maxOpenBackupOperations = 16;
-/** Maximum number of finished backup operations that are kept per namespace. The oldest are deleted. */
-const maxFinishedBackupOperations = 32;
+import { openOperations } from './operation-queue.ts';
 
 /** Returns the backup settings, or undefined if the cluster has no backup target. */
 export const backupSettings = (state: StateReader): BackupSettingsRow | undefined =>
@@ -51,15 +47,17 @@ export function newBackupSource(
 export function updateBackupSource(
   tx: Tx,
   source: BackupSourceRow,
-  change: (row: BackupSourceRow) => Partial<BackupSourceRow>,
+  change: (row: BackupSourceRow) => Partial<Omit<BackupSourceRow, 'Pinned'>>,
 ): void {
   const row = tx.get('backupSources', source.ID) ?? source;
-  tx.put('backupSources', { ...row, ...change(row), ModifyIndex: tx.index });
+  const next = { ...row, Generation: volumeGeneration(row), ...change(row) };
+  tx.put('backupSources', { ...next, Pinned: next.Generation > 0, ModifyIndex: tx.index });
 }
 
-/** Returns the node that has a volume, or '' if it is gone. A job waits for a pinned volume, so that one is not given up. */
+/** Returns the node that has a volume, or '' if it was deleted, or lost without a backup or a job that waits for it. */
 export function volumeNodeId(state: StateReader, row: BackupSourceRow): string {
-  if (row.Kind !== 'host') return row.Pinned || state.node(row.NodeID) ? row.NodeID : '';
+  if (row.Kind !== 'host')
+    return volumeGeneration(row) > 0 || row.Backups.length > 0 || state.node(row.NodeID) ? row.NodeID : '';
   const volume = state.hostVolume(row.ID);
   return volume?.Namespace === row.Namespace ? volume.NodeID : '';
 }
@@ -99,39 +97,23 @@ export function endDumpWait(tx: Tx, sourceId: string, nowNs: number): void {
 
 /** Takes a volume's backups from its deleted namespace, so that a later one of that name can't restore them. */
 export function disownBackupSource(tx: Tx, source: BackupSourceRow): void {
-  updateBackupSource(tx, source, () => ({ Namespace: '(deleted)', NodeID: '', Pinned: false }));
+  updateBackupSource(tx, source, () => ({ Namespace: '(deleted)', NodeID: '', Generation: 0 }));
 }
 
-/** Returns the backup operations that are queued or running. */
-export const openBackupOperations = (state: StateReader): readonly BackupOperation[] =>
-  state.byIndex('backupOperations', 'open', 'yes');
+/** Returns the lock of the operations on a volume and its repository, or on the state's repository. */
+export const volumeLock = (id: string): string => `volume/${id}`;
 
 /** Throws if a volume is being moved or restored. @throws AppError `conflict` */
 export function requireSettledVolume(
   state: StateReader,
   { ID, Name }: { readonly ID: string; readonly Name: string },
 ): void {
-  const other = openBackupOperations(state).find(
-    ({ Kind, VolumeIDs }) => (Kind === 'move' || Kind === 'restore') && VolumeIDs?.includes(ID),
+  const other = openOperations(state, volumeLock(ID)).find(
+    ({ Kind }) => Kind === 'volume-move' || Kind === 'volume-restore',
   );
   if (other)
     throw new AppError(
       'conflict',
-      `volume ${Name} is being ${other.Kind === 'move' ? 'moved' : 'restored'}: wait until "serai backup list" shows that this has ended`,
+      `volume ${Name} is being ${other.Kind === 'volume-move' ? 'moved' : 'restored'}: wait until "serai backup list" shows that this has ended, or run "serai operation cancel ${other.ID.slice(0, 8)}"`,
     );
-}
-
-/** Queues a backup operation, and drops the oldest finished ones of its namespace. @throws AppError `limit` */
-export function queueBackupOperation(tx: Tx, operation: BackupOperation): void {
-  const same = tx.byIndex('backupOperations', 'namespace', `/${operation.Namespace}`);
-  const open = new Set(openBackupOperations(tx).map(({ ID }) => ID));
-  const finished = same.filter(({ ID }) => !open.has(ID));
-  if (same.length - finished.length >= maxOpenBackupOperations)
-    throw new AppError(
-      'limit',
-      `${maxOpenBackupOperations} backups, restores or moves are unfinished: wait for them to end`,
-    );
-  const newestFirst = finished.toSorted((a, b) => Date.parse(b.Ended) - Date.parse(a.Ended));
-  for (const { ID } of newestFirst.slice(maxFinishedBackupOperations)) tx.delete('backupOperations', ID);
-  tx.put('backupOperations', operation);
 }

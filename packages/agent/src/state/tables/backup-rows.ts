@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The rows of backups.
 
-import type { BackupEntry, BackupSettings, HostVolume, KeptCopy } from '@serai/api';
+import type { BackupEntry, BackupSettings, HostVolume, KeptCopy, TaskBackup } from '@serai/api';
 
 /** The key of the only row of the backup settings. */
 export const backupSettingsKey = 'settings';
@@ -19,23 +19,38 @@ export interface BackupSettingsRow extends BackupSettings {
   readonly Writer: string;
   /** The target's credentials and the recovery key as JSON, encrypted with a root key. */
   readonly Sealed: string;
+  /** When `NextRun` last passed, in Unix milliseconds. What follows this schedule is due unless it was tried since. */
+  readonly RoundMs?: number;
+  /** Until when a restored cluster schedules nothing, in Unix milliseconds. A setup ends that. */
+  readonly QuietUntilMs?: number;
   readonly ModifyIndex: number;
 }
 
-/** The backups of the cluster state or of one volume, and where a restore or move has put that volume. */
+/** A backup as it is recorded. Those of 0.4.0 lack the optional fields. */
+export interface RecordedBackup extends BackupEntry {
+  /** Of a volume, the index at which it was recorded. Of the state, the index that it holds. */
+  readonly Index?: number;
+  /** Whether the state was backed up only to record volumes' backups. Its next backup replaces this one. */
+  readonly IsInterim?: boolean;
+}
+
+/** How a volume is backed up. */
+export type BackupPolicy = Pick<TaskBackup, 'Mode' | 'MaxPause' | 'Interval'>;
+
+/** The record of a volume of any kind, or of the cluster state: its place, generation, backup policy and backups. */
 export interface BackupSourceRow {
   readonly ID: string;
   readonly Kind: 'state' | 'host' | 'static' | 'docker';
   readonly Namespace: string;
   readonly Name: string;
-  /** The node of a static or Docker volume, or '' once it is gone. A dynamic host volume's own row names its node. */
+  /** The node of a static or Docker volume, or '' once it is deleted. A dynamic host volume's own row names its node. */
   readonly NodeID: string;
   /** A dynamic host volume as it was last seen, so that it can be restored after its deletion. */
   readonly Spec: HostVolume | null;
   /** '' until the repository has been created. */
   readonly Repository: string;
   /** Newest first. Only these snapshots count as backups. */
-  readonly Backups: readonly BackupEntry[];
+  readonly Backups: readonly RecordedBackup[];
   /** The IDs of the snapshots that the retention has dropped, and that the repository still holds. */
   readonly Expired: readonly string[];
   readonly Copies: readonly KeptCopy[];
@@ -47,9 +62,26 @@ export interface BackupSourceRow {
   readonly CleanedMs: number;
   /** The operation that is moving or restoring the volume, or ''. No allocation is placed on it meanwhile. */
   readonly HeldBy: string;
-  /** Whether other nodes may have an outdated copy, so that jobs must use this one. */
+  /** Read it with `volumeGeneration`. */
+  readonly Generation?: number;
+  /** Whether the generation is above 0, as servers of 0.4.0 read and write it. `updateBackupSource` derives it. */
   readonly Pinned: boolean;
   /** Whether the volume was emptied for a dump that has not been loaded. A backup of it would hide the good ones. */
   readonly AwaitsDump: boolean;
+  /** What its writers last declared. It outlives their allocations. */
+  readonly Policy?: BackupPolicy;
+  /** When its last backup and its last cleanup were started, in Unix milliseconds. */
+  readonly AttemptedMs?: number;
+  readonly CleanAttemptedMs?: number;
+  /** When a restore last replaced its contents, in Unix milliseconds. */
+  readonly RestoredMs?: number;
+  /** Set while its pauses are too long under this policy, so that the schedule skips it. */
+  readonly Backoff?: {
+    readonly Count: number;
+    readonly UntilMs: number;
+    readonly Policy: BackupPolicy;
+  } | null;
+  /** The backup from before a sharp shrink, and the share of its size that was left. */
+  readonly Shrink?: { readonly Backup: string; readonly Percent: number; readonly SinceMs: number } | null;
   readonly ModifyIndex: number;
 }

@@ -240,6 +240,7 @@ export interface TableRows {
   imageBlobs: ImageBlobRow;
   backupSettings: BackupSettingsRow;
   backupSources: BackupSourceRow;
+  /** Only servers of 0.4.0 add rows. */
   backupOperations: BackupOperation;
   operations: OperationRow;
 }

@@ -41,11 +41,16 @@ test('backups are made on schedule, and expired ones are removed from the target
   await scene.setUp();
   await scene.setUp({ Interval: 60 * second, KeepLast: 2, KeepDaily: 0, KeepWeekly: 0 });
   await cluster.advance(55_000);
-  assert.equal(cluster.state.count('backupOperations'), 0);
-  await cluster.advance(10_000);
-  const [Operation] = cluster.state.list('backupOperations');
-  assert.ok(Operation?.Scheduled);
-  assert.equal(await scene.errorsOf(Promise.resolve({ Operation })), '');
+  assert.equal(cluster.state.count('operations'), 0);
+  await scene.pass(20_000);
+  const { Operations } = (await cluster.call(Backup_List, {})).Overview;
+  assert.deepEqual(
+    Operations?.map(({ Subject, Scheduled, Status }) => [Subject, Scheduled, Status]),
+    [
+      ['the cluster state', true, 'succeeded'],
+      ['volume data', true, 'succeeded'],
+    ],
+  );
   await scene.backUp();
   await scene.backUp();
   const { Backups, Repository } = await scene.source(id);
@@ -231,21 +236,6 @@ test('the schedule and the number of kept backups have limits', async (t) => {
   await assert.rejects(scene.setUp({ Interval: second }), /between 1m and 744h/);
 });
 
-// maxBackupsAtOnce, maxOpenBackupOperations
-test('at most four backups run at once, and the number of open operations has a limit', async (t) => {
-  const scene = await Scene.start(t);
-  const { machines, cluster } = scene;
-  for (const [at, machine] of machines.entries()) {
-    for (const name of 'ab') await scene.addVolume(`${name}${at}`, machine);
-    machine.before = never;
-  }
-  await scene.setUp();
-  for (let count = 0; count < 16; count++) await scene.startBackup();
-  await assert.rejects(scene.startBackup(), /16 backups, restores or moves are unfinished/);
-  await cluster.settle();
-  assert.equal(machines.flatMap(({ orders }) => orders).length, 4);
-});
-
 // nodeSilenceTimeoutMs
 test('a backup fails when its node is silent for longer than the limit', async (t) => {
   const scene = await Scene.start(t);
@@ -271,24 +261,7 @@ test('a new leader repeats an interrupted first backup, which gets attention unt
   await cluster.advance(1_000);
   assert.deepEqual(await scene.attention(), ['medium backup-late cluster state']);
   restic.isStuck = false;
-  await cluster.advance(10_000);
+  await cluster.restart();
   assert.equal(await scene.errorsOf(started), '');
   assert.deepEqual(await scene.attention(), []);
-});
-
-// maxOperationRepeats
-test('a backup fails after five interrupted repetitions', async (t) => {
-  const scene = await Scene.start(t);
-  const { cluster, restic } = scene;
-  await scene.setUp();
-  restic.isStuck = true;
-  const started = scene.startBackup();
-  const { ID } = (await started).Operation;
-  for (let attempt = 0; attempt < 6; attempt++) {
-    await cluster.advance(1_000);
-    assert.equal(cluster.state.get('backupOperations', ID)?.Status, 'running');
-    await cluster.restart();
-  }
-  assert.match(await scene.errorsOf(started), /it was interrupted.*start it again/);
-  assert.deepEqual(await scene.attention(), ['medium backup-late cluster state']);
 });

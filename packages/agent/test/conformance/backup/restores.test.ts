@@ -5,6 +5,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   Alloc_CheckDependencies,
+  Backup_Clone,
+  Backup_Dismiss,
   Backup_MoveVolume,
   Backup_RestoreVolume,
   GroupDependency,
@@ -18,6 +20,7 @@ import {
 } from '@serai/api';
 import { must } from '#base';
 import { dependencyWaitMessage } from '#scheduler';
+import { newBackupSource, updateBackupSource } from '#state';
 import { mockNode, mockTaskGroup } from '#testing';
 import { adoptVolumes } from '../../../src/server/machines/kept-volumes.ts';
 import { database, type Machine, Scene } from './scene.ts';
@@ -35,14 +38,15 @@ async function advice({ cluster }: Scene): Promise<string> {
 
 const hostIds = ({ hosts }: Scene): string[] => hosts.map(({ node }) => node.id);
 
-test('a move needs no target, copies only after the tasks have stopped, and keeps the old copy', async (t) => {
+test('a move needs no target, copies ahead while the tasks run, and keeps the old copy', async (t) => {
   const scene = await Scene.start(t);
   const { cluster, machines } = scene;
   const [from, to] = machines;
   const id = await scene.addVolume();
   await cluster.run(database());
-  from.before = async ({ Action }) => {
-    if (Action === 'send') assert.deepEqual(hostIds(scene), []);
+  const passes: string[] = [];
+  from.before = async ({ Action, Pass }) => {
+    if (Action === 'copy') passes.push(`${Pass} with ${scene.hosts.length}`);
   };
   await assert.rejects(move(scene, id, 'node-0'), /the volume is already there/);
   const started = move(scene, id, 'node-1');
@@ -52,6 +56,7 @@ test('a move needs no target, copies only after the tasks have stopped, and keep
   assert.equal(await scene.errorsOf(started), '');
   await cluster.advance(10_000);
   assert.deepEqual([hostIds(scene), to.disk.get(id)], [[to.node.id], 'rows']);
+  assert.deepEqual(passes, ['ahead with 1', 'changes with 0']);
   const [copy] = (await scene.source(id)).Copies ?? [];
   assert.deepEqual([...from.disk], [[copy?.ID, 'rows']]);
 });
@@ -73,7 +78,7 @@ test('a drain moves no volume unless all have a destination', async (t) => {
   const Constraints = [{ LTarget: '${node.unique.name}', Operand: '=', RTarget: 'node-0' }];
   await scene.cluster.run({ ...database(), Constraints });
   await assert.rejects(move(scene, free, '', true), /no node can take volume data/);
-  assert.equal(scene.cluster.state.count('backupOperations'), 0);
+  assert.equal(scene.cluster.state.count('operations'), 0);
 });
 
 test('after a failed move, the job runs on its old node with its data', async (t) => {
@@ -87,22 +92,7 @@ test('after a failed move, the job runs on its old node with its data', async (t
   assert.deepEqual([hostIds(scene), [...from.disk.values()], to.disk.size], [[from.node.id], ['rows'], 0]);
 });
 
-test('a new leader ends an interrupted move, and lets the job run again', async (t) => {
-  const scene = await Scene.start(t);
-  const { cluster, machines } = scene;
-  const id = await scene.addVolume();
-  await cluster.run(database());
-  machines[0].before = () => new Promise(() => {});
-  const started = move(scene, id, 'node-1');
-  await cluster.until(() => machines[0].orders.length > 0, 10_000, 100);
-  assert.deepEqual(hostIds(scene), []);
-  await cluster.restart();
-  assert.match(await scene.errorsOf(started), /it was interrupted/);
-  await cluster.advance(10_000);
-  assert.deepEqual(hostIds(scene), [machines[0].node.id]);
-});
-
-test("a lost node's volume is restored elsewhere, and its old copy is never used again", async (t) => {
+test("a lost node's volume is restored elsewhere, and its old copy is reported and kept, but never used again", async (t) => {
   const scene = await Scene.start(t);
   const { cluster, machines } = scene;
   const [lost] = machines;
@@ -129,9 +119,19 @@ test("a lost node's volume is restored elsewhere, and its old copy is never used
   await cluster.advance(10_000);
   assert.deepEqual(hostIds(scene), []);
   lost.before = async () => {};
-  await cluster.advance(10_000);
+  await scene.pass(30_000);
   const [copy] = (await scene.source(id)).Copies ?? [];
   assert.deepEqual([...lost.disk], [[copy?.ID, 'later rows']]);
+
+  await scene.setUp({ Interval: 0 });
+  const afterAWeek = async () => {
+    cluster.clock.set(8 * 86_400_000);
+    await scene.pass(120_000);
+    return [lost.disk.size, await scene.attention()];
+  };
+  assert.deepEqual(await afterAWeek(), [1, ['high volume-diverged data']]);
+  await cluster.call(Backup_Dismiss, { VolumeID: id });
+  assert.deepEqual(await afterAWeek(), [0, []]);
 });
 
 test("a removed machine's volume waits for its restore, and the machine's copy is not adopted after a reset", async (t) => {
@@ -277,7 +277,7 @@ test('an allocation whose dump is not loaded is marked, and the jobs and groups 
   assert.deepEqual(await waits(), [undefined, '', undefined]);
 });
 
-test('a restore waits until a silent node responds or is marked down', async (t) => {
+test('a restore waits until a silent node responds, or goes to another once it is marked down', async (t) => {
   const scene = await Scene.start(t);
   const { cluster, machines } = scene;
   const [own] = machines;
@@ -289,7 +289,8 @@ test('a restore waits until a silent node responds or is marked down', async (t)
   const started = cluster.call(Backup_RestoreVolume, { Restore: { VolumeID, Backup: 'empty', Node: '' } });
   await started;
   await cluster.until(() => cluster.state.node(own.node.id)?.Status === 'down', 120_000);
-  assert.match(await scene.errorsOf(started), /node node-0 is down: repeat the command/);
+  assert.equal(await scene.errorsOf(started), '');
+  assert.notEqual((await scene.source(VolumeID)).NodeID, own.node.id);
 });
 
 test('a job that waits only for its volume to be moved is not reported as unplaced', async (t) => {
@@ -297,7 +298,7 @@ test('a job that waits only for its volume to be moved is not reported as unplac
   const { cluster, machines } = scene;
   const id = await scene.addVolume();
   await cluster.run(database());
-  machines[0].before = () => new Promise(() => {});
+  machines[0].hangs = ({ Pass }) => (Pass === 'changes' ? {} : undefined);
   await move(scene, id, 'node-1');
   await cluster.advance(10_000);
   assert.ok(cluster.state.evalsByJob('default', 'db').some(({ Status }) => Status === 'blocked'));
@@ -317,4 +318,90 @@ test("a node's removal names the namespace of a job's volume once", async (t) =>
   await cluster.until(() => cluster.state.node(machines[0].node.id)?.Status === 'down', 120_000);
   const { Effects } = await cluster.call(Node_Remove, { Machine: machines[0].node.id });
   assert.match(String(Effects), /keeps host volume default\/queue,/);
+});
+
+test('a per_alloc volume does not move beside a sibling that distinct_hosts keeps apart', async (t) => {
+  const scene = await Scene.start(t);
+  const id = await scene.addVolume('data[0]');
+  await scene.addVolume('data[1]', scene.machines[1]);
+  const group = must(database().TaskGroups?.[0], 'group');
+  const Volumes = { data: { ...must(group.Volumes?.['data'], 'volume'), PerAlloc: true } };
+  const Constraints = [{ LTarget: '', Operand: 'distinct_hosts', RTarget: 'true' }];
+  await scene.cluster.run({ ...database(), TaskGroups: [{ ...group, Count: 2, Volumes, Constraints }] });
+  await assert.rejects(move(scene, id, 'node-1'), /job db: distinct_hosts/);
+  assert.equal(await scene.errorsOf(move(scene, id)), '');
+  await scene.pass(10_000);
+  assert.deepEqual(
+    hostIds(scene),
+    scene.machines.slice(1).map(({ node }) => node.id),
+  );
+});
+
+test('a backup is restored under another name, while the volume and its job stay as they are', async (t) => {
+  const scene = await Scene.start(t);
+  const {
+    cluster,
+    machines: [{ disk }],
+  } = scene;
+  const VolumeID = await scene.addVolume();
+  await cluster.run(database());
+  await scene.setUp();
+  await scene.backUp();
+  disk.set(VolumeID, 'later rows');
+  const clone = (As: string) => cluster.call(Backup_Clone, { Clone: { VolumeID, Backup: '', Node: '', As } });
+  await assert.rejects(clone('data'), /already a volume named data/);
+  await assert.rejects(clone('other/data'), /invalid volume/);
+  assert.equal(await scene.errorsOf(clone('old')), '');
+  const { ID } = must(
+    cluster.state.hostVolumesOf('default').find(({ Name }) => Name === 'default/old'),
+    'clone',
+  );
+  assert.deepEqual(
+    [disk.get(VolumeID), disk.get(ID), cluster.allocs('db').length, (await scene.source(ID)).Mode],
+    ['later rows', 'rows', 1, 'off'],
+  );
+});
+
+test('a Docker volume that is lost with its node is reported, and keeps its backup until it is dismissed', async (t) => {
+  const scene = await Scene.start(t);
+  const {
+    cluster,
+    machines: [{ node }],
+  } = scene;
+  const row = newBackupSource({
+    ID: 'v',
+    Kind: 'docker',
+    Namespace: 'default',
+    Name: 'files',
+    NodeID: node.id,
+  });
+  await cluster.server.context.writes.write('test', (tx) => updateBackupSource(tx, row, () => ({})));
+  await scene.setUp();
+  await scene.backUp();
+  node.goSilent();
+  await cluster.call(Node_Remove, { Machine: node.id });
+  const afterAMonth = async () => {
+    cluster.clock.set(31 * 86_400_000);
+    await scene.pass(90_000);
+    return [cluster.state.get('backupSources', 'v')?.Backups.length, await scene.attention()];
+  };
+  assert.deepEqual(await afterAMonth(), [1, ['high volume-lost files']]);
+  await cluster.call(Backup_Dismiss, { VolumeID: 'v' });
+  assert.deepEqual(await afterAMonth(), [undefined, []]);
+});
+
+test('a volume that was moved and then deleted does not keep its job from another of that name', async (t) => {
+  const scene = await Scene.start(t);
+  const { cluster } = scene;
+  const VolumeID = await scene.addVolume();
+  assert.equal(await scene.errorsOf(move(scene, VolumeID)), '');
+  await cluster.call(HostVolume_Delete, { VolumeID });
+  const node = await cluster.addNode({
+    HostVolumes: { data: { ID: '', Name: 'data', Path: '/srv', ReadOnly: false } },
+  });
+  await cluster.run(database());
+  assert.deepEqual(
+    cluster.live('db').map(({ NodeID }) => NodeID),
+    [node.id],
+  );
 });

@@ -8,10 +8,11 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import type { TestContext } from 'node:test';
 import * as api from '@serai/api';
-import { newRecoveryKey, type Repository, type Snapshot } from '#backup';
+import { backupFaultOf, newRecoveryKey, type Repository, type Snapshot } from '#backup';
 import { AppError, type Clock, must, seededRandom, systemClock } from '#base';
 import { releasesAttribute } from '#model';
 import type { RpcCaller } from '#rpc';
+import { openOperations, volumeLock } from '#state';
 import {
   type FakeNode,
   FakeRpc,
@@ -20,6 +21,7 @@ import {
   mockTask,
   mockTaskGroup,
   TestCluster,
+  type TestClusterOptions,
   VirtualClock,
 } from '#testing';
 import type { BackupTools } from '../../../src/server/backup/context.ts';
@@ -77,7 +79,7 @@ class FakeTarget implements Restic {
     const repository = this.open(path, password.reveal());
     repository.snapshots = repository.snapshots.filter(({ id }) => !ids.includes(id));
   }
-  async check(): Promise<void> {}
+  async check(..._of: Parameters<Restic['check']>): Promise<void> {}
 }
 
 type Frames = AsyncGenerator<Partial<api.BackupFrame>>;
@@ -89,6 +91,13 @@ export class Machine {
   readonly orders: api.BackupOrder[] = [];
   /** Called before each order, which fails if this throws. */
   before = async (_order: api.BackupOrder): Promise<void> => {};
+  /** Called after each order has had its effect, before the leader learns of it. */
+  after = async (_order: api.BackupOrder): Promise<void> => {};
+  /** Whether it runs 0.4.0, which has no stages. */
+  isOld = false;
+  /** The frame that it repeats for as long as this returns one, instead of carrying out an order. */
+  hangs = (_order: api.BackupOrder): Partial<api.BackupFrame> | undefined => undefined;
+  readonly stages = new Map<string, { state: string; readonly contents: string }>();
   /** Whether the task's `restore_command` fails. */
   rejectsDump = false;
   /** How many of the next orders do not reach it. */
@@ -143,21 +152,73 @@ export class Machine {
   #setAside(id: string, copyId: string): string {
     const contents = this.disk.get(id);
     if (contents === undefined) return '';
-    this.disk.set(copyId, contents).delete(id);
+    this.disk.set(copyId, this.disk.get(copyId) ?? contents).delete(id);
     return `/kept/${copyId}`;
+  }
+
+  async #retire({ ID, Name }: api.OrderedVolume, copyId: string): Promise<string> {
+    delete this.#offered[Name];
+    await this.register();
+    return this.#setAside(ID, copyId);
+  }
+
+  async #onStage({ Action, StageID, CopyID }: api.BackupOrder, volume: api.OrderedVolume) {
+    if (this.isOld) throw new AppError('unsupported', 'this node does not know the backup action');
+    const stage = this.stages.get(StageID);
+    const isCommitted = stage?.state === 'committed';
+    if (Action === 'commit' && !isCommitted) {
+      assert.ok(stage?.state === 'staged');
+      this.#setAside(volume.ID, CopyID);
+      this.disk.set(volume.ID, stage.contents);
+      stage.state = 'committed';
+      if (volume.Kind === 'host') await this.#offer(volume);
+    }
+    if (Action === 'abandon' && isCommitted) await this.#retire(volume, CopyID);
+    if (Action === 'abandon' || (Action === 'unstage' && !isCommitted)) this.stages.delete(StageID);
+    return {
+      Stage: this.stages.get(StageID)?.state ?? '',
+      KeptPath: this.disk.has(CopyID) ? `/kept/${CopyID}` : '',
+    };
+  }
+
+  /** Connects to the present server. */
+  async connect(t: TestContext): Promise<void> {
+    const caller = this.#cluster.server.localCaller({ reverse: this.caller });
+    t.after(() => caller.stop());
+    const beat = { Region: 'global', NodeID: this.node.id, Status: 'ready' };
+    await caller.call(api.Node_UpdateStatus, api.make(api.Node_UpdateStatus.request, beat));
   }
 
   async *#carryOut(order: api.BackupOrder, input: AsyncIterator<api.BackupFrame>): Frames {
     this.orders.push(order);
-    await this.before(order);
+    for (let frame = this.hangs(order); frame; frame = this.hangs(order)) {
+      yield frame;
+      await this.#cluster.clock.sleep(20_000);
+    }
+    try {
+      await this.before(order);
+    } catch (error) {
+      yield { Reason: backupFaultOf(error) ?? '' };
+      throw error;
+    }
     const volume = must(order.Volumes?.[0], 'volume');
     const { ID, Repository: path, Password } = volume;
-    const result: { KeptPath?: string; Backup?: string } = {};
+    const result: { KeptPath?: string; Backup?: string; Stage?: string } = {};
     const stored = () =>
       this.#target.open(path, Password).snapshots.find(({ id }) => id === order.Backup)?.contents;
     if (order.Action === 'backup')
       result.Backup = this.#target.add(path, Password, { tags: [], contents: this.disk.get(ID) ?? '' });
     if (order.Action === 'send') yield { Payload: Buffer.from(this.disk.get(order.CopyID || ID) ?? '') };
+    if (order.Action === 'copy')
+      yield { Payload: Buffer.from(`${order.Pass}:${this.disk.get(order.CopyID || ID)}`) };
+    if (order.Action === 'stage') {
+      const text =
+        order.Backup === '' ? await archiveOf(input) : `all:${order.Backup === 'empty' ? '' : stored()}`;
+      const [pass, contents = ''] = text.split(':');
+      this.stages.set(order.StageID, { state: pass === 'ahead' ? pass : 'staged', contents });
+    }
+    if (['status', 'commit', 'unstage', 'abandon'].includes(order.Action))
+      Object.assign(result, await this.#onStage(order, volume));
     if (order.Action === 'load') {
       const dump = must(stored(), 'dump');
       yield { Signal: 'staged' };
@@ -166,11 +227,7 @@ export class Machine {
       this.disk.set(ID, `loaded ${dump}`);
     }
     if (order.Action === 'discard') this.disk.delete(order.CopyID);
-    if (order.Action === 'retire') {
-      result.KeptPath = this.#setAside(ID, order.CopyID);
-      delete this.#offered[volume.Name];
-      await this.register();
-    }
+    if (order.Action === 'retire') result.KeptPath = await this.#retire(volume, order.CopyID);
     if (order.Action === 'receive') {
       const contents =
         order.Backup === '' ? await archiveOf(input) : order.Backup === 'empty' ? '' : stored();
@@ -180,15 +237,21 @@ export class Machine {
       this.disk.set(ID, must(contents, 'snapshot'));
       await this.#offer(volume);
     }
-    const Results = [api.make(api.BackupOrderResult, { ...result, VolumeID: ID, Mode: order.Mode })];
+    await this.after(order);
+    const Bytes = this.disk.get(ID)?.length ?? 0;
+    const Results = [api.make(api.BackupOrderResult, { ...result, Bytes, VolumeID: ID, Mode: order.Mode })];
     yield { Signal: 'done', Results };
   }
 }
 
 async function archiveOf(input: AsyncIterator<api.BackupFrame>): Promise<string> {
   let text = '';
-  for (let next = await input.next(); !next.done && next.value.Signal !== 'end'; next = await input.next())
-    text += Buffer.from(next.value.Payload ?? []).toString();
+  for (
+    let { value } = await input.next();
+    must(value, 'end of the archive').Signal !== 'end';
+    { value } = await input.next()
+  )
+    text += Buffer.from(value.Payload ?? []).toString();
   return text;
 }
 
@@ -221,30 +284,46 @@ export class Scene {
     this.machines = machines;
   }
 
-  static async start(t: TestContext): Promise<Scene> {
+  static async start(t: TestContext, dependencies: TestClusterOptions['dependencies'] = {}): Promise<Scene> {
     const directory = mkdtempSync(join(tmpdir(), 'serai-backup-'));
     const clock = new VirtualClock();
     const restic = new FakeTarget(clock);
     const cluster = await TestCluster.start(t, {
       clock,
-      dependencies: { backupTools: { restic, directory } },
+      dependencies: { ...dependencies, backupTools: { restic, directory } },
     });
     t.after(() => rmSync(directory, { recursive: true, force: true }));
     const add = async (): Promise<Machine> => {
       const Attributes = {
         ...mockNode().Attributes,
         'serai.version': '0.4.0',
+        'driver.docker': '1',
+        'driver.docker.volumes.enabled': 'true',
         [releasesAttribute]: '1',
         'plugins.host_volume.mkdir.version': '1',
       };
       const machine = new Machine(await cluster.addNode({ Attributes }), cluster, restic);
-      const caller = cluster.server.localCaller({ reverse: machine.caller });
-      t.after(() => caller.stop());
-      const beat = { Region: 'global', NodeID: machine.node.id, Status: 'ready' };
-      await caller.call(api.Node_UpdateStatus, api.make(api.Node_UpdateStatus.request, beat));
+      await machine.connect(t);
       return machine;
     };
     return new Scene(cluster, restic, [await add(), await add(), await add()]);
+  }
+
+  /** Replaces the leader. */
+  async restart(t: TestContext): Promise<void> {
+    await this.cluster.restart();
+    for (const machine of this.machines) if (!machine.node.silent) await machine.connect(t);
+  }
+
+  /** Advances the time, and waits for each backup of the state, which writes real files. */
+  async pass(ms: number): Promise<void> {
+    for (let passedMs = 0; passedMs < ms; passedMs += 5_000) {
+      await this.cluster.advance(5_000);
+      while (openOperations(this.cluster.state, volumeLock('state')).length > 0) {
+        await systemClock.sleep(1);
+        await this.cluster.settle();
+      }
+    }
   }
 
   /** Creates a volume with the contents `rows`, and returns its ID. */
@@ -265,7 +344,7 @@ export class Scene {
   async errorsOf(started: Started): Promise<string> {
     const { ID, Kind } = (await started).Operation;
     for (let round = 0; round < 30_000; round++) {
-      const now = must(this.cluster.state.get('backupOperations', ID), 'operation');
+      const now = must((await this.cluster.call(api.Backup_GetOperation, { ID })).Operation, 'operation');
       await this.cluster.settle();
       if (now.Status === 'succeeded' || now.Status === 'failed') return (now.Errors ?? []).join('\n');
       if (Kind === 'move' || Kind === 'restore') await this.cluster.advance(100);
@@ -293,6 +372,11 @@ export class Scene {
       Overview.Sources?.find(({ ID }) => ID === id),
       `source ${id}`,
     );
+  }
+
+  /** Returns the orders of one kind that the machines have received. */
+  orders(action: string): api.BackupOrder[] {
+    return this.machines.flatMap(({ orders }) => orders).filter(({ Action }) => Action === action);
   }
 
   /** Returns the problems of backups, as `severity kind name`. */

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import { backupCases } from './backups.ts';
 import type { OperationCase } from './case.ts';
 import { projectCases } from './project-cases.ts';
 
 /** Together they must take every step of every kind. */
-export const cases: readonly OperationCase[] = [...projectCases];
+export const cases: readonly OperationCase[] = [...projectCases, ...backupCases];

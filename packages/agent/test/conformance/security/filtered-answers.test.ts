@@ -337,6 +337,11 @@ const volumeCases: readonly Case[] = [
     'has no backup',
     [may('*', 'host-volume-create', 'host-volume-delete'), may('*', 'host-volume-write')],
   ]),
+  shows(api.Backup_Clone, { Clone: { ...restoreOfOther.Restore, As: 'copy' } }, [
+    'has no backup',
+    [may('*', 'host-volume-write'), `${may('*', 'host-volume-write')}\nhost_volume "*" { policy = "read" }`],
+  ]),
+  shows(api.Backup_Dismiss, { VolumeID: other.ID }, [written, hostVolumeWriters]),
   shows(api.Backup_MoveVolume, { Move: { VolumeID: other.ID, Node: '', Drain: false } }, [
     canary,
     hostVolumeWriters,

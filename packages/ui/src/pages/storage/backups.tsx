@@ -3,38 +3,27 @@
 
 import { type BackupOperation, type BackupOverview, type BackupSource, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
-import { client, GuardedButton, useClusterActions } from '../../app/index.ts';
 import {
   Badge,
   type Column,
-  ConfirmDialog,
   DescriptionList,
-  Field,
   formatBytes,
-  formatDateTime,
   formatDuration,
   Notice,
   PageHeader,
   parseTimestamp,
   Section,
-  Select,
   Table,
   Time,
-  usePreference,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { Loaded } from '../../objects/index.ts';
 import { backupStrings as strings } from '../../strings/backups.ts';
-import { inNamespace } from '../../strings/design.ts';
 import { pageTitles } from '../../strings/pages.ts';
+import { Actions, Cancel, type SourceProps, Start } from './backup-actions.tsx';
 
 /** Backups cause no events, so they are fetched at this interval in milliseconds. */
 const everyMs = 2_000;
-
-interface SourceProps {
-  readonly source: BackupSource;
-}
 
 /** The page that shows the backups of the state and of volumes, and makes, verifies and restores them. */
 export function Page(): JSX.Element {
@@ -139,100 +128,38 @@ const sourceColumns: readonly Column<BackupSource>[] = [
 ];
 
 function Status({
-  source: { Kind, NodeID, NodeName, Mode, AwaitsDump, Error: error, RepositoryError, Backups },
+  source: {
+    Kind,
+    NodeID,
+    NodeName,
+    Mode,
+    AwaitsDump,
+    Error: error,
+    RepositoryError,
+    Backups,
+    Overdue,
+    BeforeShrink,
+    Copies,
+  },
 }: SourceProps): JSX.Element {
   const { states } = strings;
   if (Kind !== 'state' && NodeID === '') return <Badge tone="off" label={states.deleted} />;
   if (Kind !== 'state' && NodeName === '') return <Badge tone="bad" label={states.lost} />;
   if (AwaitsDump) return <Badge tone="bad" label={states.awaitsDump} />;
   if (Mode === 'off') return <Badge tone="off" label={states.off} />;
+  const warning =
+    (Overdue && states.overdue) ||
+    (BeforeShrink && states.shrank) ||
+    (Copies?.some(({ Diverged }) => Diverged) && states.diverged);
   if (error === '' && RepositoryError === '')
-    return Backups?.length ? (
+    return Backups?.length && !warning ? (
       <Badge tone="good" label={states.ok} />
     ) : (
-      <Badge tone="warn" label={states.none} />
+      <Badge tone="warn" label={warning || states.none} />
     );
   return (
     <>
       <Badge tone="bad" label={states.failed} /> {error || RepositoryError}
-    </>
-  );
-}
-
-function Actions({ source, hasTarget }: SourceProps & { readonly hasTarget: boolean }): JSX.Element | null {
-  if (source.Kind === 'state') return null;
-  return (
-    <>
-      {hasTarget && source.NodeID !== '' && source.Mode !== 'off' && <Start route="run" source={source} />}{' '}
-      <Restore source={source} />
-    </>
-  );
-}
-
-/** Backs up or verifies one volume, or else the whole cluster. */
-function Start({ route, source }: Partial<SourceProps> & { readonly route: 'run' | 'verify' }): JSX.Element {
-  const { act } = useClusterActions();
-  const request = {
-    body: { VolumeIDs: source ? [source.ID] : [] },
-    options: { namespace: source?.Namespace ?? 'default' },
-  };
-  return (
-    <GuardedButton
-      permission={
-        source
-          ? `host-volume-create on namespace ${JSON.stringify(source.Namespace)}`
-          : 'snapshot-save on operator'
-      }
-      small
-      onClick={() => void act(() => client().value(routes.backup[route], request), strings.started[route])}
-    >
-      {strings[route]}
-    </GuardedButton>
-  );
-}
-
-function Restore({
-  source: { ID: VolumeID, Name, Namespace: namespace, Backups, Copies },
-}: SourceProps): JSX.Element | null {
-  // The choice is fixed when the dialog opens, so that a backup that arrives meanwhile does not replace it.
-  const [Backup, setBackup] = useState<string>();
-  const [node, setNode] = useState('');
-  const { change } = useClusterActions();
-  const zone = usePreference('zone');
-  const timeOf = (text: string): string => formatDateTime(Date.parse(text), zone);
-  const options = [
-    ...(Backups ?? []).map(({ ID, Time: time }) => ({ value: ID, text: strings.backupOf(timeOf(time)) })),
-    ...(Copies ?? []).flatMap(({ ID, Time: time, Pending }) =>
-      Pending ? [] : [{ value: ID, text: strings.copyOf(timeOf(time)) }],
-    ),
-  ];
-  const full = inNamespace(Name, namespace);
-  if (options.length === 0) return null;
-  return (
-    <>
-      <GuardedButton
-        permission={`host-volume-delete on namespace ${JSON.stringify(namespace)}`}
-        small
-        onClick={() => setBackup(options[0]?.value)}
-      >
-        {strings.restore}
-      </GuardedButton>
-      {Backup !== undefined && (
-        <ConfirmDialog
-          danger
-          title={strings.restoreTitle(full)}
-          action={strings.restore}
-          run={() => {
-            const request = { body: { VolumeID, Backup, Node: node.trim() }, options: { namespace } };
-            return change(() => client().value(routes.backup.restore, request), strings.restoring(full));
-          }}
-          onClose={() => setBackup(undefined)}
-        >
-          <p>{strings.restoreHint}</p>
-          <Select label={strings.restoreFrom} value={Backup} options={options} onChange={setBackup} />
-          <Field label={strings.node} hint={strings.nodeHint} value={node} onChange={setNode} />
-        </ConfirmDialog>
-      )}
     </>
   );
 }
@@ -270,6 +197,8 @@ function Outcome({
     <>
       <Badge tone={isOpen ? 'busy' : 'bad'} label={strings.outcomes[isOpen ? 'running' : 'failed']} />{' '}
       {(isOpen ? steps : (Errors ?? [])).join('; ')}
+      {isOpen && value?.WaitingFor && strings.waitingFor(value.WaitingFor)}{' '}
+      {isOpen && <Cancel id={ID} namespace={Namespace} />}
     </>
   );
 }

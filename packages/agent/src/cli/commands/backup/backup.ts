@@ -5,9 +5,11 @@ import { type BackupSettings, type BackupSource, BackupTargetSpec, routes, zero 
 import { newRecoveryKey, recoveryKeyId } from '#backup';
 import { type Secret, systemRandom, UsageError } from '#base';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
+import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
+import { confirmLoss } from '../../guard.ts';
 import { scheduleText, trialText } from './list.ts';
-import { detachFlag, findSource, followOperation, readOverview, sourceName } from './operations.ts';
+import { detachFlag, findSource, followBackup, readOverview, sourceName } from './operations.ts';
 import { givenRecoveryKey, readTarget, recoveryKeyFlag, targetFlags, targetHelp } from './target.ts';
 
 /** The `serai backup setup` command. */
@@ -60,7 +62,7 @@ Without a target, the command changes only the schedule and the retention. It ne
     if (key) context.ui.output(keyText(key, settings));
     if (url === undefined || !flags.bool('first-backup')) return 0;
     const operation = await api.client.value(routes.backup.run, { body: { VolumeIDs: [] } });
-    return (await followOperation(context, api, { operation })) ? 0 : 1;
+    return (await followBackup(context, api, { operation })) ? 0 : 1;
   },
 });
 
@@ -129,7 +131,7 @@ async function runOn(
   for (const selected of selections) {
     const body = { VolumeIDs: selected.map(({ ID }) => ID) };
     const operation = await api.client.value(routes.backup[of.route], { body });
-    isGood = (await followOperation(context, api, { operation, detach: of.detach })) && isGood;
+    isGood = (await followBackup(context, api, { operation, detach: of.detach })) && isGood;
   }
   return isGood ? 0 : 1;
 }
@@ -139,7 +141,7 @@ export const run = defineCommand({
   usage: 'backup run [options] [volume...]',
   help: `
 Backs up the named volumes now, or by default all that your token may back up, and then the cluster state. It exits with
-1 if any of them fails. Interrupting the command does not cancel the backup.`,
+1 if any of them fails. Interrupting the command does not cancel the backup, but "serai operation cancel" does.`,
   flags: { ...detachFlag },
   usesApi: true,
   flagsAnywhere: true,
@@ -171,5 +173,36 @@ any is missing or damaged. With -key-file, it first checks that your copy of the
       context.ui.output('==> The recovery key is correct');
     }
     return await runOn(context, api, { route: 'verify', names, detach: flags.bool('detach') });
+  },
+});
+
+/** The `serai backup dismiss` command. */
+export const dismiss = defineCommand({
+  usage: 'backup dismiss [options] <volume>',
+  help: `
+Lets the data expire that is kept of a volume until you decide: its diverged copies, its backup from before a sharp
+shrink, and its backups if it is a Docker or static volume that was lost with its node. This ends their alerts.`,
+  flags: { yes: { kind: 'bool', help: 'Do not ask for confirmation.' } },
+  usesApi: true,
+  flagsAnywhere: true,
+  run: async (context, flags, args) => {
+    exactArgs(args, 1, 'the volume');
+    const api = connect(context, flags);
+    const source = findSource(await readOverview(api), args[0] ?? '', { mayBeLost: true });
+    const { ID: VolumeID, Kind, NodeID, NodeName, Copies, BeforeShrink } = source;
+    const lines = [
+      ...(Copies ?? [])
+        .filter(({ Diverged }) => Diverged)
+        .map((copy) => `The diverged copy on node ${copy.NodeName} is deleted in 7 days.`),
+      ...(BeforeShrink ? [`Backup ${BeforeShrink}, from before the shrink, expires like any other.`] : []),
+      ...(Kind !== 'host' && NodeID !== '' && NodeName === ''
+        ? ['The lost volume counts as deleted: its backups expire, and its jobs run without its data.']
+        : []),
+    ];
+    if (lines.length === 0) throw new Error(`Volume ${sourceName(source)} has nothing to dismiss`);
+    await confirmLoss(context, lines, flags.bool('yes'));
+    await api.client.value(routes.backup.dismiss, { body: { VolumeID } });
+    context.ui.output(`==> Dismissed the kept data of volume ${sourceName(source)}`);
+    return 0;
   },
 });

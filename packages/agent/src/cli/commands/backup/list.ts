@@ -1,13 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type BackupOverview, type BackupSettings, type BackupSource, routes } from '@serai/api';
+import {
+  type BackupOverview,
+  type BackupSettings,
+  type BackupSource,
+  backupOperationText,
+  routes,
+} from '@serai/api';
 import { counted, UsageError } from '#base';
 import { defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatAge, formatBytes, formatDuration, formatTime, shortId } from '../../output/format.ts';
 import { formatKeyValue, formatList } from '../../output/ui.ts';
-import { findSource, operationText, readOverview, sourceName } from './operations.ts';
+import { findSource, readOverview, sourceName } from './operations.ts';
 
 /** Number of finished operations that the list shows. */
 const shownOperations = 5;
@@ -56,6 +62,8 @@ function statusOf(source: BackupSource): string {
   if (AwaitsDump) return 'dump not loaded';
   if (Mode === 'off') return 'off';
   if (error !== '' || RepositoryError !== '') return 'failed';
+  if (source.Overdue) return 'overdue';
+  if (source.BeforeShrink) return 'shrank';
   return Backups?.length ? 'ok' : 'no backup';
 }
 
@@ -81,7 +89,7 @@ function overviewSections(
     .filter(({ Status }, at) => at < shownOperations || Status === 'queued' || Status === 'running')
     .map((each) => {
       const why = each.Errors?.[0] === undefined ? '' : `: ${each.Errors[0]}`;
-      return [formatAge(Date.parse(each.Created), nowMs), operationText(each), `${each.Status}${why}`];
+      return [formatAge(Date.parse(each.Created), nowMs), backupOperationText(each), `${each.Status}${why}`];
     });
   const header = ['ID', 'Name', 'Kind', 'Node', 'Mode', 'Last Backup', 'Size', 'Backups', 'Status'];
   return [
@@ -105,9 +113,9 @@ function sourceSections(source: BackupSource, nowMs: number): string[] {
     ...[ID, formatTime(Date.parse(Time)), formatBytes(Bytes), Mode || '-'],
     Pause > 0 ? formatDuration(Pause / 1e6) : '-',
   ]);
-  const copies = (source.Copies ?? []).map(({ ID, Time, NodeName, NodeID, Path, Pending }) => [
+  const copies = (source.Copies ?? []).map(({ ID, Time, NodeName, NodeID, Path, Pending, Diverged }) => [
     ...[shortId(ID), formatTime(Date.parse(Time)), NodeName || shortId(NodeID)],
-    Pending ? 'not set aside yet' : Path || '-',
+    `${Pending ? 'not set aside yet' : Path || '-'}${Diverged ? ' (diverged)' : ''}`,
   ]);
   return [
     formatKeyValue([
@@ -116,6 +124,7 @@ function sourceSections(source: BackupSource, nowMs: number): string[] {
       ['Kind', source.Kind],
       ['Node', nodeOf(source)],
       ['Repository', source.Repository || '-'],
+      ...(source.Interval ? [['Interval', formatDuration(source.Interval / 1e6)] as const] : []),
       ['Verified', verifiedMs > 0 ? formatAge(verifiedMs, nowMs) : 'never'],
       ['Status', [statusOf(source), source.Error, source.RepositoryError].filter(Boolean).join(': ')],
     ]),

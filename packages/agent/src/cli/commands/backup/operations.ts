@@ -1,10 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds volumes for the backup commands, and follows the operations that they start.
 
-import { ApiError, type BackupOperation, type BackupOverview, type BackupSource, routes } from '@serai/api';
+import {
+  ApiError,
+  type BackupOperation,
+  type BackupOverview,
+  type BackupSource,
+  backupOperationText,
+  routes,
+} from '@serai/api';
 import { unqualifiedVolumeName } from '#model';
 import type { Api } from '../../connection/api.ts';
 import type { FlagSpecs } from '../../flags.ts';
+import { lostTrack } from '../../operations/follow.ts';
 import { elapsedSince, ProgressDisplay, type Terminal } from '../../operations/progress.ts';
 import { formatDuration } from '../../output/format.ts';
 
@@ -15,7 +23,7 @@ export const detachFlag = {
 
 const pollMs = 250;
 /** Milliseconds for which an operation is followed through errors, such as those of a leader change. */
-const outageMs = 60_000;
+const outageMs = 120_000;
 
 /** Returns the backups of the selected namespace, or by default of all that the token can read. */
 export async function readOverview({ client, namespace, namespaceGiven }: Api): Promise<BackupOverview> {
@@ -26,8 +34,12 @@ export async function readOverview({ client, namespace, namespaceGiven }: Api): 
 export const sourceName = ({ Namespace, Name }: BackupSource): string =>
   `${Namespace === '' || Namespace === 'default' ? '' : `${Namespace}/`}${unqualifiedVolumeName(Name, Namespace)}`;
 
-/** Finds a volume by name or ID prefix. A name means a deleted volume only if no other has it. */
-export function findSource({ Sources }: BackupOverview, input: string): BackupSource {
+/** Finds a volume by name or ID prefix. A name means a deleted volume, or unless `mayBeLost` a lost one, only if no other has it. */
+export function findSource(
+  { Sources }: BackupOverview,
+  input: string,
+  { mayBeLost = false } = {},
+): BackupSource {
   const volumes = (Sources ?? []).filter(({ Kind }) => Kind !== 'state');
   const named = volumes.filter(({ Name, Namespace }) => {
     const short = unqualifiedVolumeName(Name, Namespace);
@@ -35,7 +47,8 @@ export function findSource({ Sources }: BackupOverview, input: string): BackupSo
   });
   const matches = named.length > 0 ? named : volumes.filter(({ ID }) => input !== '' && ID.startsWith(input));
   const existing = matches.filter(({ NodeID }) => NodeID !== '');
-  const [found, other] = existing.length > 0 ? existing : matches;
+  const present = existing.filter(({ NodeName }) => mayBeLost || NodeName !== '');
+  const [found, other] = [present, existing].find(({ length }) => length > 0) ?? matches;
   if (!found)
     throw new Error(`No volume with the ID or name ${JSON.stringify(input)}: see "serai backup list"`);
   if (!other) return found;
@@ -45,46 +58,43 @@ export function findSource({ Sources }: BackupOverview, input: string): BackupSo
   );
 }
 
-/** Describes an operation, such as `restore of volume db from backup 1a2b3c4d on node m2`. */
-export function operationText({ Kind, Subject, Backup, NodeName }: BackupOperation): string {
-  if (Kind === 'move') return `move of ${Subject} to node ${NodeName}`;
-  if (Kind !== 'restore') return `${Kind === 'verify' ? 'verification' : Kind} of ${Subject}`;
-  return `restore of ${Subject} ${Backup === 'empty' ? 'as empty' : `from ${Backup.slice(0, 8)}`} on node ${NodeName}`;
-}
-
 /** Announces an operation and, unless `detach`, follows it to its end. Returns whether it did not fail. */
-export async function followOperation(
+export async function followBackup(
   terminal: Terminal,
   api: Api,
-  of: { readonly operation: BackupOperation; readonly detach?: boolean; readonly display?: ProgressDisplay },
+  of: { readonly operation: BackupOperation; readonly detach?: boolean },
 ): Promise<boolean> {
-  const { clock, signal } = terminal;
-  const { operation, detach = false, display = new ProgressDisplay(terminal) } = of;
-  const [what, beganMs] = [operationText(operation), clock.monotonicMs()];
+  const { clock } = terminal;
+  const { operation, detach = false } = of;
+  const display = new ProgressDisplay(terminal);
+  const [what, beganMs] = [backupOperationText(operation), clock.monotonicMs()];
   await display.print('output', `==> Started the ${what}`);
   if (detach) return true;
   const ended = await untilEnded(terminal, { api, operation, display })
-    .catch((error: unknown) => {
-      if (!signal.aborted) throw error;
-      throw new Error(`Interrupted. The ${what} continues: see "serai backup list"`);
+    .catch(async (error: unknown) => {
+      throw await lostTrack(terminal, api, { operation: { ...operation, Description: what } }, error);
     })
     .finally(() => display.clear(operation.ID));
   if (ended.Status === 'failed') {
     const errors = (ended.Errors ?? []).map((line) => `    ${line}`);
-    await display.print('error', [`==> The ${what} failed:`, ...errors].join('\n'));
+    await display.print('error', [`==> The ${backupOperationText(ended)} failed:`, ...errors].join('\n'));
     return false;
   }
   const pause = ended.Pause > 0 ? `; tasks paused for ${formatDuration(ended.Pause / 1e6)}` : '';
-  await display.print('output', `==> The ${what} succeeded in ${elapsedSince(terminal, beganMs)}${pause}`);
+  await display.print(
+    'output',
+    `==> The ${backupOperationText(ended)} succeeded in ${elapsedSince(terminal, beganMs)}${pause}`,
+  );
   return true;
 }
 
+/** Polls `/v1/backup`, which servers of 0.4.0 also have. */
 async function untilEnded(
   { clock, signal }: Terminal,
   { api, operation, display }: { api: Api; operation: BackupOperation; display: ProgressDisplay },
 ): Promise<BackupOperation> {
   const request = { params: { id: operation.ID }, options: { namespace: operation.Namespace || 'default' } };
-  const waiting = { Name: operation.Subject, Step: 'waiting', DoneBytes: 0, TotalBytes: 0 };
+  let notes = 0;
   for (let heardMs = clock.monotonicMs(); ; await clock.sleep(pollMs, signal)) {
     const now = await api.client.value(routes.backup.operation, request).catch((error: unknown) => {
       if ((error instanceof ApiError && error.status < 500) || clock.monotonicMs() - heardMs > outageMs)
@@ -92,7 +102,11 @@ async function untilEnded(
     });
     if (!now) continue;
     heardMs = clock.monotonicMs();
+    for (const note of now.Notes?.slice(notes) ?? []) await display.print('output', `==> ${note}`);
+    notes = now.Notes?.length ?? notes;
     if (now.Status === 'succeeded' || now.Status === 'failed') return now;
+    const Step = now.WaitingFor ? `waiting for ${now.WaitingFor}` : 'waiting';
+    const waiting = { Name: operation.Subject, Step, DoneBytes: 0, TotalBytes: 0 };
     await display.show(now.Progress?.length ? now.Progress : [waiting], operation.ID);
   }
 }

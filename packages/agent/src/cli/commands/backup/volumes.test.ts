@@ -5,21 +5,19 @@ import { test } from 'node:test';
 import { FakeTerminal, FakeTransport, VirtualClock } from '#testing';
 import { dispatch } from '../../run.ts';
 
-/** Runs a restore that fails on m1 and would succeed on m2. Returns its exit code and the number of attempts. */
-async function restore(statusOfM1: string, ...flags: readonly string[]): Promise<readonly number[]> {
-  const on = (node: string) => ({ ID: node, Kind: 'restore', NodeID: node, NodeName: node });
-  const source = { ID: 'v', Kind: 'host', Namespace: 'default', Name: 'db', NodeID: 'm1', NodeName: 'm1' };
-  let attempts = 0;
-  const start = () => ({ body: on(`m${++attempts}`) });
-  const transport = new FakeTransport()
-    .on('GET /v1/backups', { body: { Sources: [source] } })
-    .on('PUT /v1/backup/restore', start)
-    .on('POST /v1/backup/restore', start)
-    .on('GET /v1/backup/operation/m1', { body: { ...on('m1'), Status: 'failed' } })
-    .on('GET /v1/backup/operation/m2', { body: { ...on('m2'), Status: 'succeeded' } })
-    .on('GET /v1/node/m1', { body: { ID: 'm1', Status: statusOfM1 } });
-  const code = await dispatch(['volume', 'restore', ...flags, 'db'], {
-    ui: new FakeTerminal(),
+const source = { ID: 'v', Kind: 'docker', Namespace: 'default', Name: 'db', NodeID: 'm1', NodeName: 'm1' };
+
+/** Starts a restore of `db`. Returns its exit code, its warnings and its last request. */
+async function restore(sources: readonly object[], ...flags: readonly string[]) {
+  const Sources = sources.map((each) => ({ ...source, Backups: [{ ID: 'b' }], ...each }));
+  const [ui, transport] = [
+    new FakeTerminal(),
+    new FakeTransport().on('GET /v1/backups', { body: { Sources } }),
+  ];
+  for (const path of ['restore', 'clone'])
+    transport.on(`PUT /v1/backup/${path}`, { body: { Kind: 'restore' } });
+  const code = await dispatch(['volume', 'restore', '-detach', ...flags, 'db'], {
+    ui,
     env: {},
     cwd: '/',
     clock: new VirtualClock(),
@@ -29,11 +27,18 @@ async function restore(statusOfM1: string, ...flags: readonly string[]): Promise
     stdinIsPiped: false,
     transport: transport.send,
   });
-  return [code, attempts];
+  return { code, warnings: ui.err, path: transport.requests.at(-1)?.path.split('?')[0] };
 }
 
-test('a restore whose node turns out to be down is repeated, unless the user chose that node', async () => {
-  assert.deepEqual(await restore('down'), [0, 2]);
-  assert.deepEqual(await restore('down', '-node=m1'), [1, 1]);
-  assert.deepEqual(await restore('ready'), [1, 1]);
+test('a restore warns that the tasks of a node that is cut off may still serve', async () => {
+  assert.match((await restore([{ CutOff: true }])).warnings, /m1, whose tasks may still serve/);
+  assert.doesNotMatch((await restore([{}])).warnings, /still serve/);
+});
+
+test('-as never reaches the route that replaces data, even if it is empty', async () => {
+  assert.deepEqual(await restore([{}], '-as='), { code: 0, warnings: '', path: '/v1/backup/clone' });
+});
+
+test('a restore does not take the empty successor of a lost volume for that volume', async () => {
+  assert.match((await restore([{}, { ID: 'lost', NodeName: '' }])).warnings, /2 volumes match/);
 });

@@ -9,6 +9,7 @@ import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 import { confirmLoss } from '../../guard.ts';
 import { DrainMonitor, drainImpact, failingGroups } from '../../monitor/drain-monitor.ts';
+import { drainWithVolumes, volumesToDrain } from '../backup/drain.ts';
 import { localNodeId } from './target.ts';
 
 /** The deadline that forces a drain. As in Nomad, any negative deadline means immediately. */
@@ -56,14 +57,24 @@ The command monitors the drain until it ends. Interrupting it does not cancel th
     const node = await findNode(api, input);
     if (node.ID !== input && !flags.bool('yes') && !flags.bool('monitor'))
       await confirm(context, node, flags.bool('enable') ? 'enable' : 'disable');
-    if (flags.bool('move-volumes'))
-      await (await import('../backup/volumes.ts')).moveVolumesOff(context, api, node.ID);
+    const volumes = flags.bool('move-volumes') ? await volumesToDrain(context, api, node.ID) : [];
     if (flags.bool('enable')) {
       const impact = await drainImpact(api, { action: 'drain', node: node.ID }, context.signal);
-      await confirmLoss(context, [...stranded(impact), ...weakened(impact, flags)], flags.bool('yes'));
+      const following = volumes.flatMap(({ AllocIDs }) => AllocIDs ?? []);
+      await confirmLoss(
+        context,
+        [...stranded(impact, following), ...weakened(impact, flags)],
+        flags.bool('yes'),
+      );
     }
     if (!flags.bool('monitor') || flags.bool('enable') || flags.bool('disable')) {
-      await change(api, node, flags);
+      if (volumes.length === 0) await change(api, node, flags);
+      else
+        await drainWithVolumes(context, api, {
+          ...drainSpec(flags),
+          NodeID: node.ID,
+          Meta: meta(flags, true),
+        });
       const what = flags.bool('enable') ? 'set' : 'unset';
       context.ui.output(`Node ${JSON.stringify(node.ID)} drain strategy ${what}`);
     }
@@ -90,8 +101,10 @@ function check(flags: FlagsOf<typeof command>, args: readonly string[]): void {
 }
 
 /** Names the allocations that a drain would stop although no other node has capacity for them. */
-function stranded(impact: Impact | undefined): string[] {
-  const waiting = (impact?.Allocations ?? []).filter(({ Fate }) => Fate === 'waits');
+function stranded(impact: Impact | undefined, followingVolumes: readonly string[]): string[] {
+  const waiting = (impact?.Allocations ?? []).filter(
+    ({ ID, Fate }) => Fate === 'waits' && !followingVolumes.includes(ID),
+  );
   const lines = waiting.map(
     ({ Namespace, JobID, Group, Why }) => `  job ${JobID} (${Namespace}), group ${Group}: ${Why}`,
   );
@@ -128,15 +141,18 @@ async function change(api: Api, node: NodeListStub, flags: FlagsOf<typeof comman
       params: { id: node.ID },
       body: {
         NodeID: node.ID,
-        DrainSpec: enable
-          ? { Deadline: deadlineMs(flags) * nanosecondsPerMs, IgnoreSystemJobs: flags.bool('ignore-system') }
-          : null,
+        DrainSpec: enable ? drainSpec(flags) : null,
         MarkEligible: !enable && !flags.bool('keep-ineligible'),
         Meta: meta(flags, enable),
       },
     }),
   );
 }
+
+const drainSpec = (flags: Flags<'force' | 'no-deadline' | 'deadline' | 'ignore-system'>) => ({
+  Deadline: deadlineMs(flags) * nanosecondsPerMs,
+  IgnoreSystemJobs: flags.bool('ignore-system'),
+});
 
 function deadlineMs(flags: Flags<'force' | 'no-deadline' | 'deadline'>): number {
   if (flags.bool('force')) return forceMs;

@@ -3,10 +3,20 @@
 
 import { counted, shellQuote } from '#base';
 import { type BackupSettingsRow, backupSettings, clusterMetadata, type StateReader } from '#state';
-import { isBackedUp } from '../../backup/back-up.ts';
-import { labelOf, type Source, sourceOf, stateSourceRow, volumeSources } from '../../backup/sources.ts';
+import { backoffOf } from '../../backup/records.ts';
+import { intervalMsOf, lateness } from '../../backup/schedule.ts';
+import {
+  createdMs,
+  isBackedUp,
+  labelOf,
+  type Source,
+  sourceOf,
+  stateSourceRow,
+  volumeSources,
+} from '../../backup/sources.ts';
 import { isTrial } from '../../backup/target.ts';
 import type { Issue } from './issue.ts';
+import { keptDataIssues } from './kept-data.ts';
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
@@ -16,10 +26,12 @@ export function backupIssues(state: StateReader): readonly Issue[] {
   const settings = backupSettings(state);
   const all = volumeSources(state);
   const volumes = all.filter(isBackedUp);
-  if (!settings) return withoutTarget(state, volumes);
+  const kept = all.flatMap((source) => keptDataIssues(state, source));
+  if (!settings) return [...kept, ...withoutTarget(state, volumes)];
   const unloaded = all.filter(({ row, nodeId }) => row.AwaitsDump && nodeId !== '').map(unloadedDump);
-  if (isTrial(settings)) return [...unloaded, trial];
+  if (isTrial(settings)) return [...kept, ...unloaded, trial];
   return [
+    ...kept,
     ...unloaded,
     ...withoutBlock(state, all),
     ...[sourceOf(state, stateSourceRow(state)), ...volumes].flatMap((source) => issuesOf(source, settings)),
@@ -78,10 +90,6 @@ function withoutBlock(state: StateReader, all: readonly Source[]): Issue[] {
   );
 }
 
-/** Returns when a volume came into use, in Unix milliseconds. */
-const createdMs = ({ volume, users }: Source): number =>
-  Math.min(...(volume ? [volume] : users).map(({ CreateTime }) => CreateTime / 1e6));
-
 /** A new cluster is often an experiment, so the issue grows with the age of the data. */
 function withoutTarget(state: StateReader, volumes: readonly Source[]): Issue[] {
   const common = {
@@ -109,7 +117,7 @@ function withoutTarget(state: StateReader, volumes: readonly Source[]): Issue[] 
   ];
 }
 
-function issuesOf(source: Source, { Interval, NextRun }: BackupSettingsRow): Issue[] {
+function issuesOf(source: Source, settings: BackupSettingsRow): Issue[] {
   const { row } = source;
   const label = labelOf(row);
   const isState = row.Kind === 'state';
@@ -136,9 +144,8 @@ function issuesOf(source: Source, { Interval, NextRun }: BackupSettingsRow): Iss
           },
         ];
   const last = row.Backups[0];
-  const intervalMs = Interval / 1e6;
-  // Without a backup, the clock runs from the first attempt, or from when that is due.
-  const sinceMs = last ? Date.parse(last.Time) : row.FailingSinceMs || Date.parse(NextRun);
+  const intervalMs = intervalMsOf(source, settings);
+  const { sinceMs, overdueMs } = lateness(source, settings);
   const lateMs = intervalMs === 0 ? Infinity : sinceMs + 2 * intervalMs + hourMs;
   const issue = {
     ...common,
@@ -153,10 +160,24 @@ function issuesOf(source: Source, { Interval, NextRun }: BackupSettingsRow): Iss
     command: `serai backup run${argument}`,
     sinceMs,
   };
+  const backoff = backoffOf(source);
+  if (backoff) {
+    const what = `The backup of ${label} pauses its tasks for too long, so it is not tried again before ${new Date(backoff.UntilMs).toISOString().replace(/\.\d+/, '')}`;
+    return [
+      ...damaged,
+      {
+        ...issue,
+        kind: 'backup-pause-too-long',
+        severity: 'high',
+        what,
+        next: 'change its backup policy, then back it up',
+      },
+    ];
+  }
   const isNews = row.Error !== '' || (!last && intervalMs === 0);
   return [
     ...damaged,
-    ...(isNews ? [{ ...issue, severity: 'medium', goneMs: lateMs } as const] : []),
+    { ...issue, severity: 'medium', fromMs: isNews ? 0 : overdueMs, goneMs: lateMs },
     { ...issue, severity: 'high', fromMs: lateMs },
   ];
 }

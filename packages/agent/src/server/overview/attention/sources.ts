@@ -70,6 +70,7 @@ export class IssueSources {
     backupIssues,
     'backupSettings',
     'backupSources',
+    'nodes',
     'hostVolumes',
     'allocs',
     'variables',

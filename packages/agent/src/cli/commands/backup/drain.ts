@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: MPL-2.0
+// The volumes' part in `node drain -move-volumes`.
+
+import { type BackupSource, routes, type VolumeDrain } from '@serai/api';
+import type { CommandContext } from '../../command.ts';
+import type { Api } from '../../connection/api.ts';
+import { attempting } from '../../failure.ts';
+import { followOperation } from '../../operations/follow.ts';
+import { followBackup, readOverview, sourceName } from './operations.ts';
+
+const notAllCanMove = 'The drain was not started, because not all volumes can move';
+
+/** Returns the volumes that the servers must take along in a drain. Those of 0.4.0 can't, so it moves them itself. */
+export async function volumesToDrain(
+  context: CommandContext,
+  api: Api,
+  nodeId: string,
+): Promise<BackupSource[]> {
+  for (;;) {
+    const { Sources, CanDrain } = await readOverview({ ...api, namespaceGiven: false });
+    const leaving = (Sources ?? []).filter(
+      ({ NodeID, Kind, PerNode }) => NodeID === nodeId && Kind !== 'static' && !PerNode,
+    );
+    const [next] = leaving;
+    if (CanDrain || !next) return leaving;
+    const body = { VolumeID: next.ID, Node: '', Drain: true };
+    const operation = await attempting(notAllCanMove, api.client.value(routes.backup.move, { body }));
+    if (!(await followBackup(context, api, { operation })))
+      throw new Error(`The drain was not started, because volume ${sourceName(next)} is still on the node`);
+  }
+}
+
+/** Has the servers move a node's volumes and start its drain. @throws Error if that fails */
+export async function drainWithVolumes(context: CommandContext, api: Api, body: VolumeDrain): Promise<void> {
+  const operation = await attempting(notAllCanMove, api.client.value(routes.backup.drain, { body }));
+  const ended = await followOperation(context, api, { operation, prefix: '==> ' });
+  if (ended.Status !== 'succeeded') throw new Error(`The drain was not started, because ${ended.Error}`);
+}

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: MPL-2.0
+// The operation that restores the volumes of a cluster that `serai restore` has brought back.
+
+import { type ClusterRestore, formatDuration, isOperationOpen, type Operation, second } from '@serai/api';
+import { AppError, poll } from '#base';
+import { type OperationRow, operationsOf, type StateReader, type Tx } from '#state';
+import type { Stamp } from '../core/stamp.ts';
+import { operationView, startOperation } from '../operations/start.ts';
+import type { BackupKind, BackupRun } from './operation.ts';
+import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
+import { startRelocation } from './relocate.ts';
+import { chooseBackup } from './requests.ts';
+import { isNamesake, labelOf, type Source, sourceOf, volumeSources } from './sources.ts';
+
+/** Milliseconds for which a restore waits until a node has detected Docker, if there are Docker volumes. */
+const dockerWaitMs = 45_000;
+/** Number of volumes that are restored at the same time. */
+const restoredAtOnce = 8;
+/** Milliseconds after its success for which a repeated command still gets the outcome of a restore. */
+const outcomeMs = 3_600_000;
+
+type Run = BackupRun<ClusterRestore, Parts>;
+
+/** The restore of all volumes whose machines were lost. */
+export const clusterRestore: BackupKind<ClusterRestore, Parts> = {
+  name: 'cluster-restore',
+  permissions: () => ({ read: 'management', write: 'management' }),
+  steps: {
+    node: { description: 'Wait for the new node', run: awaitNode },
+    volumes: { description: 'Restore the volumes', run: restoreVolumes },
+  },
+  undo: cancelParts,
+};
+
+/** Starts `clusterRestore`. */
+export const startClusterRestore = (tx: Tx, args: ClusterRestore, stamp: Stamp): Operation =>
+  startOperation(
+    tx,
+    {
+      kind: clusterRestore,
+      namespace: '',
+      description: 'restore of the cluster',
+      locks: ['cluster-restore'],
+      args,
+      by: null,
+    },
+    stamp,
+  );
+
+/** Returns the cluster's restore, and starts it again if it has failed. @throws AppError if it had other arguments */
+export function resumeClusterRestore(tx: Tx, given: ClusterRestore, stamp: Stamp): Operation {
+  const [last] = operationsOf(tx, '')
+    .filter((row): row is OperationRow<ClusterRestore> => row.Kind === clusterRestore.name)
+    .sort((a, b) => b.ModifyIndex - a.ModifyIndex);
+  if (!last || (last.Status === 'succeeded' && stamp.nowMs - Date.parse(last.Ended) > outcomeMs))
+    throw new AppError('not-found', 'the cluster has no unfinished restore');
+  const difference = differenceOf(last.Args, given);
+  if (difference)
+    throw new AppError(
+      'conflict',
+      `this machine was already restored ${difference}, and nothing was changed. Repeat the command as it was, or run "serai reset" to start over${given.Trial && !last.Args.Trial ? '. Do that now: this cluster takes over the target with its first backup' : ''}`,
+    );
+  return isOperationOpen(last) || last.Status === 'succeeded'
+    ? operationView(tx, last)
+    : startClusterRestore(tx, last.Args, stamp);
+}
+
+function differenceOf(
+  first: ClusterRestore,
+  { URL, Backup, Trial, Surviving }: ClusterRestore,
+): string | undefined {
+  const names = (list: ClusterRestore['Surviving']): string => (list ?? []).toSorted().join();
+  if (Trial !== first.Trial) return `${first.Trial ? 'with' : 'without'} -trial`;
+  if (URL.replace(/\/+$/, '') !== first.URL) return `from ${first.URL}`;
+  if (!first.Backup.startsWith(Backup.slice(0, first.Backup.length))) return `from backup ${first.Backup}`;
+  return Surviving?.length && names(Surviving) !== names(first.Surviving)
+    ? 'with other -surviving nodes'
+    : undefined;
+}
+
+const lacksData = (state: StateReader, { row, nodeId }: Source): boolean =>
+  nodeId !== '' && (!state.node(nodeId) || row.AwaitsDump);
+
+/**
+ * Returns the volumes whose node has left the cluster, or whose dump is not loaded. A node has one static or Docker volume
+ * of each name, so of several, only the one with the newest backup counts.
+ */
+export function missingVolumes(state: StateReader): Source[] {
+  const newestMs = ({ row }: Source): number => Date.parse(row.Backups[0]?.Time ?? '') || 0;
+  const all = volumeSources(state)
+    .filter(({ nodeId }) => nodeId !== '')
+    .sort((a, b) => newestMs(b) - newestMs(a));
+  return all.filter(
+    (source, at) =>
+      lacksData(state, source) &&
+      !(source.isLost && all.slice(0, at).some(({ row }) => isNamesake(row, source.row))),
+  );
+}
+
+async function awaitNode({ context, args, until, log, signal }: Run): Promise<void> {
+  const { store, clock } = context;
+  const missing = missingVolumes(store.snapshot());
+  const newNodes = (state: StateReader) =>
+    [...state.nodes()].filter(({ Status, Name }) => Status === 'ready' && !args.Surviving?.includes(Name));
+  await until((state, watch) => {
+    watch.table('nodes');
+    return missing.length === 0 || newNodes(state).length > 0;
+  });
+  // A new agent can be ready before its driver is. Without Docker, the restore of each Docker volume says so.
+  if (missing.some(({ row }) => row.Kind === 'docker'))
+    await poll({ clock, signal }, { everyMs: 500, retries: dockerWaitMs / 500 }, async () => {
+      const isReady = newNodes(store.snapshot()).some(({ Drivers }) => Drivers?.['docker']?.Healthy);
+      if (!isReady) await log('Waiting for Docker, which some volumes need');
+      return isReady;
+    });
+}
+
+async function restoreVolumes(run: Run): Promise<void> {
+  const { context } = run;
+  const restorable = missingVolumes(context.store.snapshot()).filter(
+    ({ mode, row }) => mode === 'off' || row.Backups.length > 0,
+  );
+  const ageOf = (time: string): string =>
+    formatDuration(
+      Math.max(0, Math.round((Date.parse(run.stored().Created) - Date.parse(time)) / 1000)) * second,
+    );
+  await run.log(
+    ...restorable.flatMap(({ row }) =>
+      row.Backups.slice(0, 1).map(({ Time }) => `The backup of ${labelOf(row)} was made ${ageOf(Time)} ago`),
+    ),
+  );
+  // Small ones first, so that most jobs start early. Dumps last, since they wait for tasks that may need the others.
+  const isDump = ({ row }: Source): number => Number(row.Backups[0]?.Mode === 'dump');
+  const bytesOf = ({ row }: Source): number => row.Backups[0]?.Bytes ?? 0;
+  const partOf = ({ row }: Source): Part => ({
+    key: row.ID,
+    label: `${labelOf(row)} was not restored`,
+    obstacle: (_state, { open }) => (open < restoredAtOnce ? undefined : 'other restores'),
+    start: (tx, stamp) => {
+      const source = sourceOf(tx, row);
+      if (!lacksData(tx, source))
+        throw new AppError('conflict', 'it was restored or deleted in the meantime');
+      const backup = chooseBackup(tx, source, row.Backups.length > 0 ? '' : 'empty');
+      return startRelocation(tx, { context, sources: [source], wanted: '', backup, by: run.stored() }, stamp);
+    },
+  });
+  await runParts(
+    run,
+    restorable.sort((a, b) => isDump(a) - isDump(b) || bytesOf(a) - bytesOf(b)).map(partOf),
+  );
+  requireNoErrors(run);
+}

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: MPL-2.0
+// Takes over the operations that a leader of 0.4.0 has left unfinished.
+
+import type { BackupOperation } from '@serai/api';
+import { type Tx, updateBackupSource } from '#state';
+import { type Stamp, stampFor } from '../core/stamp.ts';
+import type { BackupContext } from './context.ts';
+import { releaseVolumes } from './holds.ts';
+import { startRequested } from './requested.ts';
+import { storedSources } from './sources.ts';
+
+/** Repeats backups and verifications under their IDs. Restores and moves fail, since they did not store how far they got. */
+export async function adoptLegacyOperations(context: BackupContext): Promise<void> {
+  const isRelocation = ({ Kind }: BackupOperation): boolean => Kind === 'move' || Kind === 'restore';
+  const open = context.store.snapshot().byIndex('backupOperations', 'open', 'yes');
+  // Restores first, so that no backup reads a volume that one has emptied.
+  for (const old of open.toSorted((a, b) => Number(isRelocation(b)) - Number(isRelocation(a)))) {
+    const stamp = stampFor(context);
+    await context.writes.write('end backup operation', (tx) => {
+      if (isRelocation(old)) return endRelocation(tx, old, stamp());
+      tx.delete('backupOperations', old.ID);
+      startRequested(tx, { Listing: old, by: null }, { ...stamp(), uuid: () => old.ID });
+    });
+  }
+}
+
+function endRelocation(tx: Tx, old: BackupOperation, stamp: Stamp): void {
+  // A kept copy without a path was recorded just before the node was told to replace the data.
+  const replaced = storedSources(tx, old.VolumeIDs ?? []).filter(
+    ({ row, nodeId }) =>
+      row.HeldBy === old.ID &&
+      nodeId === old.NodeID &&
+      row.Copies.some(({ Pending, Path }) => !Pending && Path === ''),
+  );
+  for (const { row } of replaced)
+    if (row.Backups.find(({ ID }) => ID === old.Backup)?.Mode === 'dump')
+      updateBackupSource(tx, row, () => ({ AwaitsDump: true }));
+  releaseVolumes(tx, old.ID, stamp);
+  const doubt = replaced.length > 0 ? ', and may already have replaced the data' : '';
+  const Errors = [`it was interrupted by the upgrade of the leader${doubt}: start it again`];
+  tx.put('backupOperations', { ...old, Status: 'failed', Errors, Ended: stamp.nowIso });
+}

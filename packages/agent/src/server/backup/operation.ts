@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: MPL-2.0
+// What the operations on backups and volumes share, and how `/v1/backup` presents them.
+
+import { BackupOperation, backupPermissions, make } from '@serai/api';
+import { AppError } from '#base';
+import {
+  type BackupSourceRow,
+  type OperationRow,
+  openOperations,
+  type StateReader,
+  volumeLock,
+} from '#state';
+import type { OperationKind, OperationRun } from '../operations/kind.ts';
+import type { BackupContext } from './context.ts';
+import { labelOf } from './sources.ts';
+
+/** Milliseconds for which a restore, move or drain that has changed no data may be left unattended. After it, it fails. */
+const maxUnattendedMs = 3_600_000;
+
+/** The arguments of an operation that `serai backup list` may show. */
+export interface Listed {
+  readonly Listing?: Partial<BackupOperation>;
+}
+
+/** The saved data that all these operations may have. */
+export interface Outcome {
+  /** The failures that did not end it at once. */
+  readonly Errors: readonly string[];
+  readonly PauseMs: number;
+  /** The destination, once it is settled. */
+  readonly Node: Pick<BackupOperation, 'NodeID' | 'NodeName'>;
+  /** When a leader last worked on it, in Unix milliseconds. */
+  readonly AttendedMs: number;
+}
+
+/** A kind of operation on backups or volumes. */
+export type BackupKind<Args, Data = Outcome> = OperationKind<BackupContext, Args, Data>;
+/** An operation on backups or volumes, as its steps see it. */
+export type BackupRun<Args = unknown, Data = Outcome> = OperationRun<BackupContext, Args, Data>;
+
+/** Returns the permissions of backups and verifications. */
+export const runPermissions: BackupKind<unknown>['permissions'] = (namespace) =>
+  namespace === ''
+    ? { read: backupPermissions.readCluster, write: backupPermissions.runCluster }
+    : { read: backupPermissions.readVolume, write: backupPermissions.runVolume };
+
+/** Returns the permissions of the operations that replace or delete a volume's data. */
+export const replacePermissions: BackupKind<unknown>['permissions'] = () => ({
+  read: backupPermissions.readVolume,
+  write: backupPermissions.replaceVolume,
+});
+
+/** Returns an operation that works on one of these, or is queued for it. */
+export const operationOn = (state: StateReader, rows: readonly BackupSourceRow[]): OperationRow | undefined =>
+  rows.flatMap(({ ID }) => openOperations(state, volumeLock(ID)))[0];
+
+/** Returns what an operation covers. Without rows, that is the whole cluster. */
+export function coverageOf(
+  rows: readonly BackupSourceRow[],
+): Pick<BackupOperation, 'Namespace' | 'VolumeIDs' | 'Subject'> {
+  return {
+    Namespace: rows[0]?.Namespace ?? '',
+    VolumeIDs: rows.filter(({ Kind }) => Kind !== 'state').map(({ ID }) => ID),
+    Subject: rows.length > 3 ? `${rows.length} volumes` : rows.map(labelOf).join(', ') || 'the cluster',
+  };
+}
+
+/** Clients of `/v1/backup` know only four statuses. */
+const listedStatus: Readonly<Record<string, string>> = { undoing: 'running', canceled: 'failed' };
+
+/** Presents any of these operations as a `BackupOperation`. */
+export function asBackupOperation(row: OperationRow): BackupOperation {
+  const {
+    ID,
+    Status,
+    Created,
+    Ended,
+    Error: error,
+    UndoError,
+    Args,
+    Data,
+  } = row as OperationRow<Listed, Outcome>;
+  const errors = Data.Errors ?? [];
+  return make(BackupOperation, {
+    ...Args.Listing,
+    ...Data.Node,
+    ID,
+    Created,
+    Ended,
+    Status: listedStatus[Status] ?? Status,
+    Errors: [...errors, errors.join('\n').startsWith(error) ? '' : error, UndoError].filter(Boolean),
+    Pause: Math.round(Data.PauseMs ?? 0) * 1e6,
+  });
+}
+
+/** Whether `/v1/backup` presents an operation. The parts of a requested backup or verification are left out. */
+export const isListed = ({ Args }: OperationRow): boolean => (Args as Listed | null)?.Listing !== undefined;
+
+/** Throws if nobody expects an operation to go on any more, as when all servers were off for a night. */
+export function requireAttended({ context, stored }: BackupRun): void {
+  const { Data, Created } = stored();
+  if (context.clock.nowMs() - (Data.AttendedMs ?? Date.parse(Created)) > maxUnattendedMs)
+    throw new AppError(
+      'timeout',
+      'it was held up for over an hour, so it was not continued: start it again if it is still wanted',
+    );
+}
+
+/** Calls `requireAttended`, and then records that a leader works on the operation until the result is disposed. */
+export async function attend(run: BackupRun): Promise<Disposable> {
+  const note = async (): Promise<void> => {
+    requireAttended(run);
+    await run.save((_tx, { nowMs }) => ({ AttendedMs: nowMs }));
+  };
+  await note();
+  const timer = run.context.clock.every(maxUnattendedMs / 6, () => void note().catch(() => {}));
+  return { [Symbol.dispose]: () => timer.cancel() };
+}
+
+/** Awaits work that fails its own stalls, as restic and the nodes do. If the step is stopped, it awaits the work's end. */
+export const awaitWork = <T>(run: BackupRun, work: Promise<T>): Promise<T> =>
+  run.waitFor('', work).finally(() => Promise.allSettled([work]));

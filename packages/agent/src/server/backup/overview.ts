@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: MPL-2.0
+// The backups as a caller sees them.
+
+import {
+  type BackupOperation,
+  type BackupOverview,
+  type BackupSource,
+  backupPermissions,
+  isOperationOpen,
+  zeroTime,
+} from '@serai/api';
+import { volumeGeneration } from '#model';
+import { backupSettings, type StateReader } from '#state';
+import type { AccessGuard } from '../authz/guard.ts';
+import { operationView } from '../operations/start.ts';
+import type { BackupContext } from './context.ts';
+import { asBackupOperation, isListed } from './operation.ts';
+import { backupBeforeShrink } from './records.ts';
+import { lateness } from './schedule.ts';
+import {
+  isBackedUp,
+  isCutOff,
+  isPerNode,
+  type Source,
+  sourceOf,
+  stateSourceRow,
+  volumeSources,
+} from './sources.ts';
+import { isTrial, publicSettings } from './target.ts';
+
+/** Number of finished operations that are listed for each namespace, of the scheduled ones and of the others. */
+const listedOperations = 32;
+
+/** Whether the caller may see the backups of a namespace's volumes, or with '' those of the cluster as a whole. */
+export const mayRead = (guard: AccessGuard, namespace: string): boolean =>
+  guard.has(namespace === '' ? backupPermissions.readCluster : backupPermissions.readVolume, namespace);
+
+/** Returns the backups of a namespace, or with `*` of all, that the caller may see. */
+export function overviewOf(
+  { store, clock }: BackupContext,
+  guard: AccessGuard,
+  wanted: string,
+): BackupOverview {
+  const state = store.snapshot();
+  const isOperator = mayRead(guard, '');
+  const isVisible = ({ Namespace }: { readonly Namespace: string }): boolean =>
+    Namespace === '' ? isOperator : (wanted === '*' || wanted === Namespace) && mayRead(guard, Namespace);
+  const settings = backupSettings(state);
+  const volumes = volumeSources(state)
+    .filter(({ row, nodeId }) => nodeId !== '' || row.Backups.length + row.Copies.length > 0)
+    .toSorted(
+      (a, b) => a.row.Namespace.localeCompare(b.row.Namespace) || a.row.Name.localeCompare(b.row.Name),
+    );
+  return {
+    Configured: settings !== undefined,
+    Trial: isTrial(settings),
+    Settings: settings && isOperator ? publicSettings(settings) : null,
+    Sources: [sourceOf(state, stateSourceRow(state)), ...volumes]
+      .filter(({ row }) => isVisible(row))
+      .map((source) => viewOf(state, source, clock.nowMs())),
+    Operations: recent(
+      [
+        ...state.list('operations').filter(isListed).map(asBackupOperation),
+        ...state.list('backupOperations'),
+      ].filter(isVisible),
+    ),
+    CanDrain: true,
+  };
+}
+
+function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource {
+  const settings = backupSettings(state);
+  const isWanted = source.row.Kind === 'state' || isBackedUp(source);
+  const { ID, Kind, Namespace, Name, Repository, Backups, Copies, RepositoryError, VerifiedMs } = source.row;
+  return {
+    ID,
+    Kind,
+    Namespace,
+    Name,
+    Repository,
+    Backups,
+    RepositoryError,
+    // The others are remembered only in case their machine returns.
+    Copies: Copies.filter(({ NodeID }) => state.node(NodeID)),
+    NodeID: source.nodeId,
+    NodeName: state.node(source.nodeId)?.Name ?? '',
+    Mode: source.mode,
+    PerNode: isPerNode(source),
+    AwaitsDump: source.row.AwaitsDump,
+    Error: isWanted ? source.row.Error : '',
+    Verified: VerifiedMs > 0 ? new Date(VerifiedMs).toISOString() : zeroTime,
+    Generation: volumeGeneration(source.row),
+    Interval: source.policy.Interval ?? 0,
+    Overdue:
+      isWanted &&
+      settings !== undefined &&
+      !isTrial(settings) &&
+      lateness(source, settings).overdueMs <= nowMs,
+    BeforeShrink: backupBeforeShrink(source.row)?.ID ?? '',
+    CutOff: state.node(source.nodeId) !== undefined && isCutOff(state, source.nodeId),
+    AllocIDs: source.users.map((alloc) => alloc.ID),
+  };
+}
+
+function recent(operations: readonly BackupOperation[]): BackupOperation[] {
+  const all = operations.toSorted((a, b) => Date.parse(b.Created) - Date.parse(a.Created));
+  const groups = Map.groupBy(all, ({ Namespace, Scheduled }) => `${Scheduled} ${Namespace}`);
+  const listed = new Set([...groups.values()].flatMap((same) => same.slice(0, listedOperations)));
+  return all.filter((each) => listed.has(each) || isOperationOpen(each));
+}
+
+/** Returns an operation with its progress, which only the leader knows. */
+export function findOperation(
+  { store, operationActivity }: BackupContext,
+  id: string,
+): BackupOperation | undefined {
+  const state = store.snapshot();
+  const row = state.get('operations', id);
+  if (!row || !isListed(row)) return state.get('backupOperations', id);
+  const { Progress, WaitingFor, Log } = operationView(state, row, operationActivity(id));
+  return { ...asBackupOperation(row), Progress, WaitingFor, Notes: (Log ?? []).map(({ Text }) => Text) };
+}

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: MPL-2.0
+// Lets an operation start others as its parts, a few at a time, and collects their outcomes.
+
+import { formatDuration, isOperationOpen, millisecond, type Operation, second } from '@serai/api';
+import { AppError } from '#base';
+import { cancelOperation, type OperationRow, type StateReader, type Tx } from '#state';
+import type { Stamp } from '../core/stamp.ts';
+import { asBackupOperation, type BackupRun, isListed, type Outcome } from './operation.ts';
+
+/** Maximum number of errors of its parts that an operation records. */
+const maxPartErrors = 20;
+/** Interval in milliseconds at which the parts' progress is passed on. */
+const progressMs = 500;
+
+/** An operation that another one starts. */
+export interface Part {
+  /** The same when a new leader lists the parts again. */
+  readonly key: string;
+  /** Precedes its errors, unless they name their object. */
+  readonly label?: string;
+  /** Returns what it must wait for, if anything. `open` counts the other parts that are under way. */
+  readonly obstacle: (
+    state: StateReader,
+    at: { readonly nowMs: number; readonly open: number },
+  ) => string | undefined;
+  readonly start: (tx: Tx, stamp: Stamp) => Operation;
+}
+
+/** The saved data of an operation with parts. */
+export interface Parts extends Outcome {
+  readonly Started: readonly string[];
+  readonly Open: readonly { readonly ID: string; readonly Label: string }[];
+}
+
+type Run = BackupRun<unknown, Parts>;
+
+const withErrors = ({ Errors = [] }: Partial<Parts>, label: string, more: readonly string[]): string[] =>
+  [...Errors, ...more.map((error) => (label === '' ? error : `${label}: ${error}`))].slice(0, maxPartErrors);
+
+/** Starts each part once, and resolves when all have ended. One's failure does not stop the others. */
+export async function runParts(run: Run, parts: readonly Part[]): Promise<void> {
+  const { store, clock } = run.context;
+  for (let shown: string[] = []; ; ) {
+    run.signal.throwIfAborted();
+    const state = store.snapshot();
+    await collectEnded(run, state);
+    const { Started, Open = [] } = run.stored().Data;
+    const started = new Set(Started);
+    const left = parts.filter(({ key }) => !started.has(key));
+    const at = { nowMs: clock.nowMs(), open: Open.length };
+    shown = showProgress(run, shown);
+    if (left.length + Open.length === 0) return;
+    const next = left.find((part) => part.obstacle(state, at) === undefined);
+    if (next) await startPart(run, next);
+    else {
+      const changed = store.blockingQuery({
+        minIndex: state.tableIndex('operations'),
+        maxWaitMs: progressMs,
+        signal: run.signal,
+        run: (now, watch) => {
+          watch.table('operations');
+          return { index: now.tableIndex('operations'), value: undefined };
+        },
+      });
+      await run.waitFor((Open.length === 0 && left[0]?.obstacle(state, at)) || '', changed);
+    }
+  }
+}
+
+function showProgress({ context, stored, report }: Run, shown: readonly string[]): string[] {
+  const all = (stored().Data.Open ?? []).flatMap(({ ID }) => context.operationActivity(ID)?.Progress ?? []);
+  for (const name of shown) report(name, undefined);
+  for (const each of all) report(each.Name, each);
+  return all.map(({ Name }) => Name);
+}
+
+async function startPart(run: Run, { key, label = '', obstacle, start }: Part): Promise<void> {
+  const { Data } = run.stored();
+  const { Open = [] } = Data;
+  const Started = [...(Data.Started ?? []), key];
+  try {
+    await run.save((tx, stamp) =>
+      obstacle(tx, { nowMs: stamp.nowMs, open: Open.length }) === undefined
+        ? { Started, Open: [...Open, { ID: start(tx, stamp).ID, Label: label }] }
+        : undefined,
+    );
+  } catch (error) {
+    const { code, message } = AppError.from(error);
+    if (!['invalid', 'not-found', 'conflict', 'limit'].includes(code)) throw error;
+    await run.save(() => ({ Started, Errors: withErrors(Data, label, [message]) }));
+  }
+}
+
+async function collectEnded(run: Run, state: StateReader): Promise<void> {
+  for (const { ID, Label } of run.stored().Data.Open ?? []) {
+    const row = state.get('operations', ID);
+    if (row && isListed(row)) await run.log(...linesOf(row));
+    if (row && isOperationOpen(row)) continue;
+    const { Errors, Pause } = row
+      ? asBackupOperation(row)
+      : { Errors: ['the record of a part is gone'], Pause: 0 };
+    const { Data } = run.stored();
+    await run.save(() => ({
+      Open: (Data.Open ?? []).filter((each) => each.ID !== ID),
+      Errors: withErrors(Data, Label || (row?.IsCanceled ? `the ${row.Description}` : ''), Errors ?? []),
+      PauseMs: Math.max(Data.PauseMs ?? 0, Pause / 1e6),
+    }));
+  }
+}
+
+function linesOf(row: OperationRow): string[] {
+  const { Description, Status, Created, Ended } = row;
+  const started = `Started the ${Description}`;
+  if (Status !== 'succeeded') return [started];
+  const took = formatDuration(
+    Math.round(((Date.parse(Ended) - Date.parse(Created)) * millisecond) / second) * second,
+  );
+  const { Pause } = asBackupOperation(row);
+  return [
+    started,
+    `The ${Description} succeeded in ${took}${Pause > 0 ? `; tasks paused for ${formatDuration(Pause)}` : ''}`,
+  ];
+}
+
+/** Throws the errors that an operation has collected, if any. */
+export function requireNoErrors({ stored }: BackupRun): void {
+  const { Errors = [] } = stored().Data;
+  if (Errors.length > 0) throw new AppError('unavailable', Errors.join('\n'));
+}
+
+/** Cancels the parts that are under way, and waits for their end. Those that have finished stay. */
+export async function cancelParts(run: Run): Promise<void> {
+  const { Open = [] } = run.stored().Data;
+  if (Open.length === 0) return;
+  await run.save((tx) => {
+    for (const { ID } of Open) cancelOperation(tx, ID, 'the operation that started it has ended');
+    return undefined;
+  });
+  await runParts(run, []);
+}

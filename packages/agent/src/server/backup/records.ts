@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: MPL-2.0
+// What a backup or its failure changes in the record of a volume or of the state. Pure.
+
+import { applyRetention, backupFaultOf } from '#backup';
+import { AppError, backoffMs } from '#base';
+import type { BackupSettingsRow, BackupSourceRow, RecordedBackup } from '#state';
+import type { Source } from './sources.ts';
+
+/** How long the schedule skips a volume whose pause was too long. */
+const pauseBackoff = { minMs: 6 * 3_600_000, maxMs: 7 * 86_400_000 };
+/** Size in bytes below which the shrinking of a volume is not reported. */
+const smallVolumeBytes = 1024 * 1024;
+
+/** Whether a backup of the state has the record of a volume's backup. */
+export const isKnownTo = (ofState: RecordedBackup, backup: RecordedBackup): boolean =>
+  ofState.Index === undefined
+    ? Date.parse(backup.Time) <= Date.parse(ofState.Time)
+    : (backup.Index ?? 0) <= ofState.Index;
+
+/** Applies the retention. It also keeps the backup from before a shrink, and the one that each backup of the state restores. */
+export function retained(
+  { Kind, Backups, Expired, Shrink }: BackupSourceRow,
+  settings: BackupSettingsRow,
+  ofState: readonly RecordedBackup[],
+): Pick<BackupSourceRow, 'Backups' | 'Expired'> {
+  const kept = new Set([
+    Backups[0],
+    ...applyRetention(
+      Backups.filter(({ IsInterim }) => !IsInterim),
+      settings,
+    ).kept,
+    ...(Kind === 'state' ? [] : ofState.map((each) => Backups.find((backup) => isKnownTo(each, backup)))),
+    Backups.find(({ ID }) => ID === Shrink?.Backup),
+  ]);
+  return {
+    Backups: Backups.filter((backup) => kept.has(backup)),
+    Expired: [...Expired, ...Backups.filter((backup) => !kept.has(backup)).map(({ ID }) => ID)],
+  };
+}
+
+/** Returns the backup from before a volume's sharp shrink, until that is dismissed. */
+export const backupBeforeShrink = ({ Backups, Shrink }: BackupSourceRow): RecordedBackup | undefined =>
+  Backups.find(({ ID }) => ID === Shrink?.Backup);
+
+/** Returns a row with a new backup, and notes if that has less than half the size of the one before. */
+export function withBackup(row: BackupSourceRow, backup: RecordedBackup): BackupSourceRow {
+  const next = { ...row, Backups: [backup, ...row.Backups] };
+  const before = row.Backups.find(({ Mode }) => (Mode === 'dump') === (backup.Mode === 'dump'));
+  if (row.Kind === 'state' || backupBeforeShrink(row) || !before || before.Bytes < smallVolumeBytes)
+    return next;
+  // A restore changes the size on purpose.
+  if (backup.Bytes * 2 >= before.Bytes || Date.parse(before.Time) < (row.RestoredMs ?? 0)) return next;
+  const Percent = Math.floor((100 * backup.Bytes) / before.Bytes);
+  return { ...next, Shrink: { Backup: before.ID, Percent, SinceMs: Date.parse(backup.Time) } };
+}
+
+/** Returns a volume's back-off, unless its policy has changed since. */
+export const backoffOf = ({ row: { Backoff }, policy }: Source): BackupSourceRow['Backoff'] =>
+  Backoff?.Policy.Mode === policy.Mode && Backoff.Policy.MaxPause === policy.MaxPause ? Backoff : null;
+
+/** Returns what a failed backup changes. */
+export function failureOf(source: Source, error: unknown, nowMs: number): Partial<BackupSourceRow> {
+  const failure = { Error: AppError.from(error).message, FailingSinceMs: source.row.FailingSinceMs || nowMs };
+  if (backupFaultOf(error) !== 'pause-too-long') return failure;
+  const count = backoffOf(source)?.Count ?? 0;
+  return {
+    ...failure,
+    Backoff: { Count: count + 1, UntilMs: nowMs + backoffMs(pauseBackoff, count), Policy: source.policy },
+  };
+}

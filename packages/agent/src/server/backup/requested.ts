@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: MPL-2.0
+// The operations of `serai backup run` and `serai backup verify`. They lock nothing, and have a part for each source.
+
+import { type BackupOperation, backupOperationText, type Operation } from '@serai/api';
+import { AppError } from '#base';
+import type { BackupSourceRow, Tx } from '#state';
+import type { Principal } from '../authz/principal.ts';
+import type { Stamp } from '../core/stamp.ts';
+import { mention, startOperation } from '../operations/start.ts';
+import { connectFor, startBackup } from './back-up.ts';
+import { type BackupKind, type BackupRun, operationOn, runPermissions } from './operation.ts';
+import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
+import { retained } from './records.ts';
+import { startRepositoryCheck } from './repositories.ts';
+import { hasRoom } from './schedule.ts';
+import { backupSets, isBackedUp, type Source, sourceOf, stateSourceRow, volumeSources } from './sources.ts';
+import { openTarget } from './target.ts';
+
+interface Args {
+  readonly Listing: Pick<BackupOperation, 'Kind' | 'Namespace' | 'VolumeIDs' | 'Subject'>;
+}
+
+type Run = BackupRun<Args, Parts>;
+
+/** A requested backup: the volumes, then the state that records them, then the retention. */
+export const backupRun: BackupKind<Args, Parts> = {
+  name: 'backup-run',
+  permissions: runPermissions,
+  steps: {
+    connect: {
+      description: 'Check the target',
+      run: (run) => connectFor(run, [...volumesOf(run).filter(isBackedUp), stateOf(run)]),
+    },
+    volumes: {
+      description: 'Back up the volumes',
+      run: (run) =>
+        runParts(
+          run,
+          backupSets(volumesOf(run)).map((set) => backupPart(run, set)),
+        ),
+    },
+    state: {
+      description: 'Back up the cluster state',
+      run: (run) => runParts(run, [backupPart(run, [stateOf(run)])]),
+    },
+    prune: {
+      description: 'Remove expired backups',
+      run: async (run) => {
+        const [{ settings }, state] = [openTarget(run.context), stateOf(run)];
+        const due = [...volumesOf(run), state].filter(
+          ({ row }) => retained(row, settings, state.row.Backups).Expired.length > 0,
+        );
+        await check(run, due, 'prune');
+      },
+    },
+  },
+  undo: cancelParts,
+};
+
+/** A requested verification: every recorded backup must be in the target, and all its data must be readable. */
+export const backupVerify: BackupKind<Args, Parts> = {
+  name: 'backup-verify',
+  permissions: runPermissions,
+  steps: {
+    verify: {
+      description: 'Read the backups back',
+      run: async (run) => {
+        const sources = [...volumesOf(run), ...(isNamed(run) ? [] : [stateOf(run)])].filter(
+          ({ row }) => row.Backups.length > 0,
+        );
+        if (sources.length === 0) throw new AppError('not-found', 'there is no backup to verify yet');
+        await check(run, sources, 'verify');
+      },
+    },
+  },
+  undo: cancelParts,
+};
+
+/** Starts a requested backup or verification. */
+export function startRequested(
+  tx: Tx,
+  { Listing, by }: Args & { readonly by: Principal | null },
+  stamp: Stamp,
+): Operation {
+  const kind = Listing.Kind === 'backup' ? backupRun : backupVerify;
+  return startOperation(
+    tx,
+    {
+      kind,
+      namespace: Listing.Namespace,
+      description: backupOperationText(Listing),
+      locks: [],
+      args: { Listing },
+      by,
+    },
+    stamp,
+  );
+}
+
+const isNamed = ({ args }: Run): boolean => Boolean(args.Listing.VolumeIDs?.length);
+
+const volumesOf = (run: Run): Source[] =>
+  volumeSources(run.context.store.snapshot()).filter(
+    ({ row }) => !isNamed(run) || run.args.Listing.VolumeIDs?.includes(row.ID),
+  );
+
+const stateOf = ({ context: { store } }: Run): Source =>
+  sourceOf(store.snapshot(), stateSourceRow(store.snapshot()));
+
+/** A part is not queued behind another operation, where it would count against the limit on open ones. */
+const obstacleOf =
+  ({ args }: Run, rows: readonly BackupSourceRow[], runsOn: string | undefined): Part['obstacle'] =>
+  (state, { nowMs }) => {
+    const other = operationOn(state, rows);
+    if (other) return mention(other, args.Listing.Namespace);
+    return runsOn === undefined || hasRoom(state, runsOn, nowMs) ? undefined : 'other backups';
+  };
+
+function backupPart(run: Run, sources: readonly Source[]): Part {
+  const rows = sources.map(({ row }) => row);
+  return {
+    key: rows
+      .map(({ ID }) => ID)
+      .sort()
+      .join(),
+    obstacle: obstacleOf(run, rows, sources[0]?.nodeId || undefined),
+    start: (tx, stamp) => startBackup(tx, { sources, cause: isNamed(run) ? 'named' : 'request' }, stamp),
+  };
+}
+
+async function check(run: Run, sources: readonly Source[], step: string): Promise<void> {
+  const partOf = ({ row }: Source): Part => ({
+    key: `${step} ${row.ID}`,
+    obstacle: obstacleOf(run, [row], ''),
+    start: (tx, stamp) => startRepositoryCheck(tx, { row, steps: [step] }, stamp),
+  });
+  await runParts(run, sources.map(partOf));
+  requireNoErrors(run);
+}

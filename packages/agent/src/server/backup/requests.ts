@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: MPL-2.0
+// Checks the requests to restore and move volumes.
+
+import { backupPermissions, HostVolume, make } from '@serai/api';
+import { AppError } from '#base';
+import { backupBlockOf, defaultMaxPause, unqualifiedVolumeName, validateHostVolume } from '#model';
+import { newBackupSource, type StateReader } from '#state';
+import { hostVolumeBytes, storageCheck } from '../admission/storage-quota.ts';
+import type { AccessGuard } from '../authz/guard.ts';
+import type { BackupContext } from './context.ts';
+import { chooseDestination } from './destination.ts';
+import { operationOn } from './operation.ts';
+import { mayRead } from './overview.ts';
+import {
+  groupsUsing,
+  isPerNode,
+  labelOf,
+  linkedSets,
+  type Source,
+  sourceOf,
+  volumeSources,
+} from './sources.ts';
+
+/** Authorizes against the volume's namespace. A caller learns nothing about another namespace's volumes. */
+export function findSource(guard: AccessGuard, all: readonly Source[], id: string): Source {
+  const source = all.find(({ row }) => row.ID === id);
+  if (guard.ifVisible(source?.row) && source) return source;
+  throw new AppError('not-found', 'volume not found');
+}
+
+/** A directory that an operator has provided may serve more than this namespace. */
+export function requireReplaceable(guard: AccessGuard, sources: readonly Source[]): void {
+  for (const { row, volume } of sources)
+    if (row.Kind === 'static' || volume?.PluginID === '')
+      guard.require(backupPermissions.replaceDirectory, row.Namespace);
+}
+
+/** A deleted host volume counts against its namespace's quota again, and a job must not have created another in its place. */
+export function requireRoom(state: StateReader, { row }: Source, region: string): void {
+  const { Namespace: namespace, Name, Spec } = row;
+  if (!Spec) return;
+  storageCheck(state, { namespace, region, kind: 'host_volumes' })(Math.max(1, hostVolumeBytes(Spec)));
+  const isCreated = unqualifiedVolumeName(Name, namespace) !== Name;
+  const successor = isCreated && state.hostVolumesOf(namespace).find((volume) => volume.Name === Name);
+  if (successor)
+    throw new AppError(
+      'conflict',
+      `a job has created ${labelOf(row)} again: stop that job, and delete the new volume ${successor.ID.slice(0, 8)} first`,
+    );
+}
+
+/** Returns the full ID of the backup or kept copy that a restore names. */
+export function findBackup({ row }: Source, wanted: string): string {
+  if (wanted === 'empty') return wanted;
+  const copies = wanted === '' ? [] : row.Copies.filter(({ Pending }) => !Pending);
+  const [found, other] = [...row.Backups, ...copies].filter(({ ID }) => ID.startsWith(wanted));
+  if (!found || (other && wanted !== ''))
+    throw new AppError(
+      'not-found',
+      wanted === ''
+        ? `${labelOf(row)} has no backup`
+        : `${JSON.stringify(wanted)} does not identify a backup or kept copy of ${labelOf(row)}: see "serai backup list ${row.ID.slice(0, 8)}"`,
+    );
+  return found.ID;
+}
+
+/** Like `findBackup`, but a dump also needs a task that loads it. */
+export function chooseBackup(state: StateReader, source: Source, wanted: string): string {
+  const { row } = source;
+  const id = findBackup(source, wanted);
+  const canLoad = (): boolean =>
+    groupsUsing(state, row).some(({ uses }) => uses.some((use) => backupBlockOf(use)?.Mode === 'dump'));
+  if (row.Backups.find(({ ID }) => ID === id)?.Mode === 'dump' && !canLoad())
+    throw new AppError(
+      'invalid',
+      `backup ${id} is a dump, which the volume's task loads: first run its job, with the restore_command`,
+    );
+  return id;
+}
+
+/** Returns a volume with those that its allocations also use, since those could not follow only some of them. */
+export function movedWith(source: Source, all: readonly Source[]): Source[] {
+  const near = all.filter(
+    (each) => each === source || (each.nodeId === source.nodeId && each.row.Kind !== 'static'),
+  );
+  return linkedSets(near).find((set) => set.includes(source)) ?? [source];
+}
+
+/** Throws unless a volume can be copied from its node, and may leave it. */
+export function requireMovable(state: StateReader, source: Source): void {
+  const label = labelOf(source.row);
+  if (state.node(source.nodeId)?.Status !== 'ready')
+    throw new AppError(
+      'invalid',
+      `${label} is not on a node that is ready, so it cannot be copied: use "serai volume restore"`,
+    );
+  if (isPerNode(source))
+    throw new AppError(
+      'invalid',
+      `${label} stays on its node, because its job has one on each node that it runs on`,
+    );
+}
+
+/** Returns the volumes that a drain takes along, of those that the caller sees. @throws AppError unless all can move */
+export function drainedVolumes(context: BackupContext, guard: AccessGuard, nodeId: string): Source[] {
+  const state = context.store.snapshot();
+  const leaving = volumeSources(state).filter(
+    (each) =>
+      each.nodeId === nodeId &&
+      each.row.Kind !== 'static' &&
+      !isPerNode(each) &&
+      mayRead(guard, each.row.Namespace),
+  );
+  for (const { row } of leaving) guard.require(backupPermissions.replaceVolume, row.Namespace);
+  requireReplaceable(guard, leaving);
+  for (const source of leaving) requireMovable(state, source);
+  const refusals = linkedSets(leaving).flatMap((sources) => {
+    try {
+      chooseDestination(state, { sources, wanted: '', isMove: true, context });
+      return [];
+    } catch (error) {
+      return [AppError.from(error).message];
+    }
+  });
+  if (refusals.length > 0) throw new AppError('invalid', refusals.join('\n'));
+  return leaving;
+}
+
+/** Returns the new volume that a backup is restored as. It is named like one that a job creates, and is not backed up. */
+export function cloneOf(
+  state: StateReader,
+  { row }: Source,
+  { ID, name }: { readonly ID: string; readonly name: string },
+): Source {
+  const { Namespace } = row;
+  const short = unqualifiedVolumeName(name, Namespace);
+  const Name = `${Namespace}/${short}`;
+  const Parameters = row.Spec?.PluginID === 'mkdir' ? row.Spec.Parameters : null;
+  const Spec = make(HostVolume, {
+    ID,
+    Namespace,
+    Name,
+    PluginID: 'mkdir',
+    Parameters,
+    RequestedCapacityMinBytes: row.Spec ? hostVolumeBytes(row.Spec) : 0,
+  });
+  const [error] = validateHostVolume({ ...Spec, Name: short }, { made: true });
+  if (error) throw new AppError('invalid', `invalid volume: ${error}`);
+  const isTaken = volumeSources(state).some(
+    ({ row: other, nodeId }) =>
+      other.Namespace === Namespace &&
+      unqualifiedVolumeName(other.Name, Namespace) === short &&
+      (nodeId !== '' || operationOn(state, [other])),
+  );
+  if (isTaken)
+    throw new AppError('conflict', `there is already a volume named ${short}: choose another name`);
+  const Policy = { Mode: 'off', MaxPause: defaultMaxPause };
+  return sourceOf(state, {
+    ...newBackupSource({ ID, Kind: 'host', Namespace, Name, NodeID: '' }),
+    Spec,
+    Policy,
+  });
+}

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: MPL-2.0
+// When each volume and the state are backed up, and how many at once. Pure.
+
+import { type BackupSettingsRow, type OperationRow, openOperations, type StateReader } from '#state';
+import { backoffOf, isKnownTo } from './records.ts';
+import { createdMs, type Source } from './sources.ts';
+
+/** Maximum number of backups and verifications that start together, half of them on one machine. The others wait. */
+const maxBackupsAtOnce = 4;
+/** Maximum number of backups and verifications that run at all, a quarter of them on one machine. */
+const maxRunningBackups = 32;
+/** Milliseconds for which a backup keeps others waiting, so that a slow or hung one does not make them late. */
+export const backupTurnMs = 30_000;
+/** Milliseconds before a failed backup of the state is repeated, while it lacks volumes' backups. */
+const stateRetryMs = 300_000;
+
+/** The arguments of an operation that runs restic. */
+export interface Placed {
+  /** The ID of the node that runs it, or '' for the leader. The state's backup has none, and waits for no other. */
+  readonly RunsOn?: string;
+}
+
+const placeOf = ({ Args }: OperationRow): string | undefined => (Args as Placed | null)?.RunsOn;
+
+/** Whether another backup or verification may start on a node, or with '' on the leader. */
+export function hasRoom(state: StateReader, nodeId: string, nowMs: number): boolean {
+  const all = openOperations(state).filter((row) => placeOf(row) !== undefined);
+  const recent = all.filter(({ Created }) => nowMs - Date.parse(Created) < backupTurnMs);
+  const fits = (rows: readonly OperationRow[], total: number, here: number): boolean =>
+    rows.length < total && rows.filter((row) => placeOf(row) === nodeId).length < here;
+  return (
+    fits(recent, maxBackupsAtOnce, maxBackupsAtOnce / 2) &&
+    fits(all, maxRunningBackups, maxRunningBackups / 4)
+  );
+}
+
+/** Returns the milliseconds between a source's scheduled backups, or 0 if it has none. */
+export const intervalMsOf = ({ policy }: Source, { Interval }: BackupSettingsRow): number =>
+  (policy.Interval || Interval) / 1e6;
+
+/** Returns when a source's last backup was started, in Unix milliseconds, or 0. */
+export const attemptedMs = ({ row }: Source): number =>
+  row.AttemptedMs ?? (Date.parse(row.Backups[0]?.Time ?? '') || 0);
+
+/** Returns when the backup of sources that are read together is due, in Unix milliseconds. Infinity until the next round. */
+export function dueMs(set: readonly Source[], { Interval, RoundMs = 0 }: BackupSettingsRow): number {
+  const times = set.map((source) => {
+    const lastMs = attemptedMs(source) || (source.row.Kind === 'state' ? 0 : createdMs(source));
+    if (source.policy.Interval) return attemptedMs(source) && lastMs + source.policy.Interval / 1e6;
+    return Interval > 0 && lastMs < RoundMs ? RoundMs : Infinity;
+  });
+  return Math.max(Math.min(...times), Math.min(...set.map((source) => backoffOf(source)?.UntilMs ?? 0)));
+}
+
+/** Returns when the state is due because `serai restore` would not know some volume's newest backup, or Infinity. */
+export function interimDueMs(ofState: Source, volumes: readonly Source[]): number {
+  const [last] = ofState.row.Backups;
+  const unknown = volumes
+    .flatMap(({ row }) => row.Backups[0] ?? [])
+    .filter((backup) => !last || !isKnownTo(last, backup));
+  const earliestMs = attemptedMs(ofState) + (ofState.row.Error === '' ? 0 : stateRetryMs);
+  return Math.max(earliestMs, Math.min(...unknown.map(({ Time }) => Date.parse(Time))));
+}
+
+/** Returns since when a source lacks a backup, and from when that is two intervals and a minute. */
+export function lateness(
+  source: Source,
+  settings: BackupSettingsRow,
+): { readonly sinceMs: number; readonly overdueMs: number } {
+  const {
+    Backups: [last],
+    FailingSinceMs,
+  } = source.row;
+  // Without a backup, the clock runs from the first attempt, or from when that is due.
+  const sinceMs = last
+    ? Date.parse(last.Time)
+    : FailingSinceMs || attemptedMs(source) || Date.parse(settings.NextRun);
+  return { sinceMs, overdueMs: sinceMs + 2 * (intervalMsOf(source, settings) || Infinity) + 60_000 };
+}

@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: MPL-2.0
+// The leader's duty that starts the backups, repository checks and cleanups that are due. Each is an operation of its own.
+
+import { isDeepStrictEqual } from 'node:util';
+import { backoffMs } from '#base';
+import {
+  type BackupSettingsRow,
+  type BackupSourceRow,
+  backupSettings,
+  openOperations,
+  type StateReader,
+  type Tx,
+  updateBackupSettings,
+  updateBackupSource,
+} from '#state';
+import { type Stamp, stampFor } from '../core/stamp.ts';
+import { startBackup } from './back-up.ts';
+import type { BackupContext } from './context.ts';
+import { copyCleanup, dueCopy, isObsolete, startCopyCleanup } from './kept-copies.ts';
+import { operationOn } from './operation.ts';
+import { isCleanupDue, startRepositoryCheck } from './repositories.ts';
+import { attemptedMs, backupTurnMs, dueMs, hasRoom, interimDueMs } from './schedule.ts';
+import { backupSets, type Source, sourceOf, stateSourceRow, volumeSources } from './sources.ts';
+import { isTrial } from './target.ts';
+
+/** Maximum number of replaced copies that are set aside or deleted at the same time. */
+const maxCopyCleanups = 8;
+const cleanupBackoff = { minMs: 5_000, maxMs: 3_600_000 };
+
+/** Starts what is due during one leadership term. */
+export class BackupScheduler {
+  readonly #context: BackupContext;
+  /** The attempts at each volume's due copy. */
+  readonly #cleanups = new Map<
+    string,
+    { readonly copyId: string; readonly count: number; readonly nextMs: number }
+  >();
+  /** No backup is due before `untilMs`, unless the tables change. */
+  #rest = { index: -1, untilMs: 0 };
+
+  constructor(context: BackupContext) {
+    this.#context = context;
+  }
+
+  /** Returns the milliseconds until something is next due. */
+  async tick(): Promise<number> {
+    const { store, clock } = this.#context;
+    const cleanupMs = await this.#tidy();
+    const index = store
+      .snapshot()
+      .tableIndex('backupSettings', 'backupSources', 'hostVolumes', 'allocs', 'operations');
+    if (index !== this.#rest.index || clock.nowMs() >= this.#rest.untilMs)
+      this.#rest = { index, untilMs: await this.#schedule() };
+    return Math.max(0, Math.min(cleanupMs, this.#rest.untilMs) - clock.nowMs());
+  }
+
+  /** Writes only if a condition holds, both before and in the transaction. */
+  async #writeIf(
+    holds: (state: StateReader, nowMs: number) => boolean,
+    write: (tx: Tx, stamp: Stamp) => unknown,
+  ): Promise<void> {
+    const { store, clock, writes } = this.#context;
+    const nowMs = clock.nowMs();
+    if (!holds(store.snapshot(), nowMs)) return;
+    const stamp = stampFor(this.#context);
+    await writes.write('schedule backup', (tx) => {
+      if (holds(tx, nowMs)) write(tx, stamp());
+    });
+  }
+
+  async #tidy(): Promise<number> {
+    const { store, clock } = this.#context;
+    for (const row of [...store.snapshot().list('backupSources')]) {
+      const isFree = (state: StateReader): boolean =>
+        !operationOn(state, [row]) && state.get('backupSources', row.ID)?.ModifyIndex === row.ModifyIndex;
+      await this.#writeIf(
+        (state) => isObsolete(state, row) && isFree(state),
+        (tx) => tx.delete('backupSources', row.ID),
+      );
+      const copy = dueCopy(store.snapshot(), row, clock.nowMs());
+      if (this.#cleanups.get(row.ID)?.copyId !== copy?.ID) this.#cleanups.delete(row.ID);
+      if (!copy) continue;
+      const { count = 0, nextMs = 0 } = this.#cleanups.get(row.ID) ?? {};
+      await this.#writeIf(
+        (state, nowMs) =>
+          nowMs >= nextMs &&
+          isFree(state) &&
+          openOperations(state).filter(({ Kind }) => Kind === copyCleanup.name).length < maxCopyCleanups,
+        (tx, stamp) => {
+          this.#cleanups.set(row.ID, {
+            copyId: copy.ID,
+            count: count + 1,
+            nextMs: stamp.nowMs + backoffMs(cleanupBackoff, count),
+          });
+          startCopyCleanup(tx, row, stamp);
+        },
+      );
+    }
+    return Math.min(...this.#cleanups.values().map(({ nextMs }) => nextMs));
+  }
+
+  /** Returns when to look again, in Unix milliseconds. */
+  async #schedule(): Promise<number> {
+    await this.#writeIf((state, nowMs) => nextRoundMs(backupSettings(state)) <= nowMs, beginRound);
+    const state = this.#context.store.snapshot();
+    const settings = backupSettings(state);
+    if (!settings || isTrial(settings)) return Infinity;
+    const { QuietUntilMs = 0 } = settings;
+    if (this.#context.clock.nowMs() < QuietUntilMs) return QuietUntilMs;
+    const volumes = volumeSources(state);
+    for (const { row, policy, users, lacksBlock } of volumes)
+      await this.#writeIf(
+        () => users.length > 0 && !lacksBlock && !isDeepStrictEqual(row.Policy, policy),
+        (tx) => updateBackupSource(tx, row, () => ({ Policy: policy })),
+      );
+    // Those that have waited longest go first, in case a round takes longer than its interval.
+    const sets = backupSets(volumes).sort(
+      (a, b) => Math.min(...a.map(attemptedMs)) - Math.min(...b.map(attemptedMs)),
+    );
+    for (const sources of sets)
+      await this.#writeIf(
+        (now, nowMs) =>
+          dueMs(sources, settings) <= nowMs &&
+          !operationOn(
+            now,
+            sources.map(({ row }) => row),
+          ) &&
+          hasRoom(now, sources[0]?.nodeId ?? '', nowMs),
+        (tx, stamp) => startBackup(tx, { sources, cause: 'schedule' }, stamp),
+      );
+    const stateMs = await this.#scheduleState(settings, volumes);
+    await this.#scheduleChecks([...state.list('backupSources')]);
+    return Math.min(nextRoundMs(settings), stateMs, ...sets.map((set) => dueMs(set, settings)));
+  }
+
+  /** The state waits for the volumes for a short time, so that one backup usually records them all. */
+  async #scheduleState(settings: BackupSettingsRow, volumes: readonly Source[]): Promise<number> {
+    const state = this.#context.store.snapshot();
+    const source = sourceOf(state, stateSourceRow(state));
+    const regularMs = dueMs([source], settings);
+    const atMs = Math.min(regularMs, interimDueMs(source, volumes));
+    const isBusy = openOperations(state).some(({ Kind }) => Kind === 'backup' || Kind === 'backup-run');
+    await this.#writeIf(
+      (now, nowMs) => atMs + (isBusy ? backupTurnMs : 0) <= nowMs && !operationOn(now, [source.row]),
+      (tx, stamp) =>
+        startBackup(
+          tx,
+          { sources: [source], cause: regularMs <= stamp.nowMs ? 'schedule' : 'interim' },
+          stamp,
+        ),
+    );
+    return atMs;
+  }
+
+  async #scheduleChecks(rows: readonly BackupSourceRow[]): Promise<void> {
+    for (const row of rows)
+      await this.#writeIf(
+        (state, nowMs) => isCleanupDue(state, row) && !operationOn(state, [row]) && hasRoom(state, '', nowMs),
+        (tx, stamp) => startRepositoryCheck(tx, { row, steps: ['connect', 'prune', 'sample'] }, stamp),
+      );
+  }
+}
+
+const nextRoundMs = (settings: BackupSettingsRow | undefined): number =>
+  (settings && settings.Interval > 0 && !isTrial(settings) && Date.parse(settings.NextRun)) || Infinity;
+
+function beginRound(tx: Tx, { nowMs }: Stamp): void {
+  const intervalMs = (backupSettings(tx)?.Interval ?? 0) / 1e6;
+  updateBackupSettings(tx, { RoundMs: nowMs, NextRun: new Date(nowMs + intervalMs).toISOString() });
+}

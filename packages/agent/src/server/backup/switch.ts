@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: MPL-2.0
+// The step of a restore or move that stops the tasks and puts the new contents in place, and its undoing. It is one step
+// with stored phases, because a downloaded dump and the data on a node of 0.4.0 last only as long as their streams.
+
+import { AppError, must } from '#base';
+import { volumeGeneration } from '#model';
+import { type BackupSourceRow, endDumpWait, type StateReader, updateOperation, volumeNodeId } from '#state';
+import { chooseDestination } from './destination.ts';
+import { holdVolumes, liveUsers, needsStopping, releaseVolumes } from './holds.ts';
+import { attend, requireAttended } from './operation.ts';
+import { isCutOff, labelOf, storedSources } from './sources.ts';
+import {
+  addCopy,
+  type RelocationRun,
+  recordIntent,
+  recordKeptPath,
+  recordSwitch,
+  type Transfer,
+  volumeRow,
+} from './transfer.ts';
+import { ordersOf, type TransferOrders } from './transfer-orders.ts';
+
+/** Timeout in milliseconds for the tasks of a volume that is moved or restored to stop. After it, the operation fails. */
+const volumeStopTimeoutMs = 900_000;
+/** Milliseconds for which the switch waits until the destination offers the volume, so that its jobs are placed at once. */
+const offerWaitMs = 15_000;
+const pollMs = 100;
+
+const transfersOf = (run: RelocationRun): readonly Transfer[] => run.stored().Data.Transfers ?? [];
+
+/** Continues from the stored phase until the volumes have their new contents. */
+export async function switchOver(run: RelocationRun): Promise<void> {
+  const all = ordersOf(run);
+  const { Phase } = run.stored().Data;
+  try {
+    if (Phase !== 'switched') {
+      requireUnchanged(run, run.context.store.snapshot());
+      if (Phase === 'committing') await receiveAgain(run, all);
+      else await prepareCommit(run, all);
+      await commit(run, all);
+    }
+    for (const orders of all) {
+      const { ID, LoadsDump } = orders.transfer;
+      const row = volumeRow(run.context.store.snapshot(), ID);
+      run.report(labelOf(row), undefined);
+      if (!LoadsDump || !row.AwaitsDump) continue;
+      await orders.loadDump();
+      await run.save((tx, { nowNs }) => void endDumpWait(tx, ID, nowNs));
+    }
+  } finally {
+    for (const orders of all) orders[Symbol.dispose]();
+  }
+}
+
+/** A leader of 0.4.0 does not know this operation, and may have let another take the volume. */
+function requireUnchanged(run: RelocationRun, state: StateReader): void {
+  for (const { ID, OldNodeID, Generation } of transfersOf(run)) {
+    const row = volumeRow(state, ID);
+    const isSame = run.stored().Data.Phase
+      ? row.HeldBy === run.id
+      : volumeGeneration(row) === Generation && volumeNodeId(state, row) === OldNodeID;
+    if (!isSame)
+      throw new AppError('conflict', `${labelOf(row)} was moved, restored or deleted in the meantime`);
+  }
+}
+
+async function prepareCommit(run: RelocationRun, all: readonly TransferOrders[]): Promise<void> {
+  using _attended = await attend(run);
+  const { HasStages } = run.stored().Data;
+  const isMove = run.args.Listing.Kind === 'move';
+  // A restore's tasks keep running until the data is ready. A move needs all that they have written.
+  if (isMove) await stopUsers(run);
+  for (const orders of all) {
+    if (!HasStages) await orders.receive();
+    else if (isMove) await orders.stageRest();
+    if (orders.transfer.LoadsDump) await orders.fetchDump();
+  }
+  if (!isMove) await stopUsers(run);
+  requireAttended(run);
+  await run.save((tx, stamp) => {
+    if (tx.get('operations', run.id)?.IsCanceled) throw new AppError('canceled', 'it was canceled');
+    updateOperation(tx, run.id, { Cancelable: false });
+    for (const transfer of transfersOf(run)) recordIntent(tx, transfer, stamp);
+    return { Phase: 'committing' };
+  });
+}
+
+async function receiveAgain(run: RelocationRun, all: readonly TransferOrders[]): Promise<void> {
+  const { HasStages, Results } = run.stored().Data;
+  for (const orders of all) if (!HasStages && !Results?.[orders.transfer.ID]) await orders.receive();
+}
+
+/** Holds the volumes and waits until their tasks have stopped. */
+async function stopUsers(run: RelocationRun): Promise<void> {
+  const { clock, store } = run.context;
+  const ids = transfersOf(run).flatMap(({ ID, Replaces }) => [ID, Replaces || ID]);
+  const rows = [...new Set(ids)].map((id) => volumeRow(store.snapshot(), id));
+  if (!run.stored().Data.Phase) await hold(run, rows);
+  run.report('tasks', { Step: 'stopping', DoneBytes: 0, TotalBytes: 0 });
+  for (const beganMs = clock.monotonicMs(); ; await clock.sleep(pollMs, run.signal)) {
+    const state = store.snapshot();
+    const users = liveUsers(state, rows);
+    if (users.length === 0) break;
+    if (users.some((alloc) => needsStopping(state, alloc)))
+      await run.save((tx, stamp) => void holdVolumes(tx, rows, run.id, stamp));
+    if (clock.monotonicMs() - beganMs > volumeStopTimeoutMs)
+      throw new AppError('timeout', `allocation ${users[0]?.ID.slice(0, 8)} did not stop`);
+  }
+  run.report('tasks', undefined);
+}
+
+async function hold(run: RelocationRun, rows: readonly BackupSourceRow[]): Promise<void> {
+  const { context, args } = run;
+  const state = context.store.snapshot();
+  const { NodeID, OldNodeID } = must(transfersOf(run)[0], 'transfer');
+  const old = state.node(OldNodeID);
+  // The node may have filled up during the copy.
+  if (args.Listing.Kind === 'move')
+    chooseDestination(state, {
+      sources: storedSources(state, args.Listing.VolumeIDs ?? []),
+      isMove: true,
+      wanted: NodeID,
+      context,
+    });
+  else if (old && isCutOff(state, old.ID))
+    await run.log(
+      `Node ${old.Name} is ${old.Status}, but its tasks may still serve and write to the old copy. Turn it off, or keep clients from it`,
+    );
+  await run.save((tx, stamp) => {
+    const StoppedMs = liveUsers(tx, rows).length > 0 ? stamp.nowMs : 0;
+    holdVolumes(tx, rows, run.id, stamp);
+    return { Phase: 'held', StoppedMs };
+  });
+}
+
+async function commit(run: RelocationRun, all: readonly TransferOrders[]): Promise<void> {
+  const { clock, store } = run.context;
+  for (const orders of all) {
+    const { Results } = run.stored().Data;
+    const result = Results?.[orders.transfer.ID] ?? (await orders.commit());
+    await run.save(() => ({ Results: { ...Results, [orders.transfer.ID]: result } }));
+  }
+  const isOffered = ({ Spec, NodeID }: Transfer): boolean =>
+    !Spec || store.snapshot().node(NodeID)?.HostVolumes?.[Spec.Name]?.ID === Spec.ID;
+  for (let waitedMs = 0; waitedMs < offerWaitMs && !transfersOf(run).every(isOffered); waitedMs += pollMs)
+    await clock.sleep(pollMs, run.signal);
+  const { Results, StoppedMs } = run.stored().Data;
+  await run.save((tx, stamp) => {
+    for (const transfer of transfersOf(run))
+      recordSwitch(tx, { transfer, result: must(Results?.[transfer.ID], 'result'), args: run.args }, stamp);
+    releaseVolumes(tx, run.id, stamp);
+    return { Phase: 'switched', PauseMs: StoppedMs ? Math.max(0, stamp.nowMs - StoppedMs) : 0 };
+  });
+}
+
+/** Has the nodes delete their stages. One that can't be reached does so after a week. */
+export async function removeStages(run: RelocationRun): Promise<void> {
+  for (const orders of run.stored().Data.HasStages ? ordersOf(run) : []) {
+    const { NodeID, From } = orders.transfer;
+    for (const id of new Set([NodeID, From?.NodeID ?? NodeID]))
+      await orders.ask('unstage', id).catch(() => run.signal.throwIfAborted());
+  }
+}
+
+/** Gives the volumes back to their jobs. @throws AppError if their contents may have been replaced */
+export async function undoSwitch(run: RelocationRun): Promise<void> {
+  const begun = run.stored().Data.Phase === 'committing' ? ordersOf(run) : [];
+  const doubts: string[] = [];
+  for (const orders of begun)
+    if (orders.transfer.Replaces !== '') doubts.push(...(await undoReplacement(run, orders)));
+  await run.save((tx, stamp) => void releaseVolumes(tx, run.id, stamp));
+  for (const orders of begun) if (orders.transfer.Replaces === '') await undoCreation(run, orders);
+  await removeStages(run);
+  if (doubts.length > 0) throw new AppError('conflict', doubts.join('\n'));
+}
+
+/** Returns a message unless the node confirms that it has replaced nothing. */
+async function undoReplacement(run: RelocationRun, orders: TransferOrders): Promise<string[]> {
+  const { ID, CopyID, Replaces, AwaitedDump } = orders.transfer;
+  const result = run.stored().Data.HasStages ? await orders.ask('unstage').catch(() => undefined) : undefined;
+  const label = labelOf(volumeRow(run.context.store.snapshot(), ID));
+  const advice = `restore it again. What was replaced is the kept copy ${CopyID.slice(0, 8)}`;
+  if (result?.Stage === 'committing')
+    throw new AppError(
+      'conflict',
+      `${label} is half replaced, so its jobs stay stopped: restart its node's agent, and ${advice}`,
+    );
+  if (result?.Stage !== '')
+    return [`the contents of ${label} ${result ? 'were' : 'may have been'} replaced: ${advice}`];
+  await run.save((tx, { nowNs }) => {
+    recordKeptPath(tx, orders.transfer, '');
+    if (!AwaitedDump) endDumpWait(tx, Replaces, nowNs);
+    return undefined;
+  });
+  return [];
+}
+
+/** Removes a volume that the commit has created, now or once its node responds, so that it does not block a repetition. */
+async function undoCreation(run: RelocationRun, orders: TransferOrders): Promise<void> {
+  const { ID, NodeID, StageID, Kind } = orders.transfer;
+  const { HasStages, Results } = run.stored().Data;
+  const state = run.context.store.snapshot();
+  if (volumeNodeId(state, volumeRow(state, ID)) === NodeID) return;
+  const result = HasStages ? await orders.ask('abandon').catch(() => undefined) : undefined;
+  // A Docker volume that a node of 0.4.0 refuses to replace is not this one's to retire.
+  const isOwn = Kind === 'host' || (Kind === 'docker' && (HasStages || Results?.[ID]));
+  await run.save((tx, { nowIso }) => {
+    if (result?.Stage === '') recordKeptPath(tx, orders.transfer, result.KeptPath);
+    else if (isOwn) addCopy(tx, ID, { ID: StageID, NodeID, Time: nowIso, Pending: true });
+    return undefined;
+  });
+}

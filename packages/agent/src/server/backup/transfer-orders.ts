@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: MPL-2.0
+// The orders with which nodes carry out the transfer of one volume.
+
+import type { BackupOrder, BackupOrderResult } from '@serai/api';
+import { backupFaultOf } from '#backup';
+import { AppError, must } from '#base';
+import { nodeVolumeOrder } from '../volumes/volume-writes.ts';
+import { NodeOrder, orderCall, orderedVolume } from './node-order.ts';
+import { labelOf } from './sources.ts';
+import { openTarget } from './target.ts';
+import { type RelocationRun, type Transfer, volumeRow } from './transfer.ts';
+
+/** Gives the orders of a transfer. Disposing it closes the streams that are still open. */
+export class TransferOrders {
+  readonly transfer: Transfer;
+  readonly #run: RelocationRun;
+  /** The stream on which a node without stages waits for the commit. */
+  #receiving: NodeOrder | undefined;
+  #dump: NodeOrder | undefined;
+
+  constructor(run: RelocationRun, transfer: Transfer) {
+    this.#run = run;
+    this.transfer = transfer;
+  }
+
+  /** Sends an order that needs nothing more, by default to the destination. */
+  async ask(Action: string, NodeID = this.transfer.NodeID): Promise<BackupOrderResult> {
+    using order = await this.#start({ Action, NodeID });
+    return must((await order.until('done'))[0], 'result of the node');
+  }
+
+  /** Whether both nodes know stages. */
+  async haveStages(): Promise<boolean> {
+    try {
+      await this.ask('status');
+      if (this.transfer.From) await this.ask('status', this.transfer.From.NodeID);
+      return true;
+    } catch (error) {
+      if (AppError.from(error).code === 'unsupported') return false;
+      throw error;
+    }
+  }
+
+  /** Stages as much as can be while the tasks run, unless an earlier leader has. */
+  async stageAhead(): Promise<void> {
+    if (['ahead', 'staged'].includes((await this.ask('status')).Stage)) return;
+    await this.#stage(this.transfer.From?.CopyID === '' ? 'ahead' : 'all').catch(unlessStale);
+  }
+
+  /** Completes the stage of a move, once its tasks have stopped. */
+  async stageRest(): Promise<void> {
+    const { Stage } = await this.ask('status');
+    if (Stage === 'staged') return;
+    await this.#stage(Stage === 'ahead' ? 'changes' : 'all').catch((error: unknown) => {
+      unlessStale(error);
+      return this.#stage('all');
+    });
+  }
+
+  /** Passes all data to a node without stages. */
+  async receive(): Promise<void> {
+    this.#receiving = await this.#start({ Action: 'receive', ...this.#contents() });
+    await this.#relay(this.#receiving, { Action: 'send' });
+    await this.#receiving.until('staged');
+  }
+
+  async commit(): Promise<BackupOrderResult> {
+    if (!this.#receiving) return await this.ask('commit');
+    await this.#receiving.send({ Signal: 'commit' });
+    return must((await this.#receiving.until('done'))[0], 'result of the node');
+  }
+
+  /** Waits until the destination has the whole dump on its disk. */
+  async fetchDump(): Promise<NodeOrder> {
+    this.#dump ??= await this.#start({ Action: 'load', ...this.#backup() });
+    await this.#dump.until('staged');
+    return this.#dump;
+  }
+
+  async loadDump(): Promise<void> {
+    const dump = await this.fetchDump();
+    await dump.send({ Signal: 'commit' });
+    await dump.until('done');
+  }
+
+  [Symbol.dispose](): void {
+    this.#receiving?.[Symbol.dispose]();
+    this.#dump?.[Symbol.dispose]();
+  }
+
+  async #stage(Pass: string): Promise<void> {
+    using order = await this.#start({ Action: 'stage', ...this.#contents() });
+    await this.#relay(order, { Action: 'copy', Pass });
+    await order.until('done');
+  }
+
+  async #relay(to: NodeOrder, fields: Partial<BackupOrder>): Promise<void> {
+    const { ID, From, StageID } = this.transfer;
+    if (!From) return;
+    const { context, signal } = this.#run;
+    const Volumes = [orderedVolume(volumeRow(context.store.snapshot(), ID))];
+    await NodeOrder.carryOut(
+      { ...fields, ...From, StageID, Volumes },
+      { context, signal, onPayload: (Payload) => to.send({ Payload }) },
+    );
+    await to.send({ Signal: 'end' });
+  }
+
+  #contents(): Partial<BackupOrder> {
+    if (this.transfer.From) return {};
+    return this.transfer.LoadsDump || this.#run.args.Listing.Backup === 'empty'
+      ? { Backup: 'empty' }
+      : this.#backup();
+  }
+
+  #backup(): Partial<BackupOrder> {
+    const { context, args } = this.#run;
+    const { ID, Kind } = this.transfer;
+    const [state, open] = [context.store.snapshot(), openTarget(context)];
+    const { Repository, Backups } = volumeRow(state, args.CloneOf || ID);
+    const { Backup } = args.Listing;
+    const Volumes = [orderedVolume({ ...volumeRow(state, ID), Kind, Repository }, open)];
+    return {
+      Volumes,
+      Target: open.target,
+      Backup,
+      Mode: Backups.find((each) => each.ID === Backup)?.Mode ?? '',
+    };
+  }
+
+  #start(fields: Partial<BackupOrder>): Promise<NodeOrder> {
+    const { context, stored } = this.#run;
+    const { ID, Kind, Spec, NodeID, StageID, CopyID, MustBeNew, Replaces } = this.transfer;
+    const row = volumeRow(context.store.snapshot(), ID);
+    const Create = Spec && nodeVolumeOrder(Spec, context.options.region);
+    const order = {
+      NodeID,
+      StageID,
+      CopyID,
+      MustBeNew,
+      Create,
+      Volumes: [orderedVolume({ ...row, Kind })],
+      ...fields,
+    };
+    const { Status, Data } = stored();
+    // Only this node can finish what it may have begun.
+    const awaitsReturn = Status === 'running' && Data.Phase === 'committing' && Replaces !== '';
+    return NodeOrder.start(order, {
+      ...orderCall(this.#run, `${fields.Action === 'load' ? 'the dump of ' : ''}${labelOf(row)}`),
+      awaitsReturn,
+    });
+  }
+}
+
+function unlessStale(error: unknown): void {
+  if (backupFaultOf(error) !== 'stage-stale') throw error;
+}
+
+/** Returns the orders of each volume of a restore or move. */
+export const ordersOf = (run: RelocationRun): TransferOrders[] =>
+  (run.stored().Data.Transfers ?? []).map((transfer) => new TransferOrders(run, transfer));

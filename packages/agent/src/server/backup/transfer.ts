@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: MPL-2.0
+// The stored plan of a restore or move, and what each of its phases changes in the volumes' records. Pure.
+
+import type { BackupOperation, BackupOrderResult, HostVolume, KeptCopy, Node } from '@serai/api';
+import { AppError } from '#base';
+import { volumeGeneration } from '#model';
+import { type BackupSourceRow, putHostVolume, type StateReader, type Tx, updateBackupSource } from '#state';
+import type { Stamp } from '../core/stamp.ts';
+import { arrivalOn } from './destination.ts';
+import type { BackupRun, Outcome } from './operation.ts';
+import { isCutOff, type Source, volumeSources } from './sources.ts';
+
+/** The arguments of a restore or move. */
+export interface RelocationArgs {
+  readonly Listing: Pick<BackupOperation, 'Kind' | 'VolumeIDs' | 'Backup' | 'NodeID'>;
+  /** Whether the servers chose the node, and so may choose another. */
+  readonly IsAnyNode: boolean;
+  /** The volume whose backup becomes a new volume, or ''. */
+  readonly CloneOf: string;
+}
+
+/** A volume on its way to the destination. */
+export interface Transfer {
+  readonly ID: string;
+  /** Its place and generation when the plan was made. */
+  readonly OldNodeID: string;
+  readonly Generation: number;
+  readonly WasCutOff: boolean;
+  readonly NodeID: string;
+  /** What it becomes on that node. */
+  readonly Kind: BackupSourceRow['Kind'];
+  readonly Spec: HostVolume | null;
+  /** The ID of the destination's volume whose contents it replaces, which may be its own, or ''. */
+  readonly Replaces: string;
+  readonly MustBeNew: boolean;
+  /** The node and the kept copy, or '' for the volume itself, whose files are relayed. Null for a backup. */
+  readonly From: { readonly NodeID: string; readonly CopyID: string } | null;
+  /** Whether the volume starts empty, and its task loads a dump. */
+  readonly LoadsDump: boolean;
+  /** Whether the replaced contents lacked a dump already. */
+  readonly AwaitedDump: boolean;
+  readonly StageID: string;
+  /** The ID under which the destination keeps what is replaced. */
+  readonly CopyID: string;
+}
+
+/** What a restore or move saves. */
+export interface Relocation extends Outcome {
+  readonly Transfers: readonly Transfer[];
+  /** False if a node runs 0.4.0, whose staged data ends with its stream. */
+  readonly HasStages: boolean;
+  /** `held`: the tasks are told to stop. `committing`: the node may have replaced the data. `switched`: that is recorded. */
+  readonly Phase: 'held' | 'committing' | 'switched';
+  /** When running tasks were told to stop, in Unix milliseconds. */
+  readonly StoppedMs: number;
+  /** The confirmed commits, by volume. */
+  readonly Results: Readonly<Record<string, BackupOrderResult>>;
+}
+
+/** A restore or move, as its steps see it. */
+export type RelocationRun = BackupRun<RelocationArgs, Relocation>;
+
+/** Returns a volume's stored row. @throws AppError `not-found` */
+export function volumeRow(state: StateReader, id: string): BackupSourceRow {
+  const row = state.get('backupSources', id);
+  if (row) return row;
+  throw new AppError('not-found', 'the volume no longer exists');
+}
+
+/** Plans a volume's transfer to a node. */
+export function planTransfer(
+  tx: Tx,
+  { source, node, args }: { readonly source: Source; readonly node: Node; readonly args: RelocationArgs },
+  { uuid }: Stamp,
+): Transfer {
+  const { row, nodeId } = source;
+  const { Kind, Backup } = args.Listing;
+  const { kind, spec, replaces } = arrivalOn(node, source, volumeSources(tx));
+  if (replaces) updateBackupSource(tx, replaces, () => ({}));
+  const origin = volumeRow(tx, args.CloneOf || row.ID);
+  const backup = origin.Backups.find(({ ID }) => ID === Backup);
+  const copy = Kind === 'move' ? { NodeID: nodeId, ID: '' } : origin.Copies.find(({ ID }) => ID === Backup);
+  if (!backup && !copy && Backup !== 'empty') throw new AppError('not-found', `backup ${Backup} has expired`);
+  const replaced = nodeId === node.ID ? row : replaces;
+  return {
+    ID: row.ID,
+    OldNodeID: nodeId,
+    Generation: volumeGeneration(row),
+    WasCutOff: isCutOff(tx, nodeId),
+    NodeID: node.ID,
+    Kind: kind,
+    Spec: spec ?? null,
+    Replaces: replaced?.ID ?? '',
+    // Docker's names are not per namespace, so one that this namespace never used may be another's.
+    MustBeNew:
+      kind === 'docker' &&
+      !replaced &&
+      !row.Copies.some(({ NodeID, Pending }) => Pending && NodeID === node.ID),
+    From: copy ? { NodeID: copy.NodeID, CopyID: copy.ID } : null,
+    LoadsDump: backup?.Mode === 'dump' && args.CloneOf === '',
+    AwaitedDump: replaced?.AwaitsDump ?? false,
+    StageID: uuid(),
+    CopyID: uuid(),
+  };
+}
+
+/** Records a copy of a volume on a node, unless one with that ID is known. */
+export function addCopy(tx: Tx, id: string, copy: Omit<KeptCopy, 'NodeName' | 'Path'>): void {
+  const added = { ...copy, NodeName: tx.node(copy.NodeID)?.Name ?? '', Path: '' };
+  updateBackupSource(tx, volumeRow(tx, id), ({ Copies }) =>
+    Copies.some(({ ID }) => ID === copy.ID) ? {} : { Copies: [added, ...Copies] },
+  );
+}
+
+/** Records where the destination has kept what it replaced, or with '' that it has kept nothing. */
+export function recordKeptPath(tx: Tx, { ID, CopyID }: Transfer, Path: string): void {
+  updateBackupSource(tx, volumeRow(tx, ID), ({ Copies }) => ({
+    Copies: Copies.filter((copy) => copy.ID !== CopyID || Path !== '').map((copy) =>
+      copy.ID === CopyID ? { ...copy, Path } : copy,
+    ),
+  }));
+}
+
+/** Records what the destination is about to do, so that the record is safe even if its response never arrives. */
+export function recordIntent(
+  tx: Tx,
+  { ID, NodeID, CopyID, Replaces, LoadsDump }: Transfer,
+  { nowIso }: Stamp,
+): void {
+  const Diverged = volumeRow(tx, ID).Copies.some(
+    (copy) => copy.Pending && copy.Diverged && copy.NodeID === NodeID,
+  );
+  addCopy(tx, ID, { ID: CopyID, NodeID, Time: nowIso, Pending: false, Diverged });
+  if (LoadsDump && Replaces !== '')
+    updateBackupSource(tx, volumeRow(tx, Replaces), () => ({ AwaitsDump: true }));
+}
+
+/** Makes the destination's copy the volume. The old node sets its own aside as soon as it can be reached. */
+export function recordSwitch(
+  tx: Tx,
+  {
+    transfer,
+    result,
+    args,
+  }: { readonly transfer: Transfer; readonly result: BackupOrderResult; readonly args: RelocationArgs },
+  { nowNs, nowMs, nowIso, uuid }: Stamp,
+): void {
+  const { ID, OldNodeID, NodeID, Kind, Spec: spec, Replaces, LoadsDump } = transfer;
+  const row = volumeRow(tx, ID);
+  if (!tx.namespace(row.Namespace)) throw new AppError('not-found', `namespace ${row.Namespace} was deleted`);
+  const Spec =
+    spec &&
+    putHostVolume(tx, {
+      ...spec,
+      HostPath: result.HostPath,
+      CapacityBytes: spec.PluginID === '' ? spec.CapacityBytes : result.CapacityBytes,
+      CreateTime: spec.CreateTime || nowNs,
+      ModifyTime: nowNs,
+    });
+  if (Replaces !== '' && Replaces !== ID)
+    updateBackupSource(tx, volumeRow(tx, Replaces), () => ({ NodeID: '', Generation: 0 }));
+  recordKeptPath(tx, transfer, result.KeptPath);
+  updateBackupSource(tx, row, ({ Copies }) => ({
+    Kind,
+    NodeID: Kind === 'host' ? '' : NodeID,
+    Spec,
+    Copies: Copies.filter((copy) => !copy.Pending || copy.NodeID !== NodeID),
+  }));
+  const { Kind: kind, Backup } = args.Listing;
+  if (OldNodeID !== '' && OldNodeID !== NodeID && row.Kind !== 'static') {
+    const Diverged = kind === 'restore' && (transfer.WasCutOff || isCutOff(tx, OldNodeID));
+    addCopy(tx, ID, { ID: uuid(), NodeID: OldNodeID, Time: nowIso, Pending: true, Diverged });
+  }
+  if (kind === 'restore')
+    updateBackupSource(tx, row, ({ Copies, Shrink }) => ({
+      AwaitsDump: LoadsDump,
+      RestoredMs: nowMs,
+      // Restoring what was kept for a decision is that decision.
+      Shrink: Shrink && Shrink.Backup !== Backup ? Shrink : null,
+      Copies: Copies.map((copy) =>
+        copy.ID === Backup && copy.Diverged ? { ...copy, Diverged: false, Time: nowIso } : copy,
+      ),
+    }));
+}

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: MPL-2.0
+// Restores and moves that lose their leader or their node between an order's effect and its response.
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import * as api from '@serai/api';
+import { AppError, must } from '#base';
+import { startClusterRestore } from '../../../src/server/backup/cluster-restore.ts';
+import { stampNow } from '../../../src/server/core/stamp.ts';
+import { database, Scene } from './scene.ts';
+
+/** A database whose backup is a dump of `rows`, and that has `later rows` now. */
+async function prepare(t: TestContext, isOld = false) {
+  const scene = await Scene.start(t);
+  const { cluster, machines } = scene;
+  const VolumeID = await scene.addVolume();
+  await cluster.run(database({ Mode: 'dump', DumpCommand: ['dump'], RestoreCommand: ['load'] }));
+  await scene.setUp();
+  await scene.setUp({ Interval: 0 });
+  await scene.backUp();
+  machines[0].disk.set(VolumeID, 'later rows');
+  machines[0].isOld = isOld;
+  return {
+    scene,
+    cluster,
+    VolumeID,
+    move: () => cluster.call(api.Backup_MoveVolume, { Move: { VolumeID, Node: 'node-1', Drain: false } }),
+    restore: () => cluster.call(api.Backup_RestoreVolume, { Restore: { VolumeID, Node: '', Backup: '' } }),
+    /** Resolves once an order with this action or pass has had its effect. Its response never arrives. */
+    haltAt: async (point: string) => {
+      let isReached = false;
+      for (const machine of machines)
+        machine.after = async ({ Action, Pass }) => {
+          if (isReached || ![Action, Pass].includes(point)) return;
+          isReached = true;
+          await new Promise(() => {});
+        };
+      await cluster.until(() => isReached, 60_000, 100);
+    },
+    served: async () => {
+      await scene.pass(10_000);
+      return scene.hosts.map(({ node, disk }) => `${disk.get(VolumeID)} on ${node.node.Name}`).join();
+    },
+  };
+}
+
+for (const [kind, points, outcome] of [
+  ['move', ['ahead', 'stage', 'changes', 'commit', 'send', 'receive'], 'later rows on node-1'],
+  ['restore', ['stage', 'commit', 'load', 'receive'], 'loaded rows on node-0'],
+] as const)
+  for (const point of points)
+    test(`a ${kind} finishes if the leader changes in "${point}", and keeps the old data`, async (t) => {
+      const {
+        scene,
+        haltAt,
+        served,
+        VolumeID,
+        [kind]: start,
+      } = await prepare(t, ['send', 'receive'].includes(point));
+      const [halted, started] = [haltAt(point), start()];
+      await halted;
+      await scene.restart(t);
+      assert.deepEqual([await scene.errorsOf(started), await served()], ['', outcome]);
+      const { Copies, Generation } = await scene.source(VolumeID);
+      assert.deepEqual([scene.machines[0].disk.get(Copies?.[0]?.ID ?? ''), Generation], ['later rows', 1]);
+    });
+
+// maxUnattendedMs
+for (const [kind, point, error, outcome] of [
+  ['restore', 'stage', /held up for over an hour/, 'later rows on node-0'],
+  ['move', 'changes', /held up for over an hour/, 'later rows on node-0'],
+  ['restore', 'commit', /^$/, 'loaded rows on node-0'],
+] as const)
+  test(`hours after "${point}", a ${kind} ends with ${outcome}`, async (t) => {
+    const { scene, cluster, haltAt, served, [kind]: start } = await prepare(t);
+    const [halted, started] = [haltAt(point), start()];
+    await halted;
+    cluster.clock.set(5 * 3_600_000);
+    await scene.restart(t);
+    assert.match(await scene.errorsOf(started), error);
+    assert.equal(await served(), outcome);
+  });
+
+test('a leader of 0.4.0 sees the hold of a move, and its CLI sees a canceled one as failed', async (t) => {
+  const { scene, cluster, haltAt, served, move, VolumeID } = await prepare(t);
+  const [halted, started] = [haltAt('changes'), move()];
+  await halted;
+  const { ID } = (await started).Operation;
+  assert.partialDeepStrictEqual(cluster.state.get('backupSources', VolumeID), { HeldBy: ID, Pinned: true });
+  await cluster.call(api.Operation_Cancel, { OperationID: ID });
+  assert.match(await scene.errorsOf(started), /canceled it/);
+  assert.deepEqual([await served(), scene.machines[1].stages.size], ['later rows on node-0', 0]);
+});
+
+for (const [when, error, attention] of [
+  ['before', /^node node-0: failed$/, []],
+  ['after', /the contents of volume data were replaced/, ['high backup-not-loaded data']],
+] as const)
+  test(`a restore that fails ${when} the volume is emptied says so`, async (t) => {
+    const { scene, restore } = await prepare(t);
+    scene.machines[0][when] = async ({ Action }) => assert.ok(Action !== 'commit', 'failed');
+    assert.match(await scene.errorsOf(restore()), error);
+    assert.deepEqual(await scene.attention(), attention);
+  });
+
+// maxReconnections
+test('a move reconnects a few times, and then removes the volume that it has created', async (t) => {
+  const { scene, move, served, VolumeID } = await prepare(t);
+  const [, to] = scene.machines;
+  to.after = async ({ Action }) => {
+    if (Action === 'commit') throw new AppError('unavailable', 'connection reset');
+  };
+  assert.match(await scene.errorsOf(move()), /connection reset/);
+  assert.deepEqual(
+    [scene.orders('commit').length, to.disk.has(VolumeID), await served()],
+    [4, false, 'later rows on node-0'],
+  );
+});
+
+test('of what a leader of 0.4.0 has left, a backup is repeated, and a restore fails without a false promise', async (t) => {
+  const { scene, cluster, VolumeID } = await prepare(t);
+  const { Generation: _, ...row } = must(cluster.state.get('backupSources', VolumeID), 'row');
+  const NodeID = scene.machines[0].node.id;
+  const backup = api.make(api.BackupOperation, { ID: 'b', Kind: 'backup', Status: 'running' });
+  const restore = {
+    ...backup,
+    ID: 'r',
+    Kind: 'restore',
+    VolumeIDs: [VolumeID],
+    NodeID,
+    Backup: row.Backups[0]?.ID ?? '',
+  };
+  await cluster.server.context.writes.write('test', (tx) => {
+    for (const each of [backup, restore]) tx.put('backupOperations', each);
+    tx.put('backupSources', {
+      ...row,
+      HeldBy: 'r',
+      Pinned: true,
+      Copies: [api.make(api.KeptCopy, { ID: 'c', NodeID })],
+    });
+  });
+  await scene.restart(t);
+  assert.match(
+    await scene.errorsOf(Promise.resolve({ Operation: restore })),
+    /may already have replaced the data/,
+  );
+  assert.match(
+    await scene.errorsOf(Promise.resolve({ Operation: backup })),
+    /^volume data: its dump was not loaded/,
+  );
+  assert.partialDeepStrictEqual(cluster.state.get('backupSources', VolumeID), { HeldBy: '', Generation: 1 });
+});
+
+test('a repeated restore of the cluster must have the arguments of the first', async (t) => {
+  const { cluster } = await Scene.start(t);
+  const { context } = cluster.server;
+  const first = { URL: '/mnt/a', Backup: '1a2b3c4d', Trial: false, Surviving: [] };
+  const repeat = (change: Partial<api.ClusterRestore>) =>
+    cluster.call(api.Backup_Resume, { Restore: { ...first, ...change } });
+  await assert.rejects(repeat({}), /no unfinished restore/);
+  const { result } = await context.writes.write('test', (tx) =>
+    startClusterRestore(tx, first, stampNow(context)),
+  );
+  assert.equal((await repeat({ Backup: '', URL: '/mnt/a/' })).Operation.ID, result.ID);
+  await assert.rejects(repeat({ Trial: true }), /restored without -trial.*takes over the target/);
+  await assert.rejects(repeat({ Backup: 'ff' }), /from backup 1a2b3c4d/);
+  await assert.rejects(repeat({ URL: '/mnt/b' }), /from \/mnt\/a/);
+});

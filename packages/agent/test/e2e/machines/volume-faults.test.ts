@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: MPL-2.0
+// Under write load, a volume goes through a leader change in a move and in a restore, another tenant's hung dump and a
+// full target. Then all machines are destroyed, and one command restores the cluster on a new one.
+
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { test } from 'node:test';
+import type { BackupOverview } from '@serai/api';
+import { restic } from '../stage/backup-targets.ts';
+import { skipWithoutMachines } from './stage/machine.ts';
+import { holds, meshNetwork, shellTask, taskLines } from './stage/mesh.ts';
+import type { Newcomer } from './stage/newcomer.ts';
+
+const job = (task: string, script: string, inTask: string): string => `job "app" {
+  group "app" {
+    volume "data" {
+      type   = "host"
+      source = "data"
+      create = true
+    }
+    ${shellTask(task, script, `kill_timeout = "100ms"\nvolume_mount {\nvolume = "data"\ndestination = "/data"\n}\n${inTask}`)}
+  }
+}`;
+
+/** Each row has a pushed file and a variable in it, and is printed once it is written. */
+const writer = job(
+  'app',
+  'own="$NOMAD_SHORT_ALLOC_ID $(cat /local/site/page /secrets/password)"; while :; do n=$((n+1)); echo $own $n >>/data/rows && echo $own $n; sleep 0.1; done',
+  `backup { interval = "1h" }
+  artifact {
+    source      = "serai.invalid/site"
+    destination = "local/site"
+  }
+  template {
+    destination = "secrets/password"
+    data        = "{{ with nomadVar \\"nomad/jobs/app\\" }}{{ .password }}{{ end }}"
+  }`,
+);
+
+const hungDump = job(
+  'hung',
+  'echo up; exec sleep 900',
+  'backup {\ninterval = "1h"\ndump_command = ["/bin/busybox", "sleep", "900"]\nrestore_command = ["/bin/busybox", "cat"]\n}',
+);
+
+/** A node calls `sync` after each pass of a transfer. This one halts once the number in the file `gate` is used up. */
+const gatedSync = (gate: string): string => `#!/bin/sh
+[ -e ${gate} ] && echo $(($(cat ${gate}) - 1)) >${gate}
+while [ "$(cat ${gate} 2>/dev/null)" = 0 ]; do sleep 0.1; done
+`;
+
+async function prepare([server, client, fresh]: readonly [Newcomer, Newcomer, Newcomer]) {
+  const at = (name: string): string => join(server.home, name);
+  const PATH = `${at('bin')}:${dirname(restic)}:${process.env['PATH']}`;
+  const run = async (line: string, { on = server, env = {}, code = 0 } = {}): Promise<string> => {
+    const result = await on.serai(line.split(' '), { PATH, ...env });
+    assert.equal(result.code, code, `serai ${line}:\n${result.stdout}${result.stderr}`);
+    return result.stdout + (code === 0 ? '' : result.stderr);
+  };
+  for (const name of ['target', 'site', 'bin', 'disk']) mkdirSync(at(name));
+  const policy =
+    'namespace "default" { capabilities = ["host-volume-read", "host-volume-create", "host-volume-delete"] }';
+  const files = {
+    'site/page': 'pushed\n',
+    'app.hcl': writer,
+    'hung.hcl': hungDump,
+    'policy.hcl': policy,
+    'bin/sync': gatedSync(at('gate')),
+  };
+  for (const [name, text] of Object.entries(files)) writeFileSync(at(name), text, { mode: 0o755 });
+  await run(`up ${server.place().join(' ')}`);
+  const [invitation, token] = await Promise.all([
+    run('join-token create -role=client'),
+    run(`acl policy apply volumes ${at('policy.hcl')}`).then(() =>
+      run('acl token create -policy=volumes -t {{.SecretID}}'),
+    ),
+    run(`image push -files=${at('site')} site`),
+    run('var put nomad/jobs/app password=hunter2'),
+    run('namespace apply lab').then(() => run(`job run -detach -namespace=lab ${at('hung.hcl')}`)),
+  ]);
+  await run(`job run -detach ${at('app.hcl')}`);
+  await holds('both jobs run', () => ['app', 'hung'].every((task) => taskLines(server, task).length > 0));
+  await run(
+    `join ${client.place().join(' ')} ${/serai-1-client-\S+/.exec(invitation)?.[0]}@${server.address}`,
+    { on: client },
+  );
+  const overview = async () => JSON.parse(await run('backup list -json')) as BackupOverview;
+  const source = async (name: string) =>
+    (await overview()).Sources?.find(({ Name }) => Name === name) ?? assert.fail(name);
+  const { ID } = await source('default/data');
+  const volumeOn = ({ data }: Newcomer): string => join(data, 'host_volumes', ID);
+  return {
+    server,
+    client,
+    fresh,
+    at,
+    run,
+    overview,
+    source,
+    volumeOn,
+    tenant: { env: { NOMAD_TOKEN: token.trim() } },
+  };
+}
+
+type Scene = Awaited<ReturnType<typeof prepare>>;
+
+const rowsIn = (directory: string): string[] =>
+  readFileSync(join(directory, 'rows'), 'utf8').trim().split('\n');
+
+function assertHas(rows: readonly string[], directory: string): void {
+  const found = new Set(rowsIn(directory));
+  assert.ok(rows.length > 0);
+  assert.deepEqual(
+    rows.filter((row) => !found.has(row)),
+    [],
+  );
+}
+
+const untilWriting = (on: Newcomer, before = taskLines(on, 'app').length) =>
+  holds(`the task writes on ${on.name}`, () => taskLines(on, 'app').length > before + 2);
+
+/** Runs a tenant's command, and kills and restarts the leader in the given pass of its transfer. */
+async function withLeaderChange(
+  { server, at, run, tenant }: Scene,
+  line: string,
+  pass: number,
+): Promise<void> {
+  writeFileSync(at('gate'), String(pass));
+  const change = async (): Promise<void> => {
+    await holds('the transfer halts', () => readFileSync(at('gate'), 'utf8') === '0\n');
+    server.killAgent();
+    rmSync(at('gate'));
+    await run(`up -data-dir=${server.data}`);
+  };
+  await Promise.all([run(line, tenant), change()]);
+}
+
+async function move(scene: Scene): Promise<void> {
+  await withLeaderChange(scene, 'volume move -node=client data', 2);
+  await untilWriting(scene.client);
+  assertHas(taskLines(scene.server, 'app'), scene.volumeOn(scene.client));
+}
+
+async function hangDump({ at, run, overview, source, tenant }: Scene): Promise<void> {
+  writeFileSync(
+    at('key'),
+    /serai-recovery-\w+/.exec(await run(`backup setup -first-backup=false ${at('target')}`))?.[0] ?? '',
+  );
+  await holds('the schedule backs up the other volume', async () =>
+    Boolean((await source('default/data')).Backups?.length),
+  );
+  await run('backup run', tenant);
+  const hung = (await overview()).Operations?.find(({ Namespace }) => Namespace === 'lab');
+  assert.equal(hung?.Status, 'running');
+  await run(`operation cancel ${hung.ID}`, { ...tenant, code: 1 });
+  await run(`operation cancel -namespace=lab ${hung.ID}`);
+}
+
+async function fillTarget({ client, at, run, source, tenant }: Scene): Promise<void> {
+  const [command = '', ...words] = client.machine.enter();
+  const shell = (script: string) => execFileSync(command, [...words, 'sh', '-ec', script], { stdio: 'pipe' });
+  const [disk, target] = [at('disk'), at('target')];
+  shell(
+    `mount -t tmpfs -o size=8m disk ${disk}; cp -a ${target}/. ${disk}; cat /dev/zero >${disk}/full || mount --bind ${disk} ${target}`,
+  );
+  assert.match(await run('backup run', { ...tenant, code: 1 }), /the backup target is full/);
+  assert.match((await source('default/data')).Error, /the backup target is full/);
+  await untilWriting(client);
+  shell(`umount ${target}`);
+}
+
+/** Returns the rows of the backup. */
+async function restore(scene: Scene): Promise<string[]> {
+  const { server, client, run, source, volumeOn, tenant } = scene;
+  const copy =
+    /The files are in (\S+) on node client/.exec(await run('volume restore -as=old data', tenant))?.[1] ?? '';
+  assertHas(taskLines(server, 'app'), copy);
+  const [backedUp, written] = [rowsIn(copy), taskLines(client, 'app')];
+  await withLeaderChange(scene, 'volume restore -yes data', 1);
+  await untilWriting(client);
+  assertHas(backedUp, volumeOn(client));
+  assert.ok(!rowsIn(volumeOn(client)).includes(written.at(-1) ?? ''));
+  assertHas(written, (await source('default/data')).Copies?.[0]?.Path ?? '');
+  return backedUp;
+}
+
+async function restoreCluster(
+  { server, client, fresh, at, run, volumeOn }: Scene,
+  backedUp: readonly string[],
+): Promise<void> {
+  await Promise.all([server, client].map(({ machine }) => machine.off()));
+  const line = `restore -key-file=${at('key')} ${fresh.place().join(' ')} ${at('target')}`;
+  assert.match(await run(line, { on: fresh }), /The backup of volume data was made \w+ ago/);
+  assert.match(await run(`${line} -trial`, { on: fresh, code: 1 }), /already restored without -trial/);
+  await untilWriting(fresh);
+  assertHas(backedUp, volumeOn(fresh));
+  assert.match(taskLines(fresh, 'app')[0] ?? '', / pushed hunter2 1$/);
+}
+
+test('a volume loses no row to leader changes, a hung dump, a full target or the loss of all machines', {
+  skip: skipWithoutMachines() || (restic === '' && 'needs restic'),
+  timeout: 600_000,
+}, async (t) => {
+  const boot = await meshNetwork(t);
+  const nodes = [
+    await boot('server', '10.77.0.1'),
+    await boot('client', '10.77.0.2'),
+    await boot('fresh', '10.77.0.3'),
+  ] as const;
+  try {
+    const scene = await prepare(nodes);
+    for (const step of [move, hangDump, fillTarget]) await step(scene);
+    await restoreCluster(scene, await restore(scene));
+  } catch (error) {
+    for (const log of nodes.map(({ data }) => join(data, 'log/serai.log')).filter(existsSync))
+      t.diagnostic(readFileSync(log, 'utf8').slice(-4_000));
+    throw error;
+  }
+});

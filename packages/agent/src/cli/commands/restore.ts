@@ -266,7 +266,7 @@ async function followVolumes(context: CommandContext, api: Api, operation: Opera
   for (const source of (Sources ?? []).filter(({ NodeID, NodeName }) => NodeID !== '' && NodeName === ''))
     ui.warn(
       source.Backups?.length
-        ? `==> One volume named ${sourceName(source)} was not restored, because another has a newer backup. To restore it: serai volume restore ${source.ID}`
+        ? `==> One volume named ${sourceName(source)} was not restored, because another is in use or has a newer backup. To restore it: serai volume restore ${source.ID}`
         : `==> Volume ${sourceName(source)} has no backup, so its job waits. To start it without data: serai volume restore -backup=empty ${source.ID}`,
     );
   return true;

@@ -91,6 +91,7 @@ export async function connectFor(run: BackupRun, sources: readonly Source[]): Pr
     await recordFailure(run, sources, error);
     throw error;
   }
+  run.report('the backup target', undefined);
 }
 
 /** What has no backup at all gets attention as soon as its first one is interrupted. */
@@ -120,7 +121,8 @@ async function fail(run: Run, sources: readonly Source[], error: unknown): Promi
 
 async function copy(run: Run): Promise<void> {
   const all = sourcesOf(run);
-  await noteInterruption(run, all);
+  // Another cluster may have taken the target over while no leader ran.
+  if (run.stored().Resumptions > 0) await connectFor(run, all);
   const isState = all[0]?.row.Kind === 'state';
   for (const sources of isState ? [all] : backupSets(all))
     await (isState ? copyState(run) : copyVolumes(run, sources)).catch((error: unknown) =>

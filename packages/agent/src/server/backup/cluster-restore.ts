@@ -10,7 +10,7 @@ import type { BackupKind, BackupRun } from './operation.ts';
 import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
 import { startRelocation } from './relocate.ts';
 import { chooseBackup } from './requests.ts';
-import { isNamesake, labelOf, type Source, sourceOf, volumeSources } from './sources.ts';
+import { isNamesake, isPerNode, labelOf, type Source, sourceOf, volumeSources } from './sources.ts';
 
 /** Milliseconds for which a restore waits until a node has detected Docker, if there are Docker volumes. */
 const dockerWaitMs = 45_000;
@@ -83,13 +83,14 @@ const lacksData = (state: StateReader, { row, nodeId }: Source): boolean =>
 
 /**
  * Returns the volumes whose node has left the cluster, or whose dump is not loaded. A node has one static or Docker volume
- * of each name, so of several, only the one with the newest backup counts.
+ * of each name, so of several, only one counts: that of a surviving node, or else the one with the newest backup.
  */
 export function missingVolumes(state: StateReader): Source[] {
+  const isPresent = (source: Source): number => Number(!source.isLost && !isPerNode(source));
   const newestMs = ({ row }: Source): number => Date.parse(row.Backups[0]?.Time ?? '') || 0;
   const all = volumeSources(state)
     .filter(({ nodeId }) => nodeId !== '')
-    .sort((a, b) => newestMs(b) - newestMs(a));
+    .sort((a, b) => isPresent(b) - isPresent(a) || newestMs(b) - newestMs(a));
   return all.filter(
     (source, at) =>
       lacksData(state, source) &&

@@ -90,7 +90,9 @@ export function chooseDestination(state: StateReader, request: DestinationReques
 
 /** A job that has started on an empty static or Docker volume elsewhere gets its data only if that one is replaced. */
 function successorNode(state: StateReader, source: Source | undefined): Node | undefined {
-  if (!source || source.row.Kind === 'host') return undefined;
+  if (!source?.nodeId || source.row.Kind === 'host') return undefined;
+  // With several jobs, the other volume may have data of its own.
+  if (new Set(groupsUsing(state, source.row).map(({ job }) => job.ID)).size > 1) return undefined;
   const [only, other] = volumeSources(state).filter(
     (each) =>
       isNamesake(each.row, source.row) && !isPerNode(each) && each.users.some((alloc) => !isTerminal(alloc)),

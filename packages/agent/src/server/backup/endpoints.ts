@@ -113,6 +113,7 @@ function volumeEndpoints(context: BackupContext): readonly Endpoint[] {
       );
     }),
     endpoint(Backup_Drain, ({ Drain }, { guard }) => {
+      const VolumeIDs = drainedVolumes(context, guard, Drain.NodeID).map(({ row }) => row.ID);
       const node = store.snapshot().node(Drain.NodeID);
       if (!node) throw new AppError('not-found', 'node not found');
       const request = {
@@ -120,7 +121,7 @@ function volumeEndpoints(context: BackupContext): readonly Endpoint[] {
         namespace: '',
         description: `drain of node ${node.Name} with its volumes`,
         locks: [`node/${node.ID}`],
-        args: { Drain, VolumeIDs: drainedVolumes(context, guard, node.ID).map(({ row }) => row.ID) },
+        args: { Drain, VolumeIDs },
         by: guard.caller,
       };
       return write(context, (tx, stamp) => startOperation(tx, request, stamp));

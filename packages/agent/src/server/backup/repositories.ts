@@ -105,8 +105,9 @@ export function isCleanupDue(
   return Repository !== '' && last?.Index !== undefined && Date.parse(last.Time) >= dueMs;
 }
 
-async function prune({ context, signal, save }: Run, row: BackupSourceRow): Promise<Change> {
+async function prune({ context, signal, save, stored }: Run, row: BackupSourceRow): Promise<Change> {
   const [open, state] = [openTarget(context), context.store.snapshot()];
+  if (stored().Resumptions > 0) await requireOwnTarget(open, signal);
   const beforeMs = context.clock.nowMs() - retentionHorizonMs(open.settings);
   const isDeleted = row.Kind !== 'state' && volumeNodeId(state, row) === '';
   const { Backups, Expired } = retained(row, open.settings, stateSourceRow(state).Backups);

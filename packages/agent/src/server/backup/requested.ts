@@ -14,7 +14,7 @@ import { retained } from './records.ts';
 import { startRepositoryCheck } from './repositories.ts';
 import { hasRoom } from './schedule.ts';
 import { backupSets, isBackedUp, type Source, sourceOf, stateSourceRow, volumeSources } from './sources.ts';
-import { openTarget } from './target.ts';
+import { openTarget, requireOwnTarget } from './target.ts';
 
 interface Args {
   readonly Listing: Pick<BackupOperation, 'Kind' | 'Namespace' | 'VolumeIDs' | 'Subject'>;
@@ -34,14 +34,14 @@ export const backupRun: BackupKind<Args, Parts> = {
     volumes: {
       description: 'Back up the volumes',
       run: (run) =>
-        runParts(
+        runOwnParts(
           run,
           backupSets(volumesOf(run)).map((set) => backupPart(run, set)),
         ),
     },
     state: {
       description: 'Back up the cluster state',
-      run: (run) => runParts(run, [backupPart(run, [stateOf(run)])]),
+      run: (run) => runOwnParts(run, [backupPart(run, [stateOf(run)])]),
     },
     prune: {
       description: 'Remove expired backups',
@@ -134,6 +134,13 @@ async function check(run: Run, sources: readonly Source[], step: string): Promis
     obstacle: obstacleOf(run, [row], ''),
     start: (tx, stamp) => startRepositoryCheck(tx, { row, steps: [step] }, stamp),
   });
-  await runParts(run, sources.map(partOf));
+  await runOwnParts(run, sources.map(partOf));
   requireNoErrors(run);
+}
+
+/** Another cluster may have taken the target over while no leader ran. */
+async function runOwnParts(run: Run, parts: readonly Part[]): Promise<void> {
+  if (run.args.Listing.Kind === 'backup' && run.stored().Resumptions > 0)
+    await requireOwnTarget(openTarget(run.context), run.signal);
+  await runParts(run, parts);
 }

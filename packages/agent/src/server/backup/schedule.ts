@@ -45,7 +45,7 @@ export const attemptedMs = ({ row }: Source): number =>
 /** Returns when the backup of sources that are read together is due, in Unix milliseconds. Infinity until the next round. */
 export function dueMs(set: readonly Source[], { Interval, RoundMs = 0 }: BackupSettingsRow): number {
   const times = set.map((source) => {
-    const lastMs = attemptedMs(source) || (source.row.Kind === 'state' ? 0 : createdMs(source));
+    const lastMs = attemptedMs(source) || (Number.isFinite(createdMs(source)) ? createdMs(source) : 0);
     if (source.policy.Interval) return attemptedMs(source) && lastMs + source.policy.Interval / 1e6;
     return Interval > 0 && lastMs < RoundMs ? RoundMs : Infinity;
   });

@@ -108,9 +108,10 @@ export class BackupScheduler {
     const { QuietUntilMs = 0 } = settings;
     if (this.#context.clock.nowMs() < QuietUntilMs) return QuietUntilMs;
     const volumes = volumeSources(state);
-    for (const { row, policy, users, lacksBlock } of volumes)
+    // Any other volume without a row is forgotten with its allocations.
+    for (const { row, policy, users } of volumes.filter((each) => each.volume || each.row.ModifyIndex > 0))
       await this.#writeIf(
-        () => users.length > 0 && !lacksBlock && !isDeepStrictEqual(row.Policy, policy),
+        () => users.length > 0 && !isDeepStrictEqual(row.Policy, policy),
         (tx) => updateBackupSource(tx, row, () => ({ Policy: policy })),
       );
     // Those that have waited longest go first, in case a round takes longer than its interval.

@@ -7,6 +7,7 @@ import {
   Alloc_CheckDependencies,
   Backup_Clone,
   Backup_Dismiss,
+  Backup_List,
   Backup_MoveVolume,
   Backup_RestoreVolume,
   GroupDependency,
@@ -21,7 +22,7 @@ import {
 import { must } from '#base';
 import { dependencyWaitMessage } from '#scheduler';
 import { newBackupSource, updateBackupSource } from '#state';
-import { mockNode, mockTaskGroup } from '#testing';
+import { mockJob, mockNode, mockTask, mockTaskGroup } from '#testing';
 import { adoptVolumes } from '../../../src/server/machines/kept-volumes.ts';
 import { database, type Machine, Scene } from './scene.ts';
 
@@ -404,4 +405,25 @@ test('a volume that was moved and then deleted does not keep its job from anothe
     cluster.live('db').map(({ NodeID }) => NodeID),
     [node.id],
   );
+});
+
+test('the restore of a lost Docker volume replaces the empty one on which its job has started', async (t) => {
+  const scene = await Scene.start(t);
+  const { cluster } = scene;
+  const Config = { image: 'db', mount: [{ type: 'volume', source: 'files', target: '/data' }] };
+  const group = mockTaskGroup({ Count: 1, Networks: null, Tasks: [mockTask({ Driver: 'docker', Config })] });
+  await cluster.run(mockJob({ ID: 'db', TaskGroups: [group] }));
+  await scene.pass(10_000);
+  const lost = must(scene.hosts[0], 'first node');
+  const { ID } = must((await cluster.call(Backup_List, {})).Overview.Sources?.[1], 'volume');
+  lost.disk.set(ID, 'rows');
+  await scene.setUp();
+  await scene.backUp();
+  lost.node.goSilent();
+  await cluster.call(Node_Remove, { Machine: lost.node.id });
+  await scene.pass(10_000);
+  assert.equal(scene.hosts.length, 1);
+  await scene.restore(ID);
+  await scene.pass(10_000);
+  assert.deepEqual([scene.hosts.map(({ disk }) => disk.get(ID)), await scene.attention()], [['rows'], []]);
 });

@@ -3,9 +3,9 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Backup_Dismiss, System_GarbageCollect, second, type TaskBackup } from '@serai/api';
+import { Backup_Dismiss, KeptCopy, make, System_GarbageCollect, second, type TaskBackup } from '@serai/api';
 import { backupError } from '#backup';
-import { openOperations } from '#state';
+import { openOperations, updateBackupSource } from '#state';
 import { database, Scene } from './scene.ts';
 
 const [minute, minuteMs, hourMs] = [60 * second, 60_000, 3_600_000];
@@ -128,4 +128,20 @@ test('more volumes than there may be open operations are all backed up, a few at
   for (const machine of machines) machine.hangs = () => undefined;
   await scene.pass(20_000);
   assert.deepEqual([await scene.errorsOf(started), scene.orders('backup').length], ['', 120]);
+});
+
+// maxPartErrors, maxCopyCleanups
+test('the errors of a backup and the cleanups that run at once have limits', async (t) => {
+  const { scene, cluster, machine } = await backedUp(t);
+  for (let at = 0; at < 22; at++) await scene.addVolume(`v${at}`);
+  machine.before = () => Promise.reject(new Error('unreadable'));
+  assert.equal((await scene.errorsOf(scene.startBackup())).split('\n').length, 20);
+  machine.hangs = () => ({});
+  const Copies = [make(KeptCopy, { ID: 'old', NodeID: machine.node.id })];
+  await cluster.server.context.writes.write('test', (tx) => {
+    for (const row of [...tx.list('backupSources')])
+      if (row.Kind === 'host') updateBackupSource(tx, row, () => ({ Copies }));
+  });
+  await scene.pass(10_000);
+  assert.equal(scene.orders('discard').length, 8);
 });

@@ -341,6 +341,13 @@ const volumeCases: readonly Case[] = [
     'has no backup',
     [may('*', 'host-volume-write'), `${may('*', 'host-volume-write')}\nhost_volume "*" { policy = "read" }`],
   ]),
+  shows(api.Backup_Drain, { Drain: api.make(api.VolumeDrain, { NodeID: 'removed' }) }, [
+    canary,
+    [
+      `node { policy = "write" }\n${may('*', 'host-volume-register')}`,
+      `node { policy = "write" }\n${may('*', 'host-volume-write')}`,
+    ],
+  ]),
   shows(api.Backup_Dismiss, { VolumeID: other.ID }, [written, hostVolumeWriters]),
   shows(api.Backup_MoveVolume, { Move: { VolumeID: other.ID, Node: '', Drain: false } }, [
     canary,

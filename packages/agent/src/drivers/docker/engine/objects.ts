@@ -72,6 +72,7 @@ export const ImageInspect = struct('ImageInspect', {
   Id: str,
   RepoTags: list(str),
   RepoDigests: opt(list(str)),
+  Metadata: opt(struct('Metadata', { LastTagTime: opt(str) })),
   Config: opt(ptr(ImageConfig)),
 });
 export type ImageInspect = Static<typeof ImageInspect>;

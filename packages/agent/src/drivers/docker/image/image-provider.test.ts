@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AppError, nullLogger } from '#base';
 import { parseDockerTaskConfig } from '#model';
-import { VirtualClock } from '#testing';
+import { digestOf, VirtualClock } from '#testing';
 import { parsePluginConfig } from '../config/plugin-config.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import type { ImageInspect } from '../engine/objects.ts';
@@ -24,11 +24,14 @@ function nodeWith(images: readonly ImageInspect[], image = 'app:1') {
     return found;
   };
   const open = (): Promise<never> => Promise.reject(new AppError('unavailable', 'no route to the registry'));
-  const engine = { read, list: async () => images, open } as unknown as EngineClient;
+  const calls: string[] = [];
+  const call = async (method: string, path: string): Promise<number> => calls.push(`${method} ${path}`);
+  const engine = { read, call, list: async () => images, open } as unknown as EngineClient;
   const deps = { engine, clock: new VirtualClock(), log: nullLogger, stateDir: undefined };
   const provider = new ImageProvider(parsePluginConfig({}), deps);
   const config = parseDockerTaskConfig({ image });
   return {
+    calls,
     pull: (refreshes = false) =>
       provider.pullAhead({ namespace: 'a', jobId: 'web', config, pinnedImage: '', refreshes, signal }),
     start: async (pinnedImage: string): Promise<string> => {
@@ -63,4 +66,20 @@ test('a task runs its pin although the tag has moved, and only from its own repo
   assert.deepEqual([await start(`app@${sha(6)}`), await start(sha(1))], [sha(1), sha(1)]);
   await assert.rejects(start(`other@${sha(7)}`), /no route to the registry/);
   await assert.rejects(start(sha(4)), /in no registry and not on this node/);
+});
+
+test('in the containerd store, a pinned build gets a tag that keeps it, and starts without a registry', async () => {
+  const repository = `serai.invalid/kept-${digestOf('app').slice(7, 19)}`;
+  const earlier = Array.from({ length: 11 }, (_, n) => ({
+    Id: digestOf(`${n}`),
+    RepoTags: [`${repository}:${n}`],
+    Metadata: { LastTagTime: `${2000 + n}-01-01T00:00:00Z` },
+  }));
+  const { pull, start, calls } = nodeWith([
+    ...earlier,
+    { Id: sha(1), RepoTags: ['app:1'], RepoDigests: [`app@${sha(1)}`] },
+  ]);
+  await pull();
+  assert.deepEqual(calls, [`POST /images/${sha(1)}/tag`, `DELETE /images/${repository}:0`]);
+  assert.equal(await start(`app@${digestOf('5')}`), digestOf('5'));
 });

@@ -104,7 +104,9 @@ export class ImageProvider {
   async provide(request: ImageRequest): Promise<UsedImage> {
     for (let attempt = 1; attempt <= maxAttempts; attempt++) {
       const image = await this.#find(request);
-      if (await this.store.keep(image, request.task.id)) return image;
+      if (!(await this.store.keep(image, request.task.id))) continue;
+      if (request.task.pinnedImage !== undefined) await this.store.protect(image);
+      return image;
     }
     throw new AppError(
       'unavailable',
@@ -146,16 +148,21 @@ export class ImageProvider {
     const own = parseImage(config.image);
     const [, digest] = pin.split('@');
     const image = { ...config, image: `${own.repository}@${digest}` };
-    const id = digest
-      ? (await this.#find({ ...request, task: { ...task, pinnedImage: '' }, config: image })).id
-      : await this.#cached(parseImage(pin), task.owner.namespace);
+    // In Docker's containerd store, a local build has a digest too, which is its ID. No registry knows it.
+    let id =
+      digest && config.force_pull
+        ? undefined
+        : await this.#cached(parseImage(digest ?? pin), task.owner.namespace);
+    if (digest)
+      id ??= (await this.#find({ ...request, task: { ...task, pinnedImage: '' }, config: image })).id;
     if (id === undefined)
       throw new AppError(
         'not-found',
         `${own.name} is pinned to ${pin}, which is in no registry and not on this node: push it, or build it here and use "serai job run -pull"`,
       );
-    const hasTag = (await this.store.find(own.name))?.Id === id;
-    return await this.#used(id, hasTag ? own.name : digest ? image.image : id);
+    for (const name of digest ? [own.name, image.image] : [own.name])
+      if ((await this.store.find(name))?.Id === id) return await this.#used(id, name);
+    return await this.#used(id, id);
   }
 
   async #find(request: ImageRequest): Promise<UsedImage> {

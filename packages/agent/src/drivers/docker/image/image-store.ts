@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
 // Reference counting and garbage collection of this node's Docker images.
 
+import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decode, list, map, str } from '@serai/api';
 import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';
+import { splitDockerImage } from '#model';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
 import { ImageInspect } from '../engine/objects.ts';
 import type { ImageOwners } from './image-owners.ts';
+
+/** Maximum number of a repository's local images that a node tags to keep them. The oldest unused ones lose that tag. */
+const maxProtectedImages = 10;
 
 /** The Docker image that a task's container runs from. */
 export interface UsedImage {
@@ -100,6 +105,41 @@ export class ImageStore {
     entry.users.add(taskId);
     entry.names.add(image.name);
     return true;
+  }
+
+  /**
+   * Gives an image that can't be obtained again a tag of the agent's own. Docker's containerd store deletes an image when
+   * a build takes its last tag, even while a container runs it.
+   */
+  async protect({ id, name, isReplaceable }: UsedImage): Promise<void> {
+    if (isReplaceable || name === id) return;
+    const source = createHash('sha256').update(splitDockerImage(name)?.repository ?? name);
+    const [repo, tag] = [
+      `serai.invalid/kept-${source.digest('hex').slice(0, 12)}`,
+      id.replace('sha256:', ''),
+    ];
+    try {
+      const { RepoTags, RepoDigests } = (await this.find(id)) ?? {};
+      // Only in that store is an image's ID also its digest.
+      if (!RepoDigests?.some((each) => each.endsWith(`@${id}`)) || RepoTags?.includes(`${repo}:${tag}`))
+        return;
+      await this.#engine.call('POST', `/images/${id}/tag`, { what: `tagging ${name}`, query: { repo, tag } });
+      await this.#untagOldest(repo);
+    } catch (error) {
+      this.#log.warn('failed to update the tags that keep local images', { image: name, error });
+    }
+  }
+
+  async #untagOldest(repository: string): Promise<void> {
+    const what = 'removing the tag of an old image';
+    const tagged = [];
+    for (const { Id, RepoTags } of await this.#engine.list(ImageInspect, '/images/json', { what })) {
+      const name = RepoTags?.find((each) => each.startsWith(`${repository}:`));
+      if (name)
+        tagged.push({ Id, name, atMs: Date.parse((await this.find(Id))?.Metadata?.LastTagTime ?? '') });
+    }
+    for (const { Id, name } of tagged.sort((a, b) => b.atMs - a.atMs).slice(maxProtectedImages))
+      if (!this.#entries.has(Id)) await this.#engine.call('DELETE', `/images/${name}`, { what });
   }
 
   /** Drops a task's reference, and schedules removal after the last one. */

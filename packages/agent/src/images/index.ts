@@ -9,15 +9,21 @@ export {
   tarFile,
   unreadableArchive,
 } from './archive/image-archive.ts';
-export { type ImageConfig, maxImageLayers } from './archive/image-config.ts';
+export { type ImageConfig, isSameContent, maxImageLayers } from './archive/image-config.ts';
 export { digested, hasLayers } from './archive/layer-digests.ts';
 export { type PushedPath, unpackFiles } from './files.ts';
 export {
   type BuildRequest,
+  type BuiltImage,
   buildImage,
+  checkInRegistry,
   type EngineOptions,
   type ImageEngine,
   imageEngines,
+  inspectImage,
+  isLocalOnly,
+  type LocalImage,
+  runningEngine,
 } from './push/engine.ts';
 export { nodePlatforms, type PushOptions, type PushProgress, type PushResult } from './push/push.ts';
 export { pushArchive, pushFiles, pushLocalImage } from './push/sources.ts';

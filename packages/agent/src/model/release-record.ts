@@ -5,7 +5,7 @@
 import type { GroupRelease, Job, PinnedImage, TaskGroup } from '@serai/api';
 import { findTaskGroup } from './alloc.ts';
 import { withImageVolumes } from './release/created-volumes.ts';
-import { groupRelease, hasReleaseStep, isPinnable, runsOnce } from './release/release.ts';
+import { groupRelease, groupsToPull, hasReleaseStep, isPinnable, runsOnce } from './release/release.ts';
 import { tasksUpdated } from './tasks-updated.ts';
 
 /**
@@ -54,16 +54,28 @@ export function withRevertedRelease(target: Job, current: Job): Job {
     : reverted;
 }
 
+/** Lets the tasks of these groups keep the pins that they have in `current`, if their tags can't be pulled again. */
+export function withPullFallbacks(job: Job, current: Job | undefined, groups: readonly string[]): Job {
+  if (!job.Release) return job;
+  const Groups = { ...job.Release.Groups };
+  for (const group of groupsToPull(job).filter(({ Name }) => groups.includes(Name))) {
+    const pins = Object.entries(keptPins(group, current, false).Images ?? {});
+    const Fallbacks = Object.fromEntries(pins.map(([task, { Reference }]) => [task, Reference]));
+    Groups[group.Name] = { ...Groups[group.Name], Fallbacks };
+  }
+  return { ...job, Release: { ...job.Release, Groups } };
+}
+
 /** Returns a job version whose images have been pulled, with their pins by group and task. It follows `previous`. */
 export function withPulledImages(
   job: Job,
-  pulled: ReadonlyMap<string, Readonly<Record<string, PinnedImage>>>,
+  pulled: ReadonlyMap<string, Pick<GroupRelease, 'Images' | 'PullErrors'>>,
   previous: Job | undefined,
 ): Job {
-  const groups = Object.entries(job.Release?.Groups ?? {}).map(([name, { Pull: _, ...own }]) => {
-    const Images = pulled.get(name);
-    return [name, { ...own, ...(Images && { Images }) }] as const;
-  });
+  const groups = Object.entries(job.Release?.Groups ?? {}).map(
+    ([name, { Pull: _pull, Fallbacks: _fallbacks, ...own }]) =>
+      [name, { ...own, ...pulled.get(name) }] as const,
+  );
   const Release = { StartVersion: 0, ...job.Release, Groups: Object.fromEntries(groups) };
   const pinned = withImageVolumes({ ...job, Release });
   // Until now, every tag that was pulled again had to count as moved.
@@ -93,7 +105,7 @@ function keptPins(group: TaskGroup, current: Job | undefined, isPulled: boolean)
       const was = earlier.find((task) => task.Name === Name);
       const isKept = !isPulled && was?.Driver === Driver && was.Config?.['image'] === Config?.['image'];
       // Until the new image is pulled, the best guess at its volumes is the old one's.
-      return [Name, { ...pin, Reference: isKept ? (pin?.Reference ?? '') : '' }];
+      return [Name, { ...pin, Reference: isKept ? pin?.Reference || (before?.Fallbacks?.[Name] ?? '') : '' }];
     }),
   );
   return { Images, ...(needsPull(group, Images, before) && { Pull: isPulled ? 'always' : 'missing' }) };

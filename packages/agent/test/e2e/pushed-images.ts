@@ -58,7 +58,7 @@ async function build(release: string): Promise<void> {
   const platform = `linux/${process.arch === 'x64' ? 'amd64' : process.arch}`;
   const env = { PATH: process.env['PATH'], HOME: directory, DOCKER_HOST: daemon.endpoint };
   const options = { env, signal: new AbortController().signal, onOutput: () => {} };
-  await buildImage({ context: join(directory, 'app'), platform, tag: 'web:1' }, options);
+  await using _built = await buildImage({ context: join(directory, 'app'), platform, tag: 'web:1' }, options);
 }
 
 async function scenario(): Promise<void> {

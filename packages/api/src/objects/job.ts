@@ -745,6 +745,10 @@ export const GroupRelease = struct('GroupRelease', {
   Images: opt(map(PinnedImage)),
   /** Set until its images have been pulled: `missing`, or `always` if a node's copy of a tag does not count. */
   Pull: opt(str),
+  /** By task, until its images have been pulled: the pin that it keeps if its tag can't be pulled again. */
+  Fallbacks: opt(map(str)),
+  /** By task: why it has kept that pin. */
+  PullErrors: opt(map(str)),
   /** For `run = "once"`: versions with the same ID share one successful run. */
   RunID: opt(uint),
   /** Whether that run is known to have succeeded, because the version is a rollback. */

@@ -127,6 +127,8 @@ export const ReleaseOptions = struct('ReleaseOptions', {
   FixedCounts: opt(list(str)),
   /** The groups whose tags are pulled and pinned again. */
   PullGroups: opt(list(str)),
+  /** Those of them that keep their images if that fails. */
+  OptionalPullGroups: opt(list(str)),
   /** The project's `Basis` when the files were converted. The release fails instead of undoing a later change to it. */
   Basis: opt(map(str)),
 });

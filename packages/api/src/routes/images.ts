@@ -9,7 +9,7 @@ import {
   Image_Platforms,
   Image_Upload,
 } from '../rpc/image.ts';
-import { list, str, struct } from '../schema.ts';
+import { list, opt, str, struct } from '../schema.ts';
 import { route, routeGroup } from './declare.ts';
 import { forward, listed } from './forward.ts';
 import { text } from './query.ts';
@@ -53,9 +53,9 @@ export const imageRoutes = routeGroup('images', {
   commit: forward({
     by: Image_Commit,
     path: '/v1/image/:name',
-    request: body(struct('ImageCommitRequest', { ID: str })),
+    request: body(struct('ImageCommitRequest', { ID: str, Prefer: opt(str) })),
     response: json(PushedImage),
-    args: ({ params, body }) => ({ Name: params.name, ID: body.ID }),
+    args: ({ params, body }) => ({ Name: params.name, ID: body.ID, Prefer: body.Prefer ?? '' }),
     result: (reply) => reply.Image,
   }),
   delete: forward({

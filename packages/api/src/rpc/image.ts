@@ -56,9 +56,12 @@ export const Image_Upload = streamMethod(
     failure: 'message',
   },
 );
-/** RPC that names the image whose configuration is the blob `ID`, once a majority of the servers has all its blobs. */
+/**
+ * RPC that names the image whose configuration is the blob `ID`, once a majority of the servers has all its blobs. If the
+ * image with the ID `Prefer` has the same layers and settings, that one gets the name and is returned.
+ */
 export const Image_Commit = method('Image.Commit', pushes, {
-  request: struct('ImageCommitRequest', { Name: str, ID: str, ...writeRequest }),
+  request: struct('ImageCommitRequest', { Name: str, ID: str, Prefer: opt(str), ...writeRequest }),
   reply: struct('ImageCommitResponse', { Image: PushedImage, ...writeMeta }),
 });
 /** RPC that removes one name of an image, or all names given a prefix of its ID. `Image` is what is left of it. */

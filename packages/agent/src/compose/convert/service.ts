@@ -116,12 +116,14 @@ function imageOf(
 ): HclNode[] {
   const pull = scalarString(section['pull_policy']) ?? 'missing';
   if (build) return [...attribute('image', pushed?.images.get(name) ?? pushedReference(build.name))];
-  if (!['always', 'missing', 'if_not_present'].includes(pull)) remark(`"pull_policy" ${pull} is left out`);
+  if (pull === 'never') remark('despite "pull_policy: never", a node that lacks its image pulls it');
+  else if (!['always', 'missing', 'if_not_present'].includes(pull))
+    remark(`"pull_policy" ${pull} is left out`);
   // The groups of a service job are pinned to the digest that their release has pulled.
   const isPinned = type === 'service';
   if (pull === 'always' && isPinned && !pushed) remark('is pulled again only by "serai job run -pull"');
   return [
-    ...attribute('image', scalarString(section['image'])),
+    ...attribute('image', pushed?.images.get(name) ?? scalarString(section['image'])),
     ...attribute('force_pull', (pull === 'always' && !isPinned) || undefined),
   ];
 }

@@ -54,8 +54,8 @@ export interface ConvertedStack {
   readonly imagePlatforms: ReadonlyMap<string, string>;
   /** The files to push, by service. */
   readonly uploads: ReadonlyMap<string, readonly PushedPath[]>;
-  /** The services whose `pull_policy` is `always`. */
-  readonly alwaysPulled: ReadonlySet<string>;
+  /** The `pull_policy` of each service. */
+  readonly pullPolicies: ReadonlyMap<string, string | undefined>;
   /** The services whose number of replicas the files set. */
   readonly fixedCounts: readonly string[];
   readonly profiles: readonly string[];
@@ -137,7 +137,7 @@ export function convertStack(
     builds,
     imagePlatforms: imagePlatformsOf(services),
     uploads: context.uploads,
-    alwaysPulled: new Set(services.flatMap(({ name, raw }) => (raw['pull_policy'] === 'always' ? name : []))),
+    pullPolicies: new Map(services.map(({ name, raw }) => [name, scalarString(raw['pull_policy'])])),
     fixedCounts: services.flatMap(({ name, hasCount }) => (hasCount ? name : [])),
     hostNetworks: context.hostNetworks,
     hostVolumes: [...context.hostVolumes],

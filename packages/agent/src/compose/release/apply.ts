@@ -98,7 +98,7 @@ async function dryRun(
 function submit(
   { client }: ComposeSession,
   { request, record }: Inspection,
-  { spec, hcl, stack, items, pulled }: ReleasePlan,
+  { spec, hcl, stack, items, pulled, optionallyPulled }: ReleasePlan,
 ): Promise<Operation> {
   const Options = {
     Source: hcl,
@@ -108,6 +108,7 @@ function submit(
     UnsetVariables: stack.variableNames.unset,
     FixedCounts: stack.fixedCounts,
     PullGroups: pulled,
+    OptionalPullGroups: optionallyPulled,
     Basis: record?.Basis ?? null,
   };
   return client.value(routes.project.release, {

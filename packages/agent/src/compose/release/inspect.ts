@@ -4,7 +4,7 @@
 import { hostname } from 'node:os';
 import { type AllocListStub, type Project, routes, unlessStatus, type Variable } from '@serai/api';
 import { UsageError } from '#base';
-import { noMemoryLimit, noOversubscriptionWarning, pinnedReference, tasksOf } from '#model';
+import { noMemoryLimit, noOversubscriptionWarning, tasksOf } from '#model';
 import { type ComposeProject, composeNames, convertCompose } from '../convert/convert.ts';
 import { LocalComposeProject } from '../docker/local-docker.ts';
 import { composeJobOf } from './converted-job.ts';
@@ -31,8 +31,6 @@ export interface Inspection extends ExistingProject {
   readonly isMigration: boolean;
   readonly volumes: 'docker' | 'host';
   readonly oversubscribes: boolean;
-  /** The services whose tag names another image on this node than the one that they are pinned to. */
-  readonly retagged: readonly string[];
 }
 
 /** Inspects a project for `compose up`. */
@@ -90,7 +88,6 @@ export async function inspectProject(
       dockerVolumesIn,
     }),
     oversubscribes: await allowsOversubscription(session, id),
-    retagged: await retaggedServices(existing),
   };
 }
 
@@ -100,17 +97,4 @@ async function allowsOversubscription({ client }: ComposeSession, ID: string): P
   const Tasks = [{ Name: 'probe', Driver: 'docker', Config: { image: 'probe:1' }, Resources }];
   const body = { Job: { ID, Name: ID, TaskGroups: [{ Name: 'probe', Tasks }] } };
   return !(await client.value(routes.jobs.validate, { body })).Warnings.includes(noOversubscriptionWarning);
-}
-
-async function retaggedServices({ job, local }: ExistingProject): Promise<string[]> {
-  const names: string[] = [];
-  for (const { Name: group, Tasks } of local ? (job?.TaskGroups ?? []) : [])
-    for (const { Name, Config } of Tasks ?? []) {
-      const pinned = pinnedReference(job, group, Name);
-      const [was, is] = pinned
-        ? [await local?.imageId(pinned), await local?.imageId(String(Config?.['image']))]
-        : [];
-      if (was && is && was !== is) names.push(Name);
-    }
-  return names;
 }

@@ -23,7 +23,6 @@ function plan(services: object, seen: object = {}): ReleasePlan {
     node: {},
     volumes: 'host',
     oversubscribes: true,
-    retagged: [],
     ...seen,
   } as never);
 }
@@ -71,6 +70,16 @@ test('a changed value keeps its name, and a latest image is pulled again unless 
   const second = plan(shop('second'), after(plan(shop('first'))));
   assert.equal(second.items.get('web__MODE'), 'second');
   assert.deepEqual(second.pulled, ['web'], 'a database is not upgraded');
+});
+
+test('only a pull that somebody asked for must succeed', () => {
+  const services = {
+    a: { image: 'a' },
+    b: { image: 'b', pull_policy: 'always' },
+    c: { image: 'c', pull_policy: 'never' },
+  };
+  const { pulled, optionallyPulled } = plan(services, after(plan(services)));
+  assert.deepEqual([pulled, optionallyPulled], [['b', 'a'], ['a']]);
 });
 
 test('a release is refused if it would empty a variable of the project by accident', () => {

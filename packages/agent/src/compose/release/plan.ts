@@ -19,6 +19,7 @@ import type { EarlierService, PushedContent } from '../convert/service-context.t
 import type { ConvertedStack } from '../convert/stack.ts';
 import { type ComposeJob, composeJobOf } from './converted-job.ts';
 import { dockerVolumesOf, forgottenVolumeNotes, isAnonymousVolume } from './data-mounts.ts';
+import { type ImageSources, isLatestTag } from './image-sources.ts';
 import type { Inspection } from './inspect.ts';
 import {
   privilegesLostByMigration,
@@ -37,14 +38,16 @@ export interface ReleasePlan extends ComposeJob {
   readonly items: ReadonlyMap<string, string>;
   /** The groups whose tags are pulled and pinned again. */
   readonly pulled: readonly string[];
+  /** Those of them for which nobody has asked, and which keep their images if that fails. */
+  readonly optionallyPulled: readonly string[];
 }
 
 /** Plans a release. Before anything is `pushed`, the plan says what to push. @throws AppError `invalid` */
 export function planRelease(
-  seen: Inspection,
+  seen: Inspection & { readonly imageSources?: ImageSources },
   pushed: PushedContent = { images: new Map(), files: new Map() },
 ): ReleasePlan {
-  const { job: previous, request } = seen;
+  const { job: previous } = seen;
   // A migration that fails goes back to Docker Compose, not to an earlier release.
   const stack = convertCompose({ ...optionsOf(seen), pushed, reverts: !seen.isMigration });
   const withoutVariable = seen.isVariableDenied ? checkWithoutVariable(stack, seen) : [];
@@ -56,20 +59,7 @@ export function planRelease(
       `${stack.unpinned.join(', ')} must stay on one node, for its Docker volumes or host paths: name that node with -hostname`,
     );
   const { job } = converted;
-  const pinned = (job.TaskGroups ?? []).flatMap((group) =>
-    (group.Update?.PinImages ? (group.Tasks ?? []) : [])
-      .filter(({ Config }) => !isPushedImage(String(Config?.['image'])))
-      .map((task) => ({ task, group: group.Name, before: findTaskGroup(previous, group.Name) })),
-  );
-  const isAsked = ({ Name }: Task): boolean =>
-    request.pull || stack.alwaysPulled.has(Name) || seen.retagged.includes(Name);
-  // A newer `latest` may be another major version of a database.
-  const held = pinned.filter(
-    ({ task, before }) => !isAsked(task) && isLatest(task) && before && hasData(before),
-  );
-  const pulled = pinned.filter(
-    (each) => isAsked(each.task) || (isLatest(each.task) && each.before && !held.includes(each)),
-  );
+  const { pulled, optionallyPulled, held } = planPulls(seen, { job, stack });
   const [tasks, migrated] = [tasksOf(job), seen.isMigration ? (seen.local?.containers ?? []) : []];
   const findings = [
     ...withoutVariable,
@@ -89,7 +79,7 @@ export function planRelease(
     ...findingsOf('difference', [
       ...removedServiceNotes(previous?.Stop ? [] : tasksOf(previous), tasks),
       ...held.map(
-        ({ task }) =>
+        (task) =>
           `${task.Name}: has data, so it keeps the ${task.Config?.['image']} that it runs: upgrade it with -pull`,
       ),
       ...(migrated.length > 0 ? privilegesLostByMigration(tasks) : []),
@@ -101,11 +91,33 @@ export function planRelease(
     stack,
     findings: rankedFindings(findings),
     items,
-    pulled: [...new Set(pulled.map(({ group }) => group))],
+    pulled,
+    optionallyPulled,
   };
 }
 
-const isLatest = ({ Config }: Task): boolean => /(^|\/)[^/:@]+(:latest)?$/.test(String(Config?.['image']));
+/** Decides which tags are pulled again. The `held` tasks keep a `latest` image. */
+function planPulls(
+  { job: previous, request, imageSources }: Parameters<typeof planRelease>[0],
+  { job, stack }: Pick<ReleasePlan, 'job' | 'stack'>,
+): Pick<ReleasePlan, 'pulled' | 'optionallyPulled'> & { readonly held: readonly Task[] } {
+  const [asked, latest] = [new Set<string>(), new Set<string>()];
+  const held: Task[] = [];
+  for (const { Name: group, Update, Tasks } of job.TaskGroups ?? [])
+    for (const task of Update?.PinImages ? (Tasks ?? []) : []) {
+      const image = String(task.Config?.['image']);
+      const source = imageSources?.get(task.Name)?.kind;
+      const policy = stack.pullPolicies.get(task.Name);
+      const before = findTaskGroup(previous, group);
+      if (isPushedImage(image) || source === 'push' || source === 'stored') continue;
+      if (request.pull || policy === 'always' || source === 'pull') asked.add(group);
+      else if (!before || !isLatestTag(image) || policy === 'never') continue;
+      // A newer `latest` may be another major version of a database.
+      else if (hasData(before)) held.push(task);
+      else latest.add(group);
+    }
+  return { pulled: [...asked.union(latest)], optionallyPulled: [...latest.difference(asked)], held };
+}
 
 const hasData = ({ Volumes, Tasks }: TaskGroup): boolean =>
   Object.keys(Volumes ?? {}).length > 0 ||

@@ -1,19 +1,22 @@
 // SPDX-License-Identifier: MPL-2.0
 // Builds a Compose project's images, and pushes them and its mounted files to the servers.
 
-import { unlessStatus } from '@serai/api';
+import { type Job, unlessStatus } from '@serai/api';
 import { AppError } from '#base';
 import {
+  type BuiltImage,
   buildImage,
-  type ImageEngine,
+  type LocalImage,
   nodePlatforms,
   type PushProgress,
+  type PushResult,
   pushFiles,
   pushLocalImage,
 } from '#images';
-import { pushedNameOf } from '#model';
+import { parsePushedReference, pushedImageOf, pushedNameOf, pushedReference, tasksOf } from '#model';
 import type { ComposeBuild, PushedContent } from '../convert/service-context.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
+import { type ImageSources, storedTagOf } from './image-sources.ts';
 import type { ComposeSession } from './session.ts';
 
 /** A session that can show builds and uploads. */
@@ -25,15 +28,20 @@ export interface PushSession extends ComposeSession {
   ) => Promise<T>;
 }
 
-interface Built {
-  readonly tag: string;
-  readonly engine: ImageEngine;
+interface PushBasis {
+  /** The project's job before the release. */
+  readonly job?: Job | undefined;
+  readonly imageSources?: ImageSources;
 }
 
 /** Builds and pushes what a project needs. Nothing that runs is affected. Services with the same `build` share one. */
-export async function pushProject(session: PushSession, stack: ConvertedStack): Promise<PushedContent> {
+export async function pushProject(
+  session: PushSession,
+  stack: ConvertedStack,
+  basis: PushBasis = {},
+): Promise<PushedContent> {
   try {
-    return await buildAndPush(session, stack);
+    return await buildAndPush(session, stack, basis);
   } catch (error) {
     if (session.signal.aborted) session.warn('Interrupted: nothing was released.');
     throw error;
@@ -43,23 +51,38 @@ export async function pushProject(session: PushSession, stack: ConvertedStack): 
 async function buildAndPush(
   session: PushSession,
   { job, builds, uploads }: ConvertedStack,
+  { job: previous, imageSources }: PushBasis,
 ): Promise<PushedContent> {
   const { client, signal, env } = session;
   const platforms = builds.size > 0 ? await nodePlatforms(session) : [];
   for (const [service, build] of builds) checkPlatform(service, build, platforms);
-  const built = new Map<string, Built>();
+  const push = (service: string, name: string, { id, engine }: LocalImage): Promise<PushResult> => {
+    const task = tasksOf(previous).find(({ Name }) => Name === service);
+    const prefer = task && parsePushedReference(pushedImageOf(task) ?? '')?.id;
+    return session.pushing(name, (onProgress) =>
+      pushLocalImage(id, { client, name, prefer, signal, env, engine, onProgress }),
+    );
+  };
+  await using results = new AsyncDisposableStack();
+  const built = new Map<string, BuiltImage>();
   const images = new Map<string, string>();
   for (const [service, build] of builds) {
-    const { name } = build;
     const key = JSON.stringify({ ...build, name: '' });
     const image =
       built.get(key) ??
-      (await buildFor(session, service, { ...build, platform: build.platform ?? platforms[0] }));
+      results.use(await buildFor(session, service, { ...build, platform: build.platform ?? platforms[0] }));
     built.set(key, image);
-    const { reference } = await session.pushing(name, (onProgress) =>
-      pushLocalImage(image.tag, { client, name, signal, env, engine: image.engine, onProgress }),
-    );
-    images.set(service, reference);
+    images.set(service, (await push(service, build.name, image)).reference);
+  }
+  for (const [service, source] of imageSources ?? []) {
+    if (source.kind === 'pull') continue;
+    const name = pushedNameOf(job, service, 'image');
+    if (source.kind === 'push')
+      session.step(`${service}: using this machine's ${source.tag}, which is not from a registry`);
+    else if (source.why)
+      session.note(`${service}: keeps the ${source.tag} that the servers store: ${source.why}`);
+    const id = source.kind === 'push' ? (await push(service, name, source.image)).image.ID : source.id;
+    images.set(service, pushedReference(`${name}:${storedTagOf(source.tag)}`, id));
   }
   const files = new Map<string, string>();
   for (const [service, paths] of uploads) {
@@ -106,7 +129,7 @@ export async function checkImagePlatforms(
   for (const [service, platform] of imagePlatforms) checkPlatform(service, { platform }, ofNodes);
 }
 
-async function buildFor(session: PushSession, service: string, build: ComposeBuild): Promise<Built> {
+async function buildFor(session: PushSession, service: string, build: ComposeBuild): Promise<BuiltImage> {
   const { env, signal } = session;
   const { platform } = build;
   if (platform === undefined)
@@ -117,9 +140,5 @@ async function buildFor(session: PushSession, service: string, build: ComposeBui
   session.step(`Building ${service} for ${platform}`);
   // The developer's own image of the service may be for another platform.
   const tag = `serai-build/${build.name}`;
-  const engine = await buildImage(
-    { ...build, platform, tag },
-    { env, signal, onOutput: session.buildOutput },
-  );
-  return { tag, engine };
+  return await buildImage({ ...build, platform, tag }, { env, signal, onOutput: session.buildOutput });
 }

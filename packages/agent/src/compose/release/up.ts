@@ -11,7 +11,9 @@ import { findingsForIngress } from './certificates.ts';
 import { checkJobType, checkProjectData } from './data-checks.ts';
 import { checkSameProject, type UpRequest } from './existing-project.ts';
 import { checkDockerFirewall, hostSettingNotes } from './host-settings.ts';
+import { chooseImageSources } from './image-sources.ts';
 import { type Inspection, inspectProject } from './inspect.ts';
+import { localImages } from './local-images.ts';
 import { filesOmittedByMigration } from './migration-changes.ts';
 import { readableNodes } from './nodes.ts';
 import { planRelease, type ReleasePlan } from './plan.ts';
@@ -31,16 +33,16 @@ export async function composeUp(
   source: ComposeProject,
   request: UpRequest,
 ): Promise<{ readonly plan: ReleasePlan; readonly outcome: ReleaseOutcome }> {
-  const seen = await inspectProject(session, source, request);
+  const found = await inspectProject(session, source, request);
+  const imageSources = await chooseImageSources(found, planRelease(found), localImages(session));
+  const seen = { ...found, imageSources };
   if (request.migrate && !seen.isMigration)
     session.note('the project is already migrated, so this is an update');
   const draft = planRelease(seen);
   const findings = [...(await checkRelease(session, seen, draft)), ...draft.findings];
   session.report(rankedFindings(await findingsForIngress(session, findings)));
   await checkAdmission(session, seen, draft);
-  const { builds, uploads } = draft.stack;
-  const plan =
-    builds.size + uploads.size > 0 ? planRelease(seen, await pushProject(session, draft.stack)) : draft;
+  const plan = planRelease(seen, await pushProject(session, draft.stack, seen));
   return { plan, outcome: await applyRelease(session, seen, plan) };
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The configuration of a pushed image: the JSON document that names its platform and layers, and whose digest is its ID.
 
+import { isDeepStrictEqual } from 'node:util';
 import { AppError } from '#base';
 import { filesPlatform, isImageDigest } from '#model';
 import { namedLayers } from './layer-digests.ts';
@@ -19,6 +20,19 @@ export interface ImageConfig {
   readonly platform: string;
   /** The digests of its uncompressed layers, from the bottom up. A layer may occur more than once. */
   readonly layers: readonly string[];
+  /** The defaults of its containers, such as `Env` and `Cmd`. */
+  readonly settings?: unknown;
+}
+
+/** Whether containers of two images are the same. When, where and by which steps the images were built does not count. */
+export function isSameContent(a: ImageConfig, b: ImageConfig): boolean {
+  return isDeepStrictEqual(contentOf(a), contentOf(b));
+}
+
+/** Builders differ in which unset fields they write. Docker's legacy builder puts its previous step's ID into `Image`. */
+function contentOf({ platform, layers, settings }: ImageConfig): unknown {
+  const set = Object.entries(settings ?? {}).filter(([key, value]) => value && key !== 'Image');
+  return [platform, layers, Object.fromEntries(set)];
 }
 
 const isDigest = (value: unknown): value is string => typeof value === 'string' && isImageDigest(value);
@@ -38,7 +52,7 @@ export function parseImageConfig(config: Buffer): ImageConfig {
   const platform = typeof os === 'string' && typeof architecture === 'string' ? `${os}/${architecture}` : '';
   if (!/^[a-z0-9]{1,32}\/\w{1,32}$/.test(platform))
     throw invalid('names no operating system and architecture');
-  return { platform, layers: digests };
+  return { platform, layers: digests, settings: fields['config'] };
 }
 
 /** Returns the configuration of pushed files, whose only layer is their tar archive. */

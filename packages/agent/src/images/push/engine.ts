@@ -7,9 +7,11 @@ import { once } from 'node:events';
 import { createWriteStream } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { finished, pipeline } from 'node:stream/promises';
-import { decode, list, str, struct } from '@serai/api';
-import { AppError, readBody } from '#base';
+import { any, decode, list, opt, str, struct } from '@serai/api';
+import { AppError, readBody, readTar, systemRandom } from '#base';
+import type { ImageConfig } from '../archive/image-config.ts';
 
 /** Maximum size in bytes of what `docker image inspect` prints for an image to push. More is an error. */
 const maxInspectBytes = 4 * 1024 * 1024;
@@ -76,26 +78,87 @@ async function withFirstEngine<T>(
   throw new AppError('invalid', failures.join('; '));
 }
 
-const Inspected = list(struct('Image', { Id: str, RootFS: struct('RootFS', { Layers: list(str) }) }));
+const discard = (output: Readable): Promise<void> => finished(output.resume());
+
+async function readText(output: Readable): Promise<string> {
+  const error = (): AppError => new AppError('limit', 'the output of the container engine is too large');
+  return String(await readBody(output, { maxBytes: maxInspectBytes, error }));
+}
+
+/** Returns the first engine that responds. @throws AppError if none does */
+export function runningEngine(options: EngineOptions): Promise<ImageEngine> {
+  return withFirstEngine(options, async (engine) => {
+    await run(engine, ['version'], { ...options, read: discard });
+    return engine;
+  });
+}
+
+const Inspected = list(
+  struct('Image', {
+    Id: str,
+    Os: str,
+    Architecture: str,
+    RepoDigests: list(str),
+    Config: opt(any),
+    RootFS: struct('RootFS', { Layers: list(str) }),
+  }),
+);
 
 /** An image of the local container engine. */
-interface LocalImage {
+export interface LocalImage extends ImageConfig {
   readonly engine: ImageEngine;
   /** The digest of its configuration, except in Docker's containerd store, where it is that of a manifest. */
   readonly id: string;
-  readonly layers: readonly string[];
+  /** As `repository@sha256:…`. */
+  readonly digests: readonly string[];
 }
 
 /** Finds a local image. @throws AppError if no engine has it */
 export function inspectImage(image: string, options: EngineOptions): Promise<LocalImage> {
-  const error = (): AppError => new AppError('limit', 'the description of the image is too large');
-  const read = (output: Readable): Promise<Buffer> => readBody(output, { maxBytes: maxInspectBytes, error });
   return withFirstEngine(options, async (engine) => {
-    const text = String(await run(engine, ['image', 'inspect', '--', image], { ...options, read }));
-    const [found] = decode(Inspected, JSON.parse(text)) ?? [];
+    const output = await run(engine, ['image', 'inspect', '--', image], { ...options, read: readText });
+    const [found] = decode(Inspected, JSON.parse(output)) ?? [];
     if (!found) throw new AppError('not-found', `${engine} has no image ${image}`);
-    return { engine, id: `sha256:${found.Id.replace(/^sha256:/, '')}`, layers: found.RootFS.Layers ?? [] };
+    return {
+      engine,
+      id: `sha256:${found.Id.replace(/^sha256:/, '')}`,
+      digests: found.RepoDigests ?? [],
+      platform: `${found.Os}/${found.Architecture}`,
+      layers: found.RootFS.Layers ?? [],
+      settings: found.Config,
+    };
   });
+}
+
+/** Whether the engine has neither pulled an image from a registry nor pushed it to one. */
+export async function isLocalOnly(
+  { engine, id, digests }: LocalImage,
+  options: EngineOptions,
+): Promise<boolean> {
+  // Podman gives every image a digest, and puts the names without a registry below `localhost`.
+  if (engine === 'podman') return digests.every((each) => each.startsWith('localhost/'));
+  if (!digests.some((each) => each.endsWith(`@${id}`))) return digests.length === 0;
+  // Docker's containerd store gives every image a digest too. Only an archive's index names the registries that have it.
+  const read = async (output: Readable): Promise<boolean> => {
+    let isLocal = false;
+    for await (const { path, sizeBytes, content } of readTar(output.iterator({ destroyOnReturn: false })))
+      if (path === 'index.json' && sizeBytes <= maxInspectBytes)
+        isLocal = !(await text(content)).includes('"containerd.io/distribution.source.');
+    await discard(output);
+    return isLocal;
+  };
+  return await run(engine, ['save', '--', id], { ...options, read });
+}
+
+/** Asks an image's registry for it, with the user's login. @throws AppError if it lacks the image or can't be reached */
+export async function checkInRegistry(
+  engine: ImageEngine,
+  image: string,
+  options: EngineOptions,
+): Promise<void> {
+  // The daemon needs no TLS on loopback, but this command does.
+  const flags = /^(localhost|127(\.\d+){3})[:/]/.test(image) ? ['--insecure'] : [];
+  await run(engine, ['manifest', 'inspect', ...flags, '--', image], { ...options, read: discard });
 }
 
 /** Saves a local image as an archive. `onBytes` receives the size so far. */
@@ -131,23 +194,31 @@ export interface BuildRequest {
   readonly tag: string;
 }
 
+/** The result of a build. The engine keeps it until it is disposed of, even if another build takes its tag. */
+export type BuiltImage = LocalImage & AsyncDisposable;
+
 /**
- * Builds an image, and returns the engine that has it. `onOutput` receives everything that the build prints.
+ * Builds an image. `onOutput` receives everything that the build prints.
  * @throws AppError if no engine is running or the build fails
  */
 export async function buildImage(
   { context, dockerfile, args = {}, target, platform, tag }: BuildRequest,
   { onOutput, ...options }: EngineOptions & { readonly onOutput: (chunk: Buffer) => void },
-): Promise<ImageEngine> {
-  const engine = await withFirstEngine(options, async (each) => {
-    await run(each, ['version'], { ...options, read: (output) => finished(output.resume()) });
-    return each;
-  });
+): Promise<BuiltImage> {
+  const engine = await runningEngine(options);
+  // Most builders of buildx keep their result without `--load`, which Docker's legacy builder rejects.
+  const loads =
+    engine === 'docker' &&
+    (await run(engine, ['build', '--help'], { ...options, read: readText })).includes('--load');
+  // Unlike `--iidfile`, a tag also works with a sandboxed command, and keeps the image.
+  const ownTag = `serai-build:${systemRandom.uuid()}`;
   const isRemote = /^([a-z]+:\/\/|git@)/.test(context);
   const words = [
     'build',
     `--platform=${platform}`,
     `--tag=${tag}`,
+    `--tag=${ownTag}`,
+    ...(loads ? ['--load'] : []),
     ...(dockerfile ? [`--file=${isRemote ? dockerfile : resolve(context, dockerfile)}`] : []),
     ...(target ? [`--target=${target}`] : []),
     ...Object.entries(args).map(([name, value]) => `--build-arg=${name}=${value}`),
@@ -158,5 +229,10 @@ export async function buildImage(
   ];
   const read = (output: Readable): Promise<void> => finished(output.on('data', onOutput));
   await run(engine, words, { ...options, read, onErrorOutput: onOutput });
-  return engine;
+  const untag = async (): Promise<void> => {
+    // It also runs after an interrupt. A tag that is left only takes space.
+    const { signal } = new AbortController();
+    await run(engine, ['rmi', '--', ownTag], { env: options.env, signal, read: discard }).catch(() => {});
+  };
+  return { ...(await inspectImage(ownTag, { ...options, engine })), [Symbol.asyncDispose]: untag };
 }

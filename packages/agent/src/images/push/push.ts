@@ -33,6 +33,8 @@ export interface PushOptions {
   readonly client: ApiClient;
   /** Such as `web:1`. */
   readonly name: string;
+  /** The ID of a pushed image that is used instead if it has the same layers and settings. */
+  readonly prefer?: string | undefined;
   readonly signal: AbortSignal;
   /** Called for every piece of data, so it must be cheap. */
   readonly onProgress?: ((progress: PushProgress) => void) | undefined;
@@ -93,10 +95,11 @@ export async function missingBlobs(
 
 /** Names an image whose blobs have all been uploaded. */
 export async function commitImage(ID: string, options: PushOptions): Promise<PushResult> {
-  const { client, name, signal, onProgress } = options;
+  const { client, name, prefer, signal, onProgress } = options;
+  const body = prefer ? { ID, Prefer: prefer } : { ID };
   onProgress?.({ step: 'commit' });
-  const image = await client.value(routes.images.commit, { params: { name }, body: { ID }, signal });
-  return { image, reference: pushedReference(name, ID), sentLayers: 0, sentBytes: 0 };
+  const image = await client.value(routes.images.commit, { params: { name }, body, signal });
+  return { image, reference: pushedReference(name, image.ID), sentLayers: 0, sentBytes: 0 };
 }
 
 /** Uploads what the namespace lacks of an image, and names it. */

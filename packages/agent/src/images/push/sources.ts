@@ -44,7 +44,8 @@ export async function pushLocalImage(image: string, given: PushOptions & EngineO
   try {
     const path = join(directory, 'image.tar');
     const onBytes = (bytes: number): void => given.onProgress?.({ step: 'save', bytes });
-    await saveImage({ engine, image, path }, { ...given, onBytes });
+    // A name may have moved by now, and one without a tag would save all tags.
+    await saveImage({ engine, image: id, path }, { ...given, onBytes });
     return await pushSaved({ path, what: `the output of "${engine} save"` }, options);
   } finally {
     await rm(directory, { recursive: true, force: true, maxRetries: 3 });

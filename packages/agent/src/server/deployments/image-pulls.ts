@@ -5,6 +5,7 @@ import { posix } from 'node:path';
 import {
   type Allocation,
   ClientAllocations_PullImage,
+  type GroupRelease,
   type Job,
   make,
   type Node,
@@ -67,16 +68,31 @@ export class ImagePulls {
   }
 
   /** Returns the pins by group and task. @throws AppError with the deployment's new status description */
-  async run(): Promise<Map<string, Record<string, PinnedImage>>> {
+  async run(): Promise<Map<string, Pick<GroupRelease, 'Images' | 'PullErrors'>>> {
     const groups = groupsToPull(this.#job).map(async (group) => {
       const known = new Map(Object.entries(groupRelease(this.#job, group.Name)?.Images ?? {}));
+      const errors = new Map<string, string>();
       const pins = (group.Tasks ?? []).flatMap((task) => {
         const pin = known.get(task.Name);
-        return pin ? [this.#pullTask({ group, task }, pin)] : [];
+        if (!pin) return [];
+        return this.#pullTask({ group, task }, pin).catch((error: unknown) => {
+          const Reference = this.#fallback({ group, task });
+          if (!Reference || this.#signal.aborted) throw error;
+          errors.set(task.Name, AppError.from(error).message);
+          return this.#pullTask({ group, task }, { ...pin, Reference });
+        });
       });
-      return [group.Name, Object.fromEntries(await Promise.all(pins))] as const;
+      const Images = Object.fromEntries(await Promise.all(pins));
+      return [
+        group.Name,
+        errors.size > 0 ? { Images, PullErrors: Object.fromEntries(errors) } : { Images },
+      ] as const;
     });
     return new Map(await Promise.all(groups));
+  }
+
+  #fallback({ group, task }: Wanted): string | undefined {
+    return new Map(Object.entries(groupRelease(this.#job, group.Name)?.Fallbacks ?? {})).get(task.Name);
   }
 
   /** Pins a task if it is not pinned yet, and has each node of its group pull that digest. */
@@ -129,6 +145,8 @@ export class ImagePulls {
       const Reference = references.find((each) => running.includes(each)) ?? references[0];
       if (problem === '' && Reference) return { Reference, ...volumesOf(task, Volumes ?? []) };
       problems.push(`on node ${node.Name}: ${problem || 'it reported no digest'}`);
+      // Waiting for a registry on further nodes would only delay a release that can do without it.
+      if (this.#fallback(wanted)) break;
     }
     throw failure(task, problems[0] ?? '');
   }

@@ -12,7 +12,7 @@ import {
   type RequestOf,
 } from '@serai/api';
 import { AppError } from '#base';
-import { maxImageLayers } from '#images';
+import { isSameContent, maxImageLayers } from '#images';
 import {
   allowsPool,
   imagePlatformError,
@@ -108,7 +108,7 @@ export async function commitImage(
   signal: AbortSignal,
 ): Promise<{ readonly image: ImageRow; readonly index: number }> {
   const { store, writes, images, clock } = context;
-  const [namespace, name, { ID }] = [namespaceOf(args), pushedImageName(args.Name), args];
+  const [namespace, name] = [namespaceOf(args), pushedImageName(args.Name)];
   if (name === undefined)
     throw new AppError('invalid', `an image's name must be like "web" or "shop/web:1.2"`);
   const requireUploaded = async (digests: readonly string[]): Promise<void> => {
@@ -119,8 +119,14 @@ export async function commitImage(
         `layer ${shortDigest(missing)} has not been uploaded: push the image again`,
       );
   };
-  await requireUploaded([ID]);
-  const { platform: Platform, layers } = await images.files.config({ namespace, digest: ID });
+  await requireUploaded([args.ID]);
+  const config = await images.files.config({ namespace, digest: args.ID });
+  const { platform: Platform, layers } = config;
+  const preferred = store.snapshot().get('images', imageKey(namespace, args.Prefer ?? ''))?.ID;
+  // If its configuration is lost, the new image repairs the service.
+  const other =
+    preferred && (await images.files.config({ namespace, digest: preferred }).catch(() => undefined));
+  const ID = other && isSameContent(config, other) ? preferred : args.ID;
   const mismatch = imagePlatformError(Platform, namespacePlatforms(store.snapshot(), namespace));
   if (mismatch !== undefined) throw new AppError('invalid', mismatch);
   const Blobs = [...new Set([ID, ...layers])];

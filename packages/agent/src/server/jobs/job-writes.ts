@@ -22,6 +22,7 @@ import {
   isPeriodic,
   isProjectJob,
   jobSpecChanged,
+  withPullFallbacks,
 } from '#model';
 import {
   deleteJob,
@@ -166,6 +167,8 @@ interface JobRegistration {
   readonly retryFailed: boolean;
   /** The groups whose tags are pulled and pinned again. */
   readonly pulled: readonly string[];
+  /** Those of them that keep their pins if that fails. */
+  readonly optionallyPulled?: readonly string[];
   readonly trackedVersions: number;
   readonly enforceIndex?: number;
 }
@@ -177,8 +180,9 @@ export function registerJob(
   stamp: Stamp,
 ): { readonly job: Job; readonly evalId: string } {
   const existing = tx.job(of.job.Namespace, of.job.ID);
+  const counted = of.preserveCounts ? withCountsOf(existing, of.job) : of.job;
   const job = {
-    ...withServerFields(of.preserveCounts ? withCountsOf(existing, of.job) : of.job, existing, of.pulled),
+    ...withPullFallbacks(withServerFields(counted, existing, of.pulled), existing, of.optionallyPulled ?? []),
     SubmitTime: stamp.nowNs,
     ...(of.origin && { Origin: of.origin }),
   };

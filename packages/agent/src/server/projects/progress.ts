@@ -4,6 +4,7 @@
 import type { Allocation, Deployment, Job, TaskGroup } from '@serai/api';
 import {
   errorExitCode,
+  groupRelease,
   groupsToPull,
   hasFinished,
   isClientTerminal,
@@ -95,6 +96,8 @@ function* stepsOf(
     readonly allocs: readonly Allocation[];
   },
 ): Generator<string> {
+  for (const error of Object.values(groupRelease(job, group.Name)?.PullErrors ?? {}))
+    yield `keeps its current image. ${error}`;
   const started = allocs.filter(
     (each) => each.CreateIndex > job.JobModifyIndex && each.Job?.Version === job.Version,
   );

@@ -86,6 +86,7 @@ function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change
     // A secret or an image may have been fixed since a failure, although the job is unchanged.
     retryFailed: true,
     pulled: Options.PullGroups ?? [],
+    optionallyPulled: Options.OptionalPullGroups ?? [],
     trackedVersions: context.options.jobTrackedVersions,
   };
   const store: Change['store'] = (tx, stamp) => {

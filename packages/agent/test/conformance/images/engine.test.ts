@@ -6,7 +6,16 @@ import { mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { type BuildRequest, buildImage, type EngineOptions, type ImageEngine, pushLocalImage } from '#images';
+import {
+  archiveEnd,
+  type BuildRequest,
+  buildImage,
+  type EngineOptions,
+  type ImageEngine,
+  isLocalOnly,
+  pushLocalImage,
+  tarFile,
+} from '#images';
 import { digestOf, mockImage } from '#testing';
 import { filesIn, scene } from './scene.ts';
 
@@ -37,18 +46,23 @@ test('an image is built by the first engine that runs, for the given platform', 
   await using directory = await mkdtempDisposable(join(tmpdir(), 'serai-engine-'));
   const { options, calls } = await engines(directory.path, {
     docker: 'exit 1',
-    podman: 'echo "step $1" >&2',
+    podman: `echo "step $1" >&2; [ "$1" != image ] || echo '[{"Id":"abc"}]'`,
   });
   let output = '';
   const onOutput = (chunk: Buffer): void => {
     output += String(chunk);
   };
-  assert.equal(await buildImage(request, { ...options, onOutput }), 'podman');
+  const built = await buildImage(request, { ...options, onOutput });
+  await built[Symbol.asyncDispose]();
+  assert.deepEqual([built.engine, built.id], ['podman', 'sha256:abc']);
+  const own = /serai-build:\S+/.exec((await calls()).join(' '))?.[0];
   assert.equal(output, 'step build\n');
   assert.deepEqual(await calls(), [
     'docker version',
     'podman version',
-    'podman build --platform=linux/arm64 --tag=web:1 --file=/src/web/deploy/Dockerfile --target=production --build-arg=RELEASE=1; rm --format=docker -- /src/web',
+    `podman build --platform=linux/arm64 --tag=web:1 --tag=${own} --file=/src/web/deploy/Dockerfile --target=production --build-arg=RELEASE=1; rm --format=docker -- /src/web`,
+    `podman image inspect -- ${own}`,
+    `podman rmi -- ${own}`,
   ]);
 });
 
@@ -75,7 +89,32 @@ test('a local image is saved only if the servers lack a part of it, and the copy
   assert.deepEqual([(await push()).sentLayers, (await push()).sentLayers], [1, 0]);
   assert.deepEqual(
     (await calls()).filter((call) => call.includes('save')),
-    ['podman save -- built:1'],
+    [`podman save -- ${id}`],
   );
   assert.ok(!(await filesIn(directory)).some((name) => name.startsWith('serai-image-')));
+});
+
+test('buildx is told to load its result, and an earlier build never stands in for it', async () => {
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'serai-engine-'));
+  const { options, calls } = await engines(directory.path, {
+    docker: `case "$*" in *--help) echo '  --load';; image*web:1) echo '[{"Id":"old"}]';; image*) exit 1;; esac`,
+  });
+  await assert.rejects(buildImage(request, { ...options, onOutput: () => {} }), /image inspect failed/);
+  assert.match((await calls()).join('\n'), /^docker build .* --load /m);
+});
+
+test("in Docker's containerd store, the archive shows whether an image is from a registry", async () => {
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'serai-engine-'));
+  const { options } = await engines(directory.path, { docker: '/bin/cat "$TMPDIR/saved.tar"' });
+  const id = digestOf('index');
+  const image = { engine: 'docker', id, digests: [`app@${id}`], platform: '', layers: [] } as const;
+  // As Docker 28.5.2 saves a build, and the same image after a pull.
+  for (const annotations of [undefined, { 'containerd.io/distribution.source.127.0.0.1': 'app' }]) {
+    const index = Buffer.from(JSON.stringify({ manifests: [{ digest: id, annotations }] }));
+    await writeFile(join(directory.path, 'saved.tar'), [
+      tarFile('index.json', index),
+      archiveEnd('config', []),
+    ]);
+    assert.equal(await isLocalOnly(image, options), annotations === undefined);
+  }
 });

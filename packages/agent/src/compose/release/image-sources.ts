@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: MPL-2.0
+// Decides where the `image` of each Compose service comes from. Nodes resolve a registry's tags, whatever copy this
+// machine has. An image that is in no registry is an input like a build's source: it is pushed, and the servers keep it.
+
+import { createHash } from 'node:crypto';
+import type { Job } from '@serai/api';
+import { isSameContent, type LocalImage } from '#images';
+import { isPushedImage, parsePushedReference, pinnedReference, tasksOf } from '#model';
+import type { ConvertedStack } from '../convert/stack.ts';
+import type { Inspection } from './inspect.ts';
+
+/** The images of the machine on which `compose up` runs. */
+export interface LocalImages {
+  find(name: string): Promise<LocalImage | undefined>;
+  isLocalOnly(image: LocalImage): Promise<boolean>;
+  isInRegistry(tag: string, image: LocalImage): Promise<boolean>;
+  fitsNodes(image: LocalImage): Promise<boolean>;
+}
+
+type ImageSource =
+  | { readonly kind: 'push'; readonly tag: string; readonly image: LocalImage }
+  /** An earlier release has pushed it. `why` is set if the user may expect another image. */
+  | { readonly kind: 'stored'; readonly tag: string; readonly id: string; readonly why?: string }
+  /** The operator has pulled a newer one on the service's node. */
+  | { readonly kind: 'pull' };
+
+/** By service. The others are built, keep their pins, or are resolved by a node. */
+export type ImageSources = ReadonlyMap<string, ImageSource>;
+
+type Seen = Pick<Inspection, 'job' | 'request' | 'node' | 'allocs'>;
+
+/** Whether an image's name has the tag `latest`, or none. */
+export const isLatestTag = (image: string): boolean => /(^|\/)[^/:@]+(:latest)?$/.test(image);
+
+/** Returns the tag by which a job's reference to a pushed image records the `image` that it stands for. */
+export function storedTagOf(image: string): string {
+  const name = image.replace(/:latest$/, '');
+  return `${name.replace(/[^\w.]/g, '_').slice(0, 100)}-${createHash('sha256').update(name).digest('hex').slice(0, 8)}`;
+}
+
+/** Chooses the sources of a release's images. Services with the same `image` get the same one. */
+export async function chooseImageSources(
+  seen: Seen,
+  { job, stack }: { readonly job: Job; readonly stack: Pick<ConvertedStack, 'pullPolicies'> },
+  local: LocalImages,
+): Promise<ImageSources> {
+  const sources = new Map<string, ImageSource>();
+  const tasks = tasksOf(job).filter(({ Name }) => stack.pullPolicies.get(Name) !== 'always');
+  for (const [tag, users] of Map.groupBy(tasks, ({ Config }) => String(Config?.['image']))) {
+    const source = isPushedImage(tag) || tag.includes('@') ? undefined : await sourceOf(tag, seen, local);
+    if (source) for (const { Name } of users) sources.set(Name, source);
+  }
+  return sources;
+}
+
+async function sourceOf(tag: string, seen: Seen, local: LocalImages): Promise<ImageSource | undefined> {
+  const { job, node, request } = seen;
+  const earlier = (job?.TaskGroups ?? []).flatMap(({ Name: group, Tasks }) =>
+    (Tasks ?? []).map(({ Name, Config }) => ({
+      group,
+      name: String(Config?.['image']),
+      pin: pinnedReference(job, group, Name),
+    })),
+  );
+  const stored = earlier
+    .map(({ name }) => parsePushedReference(name))
+    .find((each) => each?.name.endsWith(`:${storedTagOf(tag)}`));
+  if (stored) return await storedSource({ kind: 'stored', tag, id: stored.id }, seen, local);
+  const resolved = earlier.find(({ name, pin }) => name === tag && pin !== '');
+  if (resolved) return await pinnedSource({ tag, group: resolved.group, pin: resolved.pin }, seen, local);
+  const image = await local.find(tag);
+  if (!image || !(await local.fitsNodes(image)) || !(await local.isLocalOnly(image))) return undefined;
+  // A node would run its own copy of the tag without asking the registry.
+  const isNodesChoice = node.isThisMachine && !request.pull && !isLatestTag(tag);
+  return !isNodesChoice && (await local.isInRegistry(tag, image)) ? undefined : { kind: 'push', tag, image };
+}
+
+/** Only another local-only image, or `-pull`, replaces an image that the servers store. */
+async function storedSource(
+  stored: ImageSource & { readonly kind: 'stored' },
+  { request }: Seen,
+  local: LocalImages,
+): Promise<ImageSource | undefined> {
+  const { tag } = stored;
+  const image = await local.find(tag);
+  if (!image)
+    return request.pull ? { ...stored, why: 'if a registry has it now, set "pull_policy: always"' } : stored;
+  if (!(await local.isLocalOnly(image)))
+    return request.pull ? undefined : { ...stored, why: "to use the registry's, pass -pull" };
+  if (request.pull && (await local.isInRegistry(tag, image))) return undefined;
+  if (await local.fitsNodes(image)) return { kind: 'push', tag, image };
+  return { ...stored, why: `this machine's is for ${image.platform}, which no node runs` };
+}
+
+/** A tag that a node has resolved keeps its pin, unless this is the service's node and the tag has moved here. */
+async function pinnedSource(
+  { tag, group, pin }: { readonly tag: string; readonly group: string; readonly pin: string | undefined },
+  { node, allocs, request }: Seen,
+  local: LocalImages,
+): Promise<ImageSource | undefined> {
+  const hosts = allocs.filter(({ TaskGroup }) => TaskGroup === group).map(({ NodeID }) => NodeID);
+  const runsElsewhere = node.pin?.id !== undefined && hosts.length > 0 && !hosts.includes(node.pin.id);
+  if (!pin || !node.isThisMachine || runsElsewhere) return undefined;
+  const image = await local.find(tag);
+  if (!image || image.id === pin || image.digests.includes(pin)) return undefined;
+  // In Docker's containerd store, an image that lost its tag is found only by its ID, or is gone.
+  const pinned = (await local.find(pin)) ?? (await local.find(pin.replace(/^.*@/, '')));
+  if (pinned && isSameContent(pinned, image)) return undefined;
+  if (!(await local.isLocalOnly(image))) return pinned && { kind: 'pull' };
+  return request.pull && (await local.isInRegistry(tag, image)) ? undefined : { kind: 'push', tag, image };
+}

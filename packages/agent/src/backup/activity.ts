@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Tells a process that works from one that waits, by the kernel's counters. restic prints its status even while it hangs.
 
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import type { Clock, Timer } from '#base';
 
 const sampleMs = 1_000;
@@ -23,13 +23,20 @@ function countersOf(pid: number): typeof work | undefined {
   }
 }
 
-/** Includes its children, since the program may be behind a wrapper script. */
+function childrenOf(pid: number): readonly string[] {
+  try {
+    return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? [];
+  } catch {
+    return [];
+  }
+}
+
+/** Includes its descendants, since it may be a script. */
 function familyCountersOf(pid: number): typeof work | undefined {
   const sum = countersOf(pid);
   if (!sum) return undefined;
-  const file = `/proc/${pid}/task/${pid}/children`;
-  for (const child of (existsSync(file) && readFileSync(file, 'utf8').match(/\d+/g)) || []) {
-    const counters = countersOf(Number(child));
+  for (const child of childrenOf(pid)) {
+    const counters = familyCountersOf(Number(child));
     sum.bytes += counters?.bytes ?? 0;
     sum.cpuTicks += counters?.cpuTicks ?? 0;
   }

@@ -34,7 +34,7 @@ export async function packListed(
 
 /** Unpacks an archive into a directory that has none of its files. */
 export async function unpackVolume(run: VolumeRun, input: AsyncIterable<Uint8Array>): Promise<void> {
-  const exact = ['--same-owner', '--same-permissions', '--delay-directory-restore'];
+  const exact = ['--same-owner', '--same-permissions'];
   const argv = ['tar', '-x', ...exact, '--warning=no-timestamp', ...common];
   await requireSuccess({ ...onVolume(run, 'write', argv), input }, run.clock);
 }

@@ -6,7 +6,7 @@
 
 import { stat, statfs } from 'node:fs/promises';
 import type { Clock } from '#base';
-import { onVolume, requireSuccess, runCommand, type VolumeRun, volumeName } from './command.ts';
+import { onVolume, runCommand, syncFileSystem, type VolumeRun, volumeName } from './command.ts';
 
 /** A moment from which the changes of a volume can be found. */
 export interface ChangeMark {
@@ -26,7 +26,7 @@ export async function markChanges({ path, signal, clock }: VolumeRun): Promise<C
   const hasWholeSeconds = (await stat(path, { bigint: true })).ctimeNs % 1_000_000_000n === 0n;
   if (hasWholeSeconds || !trackedFileSystems.includes((await statfs(path)).type)) return undefined;
   const mark = { wallMs: clock.nowMs(), monotonicMs: clock.monotonicMs() };
-  await requireSuccess({ argv: ['sync', '--file-system', path], cwd: '/', signal }, clock);
+  await syncFileSystem({ path, signal, clock });
   return mark;
 }
 

@@ -34,6 +34,8 @@ export interface Command {
   readonly onIdle?: ((idleMs: number) => void) | undefined;
   /** Whether it has a reason to look idle, or has reported progress since the last call. */
   readonly isExcused?: (() => boolean) | undefined;
+  /** Whether it starts other commands, which must not outlive it. It needs `volume`. */
+  readonly isScript?: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -47,6 +49,8 @@ export interface CommandResult {
 
 /** Timeout in milliseconds for restic or tar to make any progress. After it, the backup, restore or move fails. */
 export const backupStallTimeoutMs = 120_000;
+/** Timeout in milliseconds for writing cached data to a disk, which shows no progress. */
+const syncTimeoutMs = 1_800_000;
 /** Milliseconds that an interrupted restic gets to remove its lock. Then it is killed. */
 const interruptGraceMs = 5_000;
 /** Maximum length of a line of a backup command's output, in characters. The rest is dropped. */
@@ -68,6 +72,9 @@ esac
 echo 'this machine cannot confine links to a volume: it needs Linux 5.10 or later, and a mount command that knows nosymfollow' >&2
 exit 1`;
 
+/** The kernel kills all processes of a PID namespace when its first one ends. */
+const ownProcesses = ['unshare', '--pid', '--kill-child'];
+
 /** A bind mount leaves out what is mounted below it, and that data must not be lost silently. @throws AppError */
 export async function requireOneFileSystem(path: string): Promise<void> {
   const prefix = join(await realpath(path), '/');
@@ -81,9 +88,15 @@ export async function requireOneFileSystem(path: string): Promise<void> {
     );
 }
 
-async function fullArgv({ argv, cwd, volume, input }: Command): Promise<string[]> {
+async function fullArgv({ argv, cwd, volume, input, isScript }: Command): Promise<string[]> {
   // With an interrupt, restic unlocks its repository. But it could take the end of its input for the end of a dump.
-  const bound = ['setpriv', '--pdeathsig', input ? 'KILL' : 'INT', ...argv];
+  const bound = [
+    'setpriv',
+    '--pdeathsig',
+    input || isScript ? 'KILL' : 'INT',
+    ...(isScript ? ownProcesses : []),
+    ...argv,
+  ];
   if (!volume) return bound;
   await requireOneFileSystem(volume.path);
   await mkdir(join(cwd, volumeName), { recursive: true, mode: 0o700 });
@@ -111,7 +124,7 @@ export async function runCommand(command: Command, clock: Clock): Promise<Comman
   const stopped = AbortSignal.any([command.signal, failed.signal]);
   const ended = new AbortController();
   const stop = (): void => {
-    child.kill(command.input ? 'SIGKILL' : 'SIGINT');
+    child.kill(command.input || command.isScript ? 'SIGKILL' : 'SIGINT');
     const kill = (): void => {
       child.kill('SIGKILL');
       for (const stream of [child.stdout, child.stderr]) stream.destroy();
@@ -162,6 +175,18 @@ export async function requireSuccess(command: Command, clock: Clock): Promise<vo
   throw new AppError('unavailable', `${command.argv[0]} failed: ${detail}`);
 }
 
+/** Writes a file system's cached data to its disk. */
+export async function syncFileSystem({ path, signal, clock }: Omit<VolumeRun, 'cwd'>): Promise<void> {
+  const onIdle = (idleMs: number): void => {
+    if (idleMs >= syncTimeoutMs)
+      throw backupError(
+        'copy-stalled',
+        `writing to disk took ${idleMs / 1000} s: check the storage of ${path}`,
+      );
+  };
+  await requireSuccess({ argv: ['sync', '--file-system', path], cwd: '/', onIdle, signal }, clock);
+}
+
 /** Where and until when commands work on a volume. */
 export interface VolumeRun {
   /** The volume's directory. */
@@ -172,7 +197,7 @@ export interface VolumeRun {
   readonly clock: Clock;
 }
 
-/** Returns a command that is confined to a volume, and fails if its own process stalls. */
+/** Returns a command that is confined to a volume, and fails if it stalls. */
 export function onVolume(
   { path, cwd, signal }: VolumeRun,
   access: 'read' | 'write',

@@ -2,7 +2,7 @@
 // Copies a volume in passes: its files while they are in use, and later only what has changed.
 //
 // A pass is a header, a list of the files that the receiver keeps, and a tar archive of the rest. The receiver deletes all
-// other files, which covers deletions and renames. Only the last pass has directories. Lists are files that coreutils
+// other files, which covers deletions and renames. Only the last pass has directories and links. Lists are files that coreutils
 // compare, so the agent's memory does not depend on the number of files.
 
 import { createReadStream } from 'node:fs';
@@ -46,8 +46,7 @@ find ${volumeName} -mindepth 1 -type d -empty -delete`;
 
 async function runScript(run: VolumeRun, access: 'read' | 'write', script: string): Promise<void> {
   const argv = ['sh', '-ec', `sorted() { sort -z -u -S 64M -T . -o "$1" "$1"; }\n${script}`];
-  // The shell itself is idle while its commands work.
-  await requireSuccess({ ...onVolume(run, access, argv), onIdle: undefined }, run.clock);
+  await requireSuccess({ ...onVolume(run, access, argv), isScript: true }, run.clock);
 }
 
 async function sendPass(run: VolumeRun, isLast: boolean, onOutput: Output): Promise<void> {
@@ -63,7 +62,7 @@ async function sendPass(run: VolumeRun, isLast: boolean, onOutput: Output): Prom
 export async function sendAhead(run: VolumeRun, onOutput: Output): Promise<ChangeMark | undefined> {
   const mark = await markChanges(run);
   for (const name of ['before', 'keep']) await writeFile(join(run.cwd, name), '');
-  const list = ['find', volumeName, '!', '-type', 'd,s', '-fprintf', 'before', ownEntry];
+  const list = ['find', volumeName, '!', '-type', 'd,l,s', '-fprintf', 'before', ownEntry];
   // What this misses is sent in the last pass.
   if (mark) await runCommand(onVolume(run, 'read', list), run.clock);
   await runScript(run, 'read', "cut -z -d ' ' -f 3- before >send; sorted before");
@@ -78,7 +77,8 @@ export async function sendRest(
   onOutput: Output,
 ): Promise<void> {
   if (!mark) await writeFile(join(run.cwd, 'before'), '');
-  const directories = ['-type', 'd', '-fprintf', 'directories', './%P\\0'];
+  // tar restores a directory's time only if its links follow it. `--delay-directory-restore` would take quadratic time.
+  const directories = ['-type', 'd,l', '-fprintf', 'directories', './%P\\0'];
   const changed = [...changedTest(mark, run.clock), '-fprintf', 'changed', ownEntry];
   const lists = [...directories, '-o', ...changed, '-o', '-fprintf', 'old', ownEntry];
   await requireSuccess(onVolume(run, 'read', ['find', volumeName, '-type', 's', '-o', ...lists]), run.clock);

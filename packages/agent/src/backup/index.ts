@@ -33,4 +33,4 @@ export {
   recoveryFiles,
 } from './state-backup.ts';
 export { checkTarget, targetKind } from './target.ts';
-export { VolumeStore } from './volume-store.ts';
+export { hasFiles, stageRecordName, VolumeStore } from './volume-store.ts';

@@ -7,7 +7,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type BackupTargetSpec, decode, float, list, type Static, str, struct } from '@serai/api';
 import { AppError, type Clock, type Secret } from '#base';
-import { backupStallTimeoutMs, type Command, requireSuccess, runCommand, volumeName } from './command.ts';
+import {
+  backupStallTimeoutMs,
+  type Command,
+  onVolume,
+  requireSuccess,
+  runCommand,
+  volumeName,
+} from './command.ts';
 import { backupError } from './faults.ts';
 import { hasResticFault, resticError, retryWatcher } from './restic-errors.ts';
 import { untilAtGate } from './start-gate.ts';
@@ -189,7 +196,17 @@ export class Restic {
     const keepsHoles = isAtLeast(await this.#version(), '0.15.0');
     await this.#run(repository, keepsHoles ? [...args, '--sparse'] : args, { volume, onLine, signal });
     if (volume && !keepsHoles)
-      await requireSuccess({ argv: digHoles, cwd: this.#mountDirectory, volume, signal }, this.#clock);
+      await requireSuccess(
+        {
+          ...onVolume(
+            { path: volume.path, cwd: this.#mountDirectory, signal, clock: this.#clock },
+            'write',
+            digHoles,
+          ),
+          isScript: true,
+        },
+        this.#clock,
+      );
   }
 
   /** Passes the dump in a snapshot to `onOutput`. */

@@ -7,7 +7,7 @@ import { chmod, chown, mkdir, mkdtemp, opendir, readdir, readFile, rename, rm, s
 import { dirname, join } from 'node:path';
 import { bool, decode, type Static, str, struct } from '@serai/api';
 import { AppError, type Clock, type Logger, syncDirectory, writeFileAtomic } from '#base';
-import { requireOneFileSystem, requireSuccess } from './command.ts';
+import { requireOneFileSystem, requireSuccess, syncFileSystem } from './command.ts';
 
 /** The directory of a volume. */
 interface VolumeDirectory {
@@ -20,6 +20,8 @@ interface VolumeDirectory {
 const Replacement = struct('Replacement', { path: str, canRename: bool, from: str, kept: str });
 type Replacement = Static<typeof Replacement>;
 
+/** The file in a stage's directory that says how far it is. */
+export const stageRecordName = 'stage.json';
 const journalName = 'replacement.json';
 const stagePrefix = 'stage-';
 /** Milliseconds after which the unused stage of a restore or move is deleted, in case no leader ever does it. */
@@ -66,10 +68,16 @@ export class VolumeStore {
       const work = join(this.#staging, name);
       const found = await stat(work).catch(() => undefined);
       if (found && clock.nowMs() - found.mtimeMs > stageLifetimeMs && !this.isInstalling(work))
-        await this.remove(work).catch((error: unknown) =>
+        await this.removeStage(work).catch((error: unknown) =>
           log.warn('failed to delete an unused stage', { directory: work, error }),
         );
     }
+  }
+
+  /** Deletes a stage's directory. */
+  async removeStage(work: string): Promise<void> {
+    await voidStage(work);
+    await this.remove(work);
   }
 
   /** Whether the contents in a stage's directory are partly installed. */
@@ -101,7 +109,7 @@ export class VolumeStore {
 
   /** Makes staged contents survive a power loss. */
   async sync(staged: string): Promise<void> {
-    await this.#run(['sync', '--file-system', staged]);
+    await syncFileSystem({ path: staged, signal: never, clock: this.#deps.clock });
   }
 
   /** Gives an empty staged directory the owner and mode of a volume's. */
@@ -159,6 +167,7 @@ export class VolumeStore {
     } catch (error) {
       if (kept === '') throw error;
       const undo = { ...replacement, from: kept, kept: '' };
+      if (!existsSync(from)) await voidStage(work);
       await this.#empty(path);
       await writeFileAtomic(journal, JSON.stringify(undo));
       await this.#replace(work, undo);
@@ -211,7 +220,15 @@ export class VolumeStore {
   }
 }
 
-async function hasFiles(path: string): Promise<boolean> {
+/** A record that outlived its contents would pass for a commit, so it goes first. */
+async function voidStage(work: string): Promise<void> {
+  if (!existsSync(join(work, stageRecordName))) return;
+  await rm(join(work, stageRecordName));
+  await syncDirectory(work);
+}
+
+/** Whether a directory exists and is not empty. */
+export async function hasFiles(path: string): Promise<boolean> {
   if (!existsSync(path)) return false;
   for await (const _entry of await opendir(path)) return true;
   return false;

@@ -61,6 +61,8 @@ rows() {
 IFS='
 '
 databases=$(ask "SELECT schema_name FROM information_schema.schemata WHERE schema_name NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') AND schema_name NOT LIKE '#mysql50#%'")
+unsafe=$(ask "SELECT CONCAT(table_schema, '.', table_name) FROM information_schema.tables WHERE engine IN ('MyISAM', 'Aria') AND table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') LIMIT 1")
+[ -z "$unsafe" ] || fail "a dump of $unsafe would be inconsistent: convert that table to InnoDB, or use the backup mode freeze"
 if [ "$user" = root ]; then
   echo 'USE mysql;'
   rows global_priv,user,db,tables_priv,columns_priv,procs_priv,proxies_priv,roles_mapping,global_grants,default_roles \\
@@ -68,12 +70,23 @@ if [ "$user" = root ]; then
   rows role_edges TRUE
   echo 'FLUSH PRIVILEGES;'
 else
+  set -- $(cd "$(ask 'SELECT @@datadir')" && set +f && printf '%s\\n' */ | edit -E '/^(mysql|sys|performance_schema|lost.found|#.*).$/d')
+  stored=$#
+  set -- $databases
+  [ $# -ge $stored ] || fail "$user can't read all databases: give the task root's password"
   blocked=$(ask "SELECT @@log_bin AND NOT @@log_bin_trust_function_creators AND (EXISTS (SELECT 1 FROM information_schema.triggers) OR EXISTS (SELECT 1 FROM information_schema.routines WHERE routine_type = 'FUNCTION'))")
   [ "$blocked" = 0 ] || fail "only root could restore the triggers and functions: give the task root's password, or set log_bin_trust_function_creators"
 fi
 [ -z "$databases" ] || dump --routines --events --add-drop-database --databases -- $databases`,
-  // Only root may name another account as a definer.
-  restore: `if [ "$user" = root ]; then run "$client" --binary-mode --comments; exit; fi
+  // The app's account keeps its present password. Only root may name another account as a definer.
+  restore: `if [ "$user" = root ]; then
+  run "$client" --binary-mode --comments
+  app=$(setting MARIADB_USER MYSQL_USER | edit "s/'/''/g")
+  password=$(setting MARIADB_PASSWORD MYSQL_PASSWORD | edit "s/'/''/g")
+  [ -z "$app" ] || [ -z "$password" ] ||
+    printf "SET sql_mode = NO_BACKSLASH_ESCAPES;\\nALTER USER IF EXISTS '%s' IDENTIFIED BY '%s';\\n" "$app" "$password" | run "$client" --binary-mode
+  exit
+fi
 edit -E '/^(\\/\\*!|CREATE )/s/DEFINER=[^ ]+@[^ *]+/DEFINER=CURRENT_USER/' | run "$client" --binary-mode --comments`,
 };
 

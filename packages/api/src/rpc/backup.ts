@@ -192,6 +192,7 @@ export const BackupOrderResult = struct('BackupOrderResult', {
   /**
    * '' if there is no such stage, `partial`, `ahead` (copied ahead), `staged` (complete and on disk), `committed`, or
    * `committing`: a commit failed halfway, and must be repeated before a task uses the volume.
+   * `abandoned`: an `abandon` was interrupted.
    */
   Stage: str,
 });

@@ -3,10 +3,10 @@
 
 import { BackupOrderResult, make, type OrderedVolume } from '@serai/api';
 import { hasResticFault, incompleteTag, type Restic, type ResticHold } from '#backup';
-import { AppError } from '#base';
+import { AppError, unlessAborted } from '#base';
 import { dumpingTask, withDump } from './dump.ts';
 import { type PauseDependencies, whilePaused, writersOf } from './pause.ts';
-import { type RunningOrder, repositoryOf, unlessAborted } from './session.ts';
+import { type RunningOrder, repositoryOf } from './session.ts';
 
 /** A volume of an order, with its directory. */
 export interface LocatedVolume extends OrderedVolume {
@@ -152,6 +152,10 @@ class VolumeBackup {
         await unlessAborted(opened.promise, signal);
       }
       return await this.#whilePaused(mode, signal, async (limited) => {
+        // While tasks ran, a file in a directory that they were renaming could be missed.
+        for (const { changes } of readings)
+          if (changes && !(await unlessAborted(changes.expose(), limited)))
+            throw new AppError('unavailable', 'the changed files could not be marked for the backup');
         paused.resolve();
         await unlessAborted(Promise.all(stored), limited);
       });

@@ -2,10 +2,9 @@
 // Runs the dump and restore commands of a task's `backup` block inside that task.
 
 import { backupError, type ResticProgress } from '#backup';
-import { AppError, type Clock } from '#base';
+import { AppError, type Clock, unlessAborted } from '#base';
 import type { ExecSession } from '#drivers';
 import { taskEvents } from '../task/task-events.ts';
-import { unlessAborted } from './session.ts';
 import type { VolumeTask } from './volume-tasks.ts';
 
 /** Number of characters of a command's standard error that an error quotes. */

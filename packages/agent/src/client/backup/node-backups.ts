@@ -76,6 +76,8 @@ export class NodeBackups {
   async start(): Promise<void> {
     await this.#freezer.thawLeftovers();
     await this.#store.recover();
+    const expiry = this.#deps.clock.every(86_400_000, () => void this.#store.expireStages(), { unref: true });
+    this.#stopping.signal.addEventListener('abort', () => expiry.cancel());
   }
 
   async stop(): Promise<void> {

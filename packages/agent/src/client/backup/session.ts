@@ -10,7 +10,7 @@ import {
   type OrderedVolume,
 } from '@serai/api';
 import { backupFaultOf, type Repository, type ResticProgress } from '#backup';
-import { AppError, type Clock, must, Secret } from '#base';
+import { AppError, type Clock, must, Secret, unlessAborted } from '#base';
 import type { RpcStream } from '#rpc';
 
 /** An order of the leader that this node is carrying out. */
@@ -41,19 +41,6 @@ export const repositoryOf = (
   path: Repository,
   password: new Secret(Password),
 });
-
-/** Settles like `work`, or rejects as soon as `signal` aborts. */
-export async function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  const aborted = Promise.withResolvers<never>();
-  const onAbort = (): void => aborted.reject(signal.reason);
-  if (signal.aborted) onAbort();
-  signal.addEventListener('abort', onAbort);
-  try {
-    return await Promise.race([aborted.promise, work]);
-  } finally {
-    signal.removeEventListener('abort', onAbort);
-  }
-}
 
 /** Runs `work`, and reports its progress and its results, or the reason of its failure. */
 export async function serveOrder(

@@ -3,7 +3,7 @@
 // `BackupOrder` describes the actions.
 
 import { existsSync } from 'node:fs';
-import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
+import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   type BackupOrderResult,
@@ -17,19 +17,21 @@ import {
 } from '@serai/api';
 import {
   type ChangeMark,
+  hasFiles,
   type Restic,
   receivePass,
   sendAhead,
   sendRest,
+  stageRecordName,
   type VolumeRun,
   type VolumeStore,
 } from '#backup';
-import { AppError, type Clock, syncDirectory, writeFileAtomic } from '#base';
+import { AppError, type Clock, writeFileAtomic } from '#base';
 import type { NodeVolumes } from './node-volumes.ts';
 import { payloadSender, payloadsOf, repositoryOf, type Session } from './session.ts';
 
 const StageRecord = struct('StageRecord', {
-  /** `partial`, `ahead` or `staged`. A `staged` one is committed once its contents are gone. */
+  /** `partial`, `ahead`, `staged` or `abandoned`. A `staged` one is committed once its contents are gone. */
   state: str,
   backup: str,
   /** Stored before a commit creates the volume. */
@@ -38,7 +40,6 @@ const StageRecord = struct('StageRecord', {
 type StageRecord = Static<typeof StageRecord>;
 type Result = Partial<BackupOrderResult>;
 
-const recordName = 'stage.json';
 const contentsOf = (directory: string): string => join(directory, 'contents');
 
 interface StageDependencies {
@@ -81,13 +82,12 @@ export class Stages {
   async stage(session: Session): Promise<Result> {
     const { order, volume, signal, step } = session;
     const { store, volumes, restic } = this.#deps;
-    await store.expireStages();
     return await this.#change(session, async (directory, record) => {
       const isSame = order.Backup !== '' && order.Backup === record.backup;
       if (isSame && record.state === 'staged') return {};
       if (['committing', 'committed'].includes(await this.#stateOf(directory)))
         throw new AppError('conflict', 'the stage is already committed');
-      if (order.MustBeNew && !record.createsVolume) await volumes.requireNew(volume);
+      if (order.MustBeNew && !(await this.#hasCreated(volume, record))) await volumes.requireNew(volume);
       const save = (state: string): Promise<void> =>
         writeRecord(directory, { ...record, state, backup: order.Backup });
       await save('partial');
@@ -119,9 +119,10 @@ export class Stages {
       if (store.isInstalling(directory)) await whileUnused(volume, () => store.finishInstall(directory));
       if (!existsSync(contentsOf(directory))) return await volumes.offer(volume, order);
       return await whileUnused(volume, async () => {
-        if ((await volumes.find(volume)) === undefined)
-          await writeRecord(directory, { ...record, createsVolume: true });
-        const MustBeNew = order.MustBeNew && !record.createsVolume;
+        const hasCreated = await this.#hasCreated(volume, record);
+        const createsVolume = hasCreated || (await volumes.find(volume)) === undefined;
+        await writeRecord(directory, { ...record, createsVolume });
+        const MustBeNew = order.MustBeNew && !hasCreated;
         return await volumes.install(
           volume,
           { ...order, Backup: record.backup, MustBeNew },
@@ -145,24 +146,30 @@ export class Stages {
     const source = this.#sourceDirectory(session);
     await this.#inTurn(source, session, () => store.remove(source));
     this.#marks.delete(source);
-    return await this.#change(session, async (directory, { createsVolume }) => {
+    return await this.#change(session, async (directory, record) => {
       const state = await this.#stateOf(directory);
       if (state === 'committing') return {};
-      if (state === 'committed' && !(createsVolume && order.Action === 'abandon')) {
+      const isAbandoned =
+        state === 'abandoned' ||
+        (state === 'committed' && record.createsVolume && order.Action === 'abandon');
+      if (state === 'committed' && !isAbandoned) {
         for (const name of await readdir(directory))
-          if (name !== recordName) await store.remove(join(directory, name));
+          if (name !== stageRecordName) await store.remove(join(directory, name));
         return {};
       }
       const copyId = order.CopyID || order.StageID;
-      if (createsVolume) await whileUnused(volume, () => volumes.retire(volume, copyId));
-      if (state !== '') {
-        // A record that outlived its contents would pass for a commit.
-        await rm(join(directory, recordName));
-        await syncDirectory(directory);
+      if (isAbandoned || (await this.#hasCreated(volume, record))) {
+        await writeRecord(directory, { ...record, state: 'abandoned' });
+        await whileUnused(volume, () => volumes.retire(volume, copyId));
       }
-      await store.remove(directory);
+      await store.removeStage(directory);
       return { KeptPath: store.findKept(copyId) };
     });
+  }
+
+  /** Whether the volume is one that an interrupted commit has created. If it has files, someone else has since. */
+  async #hasCreated(volume: OrderedVolume, { createsVolume }: StageRecord): Promise<boolean> {
+    return createsVolume && !(await hasFiles((await this.#deps.volumes.find(volume)) ?? ''));
   }
 
   /** A node is both ends when it restores one of its kept copies. */
@@ -210,12 +217,12 @@ export class Stages {
 }
 
 async function readRecord(directory: string): Promise<StageRecord> {
-  const file = join(directory, recordName);
+  const file = join(directory, stageRecordName);
   return existsSync(file)
     ? decode(StageRecord, JSON.parse(await readFile(file, 'utf8')))
     : make(StageRecord, {});
 }
 
 async function writeRecord(directory: string, record: StageRecord): Promise<void> {
-  await writeFileAtomic(join(directory, recordName), JSON.stringify(record), { directoryMode: 0o700 });
+  await writeFileAtomic(join(directory, stageRecordName), JSON.stringify(record), { directoryMode: 0o700 });
 }

@@ -13,7 +13,12 @@ function convert(data: string, { logs = '', more = '', volumes = 'host' as 'host
   db: { image: "postgres:17", volumes: ["data:/data", "logs:/logs"] }
   ${more}
 volumes: { data: { ${data} }, logs: { ${logs} } }`;
-  const { hcl, findings } = convertCompose({ text, directoryName: 'shop', volumes });
+  const { hcl, findings } = convertCompose({
+    text,
+    directoryName: 'shop',
+    volumes,
+    variables: { PASSWORD: 'hunter2' },
+  });
   assert.doesNotMatch(JSON.stringify(findings), /x-serai/);
   const { job } = parseJob(
     { source: hcl, filename: 'x.hcl', variables: [], varFiles: [], env: {}, strict: true, hcl1: false },
@@ -59,4 +64,12 @@ test('a backup policy that would have no effect is rejected', () => {
   assert.throws(() => convert('x-serai-backups: off'), /misspelled/);
   assert.throws(() => convert('x-serai-backup: live, driver: nfs'), /not backed up/);
   assert.throws(() => convert('', { more: 'a: { image: a, x-serai-backup: off }' }), /belongs on a volume/);
+});
+
+test("a dump command's password stays out of the job, and the dump is in the outer block", () => {
+  const job = convert('x-serai-backup: off', {
+    logs: `x-serai-backup: { dump_command: "dump -p \${PASSWORD}", restore_command: load }`,
+  });
+  assert.doesNotMatch(JSON.stringify(job), /hunter2/);
+  assert.equal(job.TaskGroups?.[0]?.Tasks?.[0]?.Backup?.DumpCommand?.length, 3);
 });

@@ -4,6 +4,7 @@
 import { AppError } from '#base';
 import { backupModes, backupRecipes } from '#model';
 import { commandWords, isYamlMapping, mappingOf, scalarString, type YamlMapping } from '../read/values.ts';
+import type { ServiceEnvironment } from './environment.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import type { ServiceContext } from './service-context.ts';
 import { declaredMounts, volumeLabelOf } from './volumes.ts';
@@ -16,20 +17,26 @@ const knownKeys = [...scalarKeys, ...commandKeys, 'service'];
 const invalid = (volume: string, problem: string): AppError =>
   new AppError('invalid', `"${extension}" of the volume ${volume} ${problem}`);
 
+const isDump = (policy: YamlMapping): boolean => Boolean(policy['recipe'] ?? policy['dump_command']);
+
 /** Returns the `backup` block of a service's task, if it needs one. @throws AppError if a policy is invalid */
-export function backupBlock(context: ServiceContext): HclNode[] {
+export function backupBlock(context: ServiceContext, environment: ServiceEnvironment): HclNode[] {
   const { file, serviceName } = context;
   if (Object.hasOwn(file.services[serviceName] ?? {}, extension))
     throw new AppError('invalid', `"${extension}" belongs on a volume in the top-level "volumes"`);
-  const [first, ...others] = Object.entries(file.volumes).flatMap(([volume, declared]) => {
+  const policies = Object.entries(file.volumes).flatMap(([volume, declared]) => {
     const policy = policyOf(volume, mappingOf(declared));
     if (!policy || !servicesOf(volume, policy, context).includes(serviceName)) return [];
     const body = [
       ...scalarKeys.flatMap((key) => attribute(key, scalarString(policy[key]))),
-      ...commandKeys.flatMap((key) => attribute(key, commandWords(policy[key]))),
+      ...commandKeys.flatMap((key) =>
+        attribute(key, environment.conceal(commandWords(policy[key]), policy[key], { escapes: false })),
+      ),
     ];
-    return [{ label: volumeLabelOf(volume, context), body }];
+    return [{ label: volumeLabelOf(volume, context), body, isDump: isDump(policy) }];
   });
+  // A node of 0.4.0 finds a dump only in the outer block.
+  const [first, ...others] = policies.toSorted((a, b) => Number(b.isDump) - Number(a.isDump));
   if (!first) return [];
   const nested = others.map(({ label, body }) => block('for_volume', [label], body));
   return [block('backup', [], [...attribute('volume', first.label), ...first.body, ...nested])];
@@ -37,7 +44,7 @@ export function backupBlock(context: ServiceContext): HclNode[] {
 
 /** The values of its keys are validated with the job. */
 function policyOf(volume: string, declared: YamlMapping): YamlMapping | undefined {
-  const misspelled = Object.keys(declared).find((key) => key.startsWith('x-serai') && key !== extension);
+  const misspelled = Object.keys(declared).find((key) => /^x-serai.?back/.test(key) && key !== extension);
   if (misspelled) throw invalid(volume, `is misspelled as "${misspelled}"`);
   const given = declared[extension];
   if (given === undefined) return undefined;
@@ -66,7 +73,7 @@ function servicesOf(volume: string, policy: YamlMapping, { services, file }: Ser
     );
   const writers = services.filter(({ raw }) => writes(raw)).map(({ name }) => name);
   const named = scalarString(policy['service']);
-  const isAmbiguous = writers.length > 1 && Boolean(policy['recipe'] ?? policy['dump_command']);
+  const isAmbiguous = writers.length > 1 && isDump(policy);
   if (named ? writers.length > 0 && !writers.includes(named) : isAmbiguous)
     throw invalid(volume, `needs "service" to name the one that runs its dump: ${writers.join(' or ')}`);
   return writers.filter((name) => !named || name === named);

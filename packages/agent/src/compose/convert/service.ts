@@ -51,6 +51,7 @@ export function convertService(service: ComposeService, conversion: ServiceConte
     mappingOf(raw['deploy'])['labels'],
   ]);
   const check = checkOf(service, environment);
+  const backup = backupBlock(conversion, environment);
   const files = mountedFiles(service, conversion);
   const gpus = gpusOf(section, conversion);
   conversion.data.hasDevices ||= gpus.length > 0 || Boolean(raw['devices']);
@@ -70,7 +71,7 @@ export function convertService(service: ComposeService, conversion: ServiceConte
       block('config', [], [...container, ...attribute('labels', labels), ...files.config]),
       ...environment.toHcl(),
       ...files.task,
-      ...backupBlock(conversion),
+      ...backup,
       restartBlock(service, conversion.awaited.has(name)),
       ...healthcheckBlock(service, conversion),
       ...registrationOf(conversion, check),

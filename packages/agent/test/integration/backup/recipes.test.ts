@@ -122,7 +122,11 @@ test(
   needs('/usr/sbin/mariadbd'),
   async (t) => {
     const old = await mariadb(t, 'old $ "word', { MARIADB_ROOT_PASSWORD_FILE: 'password' });
-    const fresh = await mariadb(t, 'rotated', { MYSQL_ROOT_PASSWORD: 'rotated' });
+    const fresh = await mariadb(t, 'rotated', {
+      MYSQL_ROOT_PASSWORD: 'rotated',
+      MYSQL_USER: 'app',
+      MYSQL_PASSWORD: "n'e\\w%s",
+    });
     old.sql(`${orders} CREATE DATABASE \`a b\`; CREATE PROCEDURE \`a b\`.answer() SELECT 42;
     CREATE ROLE clerk; GRANT ALL ON shop.* TO clerk; CREATE USER ann IDENTIFIED BY 'ann'; GRANT clerk TO ann`);
     const dump = old.dump();
@@ -130,7 +134,10 @@ test(
     assert.equal(fresh.sh('mariadb -NB -u ann -pann', `SET ROLE clerk; ${readOrders}`), '00FF0D0A\n01');
     assert.equal(fresh.sql('CALL `a b`.answer()'), '42');
     assert.equal(fresh.sh('mariadb -NB -u healthcheck -protated', 'SELECT 1'), '1');
+    assert.equal(fresh.sh('mariadb -NB -u app -p"$MYSQL_PASSWORD"', 'SELECT 1'), '1');
     assert.throws(() => fresh.restore('nonsense;'), /SQL syntax/);
+    old.sql('CREATE TABLE shop.visits (n INT) ENGINE = MyISAM');
+    assert.throws(old.dump, { stderr: /shop.visits would be inconsistent/ });
   },
 );
 
@@ -150,5 +157,7 @@ test(
     server.sql('DROP DATABASE shop; CREATE DATABASE shop');
     server.restore(dump);
     assert.equal(server.sql(readOrders), '00FF0D0A\n01');
+    server.sql('CREATE DATABASE hidden');
+    assert.throws(server.dump, { stderr: /app can't read all databases/ });
   },
 );

@@ -4,10 +4,12 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { BackupFrame } from '@serai/api';
+import { systemClock } from '#base';
+import { onVolume, runCommand } from '../../../src/backup/command.ts';
 import { mapFile, settle, skip, testNode } from './node.ts';
 
 const stage = { Action: 'stage', MustBeNew: true };
@@ -45,11 +47,11 @@ test('after a copy ahead, only the changes are sent, and the volumes are equal',
 
 test('files may come, go and change their kind while they are copied ahead', { skip }, async (t) => {
   const [from, to] = [testNode(t), testNode(t)];
-  from.sh('touch running');
+  from.sh('touch running; mkdir calm; seq 50 | split -l 1 - calm/');
   const churn = `while [ -e running ]; do
     mkdir d; seq 200 | split -l 1 - d/; ln d/aa linked; head -c 2M /dev/urandom >log; truncate -s 9M log
-    mv d e; ln -s e d; : >log; rm -r d e linked; echo >d; rm d
-  done`;
+    mv d e; ln -s e d; : >log; rm -r d e linked; echo >d; rm d; echo more >>calm/aa
+  done; mkdir d; echo last >d/aa`;
   const exited = once(spawn('sh', ['-c', churn], { cwd: from.path, stdio: 'ignore' }), 'exit');
   for (let round = 0; round < 5; round++) {
     const { relayed, error } = await from.run({ Action: 'copy', Pass: 'ahead' });
@@ -112,4 +114,29 @@ test("a silent leader's transfer holds up neither other stages nor its successor
   for (const StageID of ['0000cccc', '0000aaaa'])
     assert.equal((await node.run({ ...stage, StageID, Backup: 'empty' })).outcome, 'staged');
   assert.match((await former).error, /took over/);
+});
+
+test('a volume that someone creates after an interrupted commit is neither replaced nor removed', {
+  skip,
+}, async (t) => {
+  const node = testNode(t);
+  await node.run({ ...stage, Backup: 'empty' });
+  const record = join(node.path, '../staging/stage-0000aaaa/stage.json');
+  writeFileSync(record, JSON.stringify({ ...JSON.parse(readFileSync(record, 'utf8')), createsVolume: true }));
+  node.sh('echo theirs >rows');
+  assert.equal((await node.run(commit)).outcome, 'volume-exists');
+  await node.run({ ...commit, Action: 'abandon' });
+  assert.equal(node.sh('cat rows'), 'theirs\n');
+});
+
+test("a canceled script's commands end with it", { skip }, async (t) => {
+  const node = testNode(t);
+  node.sh('touch lock');
+  const canceled = new AbortController();
+  const run = { path: node.path, cwd: node.root, signal: canceled.signal, clock: systemClock };
+  const command = onVolume(run, 'write', ['sh', '-c', "flock data/lock sh -c 'echo held; sleep 30'; :"]);
+  await assert.rejects(
+    runCommand({ ...command, isScript: true, onLine: () => canceled.abort() }, systemClock),
+  );
+  assert.equal(node.sh('flock -w 10 lock echo free'), 'free\n');
 });

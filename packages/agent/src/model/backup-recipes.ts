@@ -70,7 +70,8 @@ if [ "$user" = root ]; then
   rows role_edges TRUE
   echo 'FLUSH PRIVILEGES;'
 else
-  set -- $(cd "$(ask 'SELECT @@datadir')" && set +f && printf '%s\\n' */ | edit -E '/^(mysql|sys|performance_schema|lost.found|#.*).$/d')
+  stored=$(cd "$(ask 'SELECT @@datadir')" && set +f && printf '%s\\n' */ | edit -E '/^(mysql|sys|performance_schema|lost.found|#.*).$/d') || fail "the task can't list the data directory: give it root's password"
+  set -- $stored
   stored=$#
   set -- $databases
   [ $# -ge $stored ] || fail "$user can't read all databases: give the task root's password"

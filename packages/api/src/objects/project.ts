@@ -129,6 +129,8 @@ export const ReleaseOptions = struct('ReleaseOptions', {
   PullGroups: opt(list(str)),
   /** Those of them that keep their images if that fails. */
   OptionalPullGroups: opt(list(str)),
+  /** The services that keep whichever pushed image they have when the release has its turn. */
+  KeptImages: opt(list(str)),
   /** The project's `Basis` when the files were converted. The release fails instead of undoing a later change to it. */
   Basis: opt(map(str)),
 });

@@ -73,3 +73,13 @@ test("a dump command's password stays out of the job, and the dump is in the out
   assert.doesNotMatch(JSON.stringify(job), /hunter2/);
   assert.equal(job.TaskGroups?.[0]?.Tasks?.[0]?.Backup?.DumpCommand?.length, 3);
 });
+
+test("a dump command reads a password from the service's environment, and restarts nothing", () => {
+  const more = `tool: { image: "tool:1", volumes: ["data:/data"], environment: { PW: "\${PASSWORD}" } }`;
+  const job = convert(
+    `x-serai-backup: { service: tool, dump_command: "dump -p\${PASSWORD}", restore_command: load }`,
+    { more },
+  );
+  assert.deepEqual(job.TaskGroups?.[1]?.Tasks?.[0]?.Backup?.DumpCommand, ['dump', `-p\${PW}`]);
+  assert.ok(!tasksUpdated(convert('', { more }), job, 'tool'));
+});

@@ -30,7 +30,7 @@ export function backupBlock(context: ServiceContext, environment: ServiceEnviron
     const body = [
       ...scalarKeys.flatMap((key) => attribute(key, scalarString(policy[key]))),
       ...commandKeys.flatMap((key) =>
-        attribute(key, environment.conceal(commandWords(policy[key]), policy[key], { escapes: false })),
+        attribute(key, environment.concealBeside(commandWords(policy[key]), policy[key])),
       ),
     ];
     return [{ label: volumeLabelOf(volume, context), body, isDump: isDump(policy) }];

@@ -77,6 +77,24 @@ export class ServiceEnvironment {
     });
   }
 
+  /** Does the same for a command that runs beside the task. It prefers existing variables, since a new one restarts the task. */
+  concealBeside(words: readonly string[], written: unknown): string[] {
+    const secrets = [
+      ...(this.#context.withoutVariable ? [] : this.#interpolatedIn(written)),
+      ...this.#searched,
+    ].filter(Boolean);
+    const known = [...this.#items]
+      .filter(([, value]) => secrets.includes(value))
+      .sort(([, a], [, b]) => b.length - a.length);
+    const replaced = (text: string): string => {
+      const [name, value] = known.find(([, each]) => text.includes(each)) ?? [];
+      if (value) return text.split(value).map(replaced).join(`\${${name}}`);
+      const hasSecret = secrets.some((each) => text.includes(each) || each.split(/\s+/).includes(text));
+      return text !== '' && (hasSecret || !isNormalized(text)) ? `\${${this.#add(text)}}` : text;
+    };
+    return words.map(replaced);
+  }
+
   /** Does the same for the values of a map, such as labels. */
   concealValues(map: Readonly<Record<string, string>>, written: unknown): Record<string, string> {
     const values = this.conceal(Object.values(map), written);

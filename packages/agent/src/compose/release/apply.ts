@@ -15,7 +15,7 @@ import { noIngressNodeWarning, tasksOf } from '#model';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
 import type { Inspection } from './inspect.ts';
-import type { ReleasePlan } from './plan.ts';
+import type { planRelease, ReleasePlan } from './plan.ts';
 import { checkSameDaemon } from './same-daemon.ts';
 import type { ComposeSession } from './session.ts';
 import { checkNoTaskRuns, stopComposeJob } from './stop.ts';
@@ -97,7 +97,7 @@ async function dryRun(
 
 function submit(
   { client }: ComposeSession,
-  { request, record }: Inspection,
+  { request, record, imageSources }: Parameters<typeof planRelease>[0],
   { spec, hcl, stack, items, pulled, optionallyPulled }: ReleasePlan,
 ): Promise<Operation> {
   const Options = {
@@ -109,6 +109,9 @@ function submit(
     FixedCounts: stack.fixedCounts,
     PullGroups: pulled,
     OptionalPullGroups: optionallyPulled,
+    KeptImages: [...(imageSources ?? [])].flatMap(([service, { kind }]) =>
+      kind === 'stored' ? service : [],
+    ),
     Basis: record?.Basis ?? null,
   };
   return client.value(routes.project.release, {

@@ -26,7 +26,7 @@ function jobOf(image: string, Reference = ''): Job {
 async function choose(
   job: Job | undefined,
   images: readonly LocalImage[],
-  { onNode = '', pull = false, inRegistry = false } = {},
+  { onNode = '', pull = false, inRegistry = false, isDown = false } = {},
 ): Promise<string> {
   const node = { isThisMachine: onNode !== '', pin: { id: onNode } };
   const seen = { job, node, request: { pull }, allocs: [{ TaskGroup: 'app', NodeID: 'own' }] };
@@ -36,7 +36,7 @@ async function choose(
     {
       find: async (name) => (name === 'app:1' ? images[0] : images.find(({ id }) => id === name)),
       isLocalOnly: async ({ digests }) => digests.length === 0,
-      isInRegistry: async () => inRegistry,
+      isInRegistry: async () => (isDown ? undefined : inRegistry),
       fitsNodes: async ({ platform }) => platform === 'linux/amd64',
     },
   );
@@ -59,6 +59,9 @@ test('a local-only image is pushed, and stays until another one or -pull replace
     assert.equal(await choose(storing('app:1'), images), 'stored');
   assert.equal(await choose(storing('app:1'), [built('two')]), 'push');
   assert.equal(await choose(storing('app:1'), [pulled('two')], { pull: true }), 'nodes');
+  assert.equal(await choose(storing('app:1'), [], { pull: true, inRegistry: true }), 'nodes');
+  for (const job of [undefined, storing('app:1')])
+    assert.equal(await choose(job, [built('old')], { pull: true, isDown: true }), 'nodes');
   assert.equal(await choose(storing('app:0'), []), 'nodes');
 });
 
@@ -70,5 +73,6 @@ test("a pin of 0.4.0 to a node's image stays until the tag has other content on 
     assert.equal(await on('other', built('two')), 'nodes');
     assert.equal(await on('own', built('two')), 'push', 'the build has deleted the pinned image');
     assert.equal(await on('own', pulled('two'), built('one')), 'pull');
+    assert.equal(await on('own', pulled('two')), 'pull', 'built and pushed on the node');
   }
 });

@@ -13,14 +13,15 @@ import type { Inspection } from './inspect.ts';
 export interface LocalImages {
   find(name: string): Promise<LocalImage | undefined>;
   isLocalOnly(image: LocalImage): Promise<boolean>;
-  isInRegistry(tag: string, image: LocalImage): Promise<boolean>;
+  /** Undefined if the registry could not be asked. */
+  isInRegistry(tag: string): Promise<boolean | undefined>;
   fitsNodes(image: LocalImage): Promise<boolean>;
 }
 
 type ImageSource =
   | { readonly kind: 'push'; readonly tag: string; readonly image: LocalImage }
-  /** An earlier release has pushed it. `why` is set if the user may expect another image. */
-  | { readonly kind: 'stored'; readonly tag: string; readonly id: string; readonly why?: string }
+  /** An earlier release has pushed it. */
+  | { readonly kind: 'stored'; readonly tag: string; readonly id: string; readonly why: string }
   /** The operator has pulled a newer one on the service's node. */
   | { readonly kind: 'pull' };
 
@@ -66,28 +67,40 @@ async function sourceOf(tag: string, seen: Seen, local: LocalImages): Promise<Im
     .map(({ name }) => parsePushedReference(name))
     .find((each) => each?.name.endsWith(`:${storedTagOf(tag)}`));
   if (stored) return await storedSource({ kind: 'stored', tag, id: stored.id }, seen, local);
-  const resolved = earlier.find(({ name, pin }) => name === tag && pin !== '');
-  if (resolved) return await pinnedSource({ tag, group: resolved.group, pin: resolved.pin }, seen, local);
+  const resolved = earlier.filter(({ name, pin }) => name === tag && pin !== '');
+  for (const { group, pin } of resolved) {
+    const source = await pinnedSource({ tag, group, pin }, seen, local);
+    if (source) return source;
+  }
+  if (resolved.length > 0) return undefined;
   const image = await local.find(tag);
   if (!image || !(await local.fitsNodes(image)) || !(await local.isLocalOnly(image))) return undefined;
   // A node would run its own copy of the tag without asking the registry.
   const isNodesChoice = node.isThisMachine && !request.pull && !isLatestTag(tag);
-  return !isNodesChoice && (await local.isInRegistry(tag, image)) ? undefined : { kind: 'push', tag, image };
+  return !isNodesChoice && ((await local.isInRegistry(tag)) ?? request.pull)
+    ? undefined
+    : { kind: 'push', tag, image };
 }
+
+/** With `-pull`, only a registry's denial keeps a tag from the nodes. Its outage must fail the release. */
+const leavesToRegistry = async (
+  tag: string,
+  { pull }: Seen['request'],
+  local: LocalImages,
+): Promise<boolean> => Boolean(pull) && (await local.isInRegistry(tag)) !== false;
 
 /** Only another local-only image, or `-pull`, replaces an image that the servers store. */
 async function storedSource(
-  stored: ImageSource & { readonly kind: 'stored' },
+  stored: { readonly kind: 'stored'; readonly tag: string; readonly id: string },
   { request }: Seen,
   local: LocalImages,
 ): Promise<ImageSource | undefined> {
   const { tag } = stored;
+  if (await leavesToRegistry(tag, request, local)) return undefined;
   const image = await local.find(tag);
-  if (!image)
-    return request.pull ? { ...stored, why: 'if a registry has it now, set "pull_policy: always"' } : stored;
+  if (!image) return { ...stored, why: 'no running container engine on this machine has it' };
   if (!(await local.isLocalOnly(image)))
     return request.pull ? undefined : { ...stored, why: "to use the registry's, pass -pull" };
-  if (request.pull && (await local.isInRegistry(tag, image))) return undefined;
   if (await local.fitsNodes(image)) return { kind: 'push', tag, image };
   return { ...stored, why: `this machine's is for ${image.platform}, which no node runs` };
 }
@@ -106,6 +119,6 @@ async function pinnedSource(
   // In Docker's containerd store, an image that lost its tag is found only by its ID, or is gone.
   const pinned = (await local.find(pin)) ?? (await local.find(pin.replace(/^.*@/, '')));
   if (pinned && isSameContent(pinned, image)) return undefined;
-  if (!(await local.isLocalOnly(image))) return pinned && { kind: 'pull' };
-  return request.pull && (await local.isInRegistry(tag, image)) ? undefined : { kind: 'push', tag, image };
+  if (!(await local.isLocalOnly(image))) return { kind: 'pull' };
+  return (await leavesToRegistry(tag, request, local)) ? undefined : { kind: 'push', tag, image };
 }

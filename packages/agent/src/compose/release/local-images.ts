@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // What the Docker or Podman of this machine knows about the images that a Compose project names.
 
-import { AppError } from '#base';
 import {
-  checkInRegistry,
   type EngineOptions,
   type ImageEngine,
   inspectImage,
+  isInRegistry,
   isLocalOnly,
   nodePlatforms,
   runningEngine,
@@ -16,6 +15,8 @@ import type { ComposeSession } from './session.ts';
 
 /** Milliseconds that `compose up` waits for the local engine or a registry to respond. Then it goes on without. */
 const imageLookupTimeoutMs = 15_000;
+/** The same, for a question that makes the engine export the whole image. */
+const imageExportTimeoutMs = 600_000;
 
 /** Returns the images of this machine. One without a running engine has none. */
 export function localImages(session: ComposeSession): LocalImages {
@@ -23,9 +24,10 @@ export function localImages(session: ComposeSession): LocalImages {
   const attempt = async <T>(
     what: string,
     ask: (options: EngineOptions) => Promise<T>,
+    timeoutMs = imageLookupTimeoutMs,
   ): Promise<T | undefined> => {
     const late = new AbortController();
-    const timer = clock.after(imageLookupTimeoutMs, () => late.abort());
+    const timer = clock.after(timeoutMs, () => late.abort());
     try {
       return await ask({ env, signal: AbortSignal.any([signal, late.signal]) });
     } catch {
@@ -38,22 +40,27 @@ export function localImages(session: ComposeSession): LocalImages {
   };
   const own = "this machine's container engine";
   let running: Promise<ImageEngine | undefined> | undefined;
+  const engineOf = (): Promise<ImageEngine | undefined> => {
+    running ??= attempt(own, runningEngine);
+    return running;
+  };
   return {
     find: async (name) => {
-      running ??= attempt(own, runningEngine);
-      const engine = await running;
+      const engine = await engineOf();
       return engine && (await attempt(own, (options) => inspectImage(name, { ...options, engine })));
     },
-    isLocalOnly: (image) =>
-      isLocalOnly(image, { env, signal }).catch((error: unknown) => {
-        signal.throwIfAborted();
-        session.warn(`Ignoring an image of this machine: ${AppError.from(error).message}`);
-        return false;
-      }),
-    isInRegistry: async (tag, { engine }) =>
-      (await attempt(`the registry of ${tag}`, (options) =>
-        checkInRegistry(engine, tag, options).then(() => true),
-      )) ?? false,
+    isLocalOnly: async (image) => {
+      const isLocal = await attempt(own, (options) => isLocalOnly(image, options), imageExportTimeoutMs);
+      if (isLocal === undefined)
+        session.warn(`Ignoring the image ${image.id.slice(7, 19)} of this machine, which could not be read.`);
+      return isLocal ?? false;
+    },
+    isInRegistry: async (tag) => {
+      const engine = await engineOf();
+      return (
+        engine && (await attempt(`the registry of ${tag}`, (options) => isInRegistry(engine, tag, options)))
+      );
+    },
     fitsNodes: async ({ platform }) => (await nodePlatforms(session)).includes(platform),
   };
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Builds a Compose project's images, and pushes them and its mounted files to the servers.
 
-import { type Job, unlessStatus } from '@serai/api';
+import { ApiError, type Job, unlessStatus } from '@serai/api';
 import { AppError } from '#base';
 import {
   type BuiltImage,
@@ -32,6 +32,7 @@ interface PushBasis {
   /** The project's job before the release. */
   readonly job?: Job | undefined;
   readonly imageSources?: ImageSources;
+  readonly node?: { readonly isThisMachine: boolean };
 }
 
 /** Builds and pushes what a project needs. Nothing that runs is affected. Services with the same `build` share one. */
@@ -51,18 +52,19 @@ export async function pushProject(
 async function buildAndPush(
   session: PushSession,
   { job, builds, uploads }: ConvertedStack,
-  { job: previous, imageSources }: PushBasis,
+  { job: previous, imageSources, node }: PushBasis,
 ): Promise<PushedContent> {
   const { client, signal, env } = session;
   const platforms = builds.size > 0 ? await nodePlatforms(session) : [];
   for (const [service, build] of builds) checkPlatform(service, build, platforms);
-  const push = (service: string, name: string, { id, engine }: LocalImage): Promise<PushResult> => {
+  const storedId = (service: string): string | undefined => {
     const task = tasksOf(previous).find(({ Name }) => Name === service);
-    const prefer = task && parsePushedReference(pushedImageOf(task) ?? '')?.id;
-    return session.pushing(name, (onProgress) =>
-      pushLocalImage(id, { client, name, prefer, signal, env, engine, onProgress }),
-    );
+    return task && parsePushedReference(pushedImageOf(task) ?? '')?.id;
   };
+  const push = (service: string, name: string, { id, engine }: LocalImage): Promise<PushResult> =>
+    session.pushing(name, (onProgress) =>
+      pushLocalImage(id, { client, name, prefer: storedId(service), signal, env, engine, onProgress }),
+    );
   await using results = new AsyncDisposableStack();
   const built = new Map<string, BuiltImage>();
   const images = new Map<string, string>();
@@ -79,10 +81,18 @@ async function buildAndPush(
     const name = pushedNameOf(job, service, 'image');
     if (source.kind === 'push')
       session.step(`${service}: using this machine's ${source.tag}, which is not from a registry`);
-    else if (source.why)
-      session.note(`${service}: keeps the ${source.tag} that the servers store: ${source.why}`);
-    const id = source.kind === 'push' ? (await push(service, name, source.image)).image.ID : source.id;
-    images.set(service, pushedReference(`${name}:${storedTagOf(source.tag)}`, id));
+    else session.note(`${service}: keeps the ${source.tag} that the servers store: ${source.why}`);
+    try {
+      const id = source.kind === 'push' ? (await push(service, name, source.image)).image.ID : source.id;
+      images.set(service, pushedReference(`${name}:${storedTagOf(source.tag)}`, id));
+    } catch (error) {
+      if (source.kind !== 'push' || !node?.isThisMachine || storedId(service) || !(error instanceof ApiError))
+        throw error;
+      session.warn(
+        `${service} can run only on this node, since the servers did not store its image: ${error.message}`,
+      );
+      images.set(service, source.image.id);
+    }
   }
   const files = new Map<string, string>();
   for (const [service, paths] of uploads) {

@@ -10,7 +10,7 @@ import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { finished, pipeline } from 'node:stream/promises';
 import { any, decode, list, opt, str, struct } from '@serai/api';
-import { AppError, readBody, readTar, systemRandom } from '#base';
+import { AppError, readBody, readTar, systemClock, systemRandom } from '#base';
 import type { ImageConfig } from '../archive/image-config.ts';
 
 /** Maximum size in bytes of what `docker image inspect` prints for an image to push. More is an error. */
@@ -150,15 +150,27 @@ export async function isLocalOnly(
   return await run(engine, ['save', '--', id], { ...options, read });
 }
 
-/** Asks an image's registry for it, with the user's login. @throws AppError if it lacks the image or can't be reached */
-export async function checkInRegistry(
+/** Asks an image's registry for it, with the user's login. @throws AppError if it can't be reached */
+export async function isInRegistry(
   engine: ImageEngine,
   image: string,
   options: EngineOptions,
-): Promise<void> {
+): Promise<boolean> {
   // The daemon needs no TLS on loopback, but this command does.
   const flags = /^(localhost|127(\.\d+){3})[:/]/.test(image) ? ['--insecure'] : [];
-  await run(engine, ['manifest', 'inspect', ...flags, '--', image], { ...options, read: discard });
+  try {
+    await run(engine, ['manifest', 'inspect', ...flags, '--', image], { ...options, read: discard });
+    return true;
+  } catch (error) {
+    // The command prints only text. Docker Hub denies access to a repository that does not exist.
+    if (
+      /no such manifest|(manifest|name) unknown|access to the resource is denied/i.test(
+        AppError.from(error).message,
+      )
+    )
+      return false;
+    throw error;
+  }
 }
 
 /** Saves a local image as an archive. `onBytes` receives the size so far. */
@@ -194,6 +206,19 @@ export interface BuildRequest {
   readonly tag: string;
 }
 
+const buildRepository = 'serai-build';
+
+/** Removes the tags that killed commands have left more than a day ago. */
+async function untagAbandonedBuilds(engine: ImageEngine, options: EngineOptions): Promise<void> {
+  const listed = await run(engine, ['images', '--format={{.Tag}}', buildRepository], {
+    ...options,
+    read: readText,
+  });
+  for (const [tag, madeMs] of listed.matchAll(/^(\d{13})-[\da-f-]+$/gm))
+    if (systemClock.nowMs() - Number(madeMs) > 86_400_000)
+      await run(engine, ['rmi', '--', `${buildRepository}:${tag}`], { ...options, read: discard });
+}
+
 /** The result of a build. The engine keeps it until it is disposed of, even if another build takes its tag. */
 export type BuiltImage = LocalImage & AsyncDisposable;
 
@@ -211,7 +236,8 @@ export async function buildImage(
     engine === 'docker' &&
     (await run(engine, ['build', '--help'], { ...options, read: readText })).includes('--load');
   // Unlike `--iidfile`, a tag also works with a sandboxed command, and keeps the image.
-  const ownTag = `serai-build:${systemRandom.uuid()}`;
+  const ownTag = `${buildRepository}:${systemClock.nowMs()}-${systemRandom.uuid()}`;
+  await untagAbandonedBuilds(engine, options).catch(() => options.signal.throwIfAborted());
   const isRemote = /^([a-z]+:\/\/|git@)/.test(context);
   const words = [
     'build',

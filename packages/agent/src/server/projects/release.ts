@@ -31,6 +31,7 @@ import { keptSubmission, registerJob } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import type { ProjectName } from './context.ts';
+import { withKeptImages } from './kept-images.ts';
 import { type Change, type Rollout, type RolloutKind, rolloutKind } from './rollout.ts';
 
 /** The operation behind `compose up`. Its job and values wait in a row of their own, so that its record has no secret. */
@@ -62,7 +63,7 @@ function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change
   );
   const { keys, Overridden, notes } = mergeValues(given, { files, values, current, project });
   const job = withCounts(
-    withBindings(given, (name) => keys.get(name)),
+    withBindings(withKeptImages(given, current, Options.KeptImages ?? []), (name) => keys.get(name)),
     (group) => {
       const isFixed =
         Options.FixedCounts?.includes(group.Name) ||

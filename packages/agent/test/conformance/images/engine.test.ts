@@ -46,7 +46,7 @@ test('an image is built by the first engine that runs, for the given platform', 
   await using directory = await mkdtempDisposable(join(tmpdir(), 'serai-engine-'));
   const { options, calls } = await engines(directory.path, {
     docker: 'exit 1',
-    podman: `echo "step $1" >&2; [ "$1" != image ] || echo '[{"Id":"abc"}]'`,
+    podman: `echo "step $1" >&2; [ "$1" != images ] || printf '1000000000000-a\\n9000000000000-b\\n'; [ "$1" != image ] || echo '[{"Id":"abc"}]'`,
   });
   let output = '';
   const onOutput = (chunk: Buffer): void => {
@@ -55,11 +55,13 @@ test('an image is built by the first engine that runs, for the given platform', 
   const built = await buildImage(request, { ...options, onOutput });
   await built[Symbol.asyncDispose]();
   assert.deepEqual([built.engine, built.id], ['podman', 'sha256:abc']);
-  const own = /serai-build:\S+/.exec((await calls()).join(' '))?.[0];
+  const own = /(?<==)serai-build:\S+/.exec((await calls()).join(' '))?.[0];
   assert.equal(output, 'step build\n');
   assert.deepEqual(await calls(), [
     'docker version',
     'podman version',
+    'podman images --format={{.Tag}} serai-build',
+    'podman rmi -- serai-build:1000000000000-a',
     `podman build --platform=linux/arm64 --tag=web:1 --tag=${own} --file=/src/web/deploy/Dockerfile --target=production --build-arg=RELEASE=1; rm --format=docker -- /src/web`,
     `podman image inspect -- ${own}`,
     `podman rmi -- ${own}`,

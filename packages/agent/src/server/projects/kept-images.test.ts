@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { digestOf, mockJob, mockTask, mockTaskGroup } from '#testing';
+import { withKeptImages } from './kept-images.ts';
+
+function jobWith(code: string, tag = 'mine') {
+  const Config = { image: `serai.invalid/shop/web:${tag}@${digestOf(code)}` };
+  return mockJob({
+    ID: 'shop',
+    TaskGroups: [mockTaskGroup({ Tasks: [mockTask({ Name: 'web', Driver: 'docker', Config })] })],
+  });
+}
+
+test("a release that only keeps an image doesn't revert the one that was released meanwhile", () => {
+  const [given, current] = [jobWith('old'), jobWith('new')];
+  assert.deepEqual(withKeptImages(given, current, ['web']).TaskGroups, current.TaskGroups);
+  assert.deepEqual(withKeptImages(given, current, []), given);
+  assert.deepEqual(withKeptImages(given, jobWith('new', 'other'), ['web']), given);
+});

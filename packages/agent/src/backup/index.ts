@@ -32,5 +32,5 @@ export {
   RecoveryManifest,
   recoveryFiles,
 } from './state-backup.ts';
-export { checkTarget, targetKind } from './target.ts';
+export { checkNodeTarget, checkTarget, normalTargetUrl, targetKind } from './target.ts';
 export { hasFiles, stageRecordName, VolumeStore } from './volume-store.ts';

@@ -28,7 +28,7 @@ test('a target can carry no options, commands or password, and an error does not
   ];
   for (const url of urls)
     assert.throws(
-      () => targetKind(url),
+      () => checkTarget(target(url)),
       ({ message }: Error) => message.startsWith('invalid backup target') && !message.includes('hunter2'),
       url,
     );

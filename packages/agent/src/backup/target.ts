@@ -2,7 +2,7 @@
 // Backup targets: validation, and what restic needs to reach one. Pure.
 
 import { join } from 'node:path';
-import type { BackupTargetSpec } from '@serai/api';
+import { BackupTargetSpec, make } from '@serai/api';
 import { AppError } from '#base';
 
 const examples = 's3:https://host/bucket/path, sftp:user@host:/path or /mounted/directory';
@@ -12,12 +12,14 @@ const sftpForms = [
   /^sftp:(?<user>\w[\w.-]*)@(?<host>\w[\w.-]*):(?<path>[\w./-]+)$/,
 ];
 const s3Form = /^s3:(https?:\/\/)?(\w[\w.-]*|\[[0-9a-f:]+\])(:\d{1,5})?\/\w[\w./-]*$/i;
+const restForm = /^rest:https?:\/\/(\w[\w.-]*|\[[0-9a-fA-F:]+\])(:\d{1,5})?(\/[\w./-]*)?$/;
 
 const sftpParts = (url: string): Partial<Record<string, string>> | undefined =>
   sftpForms.map((form) => form.exec(url)?.groups).find((groups) => groups !== undefined);
 
 /** Returns the kind of a backup target's URL. @throws AppError `invalid`, which never quotes it: it may hold a password */
-export function targetKind(url: string): 's3' | 'sftp' | 'directory' {
+export function targetKind(url: string): 's3' | 'sftp' | 'rest' | 'directory' {
+  if (restForm.test(url)) return 'rest';
   if (s3Form.test(url)) return 's3';
   if (sftpParts(url)) return 'sftp';
   if (/^\/[^\p{Cc}]+$/u.test(url)) return 'directory';
@@ -34,10 +36,35 @@ function checkBucket(url: string): void {
     );
 }
 
+/** Returns a target's URL without a trailing slash. */
+export const normalTargetUrl = (url: string): string => url.replace(/(?<=[^/:])\/$/, '');
+
+/** Validates the REST server through which nodes reach the target. @throws AppError `invalid` */
+export function checkNodeTarget({
+  URL,
+  CACertPEM,
+  RESTUsername,
+  RESTPassword,
+}: BackupTargetSpec): BackupTargetSpec {
+  if (!restForm.test(URL))
+    throw new AppError(
+      'invalid',
+      'invalid node target: use rest:https://host/path, without a password in it',
+    );
+  if (!RESTUsername || !RESTPassword)
+    throw new AppError('invalid', 'a node target needs RESTIC_REST_USERNAME and RESTIC_REST_PASSWORD');
+  return make(BackupTargetSpec, { URL: normalTargetUrl(URL), CACertPEM, RESTUsername, RESTPassword });
+}
+
 /** Validates a target, and returns it without a trailing slash. @throws AppError `invalid` */
 export function checkTarget(given: BackupTargetSpec): BackupTargetSpec {
-  const target = { ...given, URL: given.URL.replace(/(?<=[^/:])\/$/, '') };
+  const target = { ...given, URL: normalTargetUrl(given.URL) };
   const kind = targetKind(target.URL);
+  if (kind === 'rest')
+    throw new AppError(
+      'invalid',
+      `invalid backup target: use ${examples}. A REST server goes in -node-target`,
+    );
   if (kind === 's3') checkBucket(target.URL);
   const s3 = [target.AccessKeyID, target.SecretAccessKey];
   const sftp = [target.SSHPrivateKey, target.SSHKnownHosts];
@@ -50,6 +77,8 @@ export function checkTarget(given: BackupTargetSpec): BackupTargetSpec {
       'an SFTP target needs a private key (-ssh-key) and its host key (-known-hosts)',
     );
   const unused = [
+    target.RESTUsername ?? '',
+    target.RESTPassword ?? '',
     ...(kind === 's3' ? [] : [...s3, target.S3Region, target.CACertPEM]),
     ...(kind === 'sftp' ? [] : sftp),
   ];
@@ -70,17 +99,25 @@ interface TargetAccess {
 export function targetAccess(target: BackupTargetSpec, directory: string): TargetAccess {
   const kind = targetKind(target.URL);
   if (kind === 'directory') return { args: [], env: {}, files: {} };
+  const caArgs = target.CACertPEM === '' ? [] : ['--cacert', join(directory, 'ca.pem')];
+  const caFiles = target.CACertPEM === '' ? {} : { 'ca.pem': target.CACertPEM };
+  if (kind === 'rest') {
+    const env = {
+      RESTIC_REST_USERNAME: target.RESTUsername ?? '',
+      RESTIC_REST_PASSWORD: target.RESTPassword ?? '',
+    };
+    return { args: caArgs, env, files: caFiles };
+  }
   if (kind === 's3') {
-    const hasCa = target.CACertPEM !== '';
     return {
       // restic retries on top of its S3 library, and only its own attempts are visible.
-      args: ['-o', 's3.retries=2', ...(hasCa ? ['--cacert', join(directory, 'ca.pem')] : [])],
+      args: ['-o', 's3.retries=2', ...caArgs],
       env: {
         AWS_ACCESS_KEY_ID: target.AccessKeyID,
         AWS_SECRET_ACCESS_KEY: target.SecretAccessKey,
         AWS_DEFAULT_REGION: target.S3Region,
       },
-      files: hasCa ? { 'ca.pem': target.CACertPEM } : {},
+      files: caFiles,
     };
   }
   const { user = '', host = '', port = '22' } = sftpParts(target.URL) ?? {};

@@ -318,7 +318,12 @@ export class Client {
       services,
       watcher,
       collector,
-      logs: new TaskLogs(options, { ...this.#deps, ...measured, runners: () => allocs.runners() }),
+      logs: new TaskLogs(options, {
+        ...this.#deps,
+        ...measured,
+        isTrial: () => registration.isTrial,
+        runners: () => allocs.runners(),
+      }),
       ...buildStats(options, { ...this.#deps, ...measured }),
     };
   }

@@ -16,12 +16,17 @@ export const BackupTargetSpec = struct('BackupTargetSpec', {
   SSHPrivateKey: str,
   /** Lines of an OpenSSH `known_hosts` file. Any other host key is rejected. */
   SSHKnownHosts: str,
+  /** The login of a REST server, whose URL is `rest:https://host/path`. */
+  RESTUsername: opt(str),
+  RESTPassword: opt(str),
 });
 export interface BackupTargetSpec extends Static<typeof BackupTargetSpec> {}
 
 /** A change of the backup settings. An empty URL or key, and a null, keep the current value. */
 export const BackupSetup = struct('BackupSetup', {
   Target: BackupTargetSpec,
+  /** A REST server in front of the target, which nodes use instead of it. Here, an empty URL removes it. */
+  NodeTarget: opt(BackupTargetSpec),
   RecoveryKey: str,
   /** 0 turns scheduled backups off. */
   Interval: ptr(duration),
@@ -36,6 +41,8 @@ export interface BackupSetup extends Static<typeof BackupSetup> {}
 /** The backup target, schedule and retention, without secrets. */
 export const BackupSettings = struct('BackupSettings', {
   URL: str,
+  /** The REST server through which nodes reach the target, if any. */
+  NodeURL: opt(str),
   /** Identifies the recovery key without revealing it. */
   KeyID: str,
   Interval: duration,

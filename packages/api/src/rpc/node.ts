@@ -80,6 +80,8 @@ export const NodeUpdateResponse = struct('NodeUpdateResponse', {
   Vaults: opt(list(SharedVault)),
   /** Serai extension: the cluster's ID, in the reply to a registration. */
   ClusterID: opt(str),
+  /** Serai extension: whether the cluster is a trial restore, whose nodes ship no logs. */
+  Trial: opt(bool),
   ...queryMeta,
 });
 export interface NodeUpdateResponse extends Static<typeof NodeUpdateResponse> {}

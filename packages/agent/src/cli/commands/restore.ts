@@ -30,6 +30,7 @@ import { type CommandContext, defineCommand, type FlagsOf } from '../command.ts'
 import { exactArgs } from '../common-flags.ts';
 import { type Api, connect } from '../connection/api.ts';
 import { parseFlags } from '../flags.ts';
+import { confirmLoss } from '../guard.ts';
 import { followOperation, outcomeOf } from '../operations/follow.ts';
 import { ProgressDisplay } from '../operations/progress.ts';
 import { formatAge, formatTime } from '../output/format.ts';
@@ -67,7 +68,11 @@ arguments.`,
       hint: 'name',
       help: 'A client node that still runs. It keeps its tasks and volumes.',
     },
-    trial: { kind: 'bool', help: 'Never write to the target. The restored jobs still run.' },
+    trial: {
+      kind: 'bool',
+      help: 'Make no backups, and send no alerts, pings, logs or certificate orders. The restored jobs still run.',
+    },
+    yes: { kind: 'bool', help: 'Do not ask before taking over a target that may still be in use.' },
     ...dataDirFlag,
     ...setupFlags,
     region: { ...setupFlags.region, hidden: true },
@@ -95,14 +100,14 @@ arguments.`,
       if (!settings) return 0;
       derived = ['-new-config', ...settings, ...ownSettings(flags)];
     }
-    if (existsSync(downloadOf(layout))) {
+    const isUnfinished = existsSync(downloadOf(layout));
+    if (isUnfinished) {
       const started = await up.run(
         context,
         parseFlags(up.flags, [`-data-dir=${layout.dataDir}`, ...derived]).flags,
         [],
       );
       if (started !== 0) return started;
-      await rm(downloadOf(layout), { recursive: true });
     }
     const api = connect(context, flags.withDefaults(apiFlags));
     const body = {
@@ -112,9 +117,13 @@ arguments.`,
       Surviving: flags.list('surviving'),
     };
     const operation = await api.client.value(routes.backup.resume, { body }).catch((error: unknown) => {
-      throw isRepeated && !(error instanceof ApiError && error.status === 409) ? occupied(layout) : error;
+      const status = error instanceof ApiError ? error.status : 0;
+      // The servers have finished it long after the command was interrupted.
+      if (isUnfinished && status === 404) return undefined;
+      throw isUnfinished || status === 409 ? error : occupied(layout);
     });
     if (!(await followVolumes(context, api, operation))) return 1;
+    await rm(downloadOf(layout), { recursive: true, force: true });
     context.ui.output(`\n${body.Trial ? trialSteps : nextSteps}`);
     return 0;
   },
@@ -123,18 +132,20 @@ arguments.`,
 type RestoreFlags = FlagsOf<typeof command>;
 
 const nextSteps = `==> The cluster is restored, and its jobs are starting: see "serai attention".
+    Keep the old machines off: if they return, they run the same jobs on their own data.
     Point your DNS names at this machine. "serai join-token create" lets other machines join.
     Tokens and certificates are as they were at the backup: repeat any later deletions and revocations.`;
 
 const trialSteps = `==> The trial cluster is restored, and its jobs are starting: see "serai attention".
-    It makes no backups, and leaves the target to the original cluster.`;
+    It makes no backups, and leaves the target to the original cluster.
+    It sends no alerts, pings, logs or certificate orders, but its jobs can reach whatever this machine can.`;
 
-/** Returns where the backup of the state is downloaded. It is deleted once the server runs. */
+/** Returns where the backup of the state is downloaded. It is deleted once the command has succeeded. */
 const downloadOf = ({ dataDir }: DataDirLayout): string => join(dataDir, 'server', 'download');
 
 const occupied = ({ dataDir }: DataDirLayout): UsageError =>
   new UsageError(
-    `${dataDir} already holds an agent, and nothing was changed. Use an empty machine, or another -data-dir. In a running cluster, use "serai volume restore" or "serai operator snapshot restore". To continue a restore whose agent has stopped, run "serai up" first`,
+    `${dataDir} already holds an agent, and nothing was changed. Use an empty machine, or another -data-dir. In a running cluster, use "serai volume restore" or "serai operator snapshot restore"`,
   );
 
 async function recoveryKey(context: CommandContext, flags: RestoreFlags): Promise<Secret> {
@@ -169,6 +180,8 @@ async function download(
       });
     if (flags.bool('list')) return void ui.output(snapshotTable(snapshots, clock.nowMs()));
     const snapshot = chooseStateSnapshot(snapshots, flags.text('backup'));
+    if (!flags.bool('trial'))
+      await confirmLoss(context, takeOverLines(snapshots, clock.nowMs()), flags.bool('yes'));
     ui.output(`==> Restoring backup ${snapshot.id}, made ${formatAge(snapshot.timeMs, clock.nowMs())}`);
     await makeDataDirectory(layout);
     await clearServer(layout);
@@ -203,6 +216,19 @@ async function download(
     await display.clear();
     await rm(work, { recursive: true, force: true });
   }
+}
+
+/** A target counts as in use until two backups are missing, going by the last intervals, and for at least two hours. */
+function takeOverLines(snapshots: readonly Snapshot[], nowMs: number): string[] {
+  const [lastMs = 0, ...earlier] = snapshots
+    .map(({ timeMs }) => timeMs)
+    .sort((a, b) => b - a)
+    .slice(0, 3);
+  if (nowMs - lastMs > 2 * Math.max(3_600_000, ...earlier.map((ms) => lastMs - ms))) return [];
+  return [
+    `A cluster backed up to this target ${formatAge(lastMs, nowMs)}, and may still be running. If so, this restore ends its backups,`,
+    'and both run the same jobs. To rehearse a restore, use -trial.',
+  ];
 }
 
 /** Deletes what an interrupted command has stored, except its download. */
@@ -252,22 +278,29 @@ const ownSettings = ({ inOrder }: RestoreFlags): string[] =>
     .map(({ name, value }) => `-${name}=${value}`);
 
 /** Follows the restore of the volumes. Returns whether all that can be restored are back. */
-async function followVolumes(context: CommandContext, api: Api, operation: Operation): Promise<boolean> {
+async function followVolumes(
+  context: CommandContext,
+  api: Api,
+  operation: Operation | undefined,
+): Promise<boolean> {
   const { ui } = context;
-  const ended = await followOperation(context, api, { operation, prefix: '==> ', isWatching: true });
-  if (ended.Status !== 'succeeded') {
-    ui.error(`==> ${outcomeOf(ended)}`);
+  const ended =
+    operation && (await followOperation(context, api, { operation, prefix: '==> ', isWatching: true }));
+  const hasFailed = ended !== undefined && ended.Status !== 'succeeded';
+  if (hasFailed) ui.error(`==> ${outcomeOf(ended)}`);
+  const { Sources } = await readOverview({ ...api, namespaceGiven: false });
+  for (const source of (Sources ?? []).filter(({ NodeID, NodeName }) => NodeID !== '' && NodeName === ''))
+    if (!source.Backups?.length)
+      ui.warn(
+        `==> Volume ${sourceName(source)} has no backup, so its job waits. To start it without data: serai volume restore -backup=empty ${source.ID}`,
+      );
+    else if (!hasFailed)
+      ui.warn(
+        `==> One volume named ${sourceName(source)} was not restored. To look at its data: serai volume restore -as=<name> ${source.ID}`,
+      );
+  if (hasFailed)
     ui.error(
       '\n==> The cluster runs, but some volumes are missing. Fix the cause, and run this command again.',
     );
-    return false;
-  }
-  const { Sources } = await readOverview({ ...api, namespaceGiven: false });
-  for (const source of (Sources ?? []).filter(({ NodeID, NodeName }) => NodeID !== '' && NodeName === ''))
-    ui.warn(
-      source.Backups?.length
-        ? `==> One volume named ${sourceName(source)} was not restored, because another is in use or has a newer backup. To restore it: serai volume restore ${source.ID}`
-        : `==> Volume ${sourceName(source)} has no backup, so its job waits. To start it without data: serai volume restore -backup=empty ${source.ID}`,
-    );
-  return true;
+  return !hasFailed;
 }

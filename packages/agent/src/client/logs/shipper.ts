@@ -58,6 +58,8 @@ interface ShipperOptions {
 
 interface ShipperDependencies {
   readonly sink: LogSink;
+  /** Whether lines are skipped instead of sent. */
+  readonly isMuted?: () => Promise<boolean>;
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics: Metrics;
@@ -138,6 +140,7 @@ export class LogShipper {
   /** Ships one batch of each stream, so that a noisy task can't starve others. Returns whether more is waiting. */
   async #round(signal: AbortSignal): Promise<boolean> {
     let hasMore = false;
+    const isMuted = await this.#deps.isMuted?.();
     for (const runner of this.#deps.runners()) {
       if (!this.#isWanted(runner)) continue;
       const { isOver } = runner;
@@ -150,7 +153,7 @@ export class LogShipper {
       for (const stream of streams ?? []) {
         const next = await this.#read(runner, stream, isOver).catch(skip);
         if (!next || this.#done.has(runner)) continue;
-        if (next.batch.lines.length > 0) await this.#send(next.batch, signal);
+        if (next.batch.lines.length > 0 && !isMuted) await this.#send(next.batch, signal);
         this.#move(runner, stream, next.cursor);
         hasMore ||= this.#unsentBytes(runner, stream) > 0;
       }

@@ -1,10 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
 // A client's handling of task logs beyond their files: the time index, retention, search and shipping.
 
+import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ClientLogs_Search, make, type ReplyOf, type RequestOf } from '@serai/api';
-import { type Clock, type Conditions, KeyedSemaphore, type Logger, type Metrics, TaskSet } from '#base';
+import {
+  type Clock,
+  type Conditions,
+  KeyedSemaphore,
+  type Logger,
+  type Metrics,
+  TaskSet,
+  writeFileAtomic,
+} from '#base';
 import { NewestLogLines } from '#model';
 import type { HostReader } from '../host/host-reader.ts';
 import { type AllocLogs, currentLogsOf, LogArchive, namesIn } from './archive.ts';
@@ -40,6 +49,8 @@ interface TaskLogDependencies {
   readonly conditions: Conditions;
   readonly host: Pick<HostReader, 'usage'>;
   readonly node: () => { readonly Name: string };
+  /** Whether the cluster is a trial restore. Undefined until a server has responded. */
+  readonly isTrial?: () => boolean | undefined;
   readonly runners: () => readonly LoggedAlloc[];
 }
 
@@ -51,6 +62,7 @@ export class TaskLogs {
   readonly #work: TaskSet;
   readonly #archive: LogArchive | undefined;
   readonly #shippers: LogShipper[] = [];
+  #wasTrial: boolean | undefined;
   readonly #searches = new KeyedSemaphore({ total: maxLogSearchesAtOnce, perKey: maxLogSearchesAtOnce / 2 });
 
   constructor(options: TaskLogOptions, dependencies: TaskLogDependencies) {
@@ -142,10 +154,26 @@ export class TaskLogs {
     ]);
     const shipper = new LogShipper(
       { name, path: this.#path('sinks', `${encodeURIComponent(name)}.json`), namespaces: options.namespaces },
-      { ...this.#deps, log: this.#log, sink: openLogSink(options, this.#deps.clock) },
+      {
+        ...this.#deps,
+        isMuted: () => this.#isTrial(),
+        log: this.#log,
+        sink: openLogSink(options, this.#deps.clock),
+      },
     );
     this.#shippers.push(shipper);
     this.#work.run(`log sink ${name}`, (signal) => shipper.run(signal));
+  }
+
+  /** The servers' last response is stored, since logs are also shipped while none can be reached. */
+  async #isTrial(): Promise<boolean> {
+    const path = this.#path('trial');
+    this.#wasTrial ??= existsSync(path);
+    const isTrial = this.#deps.isTrial?.() ?? this.#wasTrial;
+    if (isTrial === this.#wasTrial) return isTrial;
+    this.#wasTrial = isTrial;
+    await (isTrial ? writeFileAtomic(path, '', { directoryMode: 0o700 }) : rm(path, { force: true }));
+    return isTrial;
   }
 
   async #current(runner: LoggedAlloc): Promise<AllocLogs> {

@@ -107,6 +107,7 @@ export class Registration {
   #nodes = 1;
   #ingressSettings: IngressSettings | undefined;
   readonly #settingsListeners: (() => Promise<void>)[] = [];
+  #isTrial: boolean | undefined;
 
   constructor(options: RegistrationOptions, dependencies: RegistrationDependencies) {
     this.#options = options;
@@ -326,6 +327,11 @@ export class Registration {
     }
   }
 
+  /** Whether the cluster is a trial restore. Undefined until a server has responded. */
+  get isTrial(): boolean | undefined {
+    return this.#isTrial;
+  }
+
   #acceptIngressSettings(reply: NodeUpdateResponse): void {
     const settings = make(IngressSettings, {
       RollingRestarts: reply.RollingRestarts === true,
@@ -339,6 +345,7 @@ export class Registration {
   }
 
   #accept(reply: NodeUpdateResponse): void {
+    this.#isTrial = reply.Trial === true;
     this.#ttlMs = Math.max(1, reply.HeartbeatTTL / nsPerMs);
     this.#expiresMs = this.#deps.clock.monotonicMs() + this.#ttlMs;
     this.#nodes = Math.max(1, reply.NumNodes);

@@ -29,7 +29,7 @@ import { failureOf, retained, withBackup } from './records.ts';
 import type { Placed } from './schedule.ts';
 import { backupSets, labelOf, type Source, sourceOf, stateSourceRow, storedSources } from './sources.ts';
 import { backUpState, countMissingLayers } from './state-backup.ts';
-import { type OpenTarget, openTarget, requireOwnTarget } from './target.ts';
+import { type OpenTarget, openTarget, requireOwnTarget, targetForNodes } from './target.ts';
 
 /** `interim`: the state lacks volumes' backups. `named`: a request that names the volume, and so accepts its contents. */
 type Cause = 'schedule' | 'interim' | 'request' | 'named';
@@ -86,7 +86,7 @@ export async function connectFor(run: BackupRun, sources: readonly Source[]): Pr
   run.report('the backup target', { Step: 'connecting', DoneBytes: 0, TotalBytes: 0 });
   await noteInterruption(run, sources);
   try {
-    await requireOwnTarget(openTarget(run.context), run.signal);
+    await requireOwnTarget(run.context, run.signal);
   } catch (error) {
     await recordFailure(run, sources, error);
     throw error;
@@ -192,7 +192,7 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
     NodeID: first.nodeId,
     Action: 'backup',
     Volumes: rows.map((row) => orderedVolume(row, open)),
-    Target: open.target,
+    Target: targetForNodes(open),
     Mode: sources.some(({ mode }) => mode === 'stop') ? 'stop' : first.mode,
     MaxPause: Math.min(...sources.map(({ policy }) => policy.MaxPause)),
   };

@@ -53,8 +53,9 @@ import {
   requireReplaceable,
   requireRoom,
 } from './requests.ts';
+import { setUpBackups } from './setup.ts';
 import { isBackedUp, labelOf, type Source, volumeSources } from './sources.ts';
-import { openTarget, requireNoTrial, setUpBackups } from './target.ts';
+import { openTarget, requireNoTrial } from './target.ts';
 
 type Started = Reply<typeof Backup_Run>;
 
@@ -177,8 +178,8 @@ async function startOnSelection(
       'invalid',
       `${labelOf(skipped.row)} ${skipped.nodeId === '' || skipped.isLost ? 'no longer exists' : 'has the backup mode "off"'}`,
     );
-  const { settings } = openTarget(context);
-  if (Kind === 'backup') requireNoTrial(settings);
+  openTarget(context);
+  if (Kind === 'backup') requireNoTrial(context.store.snapshot());
   const Listing = { ...coverageOf(wanted.map(({ row }) => row)), Kind };
   return await startListed(context, (tx, stamp) => startRequested(tx, { Listing, by: guard.caller }, stamp));
 }

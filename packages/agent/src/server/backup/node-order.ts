@@ -19,6 +19,7 @@ import type { BackupSourceRow } from '#state';
 import { streamNode } from '../cluster/to-node.ts';
 import type { BackupContext } from './context.ts';
 import type { BackupRun } from './operation.ts';
+import { redactTarget } from './redact.ts';
 import type { TargetSecrets } from './target.ts';
 
 /** Timeout in milliseconds for a node that backs up, restores or moves a volume to report progress. After it, the operation fails. */
@@ -75,7 +76,8 @@ export class NodeOrder {
   #fault = '';
   #isRejected = false;
 
-  private constructor(stream: RpcStream, nodeName: string, call: OrderCall, repeatsMs: number) {
+  private constructor(stream: RpcStream, nodeName: string, call: OrderCall, { Action, Target }: BackupOrder) {
+    const repeatsMs = Action === 'backup' ? oldBackupTimeoutMs : oldOrderTimeoutMs;
     this.#stream = stream;
     this.#reading = this.#read(call, repeatsMs).then((reason) => {
       const { code, message } = AppError.from(reason);
@@ -87,7 +89,7 @@ export class NodeOrder {
         isConnectionLost: isLost,
         ...(text === message && AppError.from(reason).context),
       };
-      this.#failure = new AppError(code, text, { cause: reason, context });
+      this.#failure = new AppError(code, redactTarget(text, Target?.URL ?? ''), { context });
       this.#changed.notify();
     });
   }
@@ -108,12 +110,7 @@ export class NodeOrder {
       }
       try {
         const request = { nodeId: node.ID, from: method, to: method, args, rpc: { signal } };
-        return new NodeOrder(
-          await streamNode(context, request),
-          node.Name,
-          call,
-          order.Action === 'backup' ? oldBackupTimeoutMs : oldOrderTimeoutMs,
-        );
+        return new NodeOrder(await streamNode(context, request), node.Name, call, args);
       } catch (cause) {
         if (!takesOrders(node) || waitedMs >= nodeSilenceTimeoutMs) throw unreachable(node, cause);
         onProgress?.({

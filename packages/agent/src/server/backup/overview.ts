@@ -10,7 +10,7 @@ import {
   zeroTime,
 } from '@serai/api';
 import { volumeGeneration } from '#model';
-import { backupSettings, type StateReader } from '#state';
+import { backupSettings, isTrialCluster, type StateReader } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { operationView } from '../operations/start.ts';
 import type { BackupContext } from './context.ts';
@@ -26,7 +26,7 @@ import {
   stateSourceRow,
   volumeSources,
 } from './sources.ts';
-import { isTrial, publicSettings } from './target.ts';
+import { publicSettings } from './target.ts';
 
 /** Number of finished operations that are listed for each namespace, of the scheduled ones and of the others. */
 const listedOperations = 32;
@@ -53,7 +53,7 @@ export function overviewOf(
     );
   return {
     Configured: settings !== undefined,
-    Trial: isTrial(settings),
+    Trial: isTrialCluster(state),
     Settings: settings && isOperator ? publicSettings(settings) : null,
     Sources: [sourceOf(state, stateSourceRow(state)), ...volumes]
       .filter(({ row }) => isVisible(row))
@@ -94,7 +94,7 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
     Overdue:
       isWanted &&
       settings !== undefined &&
-      !isTrial(settings) &&
+      !isTrialCluster(state) &&
       lateness(source, settings).overdueMs <= nowMs,
     BeforeShrink: backupBeforeShrink(source.row)?.ID ?? '',
     CutOff: state.node(source.nodeId) !== undefined && isCutOff(state, source.nodeId),

@@ -8,6 +8,7 @@ import { isClientTerminal, volumeGeneration } from '#model';
 import type { Sealer } from '#secrets';
 import {
   aclBootstrap,
+  backupSettings,
   bootstrapAcl,
   deleteNodes,
   gossipRotationKey,
@@ -23,7 +24,7 @@ import { nodeEvaluations } from '../nodes/node-evaluations.ts';
 import { missingVolumes, startClusterRestore } from './cluster-restore.ts';
 import { giveUpAllocs } from './holds.ts';
 import { stateSourceRow } from './sources.ts';
-import { sealTarget, type TargetSecrets } from './target.ts';
+import { sealTarget, type TargetSecrets, unsealTarget } from './target.ts';
 
 /** What `serai restore` knows besides the state. */
 export interface Recovery extends TargetSecrets {
@@ -67,11 +68,15 @@ export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): N
   });
   const SecretHash = secretHash(recovery.token.reveal());
   bootstrapAcl(tx, { ...token, SecretHash }, aclBootstrap(tx)?.ResetIndex ?? 0);
+  const before = backupSettings(tx);
+  const nodeTarget = before?.URL === target.URL ? unsealTarget(sealer, before).nodeTarget : undefined;
   // The credentials in the backup may have been replaced since, and the target may be a copy.
   updateBackupSettings(tx, {
     URL: target.URL,
     KeyID: recoveryKeyId(key),
-    Sealed: sealTarget(sealer, recovery),
+    Sealed: sealTarget(sealer, { target, nodeTarget, key }),
+    NodeURL: nodeTarget?.URL ?? '',
+    SupersededMs: 0,
     Epoch: recovery.epoch,
     Writer: stamp.uuid(),
     RoundMs: 0,

@@ -61,7 +61,7 @@ export const repositoryCheck: BackupKind<Args> = {
   steps: {
     connect: {
       description: 'Check the target',
-      run: ({ context, signal }) => requireOwnTarget(openTarget(context), signal),
+      run: ({ context, signal }) => requireOwnTarget(context, signal),
     },
     prune: step('Remove expired backups', 'removing expired backups', prune),
     sample: step('Read a sample of the data back', 'reading a sample back', async (run, row) => {
@@ -107,7 +107,7 @@ export function isCleanupDue(
 
 async function prune({ context, signal, save, stored }: Run, row: BackupSourceRow): Promise<Change> {
   const [open, state] = [openTarget(context), context.store.snapshot()];
-  if (stored().Resumptions > 0) await requireOwnTarget(open, signal);
+  if (stored().Resumptions > 0) await requireOwnTarget(context, signal);
   const beforeMs = context.clock.nowMs() - retentionHorizonMs(open.settings);
   const isDeleted = row.Kind !== 'state' && volumeNodeId(state, row) === '';
   const { Backups, Expired } = retained(row, open.settings, stateSourceRow(state).Backups);

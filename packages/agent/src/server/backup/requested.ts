@@ -141,6 +141,6 @@ async function check(run: Run, sources: readonly Source[], step: string): Promis
 /** Another cluster may have taken the target over while no leader ran. */
 async function runOwnParts(run: Run, parts: readonly Part[]): Promise<void> {
   if (run.args.Listing.Kind === 'backup' && run.stored().Resumptions > 0)
-    await requireOwnTarget(openTarget(run.context), run.signal);
+    await requireOwnTarget(run.context, run.signal);
   await runParts(run, parts);
 }

@@ -7,6 +7,7 @@ import {
   type BackupSettingsRow,
   type BackupSourceRow,
   backupSettings,
+  isTrialCluster,
   openOperations,
   type StateReader,
   type Tx,
@@ -21,7 +22,6 @@ import { operationOn } from './operation.ts';
 import { isCleanupDue, startRepositoryCheck } from './repositories.ts';
 import { attemptedMs, backupTurnMs, dueMs, hasRoom, interimDueMs } from './schedule.ts';
 import { backupSets, type Source, sourceOf, stateSourceRow, volumeSources } from './sources.ts';
-import { isTrial } from './target.ts';
 
 /** Maximum number of replaced copies that are set aside or deleted at the same time. */
 const maxCopyCleanups = 8;
@@ -101,10 +101,10 @@ export class BackupScheduler {
 
   /** Returns when to look again, in Unix milliseconds. */
   async #schedule(): Promise<number> {
-    await this.#writeIf((state, nowMs) => nextRoundMs(backupSettings(state)) <= nowMs, beginRound);
+    await this.#writeIf((state, nowMs) => nextRoundMs(state) <= nowMs, beginRound);
     const state = this.#context.store.snapshot();
     const settings = backupSettings(state);
-    if (!settings || isTrial(settings)) return Infinity;
+    if (!settings || isTrialCluster(state)) return Infinity;
     const { QuietUntilMs = 0 } = settings;
     if (this.#context.clock.nowMs() < QuietUntilMs) return QuietUntilMs;
     const volumes = volumeSources(state);
@@ -131,7 +131,7 @@ export class BackupScheduler {
       );
     const stateMs = await this.#scheduleState(settings, volumes);
     await this.#scheduleChecks([...state.list('backupSources')]);
-    return Math.min(nextRoundMs(settings), stateMs, ...sets.map((set) => dueMs(set, settings)));
+    return Math.min(nextRoundMs(state), stateMs, ...sets.map((set) => dueMs(set, settings)));
   }
 
   /** The state waits for the volumes for a short time, so that one backup usually records them all. */
@@ -162,8 +162,12 @@ export class BackupScheduler {
   }
 }
 
-const nextRoundMs = (settings: BackupSettingsRow | undefined): number =>
-  (settings && settings.Interval > 0 && !isTrial(settings) && Date.parse(settings.NextRun)) || Infinity;
+function nextRoundMs(state: StateReader): number {
+  const settings = backupSettings(state);
+  return (
+    (settings && settings.Interval > 0 && !isTrialCluster(state) && Date.parse(settings.NextRun)) || Infinity
+  );
+}
 
 function beginRound(tx: Tx, { nowMs }: Stamp): void {
   const intervalMs = (backupSettings(tx)?.Interval ?? 0) / 1e6;

@@ -7,7 +7,7 @@ import { AppError, must } from '#base';
 import { nodeVolumeOrder } from '../volumes/volume-writes.ts';
 import { NodeOrder, orderCall, orderedVolume } from './node-order.ts';
 import { labelOf } from './sources.ts';
-import { openTarget } from './target.ts';
+import { openTarget, targetForNodes } from './target.ts';
 import { type RelocationRun, type Transfer, volumeRow } from './transfer.ts';
 
 /** Gives the orders of a transfer. Disposing it closes the streams that are still open. */
@@ -122,7 +122,7 @@ export class TransferOrders {
     const Volumes = [orderedVolume({ ...volumeRow(state, ID), Kind, Repository }, open)];
     return {
       Volumes,
-      Target: open.target,
+      Target: targetForNodes(open),
       Backup,
       Mode: Backups.find((each) => each.ID === Backup)?.Mode ?? '',
     };

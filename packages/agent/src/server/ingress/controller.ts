@@ -8,7 +8,14 @@ import {
   nextCertificateStep,
   validatedDomain,
 } from '#ingress';
-import { dropIngressOrder, putIngressCertificate, replaceIngressHosts, type StateReader } from '#state';
+import {
+  dropIngressOrder,
+  isTrialCluster,
+  putIngressCertificate,
+  replaceIngressHosts,
+  type StateReader,
+  type StateSnapshot,
+} from '#state';
 import { type AcmeWork, checkIngressRenewal, orderIngressCertificate } from './acme-orders.ts';
 import {
   ensureIngressSecret,
@@ -65,19 +72,19 @@ export class IngressController {
     const { store, clock, log } = this.#context;
     for (;;) {
       const [state, finishedCount] = [store.snapshot(), this.#finishedCount];
-      const { index } = state;
       const nextMs = await this.#reconcile(state).catch((error: unknown) => {
         if (signal.aborted) throw error;
         log.warn('failed to update the ingress', { error: AppError.from(error).message });
         return clock.nowMs() + pauseMs.afterError;
       });
-      if (finishedCount === this.#finishedCount) await this.#untilChange(index, nextMs, signal);
+      if (finishedCount === this.#finishedCount) await this.#untilChange(state, nextMs, signal);
       await clock.sleep(pauseMs.least, signal);
     }
   }
 
-  async #untilChange(minIndex: number, nextMs: number, signal: AbortSignal): Promise<void> {
+  async #untilChange(state: StateSnapshot, nextMs: number, signal: AbortSignal): Promise<void> {
     const { store, clock } = this.#context;
+    const [minIndex, isTrial] = [state.index, isTrialCluster(state)];
     const done = new AbortController();
     const either = AbortSignal.any([signal, done.signal]);
     const change = store.blockingQuery({
@@ -86,6 +93,7 @@ export class IngressController {
       signal: either,
       run: (snapshot, watch) => {
         watchIngress(watch.index('nodes', 'ingress', 'yes').table('ingressCertificates'));
+        if (isTrial) watch.table('backupSettings');
         if (hasHostTemplates(snapshot)) watch.table('nodes');
         return { index: snapshot.index, value: undefined };
       },
@@ -110,7 +118,7 @@ export class IngressController {
     const hosts = secureHosts(state, hasNodes ? ingressRoutes(state) : [], nowMs);
     this.#expiries = certificateExpiries(state, hosts);
     if (!hasNodes) return Number.POSITIVE_INFINITY;
-    const canOrder = activeIngressNodes(state).length > 0;
+    const canOrder = activeIngressNodes(state).length > 0 && !isTrialCluster(state);
     const local = new Map<string, string[]>();
     let nextMs = Number.POSITIVE_INFINITY;
     for (const [name, host] of hosts) {

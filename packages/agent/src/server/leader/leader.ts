@@ -17,6 +17,7 @@ import {
 import { replicateFromAuthoritativeRegion } from '../acl/regions/replication.ts';
 import { GitSourceSync } from '../apply/git-sync.ts';
 import { adoptLegacyOperations } from '../backup/legacy.ts';
+import { watchForSuccessor } from '../backup/target.ts';
 import { GossipKeyRotator } from '../cluster/gossip/key-rotation.ts';
 import { makeInitialToken } from '../consul/acl/token-writes.ts';
 import { CatalogMirror } from '../consul/catalog-mirror.ts';
@@ -144,6 +145,7 @@ export class Leader {
     this.#startDuties(term);
     this.#startTimers(term);
     tasks.run('global ACLs', (signal) => replicateFromAuthoritativeRegion(this.#context, signal));
+    tasks.run('backup target', (signal) => watchForSuccessor(this.#context, signal));
     tasks.run('ingress ports', (signal) => releaseIngressPorts(this.#context, signal));
     tasks.run('ingress', (signal) => new IngressController(this.#context, tasks).run(signal));
     this.#leading = true;

@@ -2,8 +2,15 @@
 // One attempt to deliver a notification, and the backoff after a failure.
 
 import { AppError, outboundRetryMs } from '#base';
-import { DeliveryError, type Notification, sendNotification } from '#notify';
-import type { DeliveryResult, NotifyTargetRow } from '#state';
+import { DeliveryError, isPingTarget, type Notification, sendNotification } from '#notify';
+import {
+  type DeliveryResult,
+  isSupersededCluster,
+  isTrialCluster,
+  type NotifyTargetRow,
+  type StateReader,
+} from '#state';
+import { withOrigin } from '../overview/attention/origin.ts';
 import type { NotifyContext } from './context.ts';
 import { receiverOf } from './receivers.ts';
 
@@ -18,9 +25,17 @@ export interface Retry {
   retryAtMs: number;
 }
 
+/** Returns the targets that the cluster sends to. A ping from a superseded one would hide the death of its successor. */
+export const activeTargets = (state: StateReader): NotifyTargetRow[] =>
+  isTrialCluster(state)
+    ? []
+    : [...state.list('notifyTargets')].filter(
+        (target) => !(isPingTarget(target) && isSupersededCluster(state)),
+      );
+
 /** Sends a message to a target once, and updates `retry`. It writes nothing to the state. */
 export async function attemptDelivery(
-  { keyring, clock, options, log, metrics }: NotifyContext,
+  { store, keyring, clock, options, log, metrics }: NotifyContext,
   of: {
     readonly target: NotifyTargetRow;
     readonly message: Omit<Notification, 'Region'>;
@@ -29,12 +44,18 @@ export async function attemptDelivery(
   signal: AbortSignal,
 ): Promise<DeliveryResult> {
   const { target, message, retry } = of;
+  const state = store.snapshot();
+  // What has ended in a superseded cluster says nothing about the one in use.
+  const Alerts = message.Alerts.filter(
+    ({ Status }) => Status !== 'resolved' || !isSupersededCluster(state),
+  ).map((alert) => withOrigin(state, alert));
+  if (Alerts.length === 0 && message.Alerts.length > 0) return { sentAt: target.LastSent };
   const count = (outcome: string): void =>
     metrics.incr('nomad.notify.deliveries', 1, { target: target.Name, outcome });
   try {
     await sendNotification(
       receiverOf(keyring, target),
-      { ...message, Region: options.region },
+      { ...message, Alerts, Region: options.region },
       { clock, signal },
     );
     retry.failures = 0;

@@ -11,7 +11,7 @@ import { oneIssuePerMachine } from '../overview/attention/machines.ts';
 import { regionServerIssues } from '../overview/attention/sources.ts';
 import { alertKey } from './alert-sources.ts';
 import type { NotifyContext } from './context.ts';
-import { attemptDelivery, type Retry } from './delivery.ts';
+import { activeTargets, attemptDelivery, type Retry } from './delivery.ts';
 
 /** Interval at which a failing server looks for due alerts, in milliseconds. */
 const tickMs = 1_000;
@@ -85,7 +85,7 @@ export class DirectNotifier {
       .map((issue) => ({ key: alertKey(issue), item: toAttentionItem(issue), isHeld: !this.#isDue(issue) }));
     const known = this.#progress;
     this.#progress = new Map();
-    for (const target of state.list('notifyTargets')) {
+    for (const target of activeTargets(state)) {
       if (isPingTarget(target)) continue;
       const progress = known.get(target.Name) ?? newProgress();
       this.#progress.set(target.Name, progress);

@@ -28,6 +28,7 @@ import {
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { queryMetaAt } from '../core/query.ts';
+import { withOrigin } from '../overview/attention/origin.ts';
 import type { NotifyContext } from './context.ts';
 import { recentDenialCount } from './denied-requests.ts';
 import { receiverOf, sealTargetSecrets } from './receivers.ts';
@@ -73,7 +74,14 @@ export function notifyEndpoints(context: NotifyContext): readonly Endpoint[] {
         ID: context.random.uuid(),
         Region: context.options.region,
         CreateMs: clock.nowMs(),
-        Alerts: [{ ...item, Since: clock.nowIso(), Count: 1, Status: 'firing' as const }],
+        Alerts: [
+          {
+            ...withOrigin(store.snapshot(), item),
+            Since: clock.nowIso(),
+            Count: 1,
+            Status: 'firing' as const,
+          },
+        ],
       };
       await sendNotification(receiver, notification, { clock, signal });
       if (store.snapshot().get('notifyTargets', Name)?.LastError)

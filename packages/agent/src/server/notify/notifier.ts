@@ -16,7 +16,7 @@ import {
 } from '#state';
 import { AlertSources, isDeploymentAlertUnresolved } from './alert-sources.ts';
 import type { NotifyContext } from './context.ts';
-import { attemptDelivery, type Retry } from './delivery.ts';
+import { activeTargets, attemptDelivery, type Retry } from './delivery.ts';
 import { FailingTargets } from './failing-targets.ts';
 
 /** Interval between the requests to a ping target, in milliseconds. */
@@ -78,7 +78,7 @@ export class NotificationService {
 
   /** Returns the current targets, and keeps the progress of only those. */
   #trackTargets(): NotifyTargetRow[] {
-    const targets = [...this.#context.store.snapshot().list('notifyTargets')];
+    const targets = activeTargets(this.#context.store.snapshot());
     this.#progress = new Map(targets.map((target) => [target.Name, this.#progressOf(target)]));
     return targets;
   }

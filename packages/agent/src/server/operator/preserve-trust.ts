@@ -10,6 +10,7 @@ import {
   activeRootKey,
   backupSettings,
   clusterMetadata,
+  isTrialCluster,
   listCas,
   meshAuthorityKey,
   rootKeys,
@@ -49,7 +50,8 @@ function preserveBackups(restored: Tx, current: StateReader): void {
   const isNewer = (row: { readonly ModifyIndex: number }, old?: { readonly ModifyIndex: number }): boolean =>
     row.ModifyIndex > (old?.ModifyIndex ?? 0);
   const settings = backupSettings(current);
-  if (settings && isNewer(settings, backupSettings(restored))) restored.put('backupSettings', settings);
+  if (settings && (isTrialCluster(current) || isNewer(settings, backupSettings(restored))))
+    restored.put('backupSettings', settings);
   for (const { ID } of [...restored.list('backupOperations')]) restored.delete('backupOperations', ID);
   for (const row of current.list('backupOperations')) restored.put('backupOperations', row);
   for (const row of current.list('backupSources')) {

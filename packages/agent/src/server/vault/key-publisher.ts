@@ -5,7 +5,7 @@ import type { JsonWebKey } from 'node:crypto';
 import { once } from 'node:events';
 import { AppError, type TaskSet } from '#base';
 import { type KeyRing, signToken } from '#secrets';
-import { activeRootKey, type RowChange, rootKeys } from '#state';
+import { activeRootKey, isSupersededCluster, isTrialCluster, type RowChange, rootKeys } from '#state';
 import {
   syncVaultKeys,
   trustsSigningKey,
@@ -60,13 +60,21 @@ export class VaultKeyPublisher {
   }
 
   onCommit(changes: readonly RowChange[]): void {
-    if (this.#context.vaults.all.length > 0 && changes.some(({ table }) => table === 'rootKeys'))
+    if (
+      this.#context.vaults.all.length > 0 &&
+      changes.some(({ table }) => table === 'rootKeys' || table === 'backupSettings')
+    )
       this.#changed.abort();
   }
 
   /** Makes every Vault cluster drop the withdrawn keys now. @throws AppError `conflict` with the fix if one has not */
   async enforce(signal: AbortSignal): Promise<void> {
     const { store, vaults } = this.#context;
+    if (vaults.all.length > 0 && this.#isAnothers)
+      throw new AppError(
+        'conflict',
+        'a trial or superseded cluster does not change the keys that Vault trusts',
+      );
     for (const cluster of vaults.all.filter(({ auth }) => auth.kind === 'identity')) {
       try {
         if ((await this.#sync(cluster, signal)) !== 'not-set-up') continue;
@@ -82,6 +90,12 @@ export class VaultKeyPublisher {
         );
       }
     }
+  }
+
+  /** Whether Vault has the keys of another cluster, which this one's would replace. */
+  get #isAnothers(): boolean {
+    const state = this.#context.store.snapshot();
+    return isTrialCluster(state) || isSupersededCluster(state);
   }
 
   /** Copies the keys to one cluster now. @throws AppError if Vault is unavailable */
@@ -108,7 +122,7 @@ export class VaultKeyPublisher {
   /** Returns false if it must be retried. */
   async #publish(cluster: VaultClusterOptions, signal: AbortSignal): Promise<boolean> {
     const { store, log } = this.#context;
-    if (cluster.jwtMount === undefined || cluster.auth.kind !== 'identity') return true;
+    if (cluster.jwtMount === undefined || cluster.auth.kind !== 'identity' || this.#isAnothers) return true;
     const ids = rootKeys(store.snapshot())
       .filter(({ Withdrawn }) => !Withdrawn)
       .map(({ KeyID }) => KeyID)

@@ -7,6 +7,7 @@ import { AppError, type TaskSet } from '#base';
 import { isClientTerminal } from '#model';
 import {
   deleteVaultAccessors,
+  isTrialCluster,
   type RowChange,
   type StateSnapshot,
   shouldRevokeVaultToken,
@@ -80,6 +81,8 @@ export class VaultRevoker {
 
   #kick(): void {
     if (this.#running || this.#waiting.size === 0) return;
+    // To a trial, the original cluster's running tasks look lost.
+    if (isTrialCluster(this.#context.store.snapshot())) return;
     this.#running = true;
     this.#tasks.run('revoke vault tokens', async (signal) => {
       try {

@@ -14,6 +14,13 @@ import { openOperations } from './operation-queue.ts';
 export const backupSettings = (state: StateReader): BackupSettingsRow | undefined =>
   state.get('backupSettings', backupSettingsKey);
 
+/** Whether the cluster is a trial restore. It has the original's credentials, and must not act in its name. */
+export const isTrialCluster = (state: StateReader): boolean => backupSettings(state)?.Epoch === 0;
+
+/** Whether a cluster that was restored from this one's backups has taken over their target. */
+export const isSupersededCluster = (state: StateReader): boolean =>
+  Boolean(backupSettings(state)?.SupersededMs);
+
 /** Changes the backup settings, if there are any. */
 export function updateBackupSettings(tx: Tx, change: Partial<BackupSettingsRow>): void {
   const settings = backupSettings(tx);

@@ -23,6 +23,8 @@ export interface BackupSettingsRow extends BackupSettings {
   readonly RoundMs?: number;
   /** Until when a restored cluster schedules nothing, in Unix milliseconds. A setup ends that. */
   readonly QuietUntilMs?: number;
+  /** When the leader found that another cluster has taken over the target, in Unix milliseconds, or 0. */
+  readonly SupersededMs?: number;
   readonly ModifyIndex: number;
 }
 

@@ -10,7 +10,15 @@ import { type Api, connect } from '../../connection/api.ts';
 import { confirmLoss } from '../../guard.ts';
 import { scheduleText, trialText } from './list.ts';
 import { detachFlag, findSource, followBackup, readOverview, sourceName } from './operations.ts';
-import { givenRecoveryKey, readTarget, recoveryKeyFlag, targetFlags, targetHelp } from './target.ts';
+import {
+  givenRecoveryKey,
+  nodeTargetFlags,
+  readNodeTarget,
+  readTarget,
+  recoveryKeyFlag,
+  targetFlags,
+  targetHelp,
+} from './target.ts';
 
 /** The `serai backup setup` command. */
 export const setup = defineCommand({
@@ -24,9 +32,10 @@ ${targetHelp}
 Keep the recovery key outside the cluster. It is shown once, and nothing else can decrypt the backups. It stays valid
 through key rotations, restores and changes of the target.
 
-Without a target, the command changes only the schedule and the retention. It needs a management token.`,
+Without a target, the command changes only the schedule, the retention and -node-target. It needs a management token.`,
   flags: {
     ...targetFlags,
+    ...nodeTargetFlags,
     interval: { kind: 'duration', help: 'Time between backups, or 0 for none. At first 1h.' },
     'keep-last': { kind: 'int', help: 'Number of the latest backups to keep. At first 24.' },
     'keep-daily': { kind: 'int', help: 'Number of days whose last backup is kept. At first 7.' },
@@ -39,6 +48,7 @@ Without a target, the command changes only the schedule and the retention. It ne
       kind: 'bool',
       help: 'End a trial restore, or take the target from another cluster, which can then no longer back up to it.',
     },
+    yes: { kind: 'bool', help: 'Do not ask before -take-over.' },
     'first-backup': { kind: 'bool', default: true, help: 'Make a backup once the target is set.' },
   },
   usesApi: true,
@@ -48,7 +58,7 @@ Without a target, the command changes only the schedule and the retention. It ne
     const [url, ...more] = args;
     if (more.length > 0) throw new UsageError('this command takes at most one argument: the target');
     const api = connect(context, flags);
-    const { Configured, Trial } = await readOverview(api);
+    const { Configured, Trial, CanDrain } = await readOverview(api);
     const needsTarget = (['new-key', 'take-over', 'ssh-key', 'known-hosts', 's3-ca-file'] as const).some(
       (name) => flags.has(name),
     );
@@ -56,9 +66,14 @@ Without a target, the command changes only the schedule and the retention. It ne
       throw new UsageError(`name the backup target:\n${targetHelp}`);
     const Target = url === undefined ? zero(BackupTargetSpec) : await readTarget(context, flags, url);
     const key = !Configured || flags.bool('new-key') ? newRecoveryKey(systemRandom) : undefined;
-    const settings = await save(api, flags, { Target, key });
+    const NodeTarget = await readNodeTarget(context, flags);
+    // They would ignore it, and give nodes the target's credentials.
+    if (NodeTarget && !CanDrain) throw new Error('-node-target needs servers that are newer than 0.4.0');
+    if (flags.bool('take-over')) await confirmLoss(context, takeOverLines(Target, Trial), flags.bool('yes'));
+    const settings = await save(api, flags, { Target, NodeTarget, key });
     const isTrial = Trial && !flags.bool('take-over');
     context.ui.output(isTrial ? trialText : `Backups go to ${settings.URL}: ${scheduleText(settings)}.`);
+    if (settings.NodeURL) context.ui.output(`Nodes reach the target through ${settings.NodeURL}.`);
     if (key) context.ui.output(keyText(key, settings));
     if (url === undefined || !flags.bool('first-backup')) return 0;
     const operation = await api.client.value(routes.backup.run, { body: { VolumeIDs: [] } });
@@ -66,15 +81,33 @@ Without a target, the command changes only the schedule and the retention. It ne
   },
 });
 
+const takeOverLines = ({ URL }: BackupTargetSpec, isTrial: boolean): string[] => [
+  `Any other cluster that backs up to ${URL} can no longer do so, and "serai restore" will restore this one.`,
+  ...(isTrial
+    ? [
+        "This ends the trial: this cluster sends alerts and logs, orders certificates, revokes the original's Vault tokens and takes its CSI volumes.",
+      ]
+    : []),
+];
+
 async function save(
   api: Api,
   flags: FlagsOf<typeof setup>,
-  { Target, key }: { readonly Target: BackupTargetSpec; readonly key: Secret | undefined },
+  {
+    Target,
+    NodeTarget,
+    key,
+  }: {
+    readonly NodeTarget: BackupTargetSpec | undefined;
+    readonly Target: BackupTargetSpec;
+    readonly key: Secret | undefined;
+  },
 ): Promise<BackupSettings> {
   const count = (name: 'keep-last' | 'keep-daily' | 'keep-weekly'): number | null =>
     flags.has(name) ? flags.int(name) : null;
   const body = {
     Target,
+    ...(NodeTarget && { NodeTarget }),
     RecoveryKey: key?.reveal() ?? '',
     TakeOver: flags.bool('take-over'),
     Interval: flags.has('interval') ? flags.durationMs('interval') * 1e6 : null,

@@ -98,6 +98,7 @@ function overviewSections(
     Settings
       ? formatKeyValue([
           ['Target', Settings.URL],
+          ...(Settings.NodeURL ? [['Node Target', Settings.NodeURL] as const] : []),
           ['Schedule', scheduleText(Settings)],
         ])
       : '',

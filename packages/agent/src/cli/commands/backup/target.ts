@@ -3,7 +3,7 @@
 
 import { join, resolve } from 'node:path';
 import { BackupTargetSpec, make } from '@serai/api';
-import { checkTarget, parseRecoveryKey, targetKind } from '#backup';
+import { checkNodeTarget, checkTarget, parseRecoveryKey, targetKind } from '#backup';
 import { type Secret, UsageError } from '#base';
 import type { CommandContext } from '../../command.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
@@ -66,6 +66,34 @@ export async function readTarget(
       CACertPEM: await read(flags.text('s3-ca-file')),
       SSHPrivateKey: await read(flags.text('ssh-key')),
       SSHKnownHosts: await read(knownHosts),
+    }),
+  );
+}
+
+/** The flags that give nodes their own way to the target. */
+export const nodeTargetFlags = {
+  'node-target': {
+    kind: 'text',
+    hint: 'url',
+    help: 'An append-only REST server in front of the target, which nodes then use: rest:https://host/path, or none. Set RESTIC_REST_USERNAME and RESTIC_REST_PASSWORD.',
+  },
+  'node-ca-file': { kind: 'text', hint: 'path', help: 'The CA that signed the certificate of -node-target.' },
+} as const satisfies FlagSpecs;
+
+/** Returns the REST server for nodes, if the flags change it. */
+export async function readNodeTarget(
+  { env, cwd, readInput }: CommandContext,
+  flags: Flags<keyof typeof nodeTargetFlags>,
+): Promise<BackupTargetSpec | undefined> {
+  const [URL, caFile] = [flags.text('node-target'), flags.text('node-ca-file')];
+  if (!flags.has('node-target') && caFile === '') return undefined;
+  if (URL === 'none') return make(BackupTargetSpec, {});
+  return checkNodeTarget(
+    make(BackupTargetSpec, {
+      URL,
+      RESTUsername: env['RESTIC_REST_USERNAME'] ?? '',
+      RESTPassword: env['RESTIC_REST_PASSWORD'] ?? '',
+      CACertPEM: caFile && (await readInput(resolve(cwd, caFile), maxCredentialBytes)),
     }),
   );
 }

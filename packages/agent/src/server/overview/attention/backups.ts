@@ -2,7 +2,13 @@
 // The problems of backups: data that has none, backups that fail, and backups that are too old.
 
 import { counted, shellQuote } from '#base';
-import { type BackupSettingsRow, backupSettings, clusterMetadata, type StateReader } from '#state';
+import {
+  type BackupSettingsRow,
+  backupSettings,
+  clusterMetadata,
+  isTrialCluster,
+  type StateReader,
+} from '#state';
 import { backoffOf } from '../../backup/records.ts';
 import { intervalMsOf, lateness } from '../../backup/schedule.ts';
 import {
@@ -14,7 +20,6 @@ import {
   stateSourceRow,
   volumeSources,
 } from '../../backup/sources.ts';
-import { isTrial } from '../../backup/target.ts';
 import type { Issue } from './issue.ts';
 import { keptDataIssues } from './kept-data.ts';
 
@@ -29,7 +34,8 @@ export function backupIssues(state: StateReader): readonly Issue[] {
   const kept = all.flatMap((source) => keptDataIssues(state, source));
   if (!settings) return [...kept, ...withoutTarget(state, volumes)];
   const unloaded = all.filter(({ row, nodeId }) => row.AwaitsDump && nodeId !== '').map(unloadedDump);
-  if (isTrial(settings)) return [...kept, ...unloaded, trial];
+  if (isTrialCluster(state)) return [...kept, ...unloaded, trial];
+  if (settings.SupersededMs) return [...kept, ...unloaded, superseded(settings.SupersededMs)];
   return [
     ...kept,
     ...unloaded,
@@ -38,6 +44,18 @@ export function backupIssues(state: StateReader): readonly Issue[] {
   ];
 }
 
+const superseded = (sinceMs: number): Issue => ({
+  kind: 'cluster-superseded',
+  severity: 'high',
+  object: 'backup',
+  id: 'target',
+  name: 'backups',
+  what: 'A cluster that was restored from its backups has taken over',
+  why: 'both may run the same jobs and accept writes, and this one can no longer back them up',
+  next: 'turn off the machines of this cluster. Only if it is the one in use, stop the other, and run "serai backup setup -take-over" with the target here',
+  sinceMs,
+});
+
 const trial: Issue = {
   kind: 'backup-trial',
   severity: 'low',
@@ -45,7 +63,7 @@ const trial: Issue = {
   id: 'target',
   name: 'backups',
   what: 'This cluster is a trial restore, and makes no backups',
-  why: 'the backup target belongs to the original cluster',
+  why: 'the backup target, alerts, pings, log sinks, certificate orders and CSI volumes belong to the original cluster',
   next: 'discard it after the trial. Only if it is to replace the original, run "serai backup setup -take-over" with the target',
   sinceMs: 0,
 };

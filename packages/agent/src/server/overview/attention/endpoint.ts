@@ -11,6 +11,7 @@ import { gitSourceIssues } from './git-sources.ts';
 import type { Issue } from './issue.ts';
 import { oneIssuePerMachine } from './machines.ts';
 import { nodeIssues } from './nodes.ts';
+import { withOrigin } from './origin.ts';
 import { type Category, IssueSources } from './sources.ts';
 
 const jobs: Pick<Category, 'name' | 'needs'> = { name: 'jobs', needs: 'read-job' };
@@ -79,7 +80,8 @@ export function attentionEndpoint(context: OverviewContext): Endpoint {
             nowMs: context.clock.nowMs(),
             details: sources.details(state, guard.has('node:read'), (name) => guard.has(jobs.needs, name)),
           });
-          return { Attention };
+          const Items = (Attention.Items ?? []).map((item) => withOrigin(state, item));
+          return { Attention: { ...Attention, Items } };
         },
       };
     });

@@ -55,6 +55,7 @@ const programs: Readonly<Record<string, string>> = {
   knotd: 'knot',
   '/usr/sbin/sshd': 'openssh-server',
   ssh: 'openssh-client',
+  rclone: 'rclone',
   sqlite3: 'sqlite3',
   'redis-server': 'redis-server',
   // Only `npm run nightly` uses it.

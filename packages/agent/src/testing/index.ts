@@ -31,6 +31,7 @@ export * from './network-state.ts';
 export * from './pki-server.ts';
 export * from './register-history.ts';
 export * from './repetitions.ts';
+export * from './restored-cluster.ts';
 export * from './scheduler-harness.ts';
 export * from './server-group.ts';
 export * from './shared-engines.ts';

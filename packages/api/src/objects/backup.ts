@@ -77,6 +77,8 @@ export const KeptCopy = struct('KeptCopy', {
   Pending: bool,
   /** Whether its node was away during a restore, so that it may have writes that exist nowhere else. It does not expire. */
   Diverged: opt(bool),
+  /** Whether it is a static volume's directory, which is only reported, and never moved or deleted. */
+  InPlace: opt(bool),
 });
 export interface KeptCopy extends Static<typeof KeptCopy> {}
 

@@ -15,6 +15,7 @@ import {
 } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
+import { requireComplete } from './holds.ts';
 import { NodeOrder, orderCall, orderedVolume } from './node-order.ts';
 import {
   awaitWork,
@@ -27,7 +28,15 @@ import {
 import { requireNoErrors } from './parts.ts';
 import { failureOf, retained, withBackup } from './records.ts';
 import type { Placed } from './schedule.ts';
-import { backupSets, labelOf, type Source, sourceOf, stateSourceRow, storedSources } from './sources.ts';
+import {
+  backupSets,
+  labelOf,
+  lastUserOf,
+  type Source,
+  sourceOf,
+  stateSourceRow,
+  storedSources,
+} from './sources.ts';
 import { backUpState, countMissingLayers } from './state-backup.ts';
 import { type OpenTarget, openTarget, requireOwnTarget, targetForNodes } from './target.ts';
 
@@ -161,10 +170,13 @@ async function recordBackup(run: Run, row: BackupSourceRow, backup: RecordedBack
   await run.save((tx, { nowMs, nowNs }) => {
     endDumpWait(tx, row.ID, nowNs);
     updateBackupSource(tx, row, (stored) => {
+      const source = sourceOf(tx, stored);
       const next = withBackup(stored, { Index: tx.index, ...backup });
       return {
         ...retained(next, settings, stateSourceRow(tx).Backups),
-        Shrink: next.Shrink ?? null,
+        Shrinks: next.Shrinks ?? [],
+        LastUser: lastUserOf(source),
+        WasIdle: source.users.every(isClientTerminal),
         Spec: tx.hostVolume(row.ID) ?? stored.Spec,
         CleanedMs: stored.CleanedMs || nowMs,
         Error: '',
@@ -179,6 +191,7 @@ async function recordBackup(run: Run, row: BackupSourceRow, backup: RecordedBack
 async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> {
   const [first] = sources;
   if (!first) return;
+  for (const { row } of sources) requireComplete(row);
   if (sources.some(({ row }) => row.AwaitsDump) && run.args.Cause !== 'named')
     throw new AppError(
       'conflict',

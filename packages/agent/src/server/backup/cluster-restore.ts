@@ -2,6 +2,7 @@
 // The operation that restores the volumes of a cluster that `serai restore` has brought back.
 
 import { type ClusterRestore, formatDuration, isOperationOpen, type Operation, second } from '@serai/api';
+import { normalTargetUrl } from '#backup';
 import { AppError, poll } from '#base';
 import { type OperationRow, operationsOf, type StateReader, type Tx } from '#state';
 import type { Stamp } from '../core/stamp.ts';
@@ -10,7 +11,16 @@ import type { BackupKind, BackupRun } from './operation.ts';
 import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
 import { startRelocation } from './relocate.ts';
 import { chooseBackup } from './requests.ts';
-import { isNamesake, isPerNode, labelOf, type Source, sourceOf, volumeSources } from './sources.ts';
+import {
+  areRivals,
+  isNamesake,
+  isPerNode,
+  labelOf,
+  lastUserOf,
+  type Source,
+  sourceOf,
+  volumeSources,
+} from './sources.ts';
 
 /** Milliseconds for which a restore waits until a node has detected Docker, if there are Docker volumes. */
 const dockerWaitMs = 45_000;
@@ -71,7 +81,7 @@ function differenceOf(
 ): string | undefined {
   const names = (list: ClusterRestore['Surviving']): string => (list ?? []).toSorted().join();
   if (Trial !== first.Trial) return `${first.Trial ? 'with' : 'without'} -trial`;
-  if (URL.replace(/\/+$/, '') !== first.URL) return `from ${first.URL}`;
+  if (normalTargetUrl(URL) !== first.URL) return `from ${first.URL}`;
   if (!first.Backup.startsWith(Backup.slice(0, first.Backup.length))) return `from backup ${first.Backup}`;
   return Surviving?.length && names(Surviving) !== names(first.Surviving)
     ? 'with other -surviving nodes'
@@ -83,18 +93,24 @@ const lacksData = (state: StateReader, { row, nodeId }: Source): boolean =>
 
 /**
  * Returns the volumes whose node has left the cluster, or whose dump is not loaded. A node has one static or Docker volume
- * of each name, so of several, only one counts: that of a surviving node, or else the one with the newest backup.
+ * of each name, so of one job's, only that which it used last counts.
  */
 export function missingVolumes(state: StateReader): Source[] {
   const isPresent = (source: Source): number => Number(!source.isLost && !isPerNode(source));
+  const usedAt = (source: Source): number => lastUserOf(source)?.CreateIndex ?? 0;
   const newestMs = ({ row }: Source): number => Date.parse(row.Backups[0]?.Time ?? '') || 0;
   const all = volumeSources(state)
     .filter(({ nodeId }) => nodeId !== '')
-    .sort((a, b) => isPresent(b) - isPresent(a) || newestMs(b) - newestMs(a));
+    .sort((a, b) => usedAt(b) - usedAt(a) || isPresent(b) - isPresent(a) || newestMs(b) - newestMs(a));
   return all.filter(
     (source, at) =>
       lacksData(state, source) &&
-      !(source.isLost && all.slice(0, at).some(({ row }) => isNamesake(row, source.row))),
+      !(
+        source.isLost &&
+        all
+          .slice(0, at)
+          .some((other) => isNamesake(other.row, source.row) && !areRivals(state, other, source))
+      ),
   );
 }
 
@@ -141,6 +157,11 @@ async function restoreVolumes(run: Run): Promise<void> {
       const source = sourceOf(tx, row);
       if (!lacksData(tx, source))
         throw new AppError('conflict', 'it was restored or deleted in the meantime');
+      if (source.isLost && volumeSources(tx).some((other) => other.isLost && areRivals(tx, other, source)))
+        throw new AppError(
+          'conflict',
+          `several jobs had their own volume of this name. Constrain each to a node, and run "serai volume restore -node=<name> ${row.ID.slice(0, 8)}" for job ${lastUserOf(source)?.JobID}`,
+        );
       const backup = chooseBackup(tx, source, row.Backups.length > 0 ? '' : 'empty');
       return startRelocation(tx, { context, sources: [source], wanted: '', backup, by: run.stored() }, stamp);
     },

@@ -5,14 +5,16 @@ import { HostVolume, make, type Node } from '@serai/api';
 import { AppError } from '#base';
 import { allocatedResourcesTotal, allocIndex, allowsPool, isNomadNode, isTerminal } from '#model';
 import { chooseVolumeNode, groupRefusals, volumeMoveRefusal } from '#scheduler';
-import type { BackupSourceRow, StateReader } from '#state';
+import { type BackupSourceRow, openOperations, type StateReader } from '#state';
 import type { BackupContext } from './context.ts';
 import {
+  areRivals,
   groupsUsing,
   isNamesake,
   isPerNode,
   labelOf,
   type Source,
+  sourceOf,
   type UsingGroup,
   volumeSources,
 } from './sources.ts';
@@ -93,10 +95,12 @@ function successorNode(state: StateReader, source: Source | undefined): Node | u
   if (!source?.nodeId || source.row.Kind === 'host') return undefined;
   // With several jobs, the other volume may have data of its own.
   if (new Set(groupsUsing(state, source.row).map(({ job }) => job.ID)).size > 1) return undefined;
-  const [only, other] = volumeSources(state).filter(
-    (each) =>
-      isNamesake(each.row, source.row) && !isPerNode(each) && each.users.some((alloc) => !isTerminal(alloc)),
+  const namesakes = volumeSources(state).filter(
+    (each) => isNamesake(each.row, source.row) && !isPerNode(each) && state.node(each.nodeId),
   );
+  const used = namesakes.filter(({ users }) => users.some((alloc) => !isTerminal(alloc)));
+  // It could also start on one that it has left behind.
+  const [only, other] = used.length > 0 || isPerNode(source) ? used : namesakes;
   const node = other ? undefined : state.node(only?.nodeId ?? '');
   return node?.Status === 'ready' ? node : undefined;
 }
@@ -115,8 +119,16 @@ function namedNode(state: StateReader, wanted: string): Node {
 }
 
 /** Returns why a node can't have the volumes at all. */
-function refusalsOf(state: StateReader, node: Node, { sources, isMove }: DestinationRequest): string[] {
-  const reasons = sources.flatMap(({ row, nodeId }): [boolean, string][] => {
+function refusalsOf(
+  state: StateReader,
+  node: Node,
+  { sources, isMove, wanted }: DestinationRequest,
+): string[] {
+  const reasons = sources.flatMap((source): [boolean, string][] => {
+    const { row, nodeId } = source;
+    const hasRival = state
+      .volumeRecords(row.Namespace, row.Name)
+      .some((other) => other.NodeID === node.ID && areRivals(state, sourceOf(state, other), source));
     const rules = state.namespace(row.Namespace);
     const offered = node.HostVolumes?.[row.Name];
     const isTaken =
@@ -133,6 +145,7 @@ function refusalsOf(state: StateReader, node: Node, { sources, isMove }: Destina
         !rules || !(allowsPool(rules, 'all') || allowsPool(rules, node.NodePool)),
         "the volume's namespace may not use its node pool",
       ],
+      [wanted === '' && hasRival, `it has another job's volume named ${row.Name}`],
       [!isDocker && isTaken, `it has another volume named ${row.Name}`],
       [
         isDocker && node.Attributes?.['driver.docker.volumes.enabled'] !== 'true',
@@ -166,6 +179,9 @@ function doubtsAbout(
   });
   const doubts = [
     ...(node.SchedulingEligibility === 'eligible' ? [] : ['it is not eligible']),
+    ...(openOperations(state, `node/${node.ID}`).some(({ Kind }) => Kind === 'volume-drain')
+      ? ['it is about to be drained']
+      : []),
     ...ofVolumes,
     ...groups.flatMap((of) =>
       groupRefusals(of, node, arriving).map((reason) => `job ${of.job.ID}: ${reason}`),

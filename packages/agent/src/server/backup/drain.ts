@@ -2,21 +2,38 @@
 // The operation that moves a node's volumes to other nodes, and then starts its drain.
 
 import { Node_UpdateDrain, type VolumeDrain, zeroTime } from '@serai/api';
+import { AppError } from '#base';
+import { type OperationRow, openOperations, type StateReader } from '#state';
 import { attend, type BackupKind, type BackupRun, coverageOf } from './operation.ts';
+import { mayRead } from './overview.ts';
 import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
 import { startRelocation } from './relocate.ts';
-import { linkedSets, volumeSources } from './sources.ts';
+import { leavingVolumes, linkedSets, type Source } from './sources.ts';
 
 interface Args {
   readonly Drain: VolumeDrain;
   /** The volumes that the starter was found to be allowed to move. */
   readonly VolumeIDs: readonly string[];
+  /** Their namespaces, whose volumes also move if they arrive later. */
+  readonly Namespaces: readonly string[];
+  /** The volumes that the starter could not see. */
+  readonly Ignored: readonly string[];
+}
+
+/** Returns the arguments of `volumeDrain`. */
+export function drainArgs(state: StateReader, Drain: VolumeDrain, allowed: readonly Source[]): Args {
+  const VolumeIDs = allowed.map(({ row }) => row.ID);
+  const Ignored = leavingVolumes(state, Drain.NodeID)
+    .map(({ row }) => row.ID)
+    .filter((id) => !VolumeIDs.includes(id));
+  return { Drain, VolumeIDs, Namespaces: [...new Set(allowed.map(({ row }) => row.Namespace))], Ignored };
 }
 
 /** A drain that takes volumes along. If it fails or is canceled, those that have moved stay where they are. */
 export const volumeDrain: BackupKind<Args, Parts> = {
   name: 'volume-drain',
   permissions: () => ({ read: 'node:write', write: 'node:write' }),
+  isVisibleTo: (guard, { Namespaces }) => Namespaces.every((namespace) => mayRead(guard, namespace)),
   steps: {
     move: { description: 'Move the volumes', run: moveVolumes },
     drain: {
@@ -41,12 +58,25 @@ async function moveVolumes(run: BackupRun<Args, Parts>): Promise<void> {
   for (let parts: Part[] = []; ; ) {
     await runParts(run, parts);
     requireNoErrors(run);
+    const isArriving = ({ Data }: OperationRow): boolean =>
+      (Data as Partial<Parts>).Node?.NodeID === args.Drain.NodeID;
+    await run.waitFor(
+      '',
+      run.until((state, watch) => {
+        watch.table('operations');
+        return !openOperations(state).some(isArriving);
+      }),
+    );
     const [sources] = linkedSets(
-      volumeSources(context.store.snapshot()).filter(
-        ({ row, nodeId }) => nodeId === args.Drain.NodeID && args.VolumeIDs.includes(row.ID),
+      leavingVolumes(context.store.snapshot(), args.Drain.NodeID).filter(
+        ({ row }) => !args.Ignored.includes(row.ID),
       ),
     );
     if (!sources) return;
+    const isAllowed = ({ row, volume }: Source): boolean =>
+      args.VolumeIDs.includes(row.ID) || (args.Namespaces.includes(row.Namespace) && volume?.PluginID !== '');
+    if (!sources.every(isAllowed))
+      throw new AppError('conflict', 'another volume has arrived on the node: run the command again');
     parts = [
       {
         key: String(run.stored().Data.Started?.length ?? 0),

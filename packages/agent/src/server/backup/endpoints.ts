@@ -36,7 +36,7 @@ import { type Stamp, stampFor } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
 import { resumeClusterRestore } from './cluster-restore.ts';
 import type { BackupContext } from './context.ts';
-import { volumeDrain } from './drain.ts';
+import { drainArgs, volumeDrain } from './drain.ts';
 import { rescheduleUsers } from './holds.ts';
 import { asBackupOperation, coverageOf } from './operation.ts';
 import { findOperation, mayRead, overviewOf } from './overview.ts';
@@ -114,7 +114,7 @@ function volumeEndpoints(context: BackupContext): readonly Endpoint[] {
       );
     }),
     endpoint(Backup_Drain, ({ Drain }, { guard }) => {
-      const VolumeIDs = drainedVolumes(context, guard, Drain.NodeID).map(({ row }) => row.ID);
+      const allowed = drainedVolumes(context, guard, Drain.NodeID);
       const node = store.snapshot().node(Drain.NodeID);
       if (!node) throw new AppError('not-found', 'node not found');
       const request = {
@@ -122,7 +122,7 @@ function volumeEndpoints(context: BackupContext): readonly Endpoint[] {
         namespace: '',
         description: `drain of node ${node.Name} with its volumes`,
         locks: [`node/${node.ID}`],
-        args: { Drain, VolumeIDs },
+        args: drainArgs(store.snapshot(), Drain, allowed),
         by: guard.caller,
       };
       return write(context, (tx, stamp) => startOperation(tx, request, stamp));
@@ -212,7 +212,7 @@ async function startClone(
 function dismiss(tx: Tx, { row, isLost }: Source, stamp: Stamp): void {
   requireSettledVolume(tx, row);
   updateBackupSource(tx, row, ({ Copies }) => ({
-    Shrink: null,
+    Shrinks: [],
     Copies: Copies.map((copy) =>
       copy.Diverged && tx.node(copy.NodeID) ? { ...copy, Diverged: false, Time: stamp.nowIso } : copy,
     ),

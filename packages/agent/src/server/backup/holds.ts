@@ -2,6 +2,7 @@
 // Takes a volume from its allocations while it is moved or restored, and gives it back. State operations.
 
 import type { Allocation } from '@serai/api';
+import { AppError } from '#base';
 import { isClientTerminal, isServerTerminal, volumeGeneration } from '#model';
 import {
   type BackupSourceRow,
@@ -17,7 +18,7 @@ import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import { abandonLostAllocs } from '../nodes/lost-allocs.ts';
 import { markAllocsLost } from '../nodes/node-status.ts';
-import { groupsUsing, isCutOff, usersOn } from './sources.ts';
+import { groupsUsing, isCutOff, labelOf, usersOn } from './sources.ts';
 
 /** Returns the allocations that may still have one of the volumes open. */
 export function liveUsers(state: StateReader, rows: readonly BackupSourceRow[]): Allocation[] {
@@ -84,9 +85,21 @@ export function holdVolumes(
   });
 }
 
-/** Ends the holds of an operation, and has the jobs that waited scheduled again. */
+/** Throws if a volume's files must not be taken for its data. @throws AppError `conflict` */
+export function requireComplete(row: BackupSourceRow): void {
+  if (row.IsIncomplete)
+    throw new AppError('conflict', `${labelOf(row)} is half replaced: restore it again first`);
+}
+
+/** Returns the operations that hold volumes but are gone, as after a snapshot restore. */
+export const vanishedHolders = (state: StateReader): string[] =>
+  [...state.list('backupSources')]
+    .filter(({ HeldBy, IsIncomplete }) => HeldBy !== '' && !IsIncomplete && !state.get('operations', HeldBy))
+    .map(({ HeldBy }) => HeldBy);
+
+/** Ends an operation's holds on complete volumes, and has the jobs that waited scheduled again. */
 export function releaseVolumes(tx: Tx, operationId: string, stamp: Stamp): void {
-  const rows = [...tx.list('backupSources')].filter(({ HeldBy }) => HeldBy === operationId);
+  const rows = [...tx.list('backupSources')].filter((row) => row.HeldBy === operationId && !row.IsIncomplete);
   for (const row of rows) updateBackupSource(tx, row, () => ({ HeldBy: '' }));
   rescheduleUsers(tx, rows, stamp);
 }

@@ -84,7 +84,8 @@ async function settleCopy(run: BackupRun<string>): Promise<void> {
   const isCurrent = (other: BackupSourceRow): boolean =>
     volumeNodeId(state, other) === NodeID &&
     (other.ID === id || (row.Kind === 'docker' && other.Kind === 'docker' && other.Name === row.Name));
-  const needsNode = state.node(NodeID) && !(Pending && state.list('backupSources').some(isCurrent));
+  const needsNode =
+    state.node(NodeID) && !copy.InPlace && !(Pending && state.list('backupSources').some(isCurrent));
   const order = { NodeID, Action: Pending ? 'retire' : 'discard', Volumes: [orderedVolume(row)], CopyID };
   const [result] = needsNode ? await NodeOrder.carryOut(order, orderCall(run, labelOf(row))) : [];
   const kept = result?.KeptPath

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Takes over the operations that a leader of 0.4.0 has left unfinished.
+// Takes over the operations that a leader of 0.4.0 has left unfinished, and the holds of those that are gone.
 
 import type { BackupOperation } from '@serai/api';
 import { type Tx, updateBackupSource } from '#state';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import type { BackupContext } from './context.ts';
-import { releaseVolumes } from './holds.ts';
+import { releaseVolumes, vanishedHolders } from './holds.ts';
 import { startRequested } from './requested.ts';
 import { storedSources } from './sources.ts';
 
@@ -21,6 +21,10 @@ export async function adoptLegacyOperations(context: BackupContext): Promise<voi
       tx.delete('backupOperations', old.ID);
       startRequested(tx, { Listing: old, by: null }, { ...stamp(), uuid: () => old.ID });
     });
+  }
+  for (const id of vanishedHolders(context.store.snapshot())) {
+    const stamp = stampFor(context);
+    await context.writes.write('release volumes', (tx) => releaseVolumes(tx, id, stamp()));
   }
 }
 

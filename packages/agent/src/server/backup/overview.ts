@@ -15,7 +15,7 @@ import type { AccessGuard } from '../authz/guard.ts';
 import { operationView } from '../operations/start.ts';
 import type { BackupContext } from './context.ts';
 import { asBackupOperation, isListed } from './operation.ts';
-import { backupBeforeShrink } from './records.ts';
+import { shrinksOf } from './records.ts';
 import { lateness } from './schedule.ts';
 import {
   isBackedUp,
@@ -96,7 +96,7 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
       settings !== undefined &&
       !isTrialCluster(state) &&
       lateness(source, settings).overdueMs <= nowMs,
-    BeforeShrink: backupBeforeShrink(source.row)?.ID ?? '',
+    BeforeShrink: shrinksOf(source.row)[0]?.Backup ?? '',
     CutOff: state.node(source.nodeId) !== undefined && isCutOff(state, source.nodeId),
     AllocIDs: source.users.map((alloc) => alloc.ID),
   };

@@ -28,14 +28,28 @@ export interface Part {
 
 /** The saved data of an operation with parts. */
 export interface Parts extends Outcome {
+  readonly ErrorCount: number;
   readonly Started: readonly string[];
   readonly Open: readonly { readonly ID: string; readonly Label: string }[];
 }
 
 type Run = BackupRun<unknown, Parts>;
 
-const withErrors = ({ Errors = [] }: Partial<Parts>, label: string, more: readonly string[]): string[] =>
-  [...Errors, ...more.map((error) => (label === '' ? error : `${label}: ${error}`))].slice(0, maxPartErrors);
+function withErrors(
+  { Errors = [], ErrorCount = 0 }: Partial<Parts>,
+  label: string,
+  more: readonly string[],
+): Partial<Parts> {
+  const count = ErrorCount + more.length;
+  const listed = [...Errors, ...more.map((error) => (label === '' ? error : `${label}: ${error}`))].slice(
+    0,
+    maxPartErrors,
+  );
+  return {
+    ErrorCount: count,
+    Errors: count > maxPartErrors ? [...listed, `and ${count - maxPartErrors} more`] : listed,
+  };
+}
 
 /** Starts each part once, and resolves when all have ended. One's failure does not stop the others. */
 export async function runParts(run: Run, parts: readonly Part[]): Promise<void> {
@@ -87,7 +101,7 @@ async function startPart(run: Run, { key, label = '', obstacle, start }: Part): 
   } catch (error) {
     const { code, message } = AppError.from(error);
     if (!['invalid', 'not-found', 'conflict', 'limit'].includes(code)) throw error;
-    await run.save(() => ({ Started, Errors: withErrors(Data, label, [message]) }));
+    await run.save(() => ({ Started, ...withErrors(Data, label, [message]) }));
   }
 }
 
@@ -102,7 +116,7 @@ async function collectEnded(run: Run, state: StateReader): Promise<void> {
     const { Data } = run.stored();
     await run.save(() => ({
       Open: (Data.Open ?? []).filter((each) => each.ID !== ID),
-      Errors: withErrors(Data, Label || (row?.IsCanceled ? `the ${row.Description}` : ''), Errors ?? []),
+      ...withErrors(Data, Label || (row?.IsCanceled ? `the ${row.Description}` : ''), Errors ?? []),
       PauseMs: Math.max(Data.PauseMs ?? 0, Pause / 1e6),
     }));
   }

@@ -8,6 +8,8 @@ import type { Source } from './sources.ts';
 
 /** How long the schedule skips a volume whose pause was too long. */
 const pauseBackoff = { minMs: 6 * 3_600_000, maxMs: 7 * 86_400_000 };
+/** Maximum number of backups from before a shrink that are kept of one volume: the earliest ones, and the latest. */
+const maxKeptShrinks = 4;
 /** Size in bytes below which the shrinking of a volume is not reported. */
 const smallVolumeBytes = 1024 * 1024;
 
@@ -19,7 +21,7 @@ export const isKnownTo = (ofState: RecordedBackup, backup: RecordedBackup): bool
 
 /** Applies the retention. It also keeps the backup from before a shrink, and the one that each backup of the state restores. */
 export function retained(
-  { Kind, Backups, Expired, Shrink }: BackupSourceRow,
+  { Kind, Backups, Expired, Shrinks }: BackupSourceRow,
   settings: BackupSettingsRow,
   ofState: readonly RecordedBackup[],
 ): Pick<BackupSourceRow, 'Backups' | 'Expired'> {
@@ -30,7 +32,7 @@ export function retained(
       settings,
     ).kept,
     ...(Kind === 'state' ? [] : ofState.map((each) => Backups.find((backup) => isKnownTo(each, backup)))),
-    Backups.find(({ ID }) => ID === Shrink?.Backup),
+    ...Backups.filter(({ ID }) => Shrinks?.some(({ Backup }) => Backup === ID)),
   ]);
   return {
     Backups: Backups.filter((backup) => kept.has(backup)),
@@ -38,20 +40,23 @@ export function retained(
   };
 }
 
-/** Returns the backup from before a volume's sharp shrink, until that is dismissed. */
-export const backupBeforeShrink = ({ Backups, Shrink }: BackupSourceRow): RecordedBackup | undefined =>
-  Backups.find(({ ID }) => ID === Shrink?.Backup);
+/** Returns a volume's sharp shrinks that are not dismissed, and whose earlier backup is in the target. */
+export const shrinksOf = ({
+  Backups,
+  Shrinks = [],
+}: BackupSourceRow): NonNullable<BackupSourceRow['Shrinks']> =>
+  Shrinks.filter(({ Backup }) => Backups.some(({ ID }) => ID === Backup));
 
 /** Returns a row with a new backup, and notes if that has less than half the size of the one before. */
 export function withBackup(row: BackupSourceRow, backup: RecordedBackup): BackupSourceRow {
   const next = { ...row, Backups: [backup, ...row.Backups] };
   const before = row.Backups.find(({ Mode }) => (Mode === 'dump') === (backup.Mode === 'dump'));
-  if (row.Kind === 'state' || backupBeforeShrink(row) || !before || before.Bytes < smallVolumeBytes)
-    return next;
+  if (row.Kind === 'state' || !before || before.Bytes < smallVolumeBytes) return next;
   // A restore changes the size on purpose.
   if (backup.Bytes * 2 >= before.Bytes || Date.parse(before.Time) < (row.RestoredMs ?? 0)) return next;
   const Percent = Math.floor((100 * backup.Bytes) / before.Bytes);
-  return { ...next, Shrink: { Backup: before.ID, Percent, SinceMs: Date.parse(backup.Time) } };
+  const shrink = { Backup: before.ID, Percent, SinceMs: Date.parse(backup.Time) };
+  return { ...next, Shrinks: [shrink, ...shrinksOf(row).slice(1 - maxKeptShrinks)] };
 }
 
 /** Returns a volume's back-off, unless its policy has changed since. */

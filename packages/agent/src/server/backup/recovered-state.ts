@@ -87,7 +87,11 @@ export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): N
   for (const { ID } of [...tx.list('operations')]) tx.delete('operations', ID);
   for (const { OperationID } of [...tx.list('releaseDrafts')]) tx.delete('releaseDrafts', OperationID);
   for (const row of [...tx.list('backupSources')])
-    updateBackupSource(tx, row, () => ({ HeldBy: '', Error: '', FailingSinceMs: 0 }));
+    updateBackupSource(tx, row, () => ({
+      HeldBy: row.IsIncomplete ? row.HeldBy : '',
+      Error: '',
+      FailingSinceMs: 0,
+    }));
   // Their jobs must wait for the data, instead of starting on an empty Docker volume.
   for (const { row, isLost } of missingVolumes(tx))
     if (isLost) updateBackupSource(tx, row, () => ({ Generation: volumeGeneration(row) + 1 }));

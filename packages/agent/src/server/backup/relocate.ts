@@ -17,11 +17,12 @@ import type { Stamp } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
 import { sourceBackup } from './back-up.ts';
 import type { BackupContext } from './context.ts';
-import { chooseDestination } from './destination.ts';
+import { arrivalOn, chooseDestination } from './destination.ts';
+import { requireComplete } from './holds.ts';
 import { isConnectionLost } from './node-order.ts';
 import { attend, awaitWork, type BackupKind, coverageOf, replacePermissions } from './operation.ts';
 import { repositoryCheck } from './repositories.ts';
-import { isCutOff, type Source, sourceOf } from './sources.ts';
+import { isCutOff, type Source, sourceOf, volumeSources } from './sources.ts';
 import { removeStages, switchOver, undoSwitch } from './switch.ts';
 import {
   planTransfer,
@@ -87,22 +88,25 @@ export function startRelocation(
   stamp: Stamp,
 ): Operation {
   const isMove = backup === '';
-  const { ID: NodeID, Name: NodeName } = chooseDestination(tx, { sources, wanted, isMove, context });
+  const node = chooseDestination(tx, { sources, wanted, isMove, context });
   const rows = sources.map(({ row }) => row);
-  for (const row of rows) requireSettledVolume(tx, row);
+  const all = volumeSources(tx);
+  const locked = [...rows, ...sources.flatMap((source) => arrivalOn(node, source, all).replaces ?? [])];
+  for (const row of locked) requireSettledVolume(tx, row);
+  if (isMove) for (const row of rows) requireComplete(row);
   for (const row of rows) updateBackupSource(tx, row, () => ({}));
   const Listing = {
     ...coverageOf(rows),
     Kind: isMove ? 'move' : 'restore',
     Backup: backup,
-    NodeID,
-    NodeName,
+    NodeID: node.ID,
+    NodeName: node.Name,
   };
   const request = {
     kind: isMove ? volumeMove : volumeRestore,
     namespace: Listing.Namespace,
     description: backupOperationText(Listing),
-    locks: rows.map(({ ID }) => volumeLock(ID)),
+    locks: locked.map(({ ID }) => volumeLock(ID)),
     args: { Listing, IsAnyNode: wanted === '', CloneOf: cloneOf },
     by,
   };

@@ -20,8 +20,8 @@ import type { Placed } from './schedule.ts';
 import { labelOf, stateSourceRow } from './sources.ts';
 import { openTarget, requireOwnTarget } from './target.ts';
 
-/** Interval in milliseconds at which a repository is pruned and checked. */
-const cleanIntervalMs = 86_400_000;
+/** Interval in milliseconds at which a repository is pruned and checked. It is under a day, so that daily backups skip none. */
+const cleanIntervalMs = 23 * 3_600_000;
 /** Milliseconds before a cleanup is tried again. */
 const cleanRetryMs = 3_600_000;
 /** Number of daily checks that together read all data of a repository. */
@@ -65,9 +65,10 @@ export const repositoryCheck: BackupKind<Args> = {
     },
     prune: step('Remove expired backups', 'removing expired backups', prune),
     sample: step('Read a sample of the data back', 'reading a sample back', async (run, row) => {
+      const { Samples = 0 } = row;
       const nowMs = run.context.clock.nowMs();
-      await readBack(run, row, `${(Math.floor(nowMs / cleanIntervalMs) % sampleParts) + 1}/${sampleParts}`);
-      return { CleanedMs: nowMs };
+      await readBack(run, row, `${(Samples % sampleParts) + 1}/${sampleParts}`);
+      return { CleanedMs: nowMs, Samples: Samples + 1 };
     }),
     verify: step('Read all data back', 'reading all data back', async (run, row) => {
       await readBack(run, row, true);

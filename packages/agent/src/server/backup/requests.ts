@@ -15,6 +15,7 @@ import {
   groupsUsing,
   isPerNode,
   labelOf,
+  leavingVolumes,
   linkedSets,
   type Source,
   sourceOf,
@@ -52,7 +53,7 @@ export function requireRoom(state: StateReader, { row }: Source, region: string)
 /** Returns the full ID of the backup or kept copy that a restore names. */
 export function findBackup({ row }: Source, wanted: string): string {
   if (wanted === 'empty') return wanted;
-  const copies = wanted === '' ? [] : row.Copies.filter(({ Pending }) => !Pending);
+  const copies = wanted === '' ? [] : row.Copies.filter(({ Pending, InPlace }) => !Pending && !InPlace);
   const [found, other] = [...row.Backups, ...copies].filter(({ ID }) => ID.startsWith(wanted));
   if (!found || (other && wanted !== ''))
     throw new AppError(
@@ -104,13 +105,7 @@ export function requireMovable(state: StateReader, source: Source): void {
 /** Returns the volumes that a drain takes along, of those that the caller sees. @throws AppError unless all can move */
 export function drainedVolumes(context: BackupContext, guard: AccessGuard, nodeId: string): Source[] {
   const state = context.store.snapshot();
-  const leaving = volumeSources(state).filter(
-    (each) =>
-      each.nodeId === nodeId &&
-      each.row.Kind !== 'static' &&
-      !isPerNode(each) &&
-      mayRead(guard, each.row.Namespace),
-  );
+  const leaving = leavingVolumes(state, nodeId).filter(({ row }) => mayRead(guard, row.Namespace));
   for (const { row } of leaving) guard.require(backupPermissions.replaceVolume, row.Namespace);
   requireReplaceable(guard, leaving);
   for (const source of leaving) requireMovable(state, source);

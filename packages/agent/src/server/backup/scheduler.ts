@@ -114,6 +114,8 @@ export class BackupScheduler {
         () => users.length > 0 && !isDeepStrictEqual(row.Policy, policy),
         (tx) => updateBackupSource(tx, row, () => ({ Policy: policy })),
       );
+    // First, or backups that outlast their interval would never leave a turn.
+    await this.#scheduleChecks([...state.list('backupSources')]);
     // Those that have waited longest go first, in case a round takes longer than its interval.
     const sets = backupSets(volumes).sort(
       (a, b) => Math.min(...a.map(attemptedMs)) - Math.min(...b.map(attemptedMs)),
@@ -130,7 +132,6 @@ export class BackupScheduler {
         (tx, stamp) => startBackup(tx, { sources, cause: 'schedule' }, stamp),
       );
     const stateMs = await this.#scheduleState(settings, volumes);
-    await this.#scheduleChecks([...state.list('backupSources')]);
     return Math.min(nextRoundMs(state), stateMs, ...sets.map((set) => dueMs(set, settings)));
   }
 
@@ -140,9 +141,11 @@ export class BackupScheduler {
     const source = sourceOf(state, stateSourceRow(state));
     const regularMs = dueMs([source], settings);
     const atMs = Math.min(regularMs, interimDueMs(source, volumes));
+    // A long round must not back up the state after every few volumes.
+    const waitMs = backupTurnMs * (regularMs === Infinity ? Math.min(10, Math.ceil(volumes.length / 10)) : 1);
     const isBusy = openOperations(state).some(({ Kind }) => Kind === 'backup' || Kind === 'backup-run');
     await this.#writeIf(
-      (now, nowMs) => atMs + (isBusy ? backupTurnMs : 0) <= nowMs && !operationOn(now, [source.row]),
+      (now, nowMs) => atMs + (isBusy ? waitMs : 0) <= nowMs && !operationOn(now, [source.row]),
       (tx, stamp) =>
         startBackup(
           tx,

@@ -208,6 +208,21 @@ export const storedSources = (state: StateReader, ids: readonly string[]): Sourc
 export const isNamesake = (a: BackupSourceRow, b: BackupSourceRow): boolean =>
   a.ID !== b.ID && a.Kind === b.Kind && a.Namespace === b.Namespace && a.Name === b.Name;
 
+/** Returns the newest allocation that has used a volume, even if it was garbage collected. */
+export function lastUserOf({ row, users }: Source): NonNullable<BackupSourceRow['LastUser']> | null {
+  const [newest] = users.toSorted((a, b) => b.CreateIndex - a.CreateIndex);
+  return newest ? { JobID: newest.JobID, CreateIndex: newest.CreateIndex } : (row.LastUser ?? null);
+}
+
+/** Whether two volumes of one name hold the data of two jobs that both still need it. */
+export function areRivals(state: StateReader, a: Source, b: Source): boolean {
+  if (!isNamesake(a.row, b.row) || a.row.Kind === 'host' || isPerNode(a) || isPerNode(b)) return false;
+  const jobs = [a, b].map((source) => lastUserOf(source)?.JobID);
+  return (
+    jobs[0] !== jobs[1] && jobs.every((id) => groupsUsing(state, a.row).some(({ job }) => job.ID === id))
+  );
+}
+
 /** Whether a node is down, disconnected or removed. Its tasks may still run. */
 export const isCutOff = (state: StateReader, nodeId: string): boolean =>
   ['down', 'disconnected'].includes(state.node(nodeId)?.Status ?? 'down');
@@ -215,3 +230,9 @@ export const isCutOff = (state: StateReader, nodeId: string): boolean =>
 /** Returns when a volume came into use, in Unix milliseconds. */
 export const createdMs = ({ volume, users }: Source): number =>
   Math.min(...(volume ? [volume] : users).map(({ CreateTime }) => CreateTime / 1e6));
+
+/** Returns the volumes that must move before a node is drained. */
+export const leavingVolumes = (state: StateReader, nodeId: string): Source[] =>
+  volumeSources(state).filter(
+    (each) => each.nodeId === nodeId && each.row.Kind !== 'static' && !isPerNode(each),
+  );

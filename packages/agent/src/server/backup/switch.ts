@@ -4,7 +4,15 @@
 
 import { AppError, must } from '#base';
 import { volumeGeneration } from '#model';
-import { type BackupSourceRow, endDumpWait, type StateReader, updateOperation, volumeNodeId } from '#state';
+import {
+  type BackupSourceRow,
+  endDumpWait,
+  openOperations,
+  type StateReader,
+  updateBackupSource,
+  updateOperation,
+  volumeNodeId,
+} from '#state';
 import { chooseDestination } from './destination.ts';
 import { holdVolumes, liveUsers, needsStopping, releaseVolumes } from './holds.ts';
 import { attend, requireAttended } from './operation.ts';
@@ -127,6 +135,12 @@ async function hold(run: RelocationRun, rows: readonly BackupSourceRow[]): Promi
       `Node ${old.Name} is ${old.Status}, but its tasks may still serve and write to the old copy. Turn it off, or keep clients from it`,
     );
   await run.save((tx, stamp) => {
+    // The plan may have changed to a volume that this operation has not locked.
+    for (const { Replaces } of transfersOf(run).filter((each) => each.Replaces !== '')) {
+      const row = volumeRow(tx, Replaces);
+      if (volumeNodeId(tx, row) !== NodeID || openOperations(tx).some(({ ID }) => ID === row.HeldBy))
+        throw new AppError('conflict', `${labelOf(row)} was moved, restored or deleted in the meantime`);
+    }
     const StoppedMs = liveUsers(tx, rows).length > 0 ? stamp.nowMs : 0;
     holdVolumes(tx, rows, run.id, stamp);
     return { Phase: 'held', StoppedMs };
@@ -180,11 +194,12 @@ async function undoReplacement(run: RelocationRun, orders: TransferOrders): Prom
   const result = run.stored().Data.HasStages ? await orders.ask('unstage').catch(() => undefined) : undefined;
   const label = labelOf(volumeRow(run.context.store.snapshot(), ID));
   const advice = `restore it again. What was replaced is the kept copy ${CopyID.slice(0, 8)}`;
-  if (result?.Stage === 'committing')
-    throw new AppError(
-      'conflict',
-      `${label} is half replaced, so its jobs stay stopped: restart its node's agent, and ${advice}`,
+  if (result?.Stage === 'committing') {
+    await run.save(
+      (tx) => void updateBackupSource(tx, volumeRow(tx, Replaces), () => ({ IsIncomplete: true })),
     );
+    return [`${label} is half replaced, so its jobs stay stopped: restart its node's agent, and ${advice}`];
+  }
   if (result?.Stage !== '')
     return [`the contents of ${label} ${result ? 'were' : 'may have been'} replaced: ${advice}`];
   await run.save((tx, { nowNs }) => {

@@ -127,9 +127,12 @@ export function recordIntent(
   { ID, NodeID, CopyID, Replaces, LoadsDump }: Transfer,
   { nowIso }: Stamp,
 ): void {
-  const Diverged = volumeRow(tx, ID).Copies.some(
-    (copy) => copy.Pending && copy.Diverged && copy.NodeID === NodeID,
-  );
+  // Another volume of that name has writes of its own.
+  const Diverged =
+    (Replaces !== '' && Replaces !== ID) ||
+    volumeRow(tx, ID).Copies.some(
+      (copy) => (copy.Pending || copy.InPlace) && copy.Diverged && copy.NodeID === NodeID,
+    );
   addCopy(tx, ID, { ID: CopyID, NodeID, Time: nowIso, Pending: false, Diverged });
   if (LoadsDump && Replaces !== '')
     updateBackupSource(tx, volumeRow(tx, Replaces), () => ({ AwaitsDump: true }));
@@ -158,25 +161,32 @@ export function recordSwitch(
       ModifyTime: nowNs,
     });
   if (Replaces !== '' && Replaces !== ID)
-    updateBackupSource(tx, volumeRow(tx, Replaces), () => ({ NodeID: '', Generation: 0 }));
+    updateBackupSource(tx, volumeRow(tx, Replaces), () => ({
+      NodeID: '',
+      Generation: 0,
+      IsIncomplete: false,
+    }));
   recordKeptPath(tx, transfer, result.KeptPath);
   updateBackupSource(tx, row, ({ Copies }) => ({
     Kind,
     NodeID: Kind === 'host' ? '' : NodeID,
+    IsIncomplete: false,
     Spec,
-    Copies: Copies.filter((copy) => !copy.Pending || copy.NodeID !== NodeID),
+    Copies: Copies.filter((copy) => !(copy.Pending || copy.InPlace) || copy.NodeID !== NodeID),
   }));
   const { Kind: kind, Backup } = args.Listing;
-  if (OldNodeID !== '' && OldNodeID !== NodeID && row.Kind !== 'static') {
+  if (OldNodeID !== '' && OldNodeID !== NodeID) {
     const Diverged = kind === 'restore' && (transfer.WasCutOff || isCutOff(tx, OldNodeID));
-    addCopy(tx, ID, { ID: uuid(), NodeID: OldNodeID, Time: nowIso, Pending: true, Diverged });
+    const copy = { ID: uuid(), NodeID: OldNodeID, Time: nowIso, Pending: row.Kind !== 'static', Diverged };
+    if (copy.Pending) addCopy(tx, ID, copy);
+    else if (Diverged) addCopy(tx, ID, { ...copy, InPlace: true });
   }
   if (kind === 'restore')
-    updateBackupSource(tx, row, ({ Copies, Shrink }) => ({
+    updateBackupSource(tx, row, ({ Copies, Shrinks = [] }) => ({
       AwaitsDump: LoadsDump,
       RestoredMs: nowMs,
       // Restoring what was kept for a decision is that decision.
-      Shrink: Shrink && Shrink.Backup !== Backup ? Shrink : null,
+      Shrinks: Shrinks.filter((shrink) => shrink.Backup !== Backup),
       Copies: Copies.map((copy) =>
         copy.ID === Backup && copy.Diverged ? { ...copy, Diverged: false, Time: nowIso } : copy,
       ),

@@ -9,7 +9,7 @@ import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { make, Notify_Get, Notify_Put, NotifyTargetSpec } from '@serai/api';
-import { GatedEngine, TestCluster, until } from '#testing';
+import { GatedEngine, markCluster, TestCluster, until } from '#testing';
 
 // Requests must not go to a proxy that the environment names.
 process.env['no_proxy'] = '*';
@@ -145,4 +145,32 @@ test('a ping target gets a request every 30 seconds while there is a quorum, and
   conditions.raise({ id: 'etcd', kind: 'failure', what: 'its etcd is not responding', fix: '' });
   await advance(70);
   assert.deepEqual(matching(/./), ['GET ', 'GET ']);
+});
+
+for (const [as, format] of [
+  ['trial', 'ntfy'],
+  ['trial', 'ping'],
+  ['superseded', 'ping'],
+] as const)
+  test(`a ${as} cluster sends nothing to a ${format} target until it takes over`, async (t) => {
+    const server = await start(t, format);
+    await markCluster(server.cluster, as);
+    server.conditions.raise({ id: 'disk', kind: 'failure', what: 'the disk is full', fix: '' });
+    await pass(server, 45);
+    assert.deepEqual(server.matching(/./), []);
+    await markCluster(server.cluster, 'owner');
+    await pass(server, 10);
+    await until(() => server.matching(/./).length > 0);
+  });
+
+test('a superseded cluster says so in its alerts, and resolves none', async (t) => {
+  const server = await start(t, 'ntfy');
+  const { cluster, conditions, matching } = server;
+  await markCluster(cluster, 'superseded');
+  conditions.raise({ id: 'disk', kind: 'failure', what: 'the disk is full', fix: '' });
+  await pass(server, 20);
+  await until(() => matching(/HIGH: .superseded cluster. A cluster that was restored/).length > 0);
+  conditions.clear('disk');
+  await pass(server, 80);
+  assert.deepEqual(matching(/RESOLVED/), []);
 });

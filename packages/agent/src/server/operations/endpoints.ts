@@ -26,7 +26,8 @@ export function operationEndpoints(context: OperationContext): readonly Endpoint
   const needs = (row: OperationRow, access: 'read' | 'write'): Requirement =>
     kindOf(context, row)?.permissions(row.Namespace, row.Args)[access] ?? 'management';
   const isVisible = (guard: AccessGuard, row: OperationRow): boolean =>
-    guard.has(anyOf(needs(row, 'read'), needs(row, 'write')), row.Namespace);
+    guard.has(anyOf(needs(row, 'read'), needs(row, 'write')), row.Namespace) &&
+    (kindOf(context, row)?.isVisibleTo?.(guard, row.Args) ?? true);
   const find = (state: StateReader, guard: AccessGuard, id: string): OperationRow | undefined => {
     guard.require(somePermission, '*');
     const row = state.get('operations', id);

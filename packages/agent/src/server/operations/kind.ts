@@ -4,6 +4,7 @@
 
 import type { OperationProgress, ReplyOf, RequestOf, Requirement, RpcMethod } from '@serai/api';
 import type { OperationRow, StateSnapshot, Tx, WatchSet } from '#state';
+import type { AccessGuard } from '../authz/guard.ts';
 import type { Stamp } from '../core/stamp.ts';
 
 /** An operation as one of its steps sees it. Its functions throw once `signal` is aborted. */
@@ -48,6 +49,8 @@ export interface OperationKind<Context, Args = unknown, Data = unknown> {
   readonly name: string;
   /** What it takes to see the operation, and to run or cancel it. The namespace is '' for the whole cluster. */
   permissions(namespace: string, args: Args): { readonly read: Requirement; readonly write: Requirement };
+  /** A further condition for seeing it, if it names objects of several namespaces. */
+  isVisibleTo?(guard: AccessGuard, args: Args): boolean;
   /** The steps by their stored names, in order. */
   readonly steps: Readonly<Record<string, OperationStep<Context, Args, Data>>>;
   /** The kinds whose operations on the same object are canceled when one of this kind is started. */

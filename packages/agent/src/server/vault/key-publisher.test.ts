@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AppError } from '#base';
-import { FakeVault, TestCluster, testKeyring, VirtualClock } from '#testing';
+import { FakeVault, markCluster, TestCluster, testKeyring, VirtualClock } from '#testing';
 
 test('the keys are copied to a Vault as soon as a reload adds it, and a failure is retried', async (t) => {
   const clock = new VirtualClock();
@@ -25,4 +25,11 @@ test('the keys are copied to a Vault as soon as a reload adds it, and a failure 
   assert.equal(call.mock.callCount(), 1);
   await cluster.advance(15_000);
   assert.equal(call.mock.callCount(), 2);
+  for (const as of ['trial', 'superseded'] as const) {
+    await markCluster(cluster, as);
+    await cluster.advance(15_000);
+    assert.equal(call.mock.callCount(), 2, `a ${as} cluster leaves Vault alone`);
+  }
+  await markCluster(cluster, 'owner');
+  assert.equal(call.mock.callCount(), 3);
 });

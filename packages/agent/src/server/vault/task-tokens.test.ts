@@ -14,7 +14,15 @@ import {
   Vault,
 } from '@serai/api';
 import { AppError, Secret } from '#base';
-import { FakeVault, mockJob, mockTask, mockTaskGroup, TestCluster, VirtualClock } from '#testing';
+import {
+  FakeVault,
+  markCluster,
+  mockJob,
+  mockTask,
+  mockTaskGroup,
+  TestCluster,
+  VirtualClock,
+} from '#testing';
 import type { VaultAuthMode } from '#vault';
 
 const server = { address: 'http://vault', namespace: '', tls: { serverName: '', skipVerify: false } };
@@ -223,4 +231,17 @@ test('workload identities take precedence over allow_unauthenticated, even for a
   assert.deepEqual(identities(), ['vault_default', 'vault_default']);
   await cluster.call(Job_Revert, { JobID: 'shop', JobVersion: 0, Namespace: 'default' });
   assert.deepEqual(identities(), ['vault_default']);
+});
+
+test('a trial cluster revokes no token until it takes over', async (t) => {
+  const { cluster, vault, derive } = await scene(t);
+  await cluster.run(jobOf('web'));
+  for (const alloc of cluster.live('shop')) await derive(alloc);
+  const made = vault.tokens.size;
+  await markCluster(cluster, 'trial');
+  await cluster.stopJob('shop');
+  await cluster.settle();
+  assert.equal(vault.tokens.size, made);
+  await markCluster(cluster, 'owner');
+  assert.equal(vault.tokens.size, made - 1);
 });

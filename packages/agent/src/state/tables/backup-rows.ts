@@ -83,7 +83,19 @@ export interface BackupSourceRow {
     readonly UntilMs: number;
     readonly Policy: BackupPolicy;
   } | null;
-  /** The backup from before a sharp shrink, and the share of its size that was left. */
-  readonly Shrink?: { readonly Backup: string; readonly Percent: number; readonly SinceMs: number } | null;
+  /** The backups from before sharp shrinks, newest first, and the share of their size that was left. */
+  readonly Shrinks?: readonly {
+    readonly Backup: string;
+    readonly Percent: number;
+    readonly SinceMs: number;
+  }[];
+  /** Whether a restore has replaced only part of its files. It stays held until another succeeds. */
+  readonly IsIncomplete?: boolean;
+  /** Its newest allocation as of its last backup. It outlives that allocation. */
+  readonly LastUser?: { readonly JobID: string; readonly CreateIndex: number } | null;
+  /** Whether no allocation used it at its last backup. */
+  readonly WasIdle?: boolean;
+  /** How many samples of its repository have been read back. */
+  readonly Samples?: number;
   readonly ModifyIndex: number;
 }

@@ -265,3 +265,46 @@ test('a new leader repeats an interrupted first backup, which gets attention unt
   assert.equal(await scene.errorsOf(started), '');
   assert.deepEqual(await scene.attention(), []);
 });
+
+test('a new leader notices a successor without waiting for a backup', async (t) => {
+  const scene = await Scene.start(t);
+  await scene.setUp();
+  await scene.backUp();
+  const { ID } = lineageOf(must(scene.restic.repositories.get('state')?.snapshots[0], 'snapshot'));
+  scene.restic.add('state', recoveryKey, {
+    tags: lineageTags({ ID, Epoch: 2, Writer: 'other' }),
+    contents: '',
+  });
+  await scene.restart(t);
+  await scene.pass(5_000);
+  await scene.setUp({ KeepLast: 3 });
+  assert.deepEqual(await scene.attention(), ['high cluster-superseded backups']);
+  await scene.setUp({ Target: target, TakeOver: true });
+  assert.deepEqual(await scene.attention(), []);
+});
+
+test('the errors that tenants can read do not say where the target is', async (t) => {
+  const scene = await Scene.start(t);
+  const id = await scene.addVolume();
+  await scene.setUp();
+  const stall = () => Promise.reject(new Error(`${target.URL} stalled: lookup s3.example.com`));
+  scene.machines[0].before = stall;
+  const ofNode = await scene.errorsOf(scene.startBackup(id));
+  t.mock.method(scene.restic, 'snapshots', stall);
+  for (const text of [ofNode, await scene.errorsOf(scene.startBackup(id)), (await scene.source(id)).Error])
+    assert.match(text, /\(redacted\) stalled: lookup \(redacted\)$/);
+});
+
+test("with a node target, no order has the target's credentials, even after they are replaced", async (t) => {
+  const scene = await Scene.start(t);
+  const id = await scene.addVolume();
+  await scene.setUp();
+  await scene.setUp({
+    NodeTarget: { ...target, URL: 'rest:https://rest.example.com', RESTUsername: 'u', RESTPassword: 'p' },
+  });
+  await scene.setUp({ Target: target });
+  await assert.rejects(scene.setUp({ Target: { ...target, URL: `${target.URL}/new` } }), /-node-target=none/);
+  await scene.backUp();
+  await scene.restore(id);
+  assert.doesNotMatch(JSON.stringify(scene.machines[0].orders), /hunter2|s3:/);
+});

@@ -6,6 +6,7 @@ import { type TestContext, test } from 'node:test';
 import * as api from '@serai/api';
 import { AppError, must } from '#base';
 import { startClusterRestore } from '../../../src/server/backup/cluster-restore.ts';
+import { holdVolumes } from '../../../src/server/backup/holds.ts';
 import { stampNow } from '../../../src/server/core/stamp.ts';
 import { database, Scene } from './scene.ts';
 
@@ -165,4 +166,55 @@ test('a repeated restore of the cluster must have the arguments of the first', a
   await assert.rejects(repeat({ Trial: true }), /restored without -trial.*takes over the target/);
   await assert.rejects(repeat({ Backup: 'ff' }), /from backup 1a2b3c4d/);
   await assert.rejects(repeat({ URL: '/mnt/b' }), /from \/mnt\/a/);
+});
+
+test('a half-replaced volume is not backed up, moved or used until a restore succeeds', async (t) => {
+  const { scene, cluster, restore, move, served, VolumeID } = await prepare(t);
+  const [machine] = scene.machines;
+  for (const state of ['committing', 'staged']) {
+    machine.before = async ({ Action, StageID }) => {
+      if (Action !== 'commit') return;
+      machine.stages.set(StageID, { state, contents: '' });
+      throw new Error('I/O error');
+    };
+    assert.match(await scene.errorsOf(restore()), /I.O error/);
+    await scene.restart(t);
+    assert.equal(await served(), '');
+  }
+  await assert.rejects(move(), /half replaced/);
+  assert.match(await scene.errorsOf(scene.startBackup(VolumeID)), /half replaced/);
+  assert.ok((await scene.attention()).includes('high volume-incomplete data'));
+  machine.before = async () => {};
+  assert.deepEqual([await scene.errorsOf(restore()), await served()], ['', 'loaded rows on node-0']);
+  assert.equal(cluster.state.get('backupSources', VolumeID)?.IsIncomplete, false);
+});
+
+test('a hold ends if its operation is gone, as in a restored snapshot', async (t) => {
+  const { scene, cluster, served, VolumeID } = await prepare(t);
+  const { context } = cluster.server;
+  await context.writes.write('test', (tx) =>
+    holdVolumes(tx, [must(tx.get('backupSources', VolumeID), 'row')], 'gone', stampNow(context)),
+  );
+  assert.equal(await served(), '');
+  await scene.restart(t);
+  assert.equal(await served(), 'later rows on node-0');
+});
+
+test('a drain takes along a volume that is created meanwhile, and no move goes to its node', async (t) => {
+  const { scene, cluster } = await prepare(t);
+  const [drained, other] = scene.machines;
+  const VolumeID = await scene.addVolume('other', other);
+  drained.hangs = () => ({});
+  await cluster.call(api.Backup_Drain, { Drain: api.make(api.VolumeDrain, { NodeID: drained.node.id }) });
+  await assert.rejects(
+    cluster.call(api.Backup_MoveVolume, { Move: { VolumeID, Node: 'node-0', Drain: false } }),
+    /about to be drained/,
+  );
+  const late = await scene.addVolume('late');
+  drained.hangs = () => undefined;
+  await cluster.until(
+    () => cluster.state.node(drained.node.id)?.SchedulingEligibility === 'ineligible',
+    120_000,
+  );
+  assert.notEqual((await scene.source(late)).NodeID, drained.node.id);
 });

@@ -423,7 +423,11 @@ test('the restore of a lost Docker volume replaces the empty one on which its jo
   await cluster.call(Node_Remove, { Machine: lost.node.id });
   await scene.pass(10_000);
   assert.equal(scene.hosts.length, 1);
+  scene.hosts[0]?.disk.set(ID, 'rows written since');
   await scene.restore(ID);
   await scene.pass(10_000);
-  assert.deepEqual([scene.hosts.map(({ disk }) => disk.get(ID)), await scene.attention()], [['rows'], []]);
+  assert.deepEqual(
+    [scene.hosts.map(({ disk }) => disk.get(ID)), await scene.attention()],
+    [['rows'], ['high volume-diverged files']],
+  );
 });

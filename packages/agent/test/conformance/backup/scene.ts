@@ -174,7 +174,8 @@ export class Machine {
       if (volume.Kind === 'host') await this.#offer(volume);
     }
     if (Action === 'abandon' && isCommitted) await this.#retire(volume, CopyID);
-    if (Action === 'abandon' || (Action === 'unstage' && !isCommitted)) this.stages.delete(StageID);
+    if (Action === 'abandon' || (Action === 'unstage' && !stage?.state.startsWith('commit')))
+      this.stages.delete(StageID);
     return {
       Stage: this.stages.get(StageID)?.state ?? '',
       KeptPath: this.disk.has(CopyID) ? `/kept/${CopyID}` : '',

@@ -135,7 +135,7 @@ test('the errors of a backup and the cleanups that run at once have limits', asy
   const { scene, cluster, machine } = await backedUp(t);
   for (let at = 0; at < 22; at++) await scene.addVolume(`v${at}`);
   machine.before = () => Promise.reject(new Error('unreadable'));
-  assert.equal((await scene.errorsOf(scene.startBackup())).split('\n').length, 20);
+  assert.equal((await scene.errorsOf(scene.startBackup())).split('\n').slice(20).join(), 'and 3 more');
   machine.hangs = () => ({});
   const Copies = [make(KeptCopy, { ID: 'old', NodeID: machine.node.id })];
   await cluster.server.context.writes.write('test', (tx) => {
@@ -144,4 +144,32 @@ test('the errors of a backup and the cleanups that run at once have limits', asy
   });
   await scene.pass(10_000);
   assert.equal(scene.orders('discard').length, 8);
+});
+
+// maxKeptShrinks
+test('later shrinks keep their backups too, up to a limit', async (t) => {
+  const { scene, id, machine } = await backedUp(t);
+  await scene.setUp({ KeepLast: 1, KeepDaily: 0, KeepWeekly: 0 });
+  for (const bytes of [2e6, 3e6, 4e6, 5e6, 6e6].flatMap((full) => [full, 17])) {
+    machine.disk.set(id, 'x'.repeat(bytes));
+    await scene.backUp();
+  }
+  assert.deepEqual(
+    (await scene.source(id)).Backups?.map(({ Bytes }) => Bytes),
+    [17, 6e6, 4e6, 3e6, 2e6],
+  );
+});
+
+test('samples skip no part, even if days are skipped and backups outlast their interval', async (t) => {
+  const { scene, cluster, machine } = await backedUp(t, { Interval: minute });
+  const check = t.mock.method(scene.restic, 'check');
+  machine.before = () => cluster.clock.sleep(70_000);
+  for (const hours of [48, 48]) {
+    cluster.clock.set(hours * hourMs);
+    await scene.pass(4 * minuteMs);
+  }
+  assert.deepEqual(
+    check.mock.calls.map((call) => call.arguments[1].readData),
+    ['1/30', '1/30', '2/30', '2/30'],
+  );
 });

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Under write load, a volume goes through a leader change in a move and in a restore, another tenant's hung dump and a
-// full target. Then all machines are destroyed, and one command restores the cluster on a new one.
+// full target, a drill and an append-only target. Then all machines are lost, and one command restores the cluster.
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import type { BackupOverview } from '@serai/api';
@@ -67,6 +67,7 @@ async function prepare([server, client, fresh]: readonly [Newcomer, Newcomer, Ne
     'app.hcl': writer,
     'hung.hcl': hungDump,
     'policy.hcl': policy,
+    'bin/restic': `#!/bin/sh\ncase "$RESTIC_REPOSITORY $*" in */volumes/*' backup '*) export -p >${at('node-env')} ;; esac\nexec ${restic} "$@"\n`,
     'bin/sync': gatedSync(at('gate')),
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(at(name), text, { mode: 0o755 });
@@ -154,6 +155,7 @@ async function hangDump({ at, run, overview, source, tenant }: Scene): Promise<v
   await run('backup run', tenant);
   const hung = (await overview()).Operations?.find(({ Namespace }) => Namespace === 'lab');
   assert.equal(hung?.Status, 'running');
+  assert.match(await run('backup list'), /^\w+ +lab\/data .* never .* no backup$/m);
   await run(`operation cancel ${hung.ID}`, { ...tenant, code: 1 });
   await run(`operation cancel -namespace=lab ${hung.ID}`);
 }
@@ -186,12 +188,80 @@ async function restore(scene: Scene): Promise<string[]> {
   return backedUp;
 }
 
+/** Starts a process that ends with its machine. */
+function startOn({ machine }: Newcomer, args: readonly string[]): void {
+  const [command = '', ...words] = machine.enter();
+  spawn(command, [...words, ...args], { stdio: 'ignore' }).unref();
+}
+
+/** From here on, nodes reach the target through the guide's append-only server. */
+async function appendOnly({ server, at, run, source, tenant }: Scene): Promise<void> {
+  startOn(server, [
+    'rclone',
+    'serve',
+    'restic',
+    '--append-only',
+    '--cache-objects=false',
+    `--addr=${server.address}:8000`,
+    '--user=nodes',
+    '--pass=secret',
+    at('target'),
+  ]);
+  const setup = `backup setup -keep-last=1 -keep-daily=0 -keep-weekly=0 -node-target=rest:http://${server.address}:8000`;
+  const env = { RESTIC_REST_USERNAME: 'nodes', RESTIC_REST_PASSWORD: 'secret' };
+  await holds('the REST server is accepted', async () => Boolean(await run(setup, { env })));
+  await run('backup run', tenant);
+  const { Repository, Backups, Error: error, RepositoryError } = await source('default/data');
+  const stored = (): string[] => readdirSync(at(`target/${Repository}/snapshots`));
+  assert.deepEqual(
+    [stored().map((id) => id.slice(0, 8)), error, RepositoryError],
+    [[Backups?.[0]?.ID], '', ''],
+  );
+
+  // With the environment that the node gave its own restic, the backup can be read, but not deleted or overwritten.
+  const [command = '', ...words] = server.machine.enter();
+  const script = `. ${at('node-env')}; ${restic} --no-cache forget ${stored()[0]} >/dev/null 2>&1
+    for method in GET DELETE POST; do
+      curl -s --noproxy '*' -o /dev/null -w '%{http_code} ' -u $RESTIC_REST_USERNAME:$RESTIC_REST_PASSWORD -X $method -d x \${RESTIC_REPOSITORY#rest:}/snapshots/${stored()[0]}
+    done`;
+  assert.equal(execFileSync(command, [...words, 'sh', '-c', script], { encoding: 'utf8' }), '200 403 403 ');
+}
+
+/** A trial has production's monitor, alert channel and log sink, and sends nothing to them. */
+async function drill({ server, at, run, tenant }: Scene, trial: Newcomer): Promise<void> {
+  const receiver = `http.createServer((q, r) => r.end(fs.appendFileSync('${at('received')}', q.socket.remoteAddress + q.url + ' '))).listen(8099, '${server.address}')`;
+  startOn(server, [process.execPath, '-e', receiver]);
+  const url = `http://${server.address}:8099`;
+  const hasSent = ({ address }: Newcomer, path: string) =>
+    readFileSync(at('received'), 'utf8').includes(address + path);
+  for (const format of ['ping', 'ntfy'])
+    await run(`notify create -name=${format} -format=${format} -url=${url}/${format}`);
+  await holds('production pings', () => hasSent(server, '/ping'));
+  await run('backup run', tenant);
+  mkdirSync(join(trial.data, 'serai.hcl.d'), { recursive: true, mode: 0o700 });
+  writeFileSync(
+    join(trial.data, 'serai.hcl.d/logs.hcl'),
+    `client {\nlog_sink "all" {\ntype = "otlp"\naddress = "${url}"\n}\n}`,
+  );
+  await run(`restore -trial -key-file=${at('key')} ${trial.place().join(' ')} ${at('target')}`, {
+    on: trial,
+  });
+  await untilWriting(trial, 30);
+  assert.match((await trial.serai(['attention'])).stdout, /\[trial cluster\].*in the trial cluster only/s);
+  assert.ok(!hasSent(trial, '/'));
+  await trial.machine.off();
+}
+
 async function restoreCluster(
   { server, client, fresh, at, run, volumeOn }: Scene,
   backedUp: readonly string[],
 ): Promise<void> {
   await Promise.all([server, client].map(({ machine }) => machine.off()));
   const line = `restore -key-file=${at('key')} ${fresh.place().join(' ')} ${at('target')}`;
+  // The REST server is lost too, so the volume fails. The command is repeated after the agent has stopped.
+  assert.match(await run(line, { on: fresh, code: 1 }), /may still be running.*some volumes are missing/s);
+  await run('backup setup -node-target=none', { on: fresh });
+  fresh.killAgent();
   assert.match(await run(line, { on: fresh }), /The backup of volume data was made \w+ ago/);
   assert.match(await run(`${line} -trial`, { on: fresh, code: 1 }), /already restored without -trial/);
   await untilWriting(fresh);
@@ -200,7 +270,8 @@ async function restoreCluster(
 }
 
 test('a volume loses no row to leader changes, a hung dump, a full target or the loss of all machines', {
-  skip: skipWithoutMachines() || (restic === '' && 'needs restic'),
+  skip:
+    skipWithoutMachines() || ((restic === '' || !existsSync('/usr/bin/rclone')) && 'needs restic and rclone'),
   timeout: 600_000,
 }, async (t) => {
   const boot = await meshNetwork(t);
@@ -212,6 +283,8 @@ test('a volume loses no row to leader changes, a hung dump, a full target or the
   try {
     const scene = await prepare(nodes);
     for (const step of [move, hangDump, fillTarget]) await step(scene);
+    await appendOnly(scene);
+    await drill(scene, await boot('trial', '10.77.0.4'));
     await restoreCluster(scene, await restore(scene));
   } catch (error) {
     for (const log of nodes.map(({ data }) => join(data, 'log/serai.log')).filter(existsSync))

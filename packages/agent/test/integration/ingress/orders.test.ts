@@ -20,7 +20,7 @@ import { MetricsRegistry, must, Secret, systemClock, systemRandom } from '#base'
 import { issueLocalCertificate } from '#ingress';
 import { issuerFromPem, requestedKey, signCertificate } from '#pki';
 import { ingressOrderKeyName } from '#state';
-import { mockJob, mockNode, mockService, mockTaskGroup, TestCluster, until } from '#testing';
+import { markCluster, mockJob, mockNode, mockService, mockTaskGroup, TestCluster, until } from '#testing';
 import { authority, serve } from './proxy-fixture.ts';
 
 const dayMs = 86_400_000;
@@ -294,4 +294,16 @@ test("a name gets its own certificate if its wildcard can't be issued", async (t
   await publish(`${host},*.example.com`);
   await eventually(() => row()?.Source === 'acme');
   assert.equal(row('*.example.com')?.Problem, 'dns-01: the DNS hook returned 404: no such zone');
+});
+
+test('a trial cluster orders no certificate until it takes over', async (t) => {
+  const { cluster, ca, publish, eventually, row } = await start(t);
+  await markCluster(cluster, 'trial');
+  await publish(host);
+  await eventually(() => row() !== undefined);
+  const untilMs = cluster.clock.nowMs() + 10_000;
+  await eventually(() => cluster.clock.nowMs() > untilMs);
+  assert.deepEqual(ca.log, []);
+  await markCluster(cluster, 'owner');
+  await eventually(() => row()?.Source === 'acme');
 });

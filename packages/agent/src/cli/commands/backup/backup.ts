@@ -226,8 +226,15 @@ shrink, and its backups if it is a Docker or static volume that was lost with it
     const lines = [
       ...(Copies ?? [])
         .filter(({ Diverged }) => Diverged)
-        .map((copy) => `The diverged copy on node ${copy.NodeName} is deleted in 7 days.`),
-      ...(BeforeShrink ? [`Backup ${BeforeShrink}, from before the shrink, expires like any other.`] : []),
+        .map(
+          (copy) =>
+            `The diverged copy on node ${copy.NodeName} ${copy.InPlace ? 'stays, but is no longer reported' : 'is deleted in 7 days'}.`,
+        ),
+      ...(BeforeShrink
+        ? [
+            `Backup ${BeforeShrink}, from before the shrink, expires like any other, as do those from before earlier ones.`,
+          ]
+        : []),
       ...(Kind !== 'host' && NodeID !== '' && NodeName === ''
         ? ['The lost volume counts as deleted: its backups expire, and its jobs run without its data.']
         : []),

@@ -45,14 +45,19 @@ To get single files back, use -as. It leaves the volume and its tasks alone, and
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the volume');
     const api = connect(context, flags);
-    const source = findSource(await readOverview(api), args[0] ?? '', { mayBeLost: true });
+    const overview = await readOverview(api);
+    const source = findSource(overview, args[0] ?? '', { mayBeLost: true });
     const wanted = flags.text('backup');
     const copies = wanted === '' ? [] : (source.Copies ?? []);
     const found = [...(source.Backups ?? []), ...copies].find(({ ID }) => ID.startsWith(wanted));
     const age = found && `its contents of ${formatAge(Date.parse(found.Time), context.clock.nowMs())}`;
     // Without a match, the servers reject the request.
     if (!flags.has('as') && source.NodeID !== '' && (found || wanted === 'empty')) {
-      await confirmLoss(context, lossLines(source, age), flags.bool('yes'));
+      await confirmLoss(
+        context,
+        [...lossLines(source, age), ...namesakeLines(source, overview.Sources ?? [])],
+        flags.bool('yes'),
+      );
       if (!found && !context.ask && !flags.bool('yes'))
         throw new UsageError('nothing was changed: confirm with -yes');
     }
@@ -79,6 +84,23 @@ function lossLines(source: BackupSource, contents: string | undefined): string[]
   return [
     ...lines,
     'If that disk still exists, join the machine again with its data directory instead: the volume then returns.',
+  ];
+}
+
+/** A static or Docker volume that goes to another node replaces the one of its name there. */
+function namesakeLines(
+  { ID, Kind, Namespace, Name, NodeName, CutOff }: BackupSource,
+  all: readonly BackupSource[],
+): string[] {
+  const nodes = all
+    .filter(
+      (other) =>
+        other.ID !== ID && other.Kind === Kind && other.Namespace === Namespace && other.Name === Name,
+    )
+    .flatMap((other) => other.NodeName || []);
+  if (Kind === 'host' || nodes.length === 0 || (NodeName !== '' && !CutOff)) return [];
+  return [
+    `It can replace the volume of that name on node ${nodes.join(' or ')}, which may have newer data. That is then kept as a diverged copy.`,
   ];
 }
 

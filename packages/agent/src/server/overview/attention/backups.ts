@@ -31,7 +31,7 @@ export function backupIssues(state: StateReader): readonly Issue[] {
   const settings = backupSettings(state);
   const all = volumeSources(state);
   const volumes = all.filter(isBackedUp);
-  const kept = all.flatMap((source) => keptDataIssues(state, source));
+  const kept = all.flatMap((source) => keptDataIssues(state, source, all));
   if (!settings) return [...kept, ...withoutTarget(state, volumes)];
   const unloaded = all.filter(({ row, nodeId }) => row.AwaitsDump && nodeId !== '').map(unloadedDump);
   if (isTrialCluster(state)) return [...kept, ...unloaded, trial];

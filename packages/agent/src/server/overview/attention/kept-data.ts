@@ -2,13 +2,18 @@
 // The data of a volume that is kept until someone decides: a diverged copy, the backup from before a shrink, and the
 // backups of a lost volume.
 
+import { isSystemLike } from '#model';
 import type { StateReader } from '#state';
-import { backupBeforeShrink } from '../../backup/records.ts';
-import { labelOf, type Source } from '../../backup/sources.ts';
+import { shrinksOf } from '../../backup/records.ts';
+import { groupsUsing, isNamesake, labelOf, type Source } from '../../backup/sources.ts';
 import type { Issue } from './issue.ts';
 
 /** Returns the decisions that a volume waits for. */
-export function keptDataIssues(state: StateReader, { row, nodeId, isLost }: Source): Issue[] {
+export function keptDataIssues(
+  state: StateReader,
+  { row, nodeId, isLost }: Source,
+  all: readonly Source[],
+): Issue[] {
   const [label, id] = [labelOf(row), row.ID.slice(0, 8)];
   const common = { object: 'backup', namespace: row.Namespace, id: row.ID, name: row.Name } as const;
   const dismiss = `"serai backup dismiss ${id}"`;
@@ -23,33 +28,51 @@ export function keptDataIssues(state: StateReader, { row, nodeId, isLost }: Sour
       severity: 'high',
       part: copy.ID,
       what: `Node ${copy.NodeName} has a diverged copy of ${label}`,
-      why: 'the volume was restored while that node was away, so the copy may have writes that the volume lacks',
+      why: 'the volume was restored or moved from other data, so the copy may have writes that the volume lacks',
       next: `take what you need from it, then let it expire with ${dismiss}`,
-      command: inspect(copy.ID),
+      command: copy.InPlace ? `serai node status -verbose ${copy.NodeID.slice(0, 8)}` : inspect(copy.ID),
       sinceMs: Date.parse(copy.Time),
     }),
   );
-  if (row.Shrink && backupBeforeShrink(row) && nodeId !== '')
+  for (const shrink of nodeId === '' ? [] : shrinksOf(row))
     issues.push({
       ...common,
       kind: 'backup-shrank',
       severity: 'medium',
-      what: `The backup of ${label} shrank to ${row.Shrink.Percent}% of its size`,
-      why: `data may have been deleted by mistake, so the earlier backup ${row.Shrink.Backup} is kept`,
+      part: shrink.Backup,
+      what: `The backup of ${label} shrank to ${shrink.Percent}% of its size`,
+      why: `data may have been deleted by mistake, so the earlier backup ${shrink.Backup} is kept`,
       next: `if that was intended, run ${dismiss}. Otherwise take what is missing from that backup`,
-      command: inspect(row.Shrink.Backup),
-      sinceMs: row.Shrink.SinceMs,
+      command: inspect(shrink.Backup),
+      sinceMs: shrink.SinceMs,
     });
-  if (isLost && row.Backups[0])
+  if (row.IsIncomplete && nodeId !== '')
+    issues.push({
+      ...common,
+      kind: 'volume-incomplete',
+      severity: 'high',
+      what: `The files of ${label} are half replaced, so its jobs stay stopped`,
+      why: 'its node failed while it put restored or moved data in place',
+      next: "restart that node's agent, and restore the volume",
+      command: `serai volume restore ${id}`,
+      sinceMs: 0,
+    });
+  if (isLost && row.Backups[0]) {
+    const hasSuccessor = all.some((other) => isNamesake(other.row, row) && state.node(other.nodeId));
+    const isSpare =
+      hasSuccessor && (row.WasIdle || groupsUsing(state, row).some(({ job }) => isSystemLike(job.Type)));
     issues.push({
       ...common,
       kind: 'volume-lost',
-      severity: 'high',
-      what: `The data of ${label} was lost with its node`,
+      severity: isSpare ? 'low' : 'high',
+      what: `${isSpare ? 'One copy' : 'The data'} of ${label} was lost with its node`,
       why: 'that node is no longer in the cluster, and a job that has started elsewhere runs without the data',
-      next: `restore its last backup, or give it up with ${dismiss}`,
-      command: `serai volume restore ${id}`,
+      next: hasSuccessor
+        ? `look at its last backup first, since "serai volume restore ${id}" replaces the volume that is in use now. Or give it up with ${dismiss}`
+        : `restore its last backup, or give it up with ${dismiss}`,
+      command: hasSuccessor ? inspect(row.Backups[0].ID) : `serai volume restore ${id}`,
       sinceMs: Date.parse(row.Backups[0].Time),
     });
+  }
   return issues;
 }

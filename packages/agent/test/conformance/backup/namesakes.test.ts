@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: MPL-2.0
+// Docker and static volumes that have the same name on several nodes.
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import * as api from '@serai/api';
+import { must } from '#base';
+import { newBackupSource, updateBackupSource } from '#state';
+import { mockJob, mockTask, mockTaskGroup } from '#testing';
+import { missingVolumes, startClusterRestore } from '../../../src/server/backup/cluster-restore.ts';
+import { stampNow } from '../../../src/server/core/stamp.ts';
+import { type Machine, Scene } from './scene.ts';
+
+/** Runs one job on the first machine and then one on the second. The first volume has the newest backup. */
+async function prepare(t: TestContext, jobs: readonly string[]) {
+  const scene = await Scene.start(t);
+  const { cluster } = scene;
+  const Config = { image: 'db', mount: [{ type: 'volume', source: 'files', target: '/data' }] };
+  const TaskGroups = [
+    mockTaskGroup({ Count: 1, Networks: null, Tasks: [mockTask({ Driver: 'docker', Config })] }),
+  ];
+  await scene.setUp();
+  for (const [at, ID] of jobs.entries()) {
+    await cluster.run(
+      mockJob({
+        ID,
+        TaskGroups,
+        Constraints: [{ LTarget: '${node.unique.name}', Operand: '=', RTarget: `node-${at}` }],
+      }),
+    );
+    await scene.pass(30_000);
+    await scene.backUp();
+  }
+  const [first = '', second = ''] = scene.machines.map(
+    ({ node }) => cluster.state.list('backupSources').find(({ NodeID }) => NodeID === node.id)?.ID,
+  );
+  await cluster.call(api.System_GarbageCollect, {});
+  await scene.pass(5_000);
+  await scene.errorsOf(scene.startBackup(first));
+  const lose = async ({ node }: Machine): Promise<void> => {
+    node.goSilent();
+    await cluster.call(api.Node_Remove, { Machine: node.id });
+  };
+  return { scene, cluster, first, second, lose };
+}
+
+test('a cluster is restored with the volume that its job used last, whether or not a leftover survives', async (t) => {
+  const { scene, cluster, second, lose } = await prepare(t, ['db', 'db']);
+  for (const machine of [scene.machines[1], scene.machines[0]]) {
+    await lose(machine);
+    assert.deepEqual(
+      missingVolumes(cluster.state).map(({ row }) => row.ID),
+      [second],
+    );
+  }
+});
+
+test("a cluster's restore fails instead of giving one job another's data", async (t) => {
+  const { scene, cluster, lose } = await prepare(t, ['db', 'queue']);
+  for (const machine of scene.machines.slice(0, 2)) await lose(machine);
+  const { context } = cluster.server;
+  const { result } = await context.writes.write('test', (tx) =>
+    startClusterRestore(tx, api.make(api.ClusterRestore, {}), stampNow(context)),
+  );
+  await scene.pass(60_000);
+  assert.match(cluster.state.get('operations', result.ID)?.Error ?? '', /several jobs had their own volume/);
+  assert.deepEqual(scene.orders('stage'), []);
+});
+
+test('the advice for a lost leftover replaces nothing, and its restore locks the volume in use', async (t) => {
+  const { scene, cluster, first, second, lose } = await prepare(t, ['db', 'db']);
+  await lose(scene.machines[0]);
+  const { Attention } = await cluster.call(api.Overview_Attention, { Namespace: '*' });
+  const { Severity, Command } = must(
+    Attention?.Items?.find(({ Kind }) => Kind === 'volume-lost'),
+    'issue',
+  );
+  assert.match(`${Severity} ${Command}`, /^low .* -as=/);
+  scene.machines[1].hangs = () => ({});
+  await cluster.call(api.Backup_RestoreVolume, { Restore: { VolumeID: first, Node: '', Backup: '' } });
+  await assert.rejects(scene.restore(second), /is being restored/);
+});
+
+test("a static volume's diverged directory is reported, and left alone", async (t) => {
+  const scene = await Scene.start(t);
+  const {
+    cluster,
+    machines: [away],
+  } = scene;
+  const row = newBackupSource({
+    ID: 'v',
+    Kind: 'static',
+    Namespace: 'default',
+    Name: 'data',
+    NodeID: away.node.id,
+  });
+  await cluster.server.context.writes.write('test', (tx) => updateBackupSource(tx, row, () => ({})));
+  away.node.goSilent();
+  await cluster.until(() => cluster.state.node(away.node.id)?.Status === 'down', 120_000);
+  await scene.restore('v', 'empty');
+  await away.register();
+  await scene.pass(10_000);
+  assert.ok((await scene.attention()).includes('high volume-diverged data'));
+  assert.deepEqual(away.orders, []);
+});

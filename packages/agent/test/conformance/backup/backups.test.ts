@@ -3,11 +3,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Backup_List, Backup_Verify, hour, second } from '@serai/api';
+import { Backup_List, Backup_Verify, csiCalls, hour, second } from '@serai/api';
 import { lineageOf, lineageTags, newRecoveryKey } from '#backup';
 import { must, seededRandom } from '#base';
 import { updateBackupSettings } from '#state';
 import { until } from '#testing';
+import { callCsiController } from '../../../src/server/volumes/csi/controllers.ts';
 import { database, recoveryKey, Scene, target } from './scene.ts';
 
 const hourMs = hour / 1e6;
@@ -165,6 +166,11 @@ test('a trial makes no backups, says so, and takes the target only with the flag
   await assert.rejects(scene.setUp({ Target: target }), /is a trial restore/);
   await scene.setUp({ KeepLast: 3 });
   await assert.rejects(scene.startBackup(), /is a trial restore/);
+  const call = { pluginId: 'ebs', args: {}, signal: t.signal };
+  await assert.rejects(
+    callCsiController(scene.cluster.server.context, csiCalls.detach, call),
+    /calls no CSI controller/,
+  );
   assert.deepEqual(await scene.attention(), ['low backup-trial backups']);
   await scene.setUp({ Target: target, TakeOver: true });
   await scene.backUp();

@@ -76,7 +76,12 @@ export * from './operations/pki/join-token.ts';
 export * from './operations/pki/revocation.ts';
 export * from './operations/plan.ts';
 export * from './operations/project/history.ts';
-export { touchProjectVariable, updateProject, visibleKeys } from './operations/project/project.ts';
+export {
+  pendingEdits,
+  touchProjectVariable,
+  updateProject,
+  visibleKeys,
+} from './operations/project/project.ts';
 export { deleteQuotas, upsertQuotas } from './operations/quota.ts';
 export * from './operations/references/deletion.ts';
 export * from './operations/references/reference.ts';

@@ -3,7 +3,9 @@
 
 import assert from 'node:assert/strict';
 import {
+  Alloc_SignIdentities,
   type Allocation,
+  decode,
   isOperationOpen,
   type Job,
   make,
@@ -72,7 +74,7 @@ export class TestProject {
       Attributes: { ...mockNode().Attributes, [releasesAttribute]: 'true' },
     });
     node.outcome = (alloc): FakeOutcome => {
-      if (alloc.TaskGroup !== 'migrate')
+      if (!alloc.TaskGroup.startsWith('migrate'))
         return codeOf(alloc) === 'bad' ? { status: 'running', healthy: false } : healthyOutcome;
       return this.holdsMigrations
         ? { status: 'running' }
@@ -111,10 +113,24 @@ export class TestProject {
     return must((await this.cluster.call(Project_Get, { JobID: 'shop' })).Project, 'project');
   }
 
-  /** Returns the variable's items as a user sees them, or as the project's tasks do. */
-  async items(reader: 'user' | 'task' = 'user'): Promise<Readonly<Record<string, string>>> {
-    const AuthToken = reader === 'task' ? 'a.workload.identity' : '';
+  /** Returns the variable's items as a user sees them, or as the tasks of a job do. */
+  async items(reader: 'user' | 'task' = 'user', job = 'shop'): Promise<Readonly<Record<string, string>>> {
+    const AuthToken = reader === 'task' ? await this.#identityOf(job) : '';
     return (await this.cluster.call(Variables_Read, { Path, AuthToken })).Data?.Items ?? {};
+  }
+
+  async #identityOf(job: string): Promise<string> {
+    const alloc = must(
+      this.cluster.live(job).find(({ TaskGroup }) => TaskGroup === 'web'),
+      'allocation',
+    );
+    const request = decode(Alloc_SignIdentities.request, {
+      Region: 'global',
+      AuthToken: this.cluster.nodeOf(alloc).node.SecretID,
+      Identities: [{ AllocID: alloc.ID, WorkloadIdentifier: 'web', IdentityName: 'default' }],
+    });
+    return must((await this.cluster.call(Alloc_SignIdentities, request)).SignedIdentities?.[0], 'identity')
+      .JWT;
   }
 
   async patch(items: Readonly<Record<string, string>>): Promise<void> {
@@ -124,6 +140,7 @@ export class TestProject {
 
   /** Returns the code and value of each running instance, such as `one:a`. */
   async running(): Promise<string> {
+    if (this.cluster.live('shop').length === 0) return '';
     const items = await this.items('task');
     return this.cluster
       .live('shop')

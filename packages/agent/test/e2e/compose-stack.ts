@@ -134,6 +134,8 @@ test('a code change, a broken migration, scaling, a rollback and a rotated secre
 
 test('a one-off command overrides a variable, and a purge deletes the volume and the images', async () => {
   assert.match(await machine.ok('compose run -e TOKEN=mine web busybox env', tenant), /^TOKEN=mine$/m);
+  // The files no longer have the service with the volume.
+  machine.file('shop/compose.yaml', checked);
   assert.match(await machine.ok('compose down -purge', tenant), /Deleted host volume a\/shop--data/);
   await eventually('the collection of its images', waitTimeoutMs, async () => {
     await machine.ok('system gc');

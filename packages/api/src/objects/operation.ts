@@ -17,7 +17,7 @@ export interface OperationProgress extends Static<typeof OperationProgress> {}
 const OperationStep = struct('OperationStep', { Name: str, Description: str });
 
 /** `Number` counts from 1, and keeps counting when the oldest lines are dropped. */
-const OperationLine = struct('OperationLine', { Number: int, Time: time, Text: str });
+const OperationLine = struct('OperationLine', { Number: int, Time: time, Text: str, IsWarning: opt(bool) });
 
 /** Long work that the leader carries out, and that the next leader continues. */
 export const Operation = struct('Operation', {
@@ -38,6 +38,8 @@ export const Operation = struct('Operation', {
   Cancelable: bool,
   /** Why it failed, or who canceled it. */
   Error: str,
+  /** The reason for a failure, for programs: `unplaced` if no node can run a service. */
+  Cause: opt(str),
   /** Why its effects could not be undone. */
   UndoError: str,
   /** What it waits for, such as another operation. This and `Progress` are not stored. */

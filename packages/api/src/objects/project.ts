@@ -80,6 +80,17 @@ export const ProjectItem = struct('ProjectItem', {
 });
 export interface ProjectItem extends Static<typeof ProjectItem> {}
 
+/** Where a service has had data on a node. A project remembers that while its files leave the service or the mount out. */
+export const ProjectPlace = struct('ProjectPlace', {
+  Service: str,
+  /** The host name of the node, or ''. */
+  Host: str,
+  NodeID: str,
+  /** The paths of the node, by their path in the container. */
+  Paths: map(str),
+});
+export interface ProjectPlace extends Static<typeof ProjectPlace> {}
+
 const summary = {
   Namespace: str,
   ID: str,
@@ -101,6 +112,9 @@ export const Project = struct('Project', {
   /** The newest first. */
   Releases: list(ProjectRelease),
   Volumes: list(ProjectVolume),
+  Places: list(ProjectPlace),
+  /** Whether services without `restart` are restarted after a crash, as they were in Serai 0.3.0. */
+  RestartsByDefault: bool,
   /** The variable that has the values of `Environment`. A write to it rolls the changed ones out. */
   VariablePath: str,
   Environment: list(ProjectItem),

@@ -60,10 +60,10 @@ export const projectRoutes = routeGroup('project', {
   down: forward({
     by: Project_Down,
     path: '/v1/project/:id/down',
-    request: body(struct('', { Purge: bool, KeepVolumes: list(str) })),
+    request: body(struct('', { Purge: bool })),
     response: json(Operation),
     security: { bodyLimitBytes: smallBodyBytes },
-    args: ({ params, body }) => ({ JobID: params.id, Purge: body.Purge, KeepVolumes: body.KeepVolumes }),
+    args: ({ params, body }) => ({ JobID: params.id, Purge: body.Purge }),
     result: (reply) => reply.Operation,
   }),
 });

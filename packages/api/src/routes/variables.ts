@@ -30,6 +30,8 @@ export const variableRoutes = routeGroup('variables', {
   get: route({
     by: Variables_Read,
     path: '/v1/var/:path',
+    /** Serai extension: for the items of a Compose project that were edited in the cluster, returns the values of its files. */
+    query: { unedited: flag },
     response: json(VariableResponse),
     blocking: true,
   }),

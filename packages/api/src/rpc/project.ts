@@ -39,7 +39,7 @@ export const Project_Scale = method('Project.Scale', writes(anyOf('scale-job', '
   request: struct('ProjectScaleRequest', { JobID: str, Counts: map(int), ...writeRequest }),
   reply: OperationResponse,
 });
-/** RPC that stops a project. `Purge` also deletes all that it owns, except for the host volumes with these IDs. */
+/** RPC that stops a project. `Purge` also deletes all that it owns. */
 export const Project_Down = method(
   'Project.Down',
   writes(anyOf('submit-job', 'deregister-job', 'purge-job')),
@@ -47,7 +47,7 @@ export const Project_Down = method(
     request: struct('ProjectDownRequest', {
       JobID: str,
       Purge: bool,
-      KeepVolumes: list(str),
+
       ...writeRequest,
     }),
     reply: OperationResponse,

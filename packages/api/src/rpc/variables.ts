@@ -4,7 +4,7 @@
 import { RootKeyMeta, Variable, VariableMetadata } from '../objects/variable.ts';
 import { clientOnly, lists, manages, open, reads, readsShared, writes } from '../permissions/access.ts';
 import { anyOf } from '../permissions/requirement.ts';
-import { any, bool, duration, list, map, ptr, str, struct, time } from '../schema.ts';
+import { any, bool, duration, list, map, opt, ptr, str, struct, time } from '../schema.ts';
 import {
   GenericRequest,
   GenericResponse,
@@ -22,7 +22,7 @@ export const Variables_List = method('Variables.List', lists('variables:list'), 
 });
 /** Reads a variable by path. Data is null if it does not exist. */
 export const Variables_Read = method('Variables.Read', reads('variables:read'), {
-  request: struct('VariablesReadRequest', { Path: str, ...queryOptions }),
+  request: struct('VariablesReadRequest', { Path: str, Unedited: opt(bool), ...queryOptions }),
   reply: struct('VariablesReadResponse', { Data: ptr(Variable), ...queryMeta }),
 });
 /**

@@ -36,9 +36,9 @@ export async function followOperation(
     for (;;) {
       terminal.signal.throwIfAborted();
       const now = await nextState(terminal, api, seen ?? { ...operation, ModifyIndex: 0 });
-      for (const { Number: number, Text } of now.Log ?? [])
+      for (const { Number: number, Text, IsWarning } of now.Log ?? [])
         if (number > (seen?.Log?.at(-1)?.Number ?? 0))
-          await display.print('output', `${following.prefix ?? '    '}${Text}`);
+          await display.print(IsWarning ? 'error' : 'output', `${following.prefix ?? '    '}${Text}`);
       await following.onState?.(now);
       if (!isOperationOpen(now)) return now;
       if (now.Status === 'queued' && now.WaitingFor !== '' && now.WaitingFor !== seen?.WaitingFor)

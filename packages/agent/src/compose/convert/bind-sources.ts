@@ -48,8 +48,8 @@ function sourceForJobFile({ source, readOnly }: ComposeMount, context: ServiceCo
 
 /** Returns where the source of a bind mount is. Data stays wherever an earlier release has put it. */
 export function bindSourceOf(mount: ComposeMount, context: ServiceContext): BindSource {
-  const { source, target, readOnly } = mount;
-  const { absolute, hostPaths = 'none', earlier } = context;
+  const { source, target } = mount;
+  const { absolute, earlier } = context;
   if (isSystemPath(source)) return { kind: 'path', path: source };
   if (!context.pushed) return sourceForJobFile(mount, context);
   const before = earlier?.get(context.serviceName)?.binds.get(normalizedTarget(target));
@@ -61,12 +61,32 @@ export function bindSourceOf(mount: ComposeMount, context: ServiceContext): Bind
   const found = context.localFile(source);
   if (wasCopied && found) return { kind: 'copy' };
   if (isOfNode) return { kind: 'path', path: source };
+  return newSource(mount, context);
+}
+
+/** This depends on the machine that runs the command, so a note says where new data goes. Later releases keep that. */
+function newSource(mount: ComposeMount, context: ServiceContext): BindSource {
+  const { source, readOnly } = mount;
+  const { absolute, hostPaths = 'none', remark } = context;
+  const found = context.localFile(source);
   const isConfig = readOnly && found !== undefined && !found.directory && !isWritten(source, context);
-  if (hostPaths === 'all' || (hostPaths === 'data' && (!isConfig || changingFile.test(source))))
+  if (hostPaths === 'all' || (hostPaths === 'data' && (!isConfig || changingFile.test(source)))) {
+    if (hostPaths === 'data' && !readOnly)
+      remark(
+        `${source} is ${absolute(source)} on this node from now on, also in releases from other machines`,
+        'risk',
+      );
     return { kind: 'path', path: absolute(source) };
+  }
   const startsEmpty = found ? found.directory === 'empty' : !mount.mustExist;
-  if (startsEmpty && context.createsVolumes && context.writers.has(dataKeyOf(mount, context)))
+  if (startsEmpty && context.createsVolumes && context.writers.has(dataKeyOf(mount, context))) {
+    if (!readOnly)
+      remark(
+        `${source} is a new, empty volume from now on. To use a directory of the node, give its absolute path`,
+        'risk',
+      );
     return { kind: 'volume' };
+  }
   if (found) return { kind: 'copy' };
   throw new AppError(
     'invalid',

@@ -253,7 +253,6 @@ function jobMetaOf(context: ProjectContext): Record<string, string> {
     compose_layout: 'group-per-service',
     ...(context.ingress === false && { compose_ingress: 'false' }),
     ...(context.prefersBuild && { compose_build: 'true' }),
-    ...(context.restartsByDefault && { compose_restart: 'on-failure' }),
     ...(context.swarm && { compose_swarm: 'true' }),
     ...(context.portHost && { compose_port_host: context.portHost }),
   };

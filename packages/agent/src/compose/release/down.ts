@@ -3,7 +3,7 @@
 
 import { type Job, routes } from '@serai/api';
 import { AppError } from '#base';
-import { anonymousHostVolumes, projectVariablePath, tasksOf, withoutReplicaIndex } from '#model';
+import { projectVariablePath, tasksOf } from '#model';
 import { type ComposeProject, convertCompose } from '../convert/convert.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
 import { LocalComposeProject } from '../docker/local-docker.ts';
@@ -29,7 +29,7 @@ interface DownRequest {
 
 /** Stops a Compose project. */
 export async function composeDown(session: ComposeSession, request: DownRequest): Promise<void> {
-  const { project, id } = request;
+  const { project, id, purge } = request;
   const local = request.rollback ? await LocalComposeProject.find(project, session) : undefined;
   if (request.rollback && !local?.containers.length)
     throw new AppError(
@@ -40,9 +40,10 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
   if (!request.isNamed) checkComposeOwner(job, project);
   if (local) await checkRollback(session, { id, job, local });
   await checkServersRelease(session);
-  const purge = request.purge ? { keptVolumes: await volumesToKeep(session, request, job) } : undefined;
+  if (purge && !(await composeHostVolumes(session, { id, job })))
+    session.warn('This token may not list host volumes, so none is deleted.');
   // The containers to start are chosen by the job's allocations, so a purge then comes last.
-  if (job || purge) await stopComposeJob(session, id, local ? undefined : purge);
+  if (job || purge) await stopComposeJob(session, id, purge && !local);
   if (job && local) await checkNoTaskRuns(session, local, id);
   session.step(
     job ? `Job "${id}" is stopped` : `There is no job "${id}" in namespace "${session.namespace}"`,
@@ -90,27 +91,6 @@ async function startContainers(
     session.note(
       `${[...left].join(', ')}: not started, as they run once or are not part of the job. If needed, use "docker compose start <service>"`,
     );
-}
-
-/** Returns the IDs of the host volumes that `docker compose down -v` would keep, such as those for directories. */
-async function volumesToKeep(
-  session: ComposeSession,
-  request: DownRequest,
-  job: Job | undefined,
-): Promise<string[]> {
-  const all = await composeHostVolumes(session, { id: request.id, job });
-  if (!all) session.warn('This token may not list host volumes, so none is deleted.');
-  if (!all?.length) return [];
-  const stack = await stackOf(session, request);
-  const own = stack && [...stack.hostVolumes, ...anonymousHostVolumes(job)];
-  // Serai 0.3.0 had "--" after the namespace.
-  const names = own && new Set([...own, ...own.map((name) => name.replace('/', '--'))]);
-  const kept = all.filter(({ Name }) => names?.has(withoutReplicaIndex(Name)) === false);
-  for (const { ID, Name } of kept)
-    session.note(
-      `kept host volume ${Name}, which the selected services don't use. To delete it: serai volume delete -type host -namespace ${session.namespace} ${ID}`,
-    );
-  return kept.map(({ ID }) => ID);
 }
 
 /** Throws if Compose's containers would start beside a job that is not stopped here, such as one in another namespace. */

@@ -21,8 +21,9 @@ export interface Inspection extends ExistingProject {
   readonly request: UpRequest;
   readonly project: string;
   readonly namespace: string;
-  readonly record: Pick<Project, 'Variables' | 'Basis'> | undefined;
+  readonly record: Pick<Project, 'Variables' | 'Basis' | 'Places' | 'RestartsByDefault'> | undefined;
   readonly allocs: readonly Pick<AllocListStub, 'TaskGroup' | 'NodeID' | 'CreateIndex'>[];
+  /** With the values that the files had, by which the conversion recognizes the passwords among them. */
   readonly variable: Pick<Variable, 'Items'> | undefined;
   /** Whether the token may not read that variable. */
   readonly isVariableDenied: boolean;
@@ -64,7 +65,7 @@ export async function inspectProject(
   const ofJob = { params: { id } };
   const reading = unlessStatus(
     [404],
-    client.value(routes.variables.get, { params: { path: `nomad/jobs/${id}` } }),
+    client.value(routes.variables.get, { params: { path: `nomad/jobs/${id}` }, query: { unedited: true } }),
   );
   const stored = await unlessStatus(
     [403],

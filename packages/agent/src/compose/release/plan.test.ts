@@ -239,9 +239,29 @@ test('a project of 0.3.0 keeps restarting the services without "restart", except
   const restarted = ({ job }: ReleasePlan): string | undefined =>
     job.TaskGroups?.flatMap(({ Name, Tasks }) => (Tasks?.[0]?.RestartPolicy?.Attempts ? Name : [])).join();
   const converted = plan(services, { job: { Type: 'service', Meta: { compose_project: 'shop' } } });
-  assert.deepEqual([plan(services), converted, plan(services, after(converted))].map(restarted), [
-    '',
-    'web',
-    'web',
-  ]);
+  assert.deepEqual(
+    converted.job.Meta,
+    { compose_project: 'shop', compose_volumes: 'host', compose_layout: 'group-per-service' },
+    'the CLI of 0.4.0 would drop any other key, which replaces all services',
+  );
+  assert.deepEqual(
+    [
+      plan(services),
+      converted,
+      plan(services, { ...after(converted), record: { RestartsByDefault: true } }),
+    ].map(restarted),
+    ['', 'web', 'web'],
+  );
+});
+
+test('a note says where a new directory goes, and the record then decides on every machine', () => {
+  const services = { db: { ...db, volumes: ['./rows:/data'] } };
+  const node = { isThisMachine: true, allowsPaths: true, pin: { hostname: 'm1', id: 'n1' } };
+  assert.match(plan(services).findings[0]?.text ?? '', /is a new, empty volume/);
+  const first = plan(services, { node });
+  assert.match(first.findings[0]?.text ?? '', /is .shop.rows on this node/);
+  const Places = [{ Service: 'db', Host: 'm1', NodeID: 'n1', Paths: { '/data': '/shop/rows' } }];
+  const back = plan(services, { ...after(plan({ web: { image: 'web:1' } })), record: { Places } });
+  assert.deepEqual(back.job.TaskGroups, first.job.TaskGroups);
+  assert.ok(!back.findings.some(({ kind }) => kind === 'risk'));
 });

@@ -10,7 +10,9 @@ import {
   isPushedImage,
   mountsOf,
   pinnedHostOf,
+  pinnedNodeOf,
   projectMounts,
+  restartsAllServices,
   tasksOf,
 } from '#model';
 import { type ComposeProject, convertCompose } from '../convert/convert.ts';
@@ -127,11 +129,12 @@ const hasData = ({ Volumes, Tasks }: TaskGroup): boolean =>
 function optionsOf(seen: Inspection): ComposeProject {
   const { source, request, job, node, local, volumes, isMigration } = seen;
   const meta = job?.Meta ?? {};
-  const earlier = earlierServices(seen);
+  const running = earlierServices(seen);
   const isChosen = request.hostname !== '' || isMigration;
+  const earlier = withRecordedPlaces(running, seen, isChosen);
   const keptHost = meta['compose_port_host'];
   const kept =
-    [...earlier.values()].find((each) => each.node)?.node ?? (keptHost ? { hostname: keptHost } : undefined);
+    [...running.values()].find((each) => each.node)?.node ?? (keptHost ? { hostname: keptHost } : undefined);
   const mountsPaths = isMigration
     ? node.allowsPaths !== false
     : node.isThisMachine && node.allowsPaths === true;
@@ -151,8 +154,7 @@ function optionsOf(seen: Inspection): ComposeProject {
     ingress: request.ingress ?? meta['compose_ingress'] !== 'false',
     // A project that runs from its `image` so far keeps doing so.
     prefersBuild: request.build ?? (job ? meta['compose_build'] === 'true' : !isMigration),
-    restartsByDefault:
-      meta['compose_restart'] !== undefined || (hasSharedGroups(job) && job?.Type === 'service'),
+    restartsByDefault: seen.record?.RestartsByDefault || restartsAllServices(job),
     node: isChosen ? node.pin : (kept ?? node.pin),
     // Clients keep finding the ports of a migrated stack on this machine, also after later updates.
     portHost: isChosen ? node.pin?.hostname : keptHost,
@@ -171,6 +173,24 @@ function optionsOf(seen: Inspection): ComposeProject {
   };
 }
 
+/** Adds the services and mounts that the job has left out since. */
+function withRecordedPlaces(
+  running: ReadonlyMap<string, EarlierService>,
+  { record }: Inspection,
+  isNodeChosen: boolean,
+): Map<string, EarlierService> {
+  const all = new Map(running);
+  for (const { Service, Host, NodeID, Paths } of record?.Places ?? []) {
+    const now = running.get(Service);
+    const node = Host === '' || isNodeChosen ? undefined : { hostname: Host, id: NodeID || undefined };
+    all.set(Service, {
+      node: now?.node ?? node,
+      binds: new Map([...Object.entries(Paths ?? {}), ...(now?.binds ?? [])]),
+    });
+  }
+  return all;
+}
+
 function earlierServices({
   job,
   allocs,
@@ -183,9 +203,7 @@ function earlierServices({
     const latest = allocs
       .filter(({ TaskGroup: name }) => name === group.Name)
       .sort((a, b) => b.CreateIndex - a.CreateIndex)[0];
-    const id = group.Constraints?.find(
-      ({ LTarget, Operand }) => LTarget === '${node.unique.id}' && Operand === '=',
-    )?.RTarget;
+    const id = pinnedNodeOf(group);
     // Serai 0.3.0 mounted a laptop's read-only files from the node, which does not have them.
     const keepsReadOnly = !hasSharedGroups(job) || target.isThisMachine;
     return (group.Tasks ?? []).map((task): [string, EarlierService] => {

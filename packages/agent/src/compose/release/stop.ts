@@ -10,9 +10,9 @@ import type { ComposeSession } from './session.ts';
 export async function stopComposeJob(
   { client, follow, signal }: ComposeSession,
   id: string,
-  purge?: { readonly keptVolumes: readonly string[] },
+  Purge = false,
 ): Promise<void> {
-  const body = { Purge: purge !== undefined, KeepVolumes: purge?.keptVolumes ?? [] };
+  const body = { Purge };
   const ended = await follow(
     await client.value(routes.project.down, { params: { id }, body, signal }),
     signal,

@@ -40,7 +40,11 @@ export const variableHandlers: HandlersOf<typeof routes.variables> = {
 
   get: async (call) => {
     const args = { ...call.read(), Path: call.params.path };
-    const reply = await call.services.rpc.call(Variables_Read, args, call);
+    const reply = await call.services.rpc.call(
+      Variables_Read,
+      call.query.unedited ? { ...args, Unedited: true } : args,
+      call,
+    );
     if (!reply.Data) throw notFound(reply, 'variable not found');
     return json(shown(reply.Data), reply);
   },

@@ -21,6 +21,16 @@ const readsProject = (job: Job, { EmbeddedTmpl: text }: Template): boolean =>
   text.trimStart().startsWith(`{{ with nomadVar "${projectVariablePath(job.ParentID || job.ID)}" }}`) &&
   text.match(/\{\{-? *(with|range)\b/g)?.length === 1;
 
+/** Whether a job reads its variable in a handwritten template, whose keys can't be replaced. */
+export const hasHandwrittenReader = (job: Job): boolean =>
+  tasksOf(job).some(({ Templates }) =>
+    Templates?.some(
+      (each) =>
+        each.EmbeddedTmpl.includes(`"${projectVariablePath(job.ID)}"`) &&
+        (!readsProject(job, each) || /\{\{(-\s*)?\.\w/.test(each.EmbeddedTmpl)),
+    ),
+  );
+
 /** One use of an item by a service. */
 interface ItemUse {
   readonly service: string;
@@ -66,6 +76,10 @@ export function withBindings(job: Job, keyFor: (key: string) => string | undefin
   }));
   return { ...job, TaskGroups: TaskGroups ?? null };
 }
+
+/** Returns a job that reads these keys for their names. */
+export const withKeys = (job: Job, keys: ReadonlyMap<string, string>): Job =>
+  withBindings(job, (key) => keys.get(unversionedKey(key)));
 
 /** Returns why a project can't have these items, or undefined. A value that several services share counts once. */
 export function environmentSizeError(items: ReadonlyMap<string, string>): string | undefined {

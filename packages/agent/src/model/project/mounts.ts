@@ -51,6 +51,10 @@ export const pinnedHostOf = ({ Meta, Constraints }: PlacedGroup): string | undef
   Constraints?.find(({ LTarget, Operand }) => LTarget === '${attr.unique.hostname}' && Operand === '=')
     ?.RTarget;
 
+/** Returns the ID of the node that a group is constrained to. */
+export const pinnedNodeOf = ({ Constraints }: PlacedGroup): string | undefined =>
+  Constraints?.find(({ LTarget, Operand }) => LTarget === '${node.unique.id}' && Operand === '=')?.RTarget;
+
 /** Returns the Docker volumes and host paths with data that a task can write to. */
 export function writableSources({ Config }: Pick<Task, 'Config'>): string[] {
   const mounts = (Config?.['mount'] ?? []) as readonly { readonly readonly?: boolean }[];
@@ -122,7 +126,7 @@ export const hostVolumePrefixes = (
 export const withoutReplicaIndex = (name: string): string => name.replace(/\[\d+\]$/, '');
 
 /** Returns the names of the volumes that stand for a job's anonymous volumes. */
-export const anonymousHostVolumes = (job: Job | undefined): string[] =>
+const anonymousHostVolumes = (job: Job | undefined): string[] =>
   (job?.TaskGroups ?? [])
     .flatMap(({ Volumes }) => Object.values(Volumes ?? {}))
     .flatMap(({ PerAlloc, Source }) => (PerAlloc ? Source : []));

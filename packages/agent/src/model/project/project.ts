@@ -10,6 +10,10 @@ import { dataChangingGroup } from './mounts.ts';
 /** Whether a job is that of a Compose project, and not one of its one-off runs. */
 export const isProjectJob = (job: Job | undefined): boolean => isComposeJob(job) && job?.ParentID === '';
 
+/** Returns the lock on which the operations of a project take turns. */
+export const projectLock = ({ Namespace, ID }: Pick<Job, 'Namespace' | 'ID'>): string =>
+  `project/${Namespace}/${ID}`;
+
 /** Returns the tasks of all of a job's groups. */
 export const tasksOf = (job: Job | undefined): readonly Task[] =>
   (job?.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
@@ -17,6 +21,10 @@ export const tasksOf = (job: Job | undefined): readonly Task[] =>
 /** Whether a job is from Serai 0.3.0, which packed services into shared groups. */
 export const hasSharedGroups = (job: Job | undefined): boolean =>
   job !== undefined && job.Meta?.['compose_layout'] === undefined;
+
+/** Whether a job is from Serai 0.3.0, and restarts the services that have no `restart`. */
+export const restartsAllServices = (job: Job | undefined): boolean =>
+  hasSharedGroups(job) && job?.Type === 'service';
 
 /** Whether an old and a new task could write to the same data, or could not reach each other, between two jobs. */
 export const mustStopBetween = (previous: Job, next: Job): boolean =>

@@ -9,13 +9,21 @@ import {
   groupRelease,
   isComposeJob,
   isProjectJob,
+  projectLock,
   runningMigration,
   unversionedKey,
   withBindings,
+  withKeys,
 } from '#model';
 import {
   currentRelease,
+  deploymentOfVersion,
+  externalKeys,
+  fileKeys,
   findProject,
+  isTerminalDeployment,
+  openOperations,
+  pendingEdits,
   type StateReader,
   type Tx,
   touchProjectVariable,
@@ -30,11 +38,22 @@ export function withProjectValues(state: StateReader, job: Job): Job {
   const project = isComposeJob(job) ? findProject(state, job.Namespace, job.ID) : undefined;
   if (!project) return job;
   const visible = visibleKeys(state, project);
-  const overridden = new Map(currentRelease(project)?.Inputs.Overridden);
+  const current = state.job(job.Namespace, job.ID);
+  const [ofFiles, bound] = [fileKeys(project, current), bindingsOf(current)];
   return withBindings(job, (given) => {
-    const [name, key] = [unversionedKey(given), visible.get(given)];
-    return key !== undefined && key === overridden.get(name) ? visible.get(name) : key;
+    const [name, key] = [unversionedKey(given), visible.get(given) ?? given];
+    return [ofFiles.get(name), bound.get(name)].includes(key) ? (visible.get(name) ?? key) : key;
   });
+}
+
+/** Makes an earlier version of a project's job read today's external secrets, and what was edited while it was stopped. */
+export function withLiveSecrets(state: StateReader, job: Job): Job {
+  const [project, current] = [findProject(state, job.Namespace, job.ID), state.job(job.Namespace, job.ID)];
+  if (!project || !current) return job;
+  return withKeys(
+    job,
+    new Map([...externalKeys(project, current), ...(current.Stop ? pendingEdits(project, current) : [])]),
+  );
 }
 
 /** Removes the items that Serai 0.4.0's CLI has added for a job that is now registered. Returns warnings for those it doesn't get. */
@@ -49,7 +68,14 @@ export function dropAddedItems(
     ([name]) => !given.has(name) && given.get(unversionedKey(name)) === name,
   );
   if (added.length === 0) return [];
-  tx.put('projects', { ...project, Edits: project.Edits.filter((each) => !added.includes(each)) });
+  // A new value in the files replaces an edit that was never rolled out.
+  const supplied = new Set(
+    added.flatMap(([name, key]) => (bound.get(unversionedKey(name)) === key ? unversionedKey(name) : [])),
+  );
+  tx.put('projects', {
+    ...project,
+    Edits: project.Edits.filter((each) => !added.includes(each) && !supplied.has(each[0])),
+  });
   touchProjectVariable(tx, job);
   return added.flatMap(([name, key]) =>
     bound.get(unversionedKey(name)) === key ? [] : keptEditNote(unversionedKey(name)),
@@ -73,9 +99,28 @@ export function checkMigrationSurvives(state: StateReader, current: Job | undefi
     state.allocsByJob(current.Namespace, current.ID).filter(({ TaskGroup }) => !spares(TaskGroup)),
   );
   if (name === undefined) return;
-  const by = currentRelease(findProject(state, current.Namespace, current.ID))?.By;
+  const release = currentRelease(findProject(state, current.Namespace, current.ID));
+  const command = cancelCommand(state, current);
   throw new AppError(
     'conflict',
-    `the project "${current.ID}" is running the migration "${name}"${by ? ` for ${by}` : ''}, which this change would interrupt: try again when it has ended. The current "serai compose up" waits for it`,
+    `the project "${current.ID}" is running the migration "${name}"${release?.By ? ` for ${release.By}` : ''}, which this change would interrupt: try again when it has ended${command ? `, or interrupt it with "${command}"` : ''}. The current "serai compose up" and "down" wait for it`,
   );
+}
+
+/** Like `checkMigrationSurvives`, for a stop. A migration that has outlasted its release has no other way to end. */
+export function checkMayStop(state: StateReader, job: Job): void {
+  if (isProjectJob(job) && cancelCommand(state, job)) checkMigrationSurvives(state, job);
+}
+
+/** Returns the command that ends the rollout of a project's job, if one is under way. */
+function cancelCommand(state: StateReader, job: Job): string | undefined {
+  const scope = job.Namespace === 'default' ? '' : ` -namespace ${job.Namespace}`;
+  const [operation] = openOperations(state, projectLock(job));
+  // In its first step, it only waits for someone else's deployment.
+  if (operation?.Cancelable && operation.Position > 0)
+    return `serai operation cancel${scope} ${operation.ID.slice(0, 8)}`;
+  const deployment = deploymentOfVersion(state, job);
+  return deployment && !isTerminalDeployment(deployment)
+    ? `serai deployment fail${scope} ${deployment.ID.slice(0, 8)}`
+    : undefined;
 }

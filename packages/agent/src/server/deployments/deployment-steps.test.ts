@@ -283,6 +283,17 @@ describe('a deployment that fails', () => {
     assert.equal(of.state.snapshot.job('default', 'web')?.Version, 2);
   });
 
+  test('rolls back to the same specification if its tag was pinned to another image', () => {
+    const pinned = (Reference: string): Job => ({
+      ...web('a'),
+      Release: { StartVersion: 0, Groups: { web: { Images: { web: { Reference } } } } },
+    });
+    assert.equal(
+      fail(world({ versions: [pinned('good'), pinned('bad')], stable: [0], groups: reverting })),
+      0,
+    );
+  });
+
   test('reports that there is no stable version to roll back to', () => {
     const of = world({ groups: reverting });
     fail(of);

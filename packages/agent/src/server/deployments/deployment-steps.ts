@@ -6,6 +6,7 @@ import {
   findTaskGroup,
   hasFinished,
   isComposeJob,
+  isSameRelease,
   isServerTerminal,
   isTerminal,
   jobSpecChanged,
@@ -66,13 +67,18 @@ export function advanceDeployment(tx: Tx, deploymentId: string, options: Deploym
   const job = jobOf(tx, deployment);
   if (!job) return;
   const { stamp } = options;
+  const fail = (description: string, cause: Allocation): void => {
+    // The rollback would kill a migration. Its end advances the deployment again.
+    if (
+      isComposeJob(job) &&
+      runningMigration(tx.allocsByDeployment(deploymentId).filter((each) => !isFailedRun(each)))
+    )
+      return;
+    failDeployment(tx, { deployment, description: withFailureCause(description, cause) }, options);
+  };
   const run = job.Release ? tx.allocsByDeployment(deploymentId).find(isFailedRun) : undefined;
   if (run) {
-    failDeployment(
-      tx,
-      { deployment, description: withFailureCause(failedRunDescription(run), run) },
-      options,
-    );
+    fail(failedRunDescription(run), run);
     return;
   }
   const unhealthy = unhealthyAllocs(tx, deployment);
@@ -83,9 +89,7 @@ export function advanceDeployment(tx: Tx, deploymentId: string, options: Deploym
     (!isServerTerminal(alloc) && !hasRescheduleAttempts(alloc, stamp.nowNs));
   const fatal = unhealthy.find((alloc) => isFinal(alloc) || deadlineOf(deployment, alloc) === 0);
   if (fatal) {
-    // The rollback would kill the migration. Its end advances the deployment again.
-    if (isComposeJob(job) && runningMigration(tx.allocsByDeployment(deploymentId))) return;
-    failDeployment(tx, { deployment, description: withFailureCause(failedByAllocation, fatal) }, options);
+    fail(failedByAllocation, fatal);
     return;
   }
   const evals = [
@@ -214,10 +218,11 @@ export function failDeployment(
   return back.to.Version;
 }
 
-function rollbackTarget(
+/** Returns the version that `auto_revert` goes back to, if any, and the text for the deployment's status. */
+export function rollbackTarget(
   state: StateReader,
   of: { readonly job: Job | undefined; readonly deployment: Deployment; readonly nowMs: number },
-): { readonly to?: Job; readonly text: string } {
+): { readonly to?: Job; readonly text: string; readonly mustStop?: true } {
   const { job, deployment, nowMs } = of;
   const wanted =
     Object.values(deployment.TaskGroups ?? {}).some((group) => group.AutoRevert) ||
@@ -227,14 +232,15 @@ function rollbackTarget(
     .jobVersions(job.Namespace, job.ID)
     .find((version) => version.Stable && !version.Stop && version.Version !== job.Version);
   if (!stable) return { text: ' - no stable job version to auto revert to' };
-  if (!jobSpecChanged(stable, job)) {
+  // The same tag may be pinned to another image.
+  if (!jobSpecChanged(stable, job) && isSameRelease(stable, job)) {
     return {
       text: ` - not rolling back to stable job version ${stable.Version} as current job has same specification`,
     };
   }
-  // The release's operation does that, with the stop.
+  // An operation does that, with the stop.
   if (isComposeJob(job) && mustStopBetween(job, stable))
-    return { text: ' - the project must stop before it can go back' };
+    return { text: ' - the project must stop before it can go back', mustStop: true };
   const errors = rerunErrors(state, { job: stable, accessorId: job.NomadTokenID, nowMs });
   if (errors.length > 0) {
     const reasons = errors.join('; ');

@@ -7,7 +7,7 @@ import { isParameterized, isPeriodic, withRevertedRelease } from '#model';
 import { type StateReader, setStable, upsertEvals, upsertJob } from '#state';
 import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
 import { withConfinement } from '../admission/confinement.ts';
-import { checkMigrationSurvives } from '../admission/project-jobs.ts';
+import { checkMigrationSurvives, withLiveSecrets } from '../admission/project-jobs.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
 import { rerunErrors } from '../admission/rerun.ts';
 import { lookUpVaultTokens } from '../admission/vault-token-lookup.ts';
@@ -76,7 +76,11 @@ async function revert(
   const { index, result } = await context.writes.write('revert job', (tx) => {
     const at = stamp();
     // An old version must not bring back server-issued Vault tokens, which would bypass the permission check.
-    const target = withConfinement(tx, withVaultLogins(context, revertTarget(tx, args)), submitter);
+    const target = withConfinement(
+      tx,
+      withVaultLogins(context, withLiveSecrets(tx, revertTarget(tx, args))),
+      submitter,
+    );
     checkMigrationSurvives(tx, tx.job(namespace, args.JobID), target);
     admitDerivedJob(context, tx, { job: target, submitter, vaultLookups });
     const evals = jobNeedsEvaluation(target)

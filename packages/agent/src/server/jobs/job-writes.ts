@@ -35,7 +35,7 @@ import {
   upsertJob,
 } from '#state';
 import { admitSpecification, checkJob } from '../admission/admission.ts';
-import { checkMigrationSurvives, dropAddedItems } from '../admission/project-jobs.ts';
+import { checkMayStop, checkMigrationSurvives, dropAddedItems } from '../admission/project-jobs.ts';
 import { checkEvalPriority, checkRegistrationAllowed, withServerFields } from '../admission/requests.ts';
 import type { Submitter } from '../admission/rule.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
@@ -321,13 +321,18 @@ function deregisterJob(
   const evals = deregisterEvaluations(context, { ...of, job: existing });
   if (args.NoShutdownDelay) skipShutdownDelay(tx, { namespace, jobId, nowNs: stamp.nowNs });
   if (existing) forgetInterruptedRun(tx, existing);
-  if (existing && args.Purge && isProjectJob(existing)) new ProjectValues(context, tx, existing).flatten(tx);
-  if (existing && args.Purge) deleteJob(tx, { namespace, jobId, evals });
+  if (existing) checkMayStop(tx, existing);
+  if (existing && args.Purge) purgeJob(context, tx, existing, evals);
   else if (existing && !existing.Stop) {
     const { jobTrackedVersions: trackedVersions } = context.options;
     stopJob(tx, { namespace, jobId, evals, accessorId, nowNs: stamp.nowNs, trackedVersions });
   } else upsertEvals(tx, evals);
   return evals;
+}
+
+function purgeJob(context: JobContext, tx: Tx, job: Job, evals?: readonly Evaluation[]): void {
+  if (isProjectJob(job)) new ProjectValues(context, tx, job).flatten(tx);
+  deleteJob(tx, { namespace: job.Namespace, jobId: job.ID, ...(evals && { evals }) });
 }
 
 function deregisterEvaluations(
@@ -370,7 +375,8 @@ async function batchDeregister(
   const { index } = await context.writes.write('deregister jobs', (tx) => {
     for (const { Namespace, ID, Purge } of args.Jobs ?? []) {
       const job = tx.job(Namespace, ID);
-      if (job && Purge) deleteJob(tx, { namespace: Namespace, jobId: ID });
+      if (job) checkMayStop(tx, job);
+      if (job && Purge) purgeJob(context, tx, job);
       else if (job && !job.Stop)
         stopJob(tx, { namespace: Namespace, jobId: ID, accessorId, nowNs, trackedVersions });
     }

@@ -42,7 +42,8 @@ export class ProjectValues {
     this.#text = row ? context.keyring.open(row.Sealed, variablePurpose(row)) : '{}';
     this.stored = new Map(Object.entries<string>(JSON.parse(this.#text)));
     this.#keys = new Set(project?.Keys);
-    this.#names = new Set(project?.Keys.map(unversionedKey));
+    // Anyone who submits the job can make it name a key.
+    this.#names = new Set(project?.Keys.filter((key) => this.stored.has(key)).map(unversionedKey));
     this.#visible = project ? visibleKeys(state, project) : new Map();
   }
 
@@ -54,7 +55,10 @@ export class ProjectValues {
   /** Returns the stored key of the value that users see under a name, if there is one. */
   keyOf(name: string): string | undefined {
     const key = this.owns(name) ? this.#visible.get(name) : name;
-    return key !== undefined && this.stored.has(key) ? key : undefined;
+    if (key === undefined || this.stored.has(key)) return key;
+    return this.owns(name)
+      ? [...this.stored.keys()].findLast((each) => unversionedKey(each) === name)
+      : undefined;
   }
 
   /** Returns the items as users see them. */
@@ -112,9 +116,12 @@ export class ProjectValues {
     );
   }
 
-  /** Leaves an ordinary variable with the live values, for when the project ends without it. */
+  /** Leaves an ordinary variable with the live values, for when the project ends without it. Every name keeps a value. */
   flatten(tx: Tx): void {
-    this.#write(tx, [...this.view()]);
+    const last = [...this.stored].map(
+      ([key, value]) => [this.owns(key) ? unversionedKey(key) : key, value] as const,
+    );
+    this.#write(tx, [...last, ...this.view()]);
   }
 
   #write(tx: Tx, items: readonly (readonly [string, string])[]): void {

@@ -39,6 +39,7 @@ import { changeNodeStatus } from '../nodes/node-status.ts';
 import { NotificationService } from '../notify/notifier.ts';
 import type { Activity } from '../operations/context.ts';
 import { OperationDriver } from '../operations/driver.ts';
+import { followUpProjects } from '../projects/follow-up.ts';
 import { replaceGossipKey } from '../stolen/server-keys.ts';
 import { expireVariableLock } from '../variables/variable-endpoints.ts';
 import type { LostLock } from '../variables/variable-locks.ts';
@@ -291,6 +292,7 @@ export class Leader {
     term.volumes.restore(snapshot);
     term.tasks.run('backup operations of 0.4.0', () => adoptLegacyOperations(this.#context));
     term.operations.reconcile();
+    followUpProjects(this.#context, term.tasks);
   }
 
   readonly #onCommit: CommitListener = ({ index, changes, reset, snapshot }) => {
@@ -324,6 +326,7 @@ export class Leader {
     term.csiClaims.onCommit(changes, snapshot);
     term.volumes.onCommit(changes);
     term.operations.onCommit(changes);
+    followUpProjects(this.#context, term.tasks, changes);
   };
 
   #onChange(change: RowChange, at: { index: number; snapshot: StateSnapshot }): void {

@@ -115,7 +115,11 @@ export class Attempt implements Run {
   readonly save: Run['save'] = (write) =>
     this.#update((tx, stamp) => ({ Data: { ...this.#rowIn(tx).Data, ...write(tx, stamp) } }));
 
-  readonly log: Run['log'] = async (...lines) => {
+  readonly log: Run['log'] = (...lines) => this.#addLines(lines, {});
+
+  readonly warn: Run['warn'] = (...lines) => this.#addLines(lines, { IsWarning: true });
+
+  async #addLines(lines: readonly string[], level: { readonly IsWarning?: true }): Promise<void> {
     const known = new Set(this.stored().Log?.map(({ Text }) => Text));
     const added = lines
       .map((line) => line.slice(0, maxOperationLineLength))
@@ -124,10 +128,10 @@ export class Attempt implements Run {
     await this.#update((tx, { nowIso }) => {
       const old = this.#rowIn(tx).Log ?? [];
       const first = (old.at(-1)?.Number ?? 0) + 1;
-      const numbered = added.map((Text, at) => ({ Number: first + at, Time: nowIso, Text }));
+      const numbered = added.map((Text, at) => ({ Number: first + at, Time: nowIso, Text, ...level }));
       return { Log: [...old, ...numbered].slice(-maxOperationLines) };
     });
-  };
+  }
 
   readonly report: Run['report'] = (Name, progress) => {
     const shown = progress && { ...progress, Name };

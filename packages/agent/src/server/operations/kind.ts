@@ -20,6 +20,8 @@ export interface OperationRun<Context, Args, Data> {
   readonly save: (write: (tx: Tx, stamp: Stamp) => Partial<Data> | undefined) => Promise<void>;
   /** Stores lines for those who follow the operation. A line that is already stored is skipped. */
   readonly log: (...lines: readonly string[]) => Promise<void>;
+  /** Logs lines that commands print to stderr. */
+  readonly warn: (...lines: readonly string[]) => Promise<void>;
   /** Shows what is being done with an object, or with undefined that it is finished. Only a change is progress. */
   readonly report: (name: string, progress: Omit<OperationProgress, 'Name'> | undefined) => void;
   /** Awaits something that has its own limit, such as another operation. The step can't stall meanwhile. */

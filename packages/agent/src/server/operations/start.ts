@@ -89,7 +89,8 @@ export function mention({ ID, Namespace, Description, StartedBy }: OperationRow,
 export function operationView(state: StateReader, row: OperationRow, activity?: Activity): Operation {
   const {
     Args: _args,
-    Data: _data,
+    Data: { Cause },
+    CreateIndex: _index,
     Locks: _locks,
     Starter: _starter,
     Sequence: _sequence,
@@ -99,5 +100,11 @@ export function operationView(state: StateReader, row: OperationRow, activity?: 
     ...shown
   } = row;
   const blocker = blockerOf(state, row);
-  return { ...shown, WaitingFor: blocker ? mention(blocker, row.Namespace) : '', Progress: [], ...activity };
+  return {
+    ...shown,
+    ...(Cause && { Cause }),
+    WaitingFor: blocker ? mention(blocker, row.Namespace) : '',
+    Progress: [],
+    ...activity,
+  };
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { Job } from '@serai/api';
+import { projectLock } from '#model';
 import type { IngressContext } from '../ingress/context.ts';
 import type { JobContext } from '../jobs/context.ts';
 import type { OperationContext } from '../operations/context.ts';
@@ -15,5 +16,5 @@ export type ProjectName = Pick<Job, 'Namespace' | 'ID'>;
 export const onProject = ({ Namespace, ID }: ProjectName, what: string) => ({
   namespace: Namespace,
   description: `${what} of project ${ID}`,
-  locks: [`project/${Namespace}/${ID}`],
+  locks: [projectLock({ Namespace, ID })],
 });

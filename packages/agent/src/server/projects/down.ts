@@ -18,21 +18,25 @@ import {
   projectVariablePath,
   pushedNameOf,
   tasksOf,
+  withoutReplicaIndex,
 } from '#model';
-import { deleteJob, findVariable, imagesOf, type StateReader, type Tx, unnameImage } from '#state';
+import {
+  deleteJob,
+  findProject,
+  findVariable,
+  imagesOf,
+  type StateReader,
+  type Tx,
+  unnameImage,
+} from '#state';
 import type { OperationKind, OperationRun } from '../operations/kind.ts';
 import type { ProjectContext, ProjectName } from './context.ts';
-import { awaitMigration, awaitStopped, projectStopTimeoutMs } from './job-steps.ts';
+import { awaitMigration, awaitStopped, checkNotOvertaken, projectStopTimeoutMs } from './job-steps.ts';
 
-interface DownArgs extends ProjectName {
-  /** IDs of host volumes. */
-  readonly KeepVolumes: readonly string[];
-}
-
-type Run = OperationRun<ProjectContext, DownArgs, unknown>;
+type Run = OperationRun<ProjectContext, ProjectName, unknown>;
 
 /** The operation behind `compose down`. Only a purge takes the last two steps. */
-export const downKind: OperationKind<ProjectContext, DownArgs> = {
+export const downKind: OperationKind<ProjectContext, ProjectName> = {
   name: 'project-down',
   permissions: () => ({ read: 'read-job', write: Project_Down.access.capability }),
   steps: {
@@ -62,28 +66,36 @@ function stoppedJob(state: StateReader, name: ProjectName): Job | undefined {
 }
 
 async function stop(run: Run): Promise<void> {
+  checkNotOvertaken(run.context.store.snapshot(), run);
   if (jobIfAny(run.context.store.snapshot(), run.args))
     await run.call(Job_Deregister, { JobID: run.args.ID });
   await awaitStopped(run);
   stoppedJob(run.context.store.snapshot(), run.args);
 }
 
-async function deleteVolumes({ context, args, call, log }: Run): Promise<void> {
+async function deleteVolumes(run: Run): Promise<void> {
+  const { context, args, call, log } = run;
   const state = context.store.snapshot();
+  checkNotOvertaken(state, run);
+  const recorded = findProject(state, args.Namespace, args.ID)?.Services?.flatMap(
+    ({ OwnVolumes }) => OwnVolumes,
+  );
   const job = state.job(args.Namespace, args.ID);
   for (const { ID, Name } of state.hostVolumesOf(args.Namespace)) {
-    if (!isProjectVolume(Name, args, job) || args.KeepVolumes.includes(ID)) continue;
+    if (!isProjectVolume(Name, args, job) && !recorded?.includes(withoutReplicaIndex(Name))) continue;
     stoppedJob(context.store.snapshot(), args);
     await call(HostVolume_Delete, { VolumeID: ID });
     await log(`Deleted host volume ${Name}`);
   }
 }
 
-async function purge({ context, args, call, save }: Run): Promise<void> {
+async function purge(run: Run): Promise<void> {
+  const { context, args, call, save } = run;
   const { Namespace: namespace, ID } = args;
   const [state, path] = [context.store.snapshot(), projectVariablePath(ID)];
   // Without the job, nothing shows that the variable belongs to a Compose project.
   if (!stoppedJob(state, args)) return;
+  checkNotOvertaken(state, run);
   if (findVariable(state, { namespace, path })) {
     const { Result } = await call(Variables_Apply, {
       Op: 'delete',
@@ -93,11 +105,14 @@ async function purge({ context, args, call, save }: Run): Promise<void> {
   }
   await save((tx, { nowNs }) => {
     if (!stoppedJob(tx, args)) return undefined;
-    const versions = tx.jobVersions(namespace, ID);
+    const services = [
+      ...tasksOf(tx.job(namespace, ID)).map(({ Name }) => Name),
+      ...(findProject(tx, namespace, ID)?.Services ?? []).map(({ Service }) => Service),
+    ];
     for (const child of tx.jobsByParent(namespace, ID))
       if (isOneOffJob(child) && child.Status === 'dead') deleteJob(tx, { namespace, jobId: child.ID });
     deleteJob(tx, { namespace, jobId: ID });
-    releaseImages(tx, args, { versions, nowNs });
+    releaseImages(tx, args, { services, nowNs });
     return undefined;
   });
 }
@@ -106,12 +121,10 @@ async function purge({ context, args, call, save }: Run): Promise<void> {
 function releaseImages(
   tx: Tx,
   { Namespace, ID }: ProjectName,
-  { versions, nowNs }: { readonly versions: readonly Job[]; readonly nowNs: number },
+  { services, nowNs }: { readonly services: readonly string[]; readonly nowNs: number },
 ): void {
   const own = new Set(
-    versions
-      .flatMap(tasksOf)
-      .flatMap(({ Name }) => [pushedNameOf(ID, Name, 'image'), pushedNameOf(ID, Name, 'files')]),
+    services.flatMap((name) => [pushedNameOf(ID, name, 'image'), pushedNameOf(ID, name, 'files')]),
   );
   for (const image of imagesOf(tx, Namespace)) {
     const names = image.Names.filter((name) => own.has(name.replace(/:latest$/, '')));

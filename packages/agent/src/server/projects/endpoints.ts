@@ -3,6 +3,8 @@
 
 import {
   anyOf,
+  JobSubmission,
+  make,
   type Operation,
   Project_Down,
   Project_Get,
@@ -20,7 +22,7 @@ import {
   unversionedKey,
   withBindings,
 } from '#model';
-import { findProject, findVariable, type Tx } from '#state';
+import { findProject, findVariable, jobKey, type Tx } from '#state';
 import { admitSpecification } from '../admission/admission.ts';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
@@ -28,6 +30,7 @@ import { namespaceOf, queryMetaAt } from '../core/query.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { ingressStatus } from '../ingress/status.ts';
 import { requireJobPermissions, submitterOf, tokenIdOf } from '../jobs/job-permissions.ts';
+import { keptSubmission } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import { startOperation } from '../operations/start.ts';
@@ -41,6 +44,8 @@ import { projectStub, projectView } from './view.ts';
 
 /** Maximum size in bytes of the commit, profiles and variable names that a release records. More is rejected. */
 const maxReleaseNoteBytes = 16 * 1024;
+/** Maximum size in bytes of a release's options without its source. More is rejected. */
+const maxReleaseOptionBytes = 128 * 1024;
 /** Maximum number of characters in the name of a project that is stopped. A longer one is rejected. */
 const maxProjectNameLength = 512;
 
@@ -77,7 +82,7 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
     endpoint(Project_Release, (args, { guard }) => release(context, args, guard)),
     endpoint(Project_Rollback, (request, { guard }) => {
       const args = { ...nameOf(request), Release: request.Release };
-      return start(context, (tx, stamp) =>
+      return start(context, args, (tx, stamp) =>
         startOperation(
           tx,
           { ...onProject(projectJob(tx, args), 'rollback'), kind: rollbackKind, args, by: guard.caller },
@@ -89,7 +94,7 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
       const args = { ...nameOf(request), Counts: Object.entries(request.Counts ?? {}) };
       if (args.Counts.length === 0 || args.Counts.some(([, count]) => count < 0))
         throw new AppError('invalid', 'Counts must name a service, with a count of 0 or more');
-      return start(context, (tx, stamp) =>
+      return start(context, args, (tx, stamp) =>
         startOperation(
           tx,
           { ...onProject(projectJob(tx, args), 'scaling'), kind: scaleKind, args, by: guard.caller },
@@ -101,9 +106,18 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
   ];
 }
 
-async function start(context: ProjectContext, write: (tx: Tx, stamp: Stamp) => Operation): Started {
+async function start(
+  context: ProjectContext,
+  { Namespace, ID }: ProjectName,
+  write: (tx: Tx, stamp: Stamp) => Operation,
+): Started {
   const stamp = stampFor(context);
-  const { index, result } = await context.writes.write('start project operation', (tx) => write(tx, stamp()));
+  const { index, result } = await context.writes.write('start project operation', (tx) => {
+    // A leader of Serai 0.4.0 leaves the record of a job that it purges.
+    const key = jobKey(Namespace, ID);
+    if (tx.get('projects', key) && !findProject(tx, Namespace, ID)) tx.delete('projects', key);
+    return write(tx, stamp());
+  });
   return { Operation: result, Index: index };
 }
 
@@ -127,6 +141,10 @@ async function release(
       'invalid',
       `its commit, profiles and variable names exceed ${maxReleaseNoteBytes} bytes`,
     );
+  const { Source = '', ...settings } = Options;
+  if (Buffer.byteLength(JSON.stringify(settings)) > maxReleaseOptionBytes)
+    throw new AppError('invalid', `its options exceed ${maxReleaseOptionBytes} bytes`);
+  const { kept, warnings: Warnings } = keptSubmission(context, make(JobSubmission, { Source }));
   const submitter = submitterOf(guard);
   const { job } = await admitSpecification(context, given, { namespace, submitter });
   const unread = [...new Set(items.keys()).difference(bindingsOf(job))];
@@ -135,20 +153,26 @@ async function release(
   if (problem) throw new AppError('invalid', problem);
   const Job = { ...withBindings(job, unversionedKey), NomadTokenID: tokenIdOf(submitter) };
   const args = { Namespace: namespace, ID: job.ID };
-  return await start(context, (tx, stamp) => {
+  return await start(context, args, (tx, stamp) => {
     const operation = startOperation(
       tx,
       { ...onProject(args, 'release'), kind: releaseKind, args, by: guard.caller },
       stamp,
     );
     const Sealed = context.keyring.seal(JSON.stringify(request.Items ?? {}), releaseDraftPurpose);
-    tx.put('releaseDrafts', { OperationID: operation.ID, Job, Options, Sealed });
+    tx.put('releaseDrafts', {
+      OperationID: operation.ID,
+      Job,
+      Options: kept ? Options : settings,
+      Warnings,
+      Sealed,
+    });
     return operation;
   });
 }
 
 function down(context: ProjectContext, request: Args<typeof Project_Down>, guard: AccessGuard): Started {
-  const args = { ...nameOf(request), KeepVolumes: request.KeepVolumes ?? [] };
+  const args = nameOf(request);
   const variable = { namespace: args.Namespace, path: projectVariablePath(args.ID) };
   const state = context.store.snapshot();
   if (!state.namespace(args.Namespace) || args.ID.length > maxProjectNameLength)
@@ -161,7 +185,7 @@ function down(context: ProjectContext, request: Args<typeof Project_Down>, guard
     steps.push(...(guard.has('host-volume-read') ? ['volumes'] : []), 'purge');
   }
   const what = request.Purge ? 'purge' : 'shutdown';
-  return start(context, (tx, stamp) =>
+  return start(context, args, (tx, stamp) =>
     startOperation(tx, { ...onProject(args, what), kind: downKind, args, steps, by: guard.caller }, stamp),
   );
 }

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // An edit of a project's variable: stores the new values beside the old ones, and rolls them out like a release.
 
-import type { Variable } from '@serai/api';
+import type { Job, Variable } from '@serai/api';
 import { AppError } from '#base';
 import {
   bindingsOf,
   environmentSizeError,
+  hasHandwrittenReader,
   projectVariablePath,
   unversionedKey,
-  withBindings,
+  withKeys,
   withRelease,
 } from '#model';
 import {
@@ -16,6 +17,7 @@ import {
   findProject,
   type ItemKeys,
   type ProjectRow,
+  pendingEdits,
   type StateReader,
   type Tx,
   touchProjectVariable,
@@ -29,7 +31,7 @@ import { ProjectValues } from '../jobs/project-values.ts';
 import { callerName, startOperation } from '../operations/start.ts';
 import { onProject, type ProjectName } from './context.ts';
 import { storeVersion } from './job-steps.ts';
-import { type Change, type Rollout, type RolloutKind, rolloutKind } from './rollout.ts';
+import { type Change, isPaused, projectJob, type Rollout, type RolloutKind, rolloutKind } from './rollout.ts';
 
 interface EnvironmentArgs extends ProjectName {
   readonly Edits: ItemKeys;
@@ -40,7 +42,7 @@ interface EnvironmentArgs extends ProjectName {
 export const environmentKind: RolloutKind<EnvironmentArgs> = {
   ...rolloutKind({ name: 'project-environment', needs: 'submit-job', plan }),
   onEnd: (tx, { Args, Data, IsCanceled }) => {
-    // The variable must not show values that were rolled back. Those that were never tried wait for the next release.
+    // The variable must not show values that were rolled back. Those that were never tried are followed up.
     if (!IsCanceled && Data.Outcome !== 'failed') return;
     const own = new Map(Args.Edits);
     updateProject(tx, Args, (project) => ({
@@ -51,19 +53,28 @@ export const environmentKind: RolloutKind<EnvironmentArgs> = {
   },
 };
 
+/** Whether edits can be rolled out to a job now. A new version would run a finished batch job again. */
+export const takesEdits = (state: StateReader, job: Job): boolean =>
+  !job.Stop && !(job.Type.endsWith('batch') && job.Status === 'dead') && !isPaused(state, job);
+
+/** Queues the rollout of edited items. */
+export function startEdits(tx: Tx, args: EnvironmentArgs, stamp: Stamp): void {
+  startOperation(
+    tx,
+    { ...onProject(args, 'environment change'), kind: environmentKind, args, by: null },
+    stamp,
+  );
+}
+
 function plan(state: StateReader, run: Rollout<EnvironmentArgs>): Change | undefined {
   const { Namespace, ID, By, Edits } = run.args;
   const current = state.job(Namespace, ID);
-  // A new version would run a finished batch job again.
-  if (!current || current.Stop || (current.Type.endsWith('batch') && current.Status === 'dead'))
-    return undefined;
-  const [open, bound] = [new Map(findProject(state, Namespace, ID)?.Edits), bindingsOf(current)];
-  const due = new Map(
-    Edits.filter(([name, key]) => open.get(name) === key && (bound.get(name) ?? key) !== key),
-  );
+  if (!current || !takesEdits(state, current)) return undefined;
+  const open = new Map(pendingEdits(findProject(state, Namespace, ID), current));
+  const due = new Map(Edits.filter(([name, key]) => open.get(name) === key));
   if (due.size === 0) return undefined;
   // The code is the same, so its migrations don't run again.
-  const job = withBindings(withRelease(current, current), (key) => due.get(unversionedKey(key)));
+  const job = withKeys(withRelease(current, current), due);
   const before = currentRelease(findProject(state, Namespace, ID));
   const store: Change['store'] = (tx, stamp) => {
     const stored = storeVersion(tx, run, { job, stamp });
@@ -105,7 +116,8 @@ export function editEnvironment(
 ): void {
   const { Namespace, ID } = project;
   const values = new ProjectValues(context, tx, project);
-  const [before, bound] = [values.view(), bindingsOf(tx.job(Namespace, ID))];
+  const job = projectJob(tx, project);
+  const [before, bound] = [values.view(), bindingsOf(job)];
   const items = new Map([
     ...[...before].filter(([name]) => bound.has(name)),
     ...Object.entries(variable.Items ?? {}),
@@ -116,9 +128,10 @@ export function editEnvironment(
   const changed = new Map<string, string>();
   for (const [name, value] of [...items].filter((item) => before.get(item[0]) !== item[1])) {
     const awaited = bound.get(name);
-    if (!values.owns(name)) values.stored.set(name, value);
+    if (hasHandwrittenReader(job)) values.stored.set(name, value);
     // The job was registered before its variable was written.
-    else if (awaited && !values.stored.has(awaited)) values.stored.set(awaited, value);
+    if (awaited && !values.stored.has(awaited)) values.stored.set(awaited, value);
+    else if (!values.owns(name)) values.stored.set(name, value);
     else changed.set(name, values.add(unversionedKey(name), value));
   }
   const edits = new Map([
@@ -129,11 +142,5 @@ export function editEnvironment(
   tx.put('projects', { ...project, Edits: [...edits].filter(isOpen) });
   values.save(tx);
   const Edits = [...changed].filter((edit) => bound.has(edit[0]) && isOpen(edit));
-  if (Edits.length === 0) return;
-  const args = { Namespace, ID, Edits, By: callerName(caller) };
-  startOperation(
-    tx,
-    { ...onProject(project, 'environment change'), kind: environmentKind, args, by: null },
-    stamp,
-  );
+  if (Edits.length > 0) startEdits(tx, { Namespace, ID, Edits, By: callerName(caller) }, stamp);
 }

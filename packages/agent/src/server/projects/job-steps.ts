@@ -2,8 +2,9 @@
 // What the operations on a project do with its job: store a version, and wait for its effect.
 
 import type { Job } from '@serai/api';
+import { AppError } from '#base';
 import { runningMigration } from '#model';
-import { jobKey, type StateReader, type Tx, upsertJob } from '#state';
+import { findProject, jobKey, type StateReader, type Tx, upsertJob } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import { jobNeedsEvaluation } from '../jobs/job-writes.ts';
@@ -30,6 +31,23 @@ export function untilJob<T>(
       .index('deployments', 'job', key);
     return look(state);
   });
+}
+
+/** Whether a leader of Serai 0.4.0, under which operations rest, has changed or purged the job since this one was started. */
+export function isOvertaken(state: StateReader, { args: { Namespace, ID }, stored }: Run): boolean {
+  const project = findProject(state, Namespace, ID);
+  return project
+    ? (project.UnrecordedIndex ?? 0) > stored().CreateIndex
+    : state.get('projects', jobKey(Namespace, ID)) !== undefined;
+}
+
+/** @throws AppError `conflict` if going on would overwrite newer work */
+export function checkNotOvertaken(state: StateReader, run: Run): void {
+  if (isOvertaken(state, run))
+    throw new AppError(
+      'conflict',
+      'its job was changed while a server of an earlier release was the leader: run the command again if it is still wanted',
+    );
 }
 
 /** Stores a job that is derived from one of its stored versions, whose source it keeps. */
@@ -70,7 +88,7 @@ export async function awaitStopped(run: Run): Promise<void> {
     const allocs = state.allocsByJob(Namespace, ID);
     return !allocs.some(isActive) && lostTaskWarnings(allocs);
   });
-  await run.log(...(await stopped));
+  await run.warn(...(await stopped));
 }
 
 /** Logs the steps of a job version's services until it has a result. The deployment's deadlines limit the wait. */

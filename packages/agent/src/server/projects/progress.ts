@@ -48,7 +48,7 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
   if (unplaced.length > 0 && !allocs.some(isStopping))
     return {
       kind: 'blocked',
-      reason: `no node can run ${unplaced.join(', ')} now. The change takes effect when one can`,
+      reason: `no node can run ${unplaced.join(', ')} now`,
     };
   if (waiting.length > 0 || (deployment && !isTerminalDeployment(deployment))) return { kind: 'running' };
   return statusOfAllocs(

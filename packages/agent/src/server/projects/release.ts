@@ -11,6 +11,7 @@ import {
   lostVariablesError,
   missingSecretError,
   projectMounts,
+  restartsAllServices,
   runsOnce,
   unversionedKey,
   variablesComment,
@@ -19,6 +20,7 @@ import {
 } from '#model';
 import {
   currentRelease,
+  fileKeys,
   findProject,
   type ItemKeys,
   type ProjectRow,
@@ -27,7 +29,7 @@ import {
   withCurrentRelease,
 } from '#state';
 import { keptEditNote } from '../admission/project-jobs.ts';
-import { keptSubmission, registerJob } from '../jobs/job-writes.ts';
+import { registerJob } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import type { ProjectName } from './context.ts';
@@ -42,10 +44,12 @@ export const releaseKind: RolloutKind<ProjectName> = {
 
 /** The cluster and the starter's permissions may have changed while the release was queued. */
 async function check(run: Rollout<ProjectName>): Promise<void> {
+  await run.warn(...(run.context.store.snapshot().get('releaseDrafts', run.id)?.Warnings ?? []));
   const { FailedTGAllocs } = await run.call(Job_Plan, { Job: plan(run.context.store.snapshot(), run).job });
   const unplaced = Object.keys(FailedTGAllocs ?? {});
-  if (unplaced.length > 0)
-    throw new AppError('unavailable', `no node can run ${unplaced.join(', ')}, so nothing was changed`);
+  if (unplaced.length === 0) return;
+  await run.save(() => ({ Cause: 'unplaced' }));
+  throw new AppError('unavailable', `no node can run ${unplaced.join(', ')}, so nothing was changed`);
 }
 
 function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change {
@@ -62,24 +66,22 @@ function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change
     Object.entries<string>(JSON.parse(context.keyring.open(Sealed, releaseDraftPurpose))),
   );
   const { keys, Overridden, notes } = mergeValues(given, { files, values, current, project });
-  const job = withCounts(
+  const job = withKeptCounts(
     withBindings(withKeptImages(given, current, Options.KeptImages ?? []), (name) => keys.get(name)),
-    (group) => {
-      const isFixed =
-        Options.FixedCounts?.includes(group.Name) ||
-        group.Scaling ||
-        runsOnce(group) ||
-        hasSharedGroups(current);
-      return isFixed ? undefined : Math.max(group.Count, findTaskGroup(current, group.Name)?.Count ?? 0);
-    },
+    { current, project, Options },
   );
-  const Inputs = { Profiles: Options.Profiles ?? [], Variables: Options.Variables ?? [], Overridden };
+  const External = [...keys.keys()].filter((name) => !files.has(name));
+  const Inputs = {
+    Profiles: Options.Profiles ?? [],
+    Variables: Options.Variables ?? [],
+    Overridden,
+    External,
+  };
   const comment = Inputs.Variables.length > 0 ? `${variablesComment}${Inputs.Variables.join(' ')}\n` : '';
   const registration = {
     job,
     submission: Options.Source
-      ? keptSubmission(context, make(JobSubmission, { Source: comment + Options.Source, Format: 'hcl2' }))
-          .kept
+      ? make(JobSubmission, { Source: comment + Options.Source, Format: 'hcl2' })
       : null,
     origin: null,
     evalPriority: 0,
@@ -98,14 +100,42 @@ function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change
       );
       const isNew = now.Current !== project?.Current && currentRelease(now)?.JobVersion === stored.Version;
       return withCurrentRelease(
-        { ...now, Edits },
+        { ...now, Edits, ...(restartsAllServices(current) && { RestartsByDefault: true }) },
         isNew ? { Inputs, Commit: Options.Commit ?? '' } : { Inputs },
       );
     });
-    values.save(tx);
+    // Saving also drops old values, and only a release with values has the permission to write.
+    if (files.size > 0) values.save(tx);
     return stored;
   };
   return { job, notes, store };
+}
+
+/** A service keeps a higher count that it was scaled to, unless the files set its count. */
+function withKeptCounts(
+  job: Job,
+  {
+    current,
+    project,
+    Options,
+  }: {
+    readonly current: Job | undefined;
+    readonly project: ProjectRow | undefined;
+    readonly Options: ReleaseOptions;
+  },
+): Job {
+  return withCounts(job, (group) => {
+    if (
+      Options.FixedCounts?.includes(group.Name) ||
+      group.Scaling ||
+      runsOnce(group) ||
+      hasSharedGroups(current)
+    )
+      return undefined;
+    const before =
+      findTaskGroup(current, group.Name) ?? project?.Services?.find(({ Service }) => Service === group.Name);
+    return Math.max(group.Count, before?.Count ?? 0);
+  });
 }
 
 /** The settings in a job's metadata that later conversions keep. */
@@ -159,10 +189,7 @@ function mergeValues(
   },
 ): { readonly keys: ReadonlyMap<string, string>; readonly Overridden: ItemKeys; readonly notes: string[] } {
   const { files, values } = of;
-  const ofFiles = new Map([
-    ...bindingsOf(of.current),
-    ...(currentRelease(of.project)?.Inputs.Overridden ?? []),
-  ]);
+  const ofFiles = fileKeys(of.project, of.current);
   const [keys, overridden] = [new Map<string, string>(), new Map<string, string>()];
   const notes: string[] = [];
   for (const name of bindingsOf(job).keys()) {
@@ -171,8 +198,8 @@ function mergeValues(
     if (key === undefined)
       throw new AppError('invalid', missingSecretError(name, job, values.stored.size > 0));
     keys.set(name, key);
-    if (live === undefined || base === undefined || live === base || live === key) continue;
-    if (values.stored.get(base) === value) {
+    if (live === undefined || live === base || live === key) continue;
+    if (base !== undefined && values.stored.get(base) === value) {
       keys.set(name, live);
       overridden.set(name, base);
       notes.push(keptEditNote(name));
@@ -185,6 +212,8 @@ function mergeValues(
     (name) => name.includes('__') && !values.owns(name) && !keys.has(unversionedKey(name)),
   );
   if (unused.length > 0)
-    notes.push(`No service reads ${unused.join(', ')}: to use an item, name it in the Compose file`);
+    notes.push(
+      `No service reads ${unused.join(', ')}: to use an item, add it to the Compose file with its value`,
+    );
   return { keys, Overridden: [...overridden], notes };
 }

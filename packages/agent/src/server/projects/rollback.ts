@@ -3,7 +3,7 @@
 
 import { type Job, Project_Rollback } from '@serai/api';
 import { type Action, describeAction } from '#acl';
-import { AppError, must } from '#base';
+import { AppError } from '#base';
 import {
   findTaskGroup,
   hasSharedGroups,
@@ -13,26 +13,39 @@ import {
   withCounts,
   withRevertedRelease,
 } from '#model';
-import { findProject, isGoodRelease, type ReleaseRow, type StateReader } from '#state';
+import { type CallerReference, findProject, isGoodRelease, type ReleaseRow, type StateReader } from '#state';
 import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
 import { withConfinement } from '../admission/confinement.ts';
+import { withLiveSecrets } from '../admission/project-jobs.ts';
 import { requireJobPermissions, submitterOf } from '../jobs/job-permissions.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import type { ProjectName } from './context.ts';
 import { storeVersion } from './job-steps.ts';
-import { type Change, projectJob, type Rollout, rolloutKind } from './rollout.ts';
+import {
+  type Change,
+  projectJob,
+  type Rollout,
+  type RolloutKind,
+  restoredJob,
+  rolloutKind,
+} from './rollout.ts';
 
 interface RollbackArgs extends ProjectName {
   /** 0 for the latest. */
   readonly Release: number;
 }
 
-/** The operation behind `compose rollback`. */
-export const rollbackKind = rolloutKind({
-  name: 'project-rollback',
-  needs: Project_Rollback.access.capability,
-  plan,
-});
+const rollout = rolloutKind({ name: 'project-rollback', needs: Project_Rollback.access.capability, plan });
+
+/** The operation behind `compose rollback`. The servers start it where `auto_revert` would have to stop the project first. */
+export const rollbackKind: RolloutKind<RollbackArgs> = {
+  ...rollout,
+  undo: async (run) => {
+    const { Starter, IsCanceled, Data } = run.stored();
+    // Returning to the release that failed would start the servers' rollback again.
+    if (Starter || IsCanceled || !Data.Target) await rollout.undo?.(run);
+  },
+};
 
 /** Returns the releases that a project can go back to, the oldest first. */
 export function rollbackTargets(
@@ -41,9 +54,11 @@ export function rollbackTargets(
   values: ProjectValues,
 ): { readonly release: ReleaseRow; readonly job: Job }[] {
   const good = findProject(state, current.Namespace, current.ID)?.Releases.filter(isGoodRelease) ?? [];
+  const live = withLiveSecrets(state, current);
   return good.flatMap((release) => {
-    const job = state.jobVersion(current.Namespace, current.ID, release.JobVersion);
-    return job && !isSameRelease(current, job) && values.hasAllOf(job) ? { release, job } : [];
+    const stored = state.jobVersion(current.Namespace, current.ID, release.JobVersion);
+    const job = stored && withLiveSecrets(state, stored);
+    return job && !isSameRelease(live, job) && values.hasAllOf(job) ? { release, job } : [];
   });
 }
 
@@ -67,7 +82,27 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
       ? undefined
       : findTaskGroup(current, group.Name)?.Count,
   );
-  const caller = context.authorizer.byReference(must(run.stored().Starter, 'starter'));
+  const { Starter } = run.stored();
+  const job = Starter
+    ? admitted(state, run, { scaled, current, Starter })
+    : restoredJob(state, { before: scaled, current, nowMs: context.clock.nowMs() });
+  return {
+    job,
+    notes: [`Rolling back to release ${target.release.Number}`],
+    store: (tx, stamp) => storeVersion(tx, run, { job, stamp }),
+  };
+}
+
+function admitted(
+  state: StateReader,
+  { context }: Rollout<RollbackArgs>,
+  {
+    scaled,
+    current,
+    Starter,
+  }: { readonly scaled: Job; readonly current: Job; readonly Starter: CallerReference },
+): Job {
+  const caller = context.authorizer.byReference(Starter);
   const demand = (action: Action): void => {
     if (!caller.acl.allows(action))
       throw new AppError('denied', `that release needs ${describeAction(action)}`);
@@ -81,9 +116,5 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
     submitter,
   );
   admitDerivedJob(context, state, { job, submitter });
-  return {
-    job,
-    notes: [`Rolling back to release ${target.release.Number}`],
-    store: (tx, stamp) => storeVersion(tx, run, { job, stamp }),
-  };
+  return job;
 }

@@ -25,7 +25,9 @@ import type { ProjectContext, ProjectName } from './context.ts';
 import {
   awaitMigration,
   awaitStopped,
+  checkNotOvertaken,
   followVersion,
+  isOvertaken,
   projectStopTimeoutMs,
   storeVersion,
   untilJob,
@@ -42,6 +44,7 @@ interface RolloutData {
   readonly Target: { readonly version: number; readonly sinceIndex: number };
   readonly Notes: readonly string[];
   readonly Outcome: RolloutStatus['kind'];
+  readonly Cause: 'unplaced';
   readonly Back: 'begun' | 'stored';
 }
 
@@ -99,6 +102,13 @@ export function projectJob(state: StateReader, { Namespace, ID }: ProjectName): 
   );
 }
 
+/** Whether a job's deployment is paused. A new version of the same code would roll it out. */
+export const isPaused = (state: StateReader, job: Job): boolean =>
+  deploymentOfVersion(state, job)?.Status === 'paused';
+
+const hasStoppedFirst = ({ From = -1, Target }: Partial<RolloutData>): boolean =>
+  Target !== undefined && Target.version > From + 1;
+
 /** A job that was registered directly has a deployment, but no operation to queue behind. */
 async function awaitOthers(run: Rollout<ProjectName>): Promise<void> {
   const { Namespace, ID } = run.args;
@@ -130,6 +140,7 @@ async function stopFirst<Args extends ProjectName>(
   if (run.stored().Data.From === undefined)
     await run.save((tx, stamp) => {
       checkRegistrationAllowed(tx);
+      checkNotOvertaken(tx, run);
       const [current, next] = [tx.job(run.args.Namespace, run.args.ID), plan(tx, run)?.job];
       const From = current?.Version ?? -1;
       if (!current || current.Stop || !next || !mustStopBetween(current, next)) return { From };
@@ -149,6 +160,7 @@ async function store<Args extends ProjectName>(
   if (!Data.Target)
     await run.save((tx, stamp) => {
       const current = tx.job(run.args.Namespace, run.args.ID);
+      checkNotOvertaken(tx, run);
       const change = plan(tx, run);
       if (!change) return undefined;
       if ((current?.Version ?? -1) !== (Data.Written ?? Data.From))
@@ -176,8 +188,10 @@ async function deploy(run: Rollout<ProjectName>): Promise<void> {
     const job = tx.jobVersion(run.args.Namespace, run.args.ID, Target.version);
     // A change without a deployment has nothing else that marks it.
     if (status.kind === 'done' && job && !job.Stop) markStable(tx, job, true);
-    return { Outcome: status.kind };
+    return status.kind === 'blocked' ? { Outcome: status.kind, Cause: 'unplaced' } : { Outcome: status.kind };
   });
+  if (status.kind === 'blocked' && !hasStoppedFirst(run.stored().Data))
+    throw new AppError('unavailable', `${status.reason}. The change takes effect when one can`);
   if ('reason' in status) throw new AppError('unavailable', status.reason);
 }
 
@@ -190,10 +204,12 @@ function markStable(tx: Tx, job: Job, isStable: boolean): void {
 async function goBack(run: Rollout<ProjectName>): Promise<void> {
   const { Namespace, ID } = run.args;
   const { Data, IsCanceled } = run.stored();
-  if (Data.Written === undefined || (Data.Outcome === 'blocked' && !IsCanceled)) return;
+  if (Data.Written === undefined || isOvertaken(run.context.store.snapshot(), run)) return;
+  if (Data.Outcome === 'blocked' && !IsCanceled && !hasStoppedFirst(Data)) return;
   if (!IsCanceled && !Data.Back) await awaitMigration(run);
   if (!Data.Back) await run.save((tx, stamp) => beginWayBack(tx, run, stamp));
-  await awaitStopped(run);
+  // Otherwise only the old release has run, and its stop may be what hangs.
+  if (Data.Target) await awaitStopped(run);
   if (run.stored().Data.Back === 'begun') await run.save((tx, stamp) => restore(tx, run, stamp));
   const state = run.context.store.snapshot();
   const [job, before] = [state.job(Namespace, ID), state.jobVersion(Namespace, ID, Data.From ?? -1)];
@@ -231,11 +247,19 @@ function restore(tx: Tx, run: Rollout<ProjectName>, stamp: Stamp): Partial<Rollo
   const { Namespace, ID } = run.args;
   const [current, before] = [tx.job(Namespace, ID), tx.jobVersion(Namespace, ID, From)];
   if (!current || current.Version !== Written || !before) return { Back: 'stored' };
-  const errors = rerunErrors(tx, { job: before, accessorId: current.NomadTokenID, nowMs: stamp.nowMs });
+  const job = restoredJob(tx, { before, current, nowMs: stamp.nowMs });
+  return { Back: 'stored', Written: storeVersion(tx, run, { job, stamp }).Version };
+}
+
+/** Returns the version with which the servers go back by themselves. @throws AppError `denied` */
+export function restoredJob(
+  state: StateReader,
+  { before, current, nowMs }: { readonly before: Job; readonly current: Job; readonly nowMs: number },
+): Job {
+  const errors = rerunErrors(state, { job: before, accessorId: current.NomadTokenID, nowMs });
   if (errors.length > 0)
     throw new AppError('denied', `the previous release is no longer allowed: ${errors.join('; ')}`);
-  const job = withConfinement(tx, withRevertedRelease(before, current), {
+  return withConfinement(state, withRevertedRelease(before, current), {
     controlsNodes: () => !current.ConfinedAs,
   });
-  return { Back: 'stored', Written: storeVersion(tx, run, { job, stamp }).Version };
 }

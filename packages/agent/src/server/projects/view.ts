@@ -122,6 +122,13 @@ export function projectView(state: StateReader, project: ProjectRow, reading: Re
         mount.Kind === 'host' && withoutReplicaIndex(Name) === mount.Source ? ID : [],
       ),
     })),
+    Places: (project.Services ?? []).map(({ Service, Host, NodeID, Paths }) => ({
+      Service,
+      Host,
+      NodeID,
+      Paths,
+    })),
+    RestartsByDefault: project.RestartsByDefault === true,
     VariablePath: projectVariablePath(job.ID),
     Environment: itemsOf(job, project, reading),
     Profiles: inputs?.Profiles ?? null,

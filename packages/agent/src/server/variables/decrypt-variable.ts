@@ -2,7 +2,7 @@
 // Converts stored variables to their API form.
 
 import { make, Variable, VariableMetadata } from '@serai/api';
-import type { StateReader, VariableRow } from '#state';
+import { fileKeys, type StateReader, type VariableRow } from '#state';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { variablePurpose } from '../keyring/sealed-fields.ts';
 import { projectOfVariable } from '../projects/environment.ts';
@@ -22,9 +22,19 @@ export function decryptVariable(context: VariableContext, row: VariableRow): Var
 }
 
 /** Decrypts a variable for anyone but the tasks of its job. That of a Compose project shows only its live values. */
-export function visibleVariable(context: VariableContext, state: StateReader, row: VariableRow): Variable {
+export function visibleVariable(
+  context: VariableContext,
+  state: StateReader,
+  row: VariableRow,
+  { Unedited }: { readonly Unedited?: boolean } = {},
+): Variable {
   const project = projectOfVariable(state, row);
   if (!project) return decryptVariable(context, row);
-  const Items = Object.fromEntries(new ProjectValues(context, state, project).view());
-  return make(Variable, { ...variableMetadata(row), Items });
+  const values = new ProjectValues(context, state, project);
+  const items = values.view();
+  for (const [name, key] of Unedited ? fileKeys(project, state.job(project.Namespace, project.ID)) : []) {
+    const value = values.stored.get(key);
+    if (value !== undefined) items.set(name, value);
+  }
+  return make(Variable, { ...variableMetadata(row), Items: Object.fromEntries(items) });
 }

@@ -14,6 +14,8 @@ import { findVariable, type StateSnapshot, unlockVariable, type VariableRow, var
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf, query } from '../core/query.ts';
+import { authenticateWorkload } from '../keyring/workload-identities.ts';
+import { projectOfVariable } from '../projects/environment.ts';
 import type { VariableContext } from './context.ts';
 import { decryptVariable, variableMetadata, visibleVariable } from './decrypt-variable.ts';
 import { applyVariable } from './variable-writes.ts';
@@ -42,10 +44,11 @@ export function variableEndpoints(context: VariableContext): readonly Endpoint[]
       // After a rotation, a follower can see the re-encrypted variable before it has loaded the new key.
       await context.keyring.settled();
       if (!row) return { ...meta, Data: null };
-      const isStoredForm = isOwnTask(row, args.AuthToken, rpc.guard);
+      const isStoredForm =
+        !projectOfVariable(state, row) || isOwnTask(context, row, args.AuthToken, rpc.guard);
       return {
         ...meta,
-        Data: isStoredForm ? decryptVariable(context, row) : visibleVariable(context, state, row),
+        Data: isStoredForm ? decryptVariable(context, row) : visibleVariable(context, state, row, args),
       };
     }),
     endpoint(Variables_Apply, (args, { guard }) => applyVariable(context, args, guard)),
@@ -53,10 +56,17 @@ export function variableEndpoints(context: VariableContext): readonly Endpoint[]
   ];
 }
 
-/** Whether a task reads its job's variable. Without ACLs no caller is identified, but only a workload identity has dots. */
-function isOwnTask({ Namespace, Path }: VariableRow, token: string, { caller }: AccessGuard): boolean {
-  if (caller.jobId === undefined) return token.includes('.');
-  return caller.namespace === Namespace && projectVariablePath(caller.jobId) === Path;
+/** Whether a task reads its job's variable. Without ACLs no caller is identified, so its identity is verified here. */
+function isOwnTask(
+  context: VariableContext,
+  { Namespace, Path }: VariableRow,
+  token: string,
+  { caller }: AccessGuard,
+): boolean {
+  if (caller.jobId === undefined && !token.includes('.')) return false;
+  const task = caller.jobId === undefined ? authenticateWorkload(context, token)?.claims : caller;
+  // A follower may not know a new allocation yet, whose task would fail without its keys.
+  return !task || (task.namespace === Namespace && projectVariablePath(task.jobId ?? '') === Path);
 }
 
 const pathToken: Tokenizer<VariableRow> = {

@@ -36,7 +36,10 @@ export function blockerOf(state: StateReader, row: OperationRow): OperationRow |
 }
 
 /** Queues an operation, and drops the oldest finished ones. */
-export function queueOperation(tx: Tx, given: Omit<OperationRow, 'Sequence' | 'ModifyIndex'>): OperationRow {
+export function queueOperation(
+  tx: Tx,
+  given: Omit<OperationRow, 'Sequence' | 'CreateIndex' | 'ModifyIndex'>,
+): OperationRow {
   const same = operationsOf(tx, given.Namespace).filter(({ Kind }) => Kind === given.Kind);
   if (same.filter(isOperationOpen).length >= maxOpenOperations)
     throw new AppError(
@@ -54,7 +57,12 @@ export function queueOperation(tx: Tx, given: Omit<OperationRow, 'Sequence' | 'M
     .sort((a, b) => Number(b.UndoError !== '') - Number(a.UndoError !== '') || b.ModifyIndex - a.ModifyIndex);
   for (const { ID } of finished.slice(maxFinishedOperations - 1)) tx.delete('operations', ID);
   const open = openOperations(tx);
-  const row = { ...given, Sequence: (open.at(-1)?.Sequence ?? 0) + 1, ModifyIndex: tx.index };
+  const row = {
+    ...given,
+    Sequence: (open.at(-1)?.Sequence ?? 0) + 1,
+    CreateIndex: tx.index,
+    ModifyIndex: tx.index,
+  };
   tx.put('operations', row);
   return row;
 }

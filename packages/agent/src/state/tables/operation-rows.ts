@@ -12,10 +12,11 @@ export type CallerReference =
 
 /** An operation as it is stored. It holds no secret. */
 export interface OperationRow<Args = unknown, Data = unknown>
-  extends Omit<Operation, 'WaitingFor' | 'Progress'> {
+  extends Omit<Operation, 'Cause' | 'WaitingFor' | 'Progress'> {
+  readonly CreateIndex: number;
   readonly Args: Args;
-  /** What its steps have saved. */
-  readonly Data: Partial<Data>;
+  /** What its steps have saved. The API shows only the `Cause`. */
+  readonly Data: Partial<Data> & Pick<Operation, 'Cause'>;
   /** The objects on which it takes turns with others. */
   readonly Locks: readonly string[];
   /** Null if the servers started it. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The rows of Compose projects. A release's job and values are in a job version and in the project's variable.
 
-import type { Job, ProjectRelease, ReleaseOptions } from '@serai/api';
+import type { Job, PinnedImage, ProjectPlace, ProjectRelease, ReleaseOptions } from '@serai/api';
 
 /** Stored keys of a project's variable, by name. */
 export type ItemKeys = readonly (readonly [name: string, key: string])[];
@@ -14,11 +14,22 @@ export interface ReleaseInputs {
   readonly Variables: readonly string[];
   /** The files' values of the items that were edited in the cluster. */
   readonly Overridden: ItemKeys;
+  /** The items that the files have no value for, as far as they are known. */
+  readonly External?: readonly string[];
 }
 
 /** A release in the record of its project. */
 export interface ReleaseRow extends Omit<ProjectRelease, 'DeploymentID' | 'CanRollBack'> {
   readonly Inputs: ReleaseInputs;
+}
+
+/** What a project remembers about a service, also while it is left out. */
+export interface ServiceRow extends ProjectPlace {
+  readonly Count: number;
+  /** Its host volumes that are named after the service instead of the project. */
+  readonly OwnVolumes: readonly string[];
+  /** The image that last ran on its data successfully. */
+  readonly Image?: { readonly Name: string; readonly Pin: PinnedImage };
 }
 
 /** The record of a Compose project. It lasts as long as its job, which is never garbage-collected. */
@@ -38,6 +49,14 @@ export interface ProjectRow {
   readonly Edits: ItemKeys;
   /** The stored keys of the variable that hold the project's values. Any others are the user's own. */
   readonly Keys: readonly string[];
+  /** The services of the job versions before the current one, the most recent last. */
+  readonly Services?: readonly ServiceRow[];
+  /** It is not in the job, where the CLI of Serai 0.4.0 would erase it. */
+  readonly RestartsByDefault?: true;
+  /** The index of the newest job version that a leader of Serai 0.4.0 has stored. */
+  readonly UnrecordedIndex?: number;
+  /** The newest job version for which the servers have started an operation by themselves. */
+  readonly FollowedUp?: number;
 }
 
 /** A submitted release that waits for its turn. */
@@ -46,6 +65,7 @@ export interface ReleaseDraftRow {
   /** It has passed admission, and reads its items by their names. */
   readonly Job: Job;
   readonly Options: ReleaseOptions;
+  readonly Warnings?: readonly string[];
   /** The files' values by name, as encrypted JSON. */
   readonly Sealed: string;
 }

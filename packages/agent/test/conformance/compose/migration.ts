@@ -102,7 +102,7 @@ if (isInDockerBox(import.meta.filename))
 
     assert.match((await machine.serai('compose up')).stderr, /Docker Compose is running this project/);
     machine.file('big.yaml', 'services: { db: { mem_limit: 900g, image: "shop/base:2" } }');
-    const big = await machine.serai('compose up -migrate -verbose -f compose.yaml -f big.yaml');
+    const big = await machine.serai('compose up -migrate -f compose.yaml -f big.yaml');
     assert.equal(big.code, 2);
     assert.deepEqual(big.stdout.match(/\w+(?=: its container has another image)/g), ['db']);
     machine.file('other.yaml', 'volumes: { rows: { name: other } }');

@@ -21,8 +21,7 @@ export const command = defineCommand({
 Stops the job of a Compose project and waits until its tasks have stopped. Its volumes and secrets remain for the next
 "compose up", unless -purge deletes them. Docker volumes are never deleted.
 
--purge deletes only the host volumes that the services of the selected files and profiles use. With -project-name and
-no Compose file, it deletes all of the project's.`,
+-purge deletes all of the project's host volumes, also those of services that the files or profiles leave out.`,
   flags: {
     ...composeProjectFlags,
     ...composeProfileFlag,

@@ -103,9 +103,10 @@ export async function awaitProject(
   if (ended.Status === 'succeeded') return monitorExit.ok;
   const isPlain = ended.Status === 'failed' && ended.UndoError === '';
   context.ui.error(`==> ${isPlain ? `Failed to ${verb} "${id}": ${ended.Error}` : outcomeOf(ended)}`);
+  if (ended.Cause !== 'unplaced') return monitorExit.error;
   const evals = await api.client.value(routes.jobs.evaluations, { params: { id } });
   const blocked = evals?.find(({ Status, FailedTGAllocs }) => Status === 'blocked' && FailedTGAllocs);
-  if (!blocked) return monitorExit.error;
+  if (!blocked) return monitorExit.placementFailure;
   const { groups, advice } = await explainEvaluation(api, context, blocked);
   for (const { title, reasons } of groups) context.ui.error([title, ...reasons].join('\n  '));
   for (const text of advice) context.ui.error(text);
@@ -126,7 +127,7 @@ export async function detachFromProject(
     return isStored() || now.WaitingFor !== '' || now.Error !== '';
   });
   if (now.Error !== '' && !isStored()) return await awaitProject(context, api, change);
-  for (const { Text } of now.Log ?? []) context.ui.output(`    ${Text}`);
+  for (const { Text, IsWarning } of now.Log ?? []) context.ui[IsWarning ? 'warn' : 'output'](`    ${Text}`);
   if (isStored()) {
     const evals = await api.client.value(routes.jobs.evaluations, { params: { id } });
     const own = evals?.find(

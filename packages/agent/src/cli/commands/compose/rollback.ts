@@ -28,6 +28,7 @@ A second rollback undoes the first. For an older release, use "serai job history
       params: { id },
       body: { Release: 0 },
     });
+    if (flags.bool('verbose')) session.step(`Started operation ${operation.ID}`);
     const change = { id, operation, verb: 'roll back' };
     if (flags.bool('detach')) return await detachFromProject(context, api, change);
     const code = await awaitProject(context, api, change);

@@ -29,6 +29,7 @@ export const command = defineCommand({
     const { ID: id } = job;
     const body = { Counts: Object.fromEntries(counts) };
     const operation = await api.client.value(routes.project.scale, { params: { id }, body });
+    if (flags.bool('verbose')) session.step(`Started operation ${operation.ID}`);
     const code = await awaitProject(context, api, { id, operation, verb: 'scale' });
     if (code === 0) session.step(`Scaled "${id}"`);
     return code;

@@ -3,10 +3,19 @@
 // alike, and so are the versions that a server of Serai 0.4.0 has written.
 
 import type { Deployment, Job } from '@serai/api';
-import { bindingsOf, isProjectJob, isSameRelease, itemUses, releaseChanges, variablesComment } from '#model';
+import {
+  bindingsOf,
+  isProjectJob,
+  isSameRelease,
+  itemUses,
+  releaseChanges,
+  variablesComment,
+  withKeys,
+} from '#model';
 import type { StateReader } from '../../reader.ts';
 import { jobKey } from '../../tables/keys.ts';
 import type { ItemKeys, ProjectRow, ReleaseInputs, ReleaseRow } from '../../tables/project-rows.ts';
+import { withServicesOf } from './services.ts';
 
 /** Maximum number of successful releases that a Compose project keeps, and of others that it lists. Older ones are dropped. */
 export const maxProjectReleases = 10;
@@ -40,6 +49,21 @@ export const withCurrentRelease = (project: ProjectRow, change: Partial<ReleaseR
   Releases: project.Releases.map((each) => (each.Number === project.Current ? { ...each, ...change } : each)),
 });
 
+/** Returns the stored key of the value that the files had for each item of the current release, which `job` runs. */
+export const fileKeys = (project: ProjectRow | undefined, job: Job | undefined): Map<string, string> =>
+  new Map([...bindingsOf(job), ...(currentRelease(project)?.Inputs.Overridden ?? [])]);
+
+/** Returns the keys that a job reads for the secrets that exist only in the cluster. They are no part of any release. */
+export function externalKeys(project: ProjectRow | undefined, job: Job): Map<string, string> {
+  const inputs = currentRelease(project)?.Inputs;
+  // If the files are unknown, a secret that was edited in the cluster counts as one.
+  const edited = new Map(inputs?.Profiles === null ? inputs.Overridden : []);
+  const uses = itemUses(job).filter(
+    ({ name, variable }) => inputs?.External?.includes(name) || (!variable && edited.has(name)),
+  );
+  return new Map(uses.map(({ name, key }) => [name, key]));
+}
+
 /** Returns the up-to-date record of a project, or undefined if there is no such Compose job. */
 export function findProject(state: StateReader, Namespace: string, ID: string): ProjectRow | undefined {
   const job = state.job(Namespace, ID);
@@ -62,10 +86,15 @@ export function findProject(state: StateReader, Namespace: string, ID: string): 
   if (project.JobVersion === job.Version) return project;
   for (const version of state.jobVersions(Namespace, ID).toReversed()) {
     if (version.Version <= project.JobVersion) continue;
+    const release = currentRelease(project);
+    const previous =
+      state.jobVersion(Namespace, ID, project.JobVersion) ?? jobOfRelease(state, project, release);
     project = withOutcome(state, {
       ...withVersion(state, project, version),
       JobVersion: version.Version,
-      Edits: editsAfter(project, jobOfRelease(state, project, currentRelease(project)), version),
+      ...(version.JobModifyIndex < state.index && { UnrecordedIndex: version.JobModifyIndex }),
+      Services: withServicesOf(project.Services, previous, release && isGoodRelease(release)),
+      Edits: editsAfter(project, jobOfRelease(state, project, release), version),
       Keys: [...new Set([...project.Keys, ...bindingsOf(version).values()])],
     });
   }
@@ -87,7 +116,12 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
   // A scaling, a start after a stop, or the way back from a failure.
   if (same && same === good.at(-1)) return { ...ended, Current: same.Number };
   if (job.Stop) return project;
-  const restored = job.Release?.IsRollback ? same : undefined;
+  const external = externalKeys(project, job);
+  const restores = (release: ReleaseRow): boolean => {
+    const other = jobOfRelease(state, project, release);
+    return other !== undefined && isSameRelease(withKeys(other, external), job);
+  };
+  const restored = job.Release?.IsRollback ? good.findLast(restores) : undefined;
   const release: ReleaseRow = {
     Number: (project.Releases.at(-1)?.Number ?? 0) + 1,
     Kind: restored ? 'rollback' : 'release',
@@ -99,7 +133,10 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
     Changes: releaseChanges(jobOfRelease(state, project, good.at(-1)), job),
     JobVersion: job.Version,
     OperationID: '',
-    Inputs: restored?.Inputs ?? inputsOf(state, project, job),
+    Inputs: {
+      ...(restored?.Inputs ?? inputsOf(state, project, job)),
+      External: [...new Set([...external.keys(), ...(restored?.Inputs.External ?? [])])],
+    },
   };
   return trimmed({ ...ended, Releases: [...ended.Releases, release], Current: release.Number });
 }
@@ -107,8 +144,12 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
 /** Returns what can be known about the files of a job that was registered directly. */
 function inputsOf(state: StateReader, project: ProjectRow, job: Job): ReleaseInputs {
   const current = currentRelease(project);
-  const before = bindingsOf(jobOfRelease(state, project, current));
-  const [edits, overridden] = [new Map(project.Edits), new Map(current?.Inputs.Overridden)];
+  const previous = jobOfRelease(state, project, current);
+  const [before, edits, ofFiles] = [
+    bindingsOf(previous),
+    new Map(project.Edits),
+    fileKeys(project, previous),
+  ];
   const [first = ''] = state.jobSubmission(job.Namespace, job.ID, job.Version)?.Source.split('\n', 1) ?? [];
   return {
     Profiles: null,
@@ -116,7 +157,7 @@ function inputsOf(state: StateReader, project: ProjectRow, job: Job): ReleaseInp
       ? first.slice(variablesComment.length).split(' ')
       : (current?.Inputs.Variables ?? []),
     Overridden: [...bindingsOf(job)].flatMap(([name, key]) => {
-      const ofFile = overridden.get(name) ?? before.get(name) ?? key;
+      const ofFile = ofFiles.get(name) ?? key;
       return ofFile !== key && [before.get(name), edits.get(name)].includes(key)
         ? [[name, ofFile] as const]
         : [];

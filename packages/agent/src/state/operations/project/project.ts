@@ -2,13 +2,21 @@
 // Keeps the record of a Compose project in step with its job.
 
 import type { GroupRelease, Job } from '@serai/api';
-import { bindingsOf, groupRelease, hasFixedAddress, isProjectJob, projectVariablePath } from '#model';
+import {
+  bindingsOf,
+  findTaskGroup,
+  groupRelease,
+  hasFixedAddress,
+  isProjectJob,
+  projectVariablePath,
+} from '#model';
 import type { StateReader } from '../../reader.ts';
 import { jobKey } from '../../tables/keys.ts';
-import type { ProjectRow } from '../../tables/project-rows.ts';
+import type { ItemKeys, ProjectRow } from '../../tables/project-rows.ts';
 import type { Tx } from '../../tx.ts';
 import { findVariable } from '../secrets/variable.ts';
 import { findProject, isGoodRelease } from './history.ts';
+import { withEarlierPins } from './services.ts';
 
 type JobName = Pick<Job, 'Namespace' | 'ID'>;
 
@@ -48,12 +56,23 @@ export function releasedVersions(state: StateReader, job: Job): number[] {
 export const visibleKeys = (state: StateReader, { Namespace, ID, Edits }: ProjectRow): Map<string, string> =>
   new Map([...bindingsOf(state.job(Namespace, ID)), ...Edits]);
 
+/** Returns the edits of the items for which a job reads another value. */
+export function pendingEdits(project: ProjectRow | undefined, job: Job): ItemKeys {
+  const bound = bindingsOf(job);
+  return project?.Edits.filter(([name, key]) => (bound.get(name) ?? key) !== key) ?? [];
+}
+
 /** Adds to a project's next job version what the scheduler and the nodes must know about its past. */
 export function withProjectPast(state: StateReader, job: Job, previous: Job | undefined): Job {
   const project = job.Release && findProject(state, job.Namespace, job.ID);
   if (!job.Release || !project) return job;
   const allocs = state.allocsByJob(job.Namespace, job.ID).toSorted((a, b) => b.CreateIndex - a.CreateIndex);
   const Groups: Record<string, GroupRelease> = { ...job.Release.Groups };
+  for (const group of job.TaskGroups ?? []) {
+    const own = Groups[group.Name];
+    if (own && !findTaskGroup(previous, group.Name))
+      Groups[group.Name] = withEarlierPins(own, group, project.Services ?? []);
+  }
   for (const { Name } of job.TaskGroups?.filter(hasFixedAddress) ?? []) {
     const NodeID =
       allocs.find(({ TaskGroup }) => TaskGroup === Name)?.NodeID ?? groupRelease(previous, Name)?.NodeID;

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import {
+  Job_BatchDeregister,
+  Job_Revert,
+  Project_Down,
+  Project_Release,
+  Project_Rollback,
+  Variables_Read,
+} from '@serai/api';
+import { mockProjectJob, TestCluster, TestProject } from '#testing';
+
+const JobID = 'shop';
+
+async function start(t: TestContext) {
+  const cluster = await TestCluster.start(t);
+  return { cluster, project: await new TestProject(cluster).addNode() };
+}
+
+test('a job cannot hide or destroy an item by reading another key, or by no longer reading it', async (t) => {
+  const { cluster, project } = await start(t);
+  await project.patch({ PW: 'only copy' });
+  for (const keys of [['PW__v9'], ['PW', 'PW__v9'], ['PW', 'other']]) {
+    for (const key of keys) await cluster.register(mockProjectJob('one', { key }));
+    await cluster.stopJob(JobID, { purge: true });
+    assert.deepEqual(await project.items(), { PW: 'only copy' }, keys.join());
+  }
+});
+
+test('a purge of several jobs leaves the live values', async (t) => {
+  const { cluster, project } = await start(t);
+  for (const value of 'ab') await project.release('one', value);
+  await cluster.call(Job_BatchDeregister, { Jobs: [{ Namespace: 'default', ID: JobID, Purge: true }] });
+  assert.deepEqual(await project.items(), { web__KEY: 'b' });
+});
+
+const starts: Record<string, (project: TestProject) => Promise<unknown>> = {
+  'the CLI of 0.4.0': async (project) => {
+    await project.patch({ web__KEY__v2: 'leaked' });
+    await project.cluster.register(mockProjectJob('one', { key: 'web__KEY__v2' }));
+  },
+  'its stored job': ({ cluster }) => cluster.register({ ...cluster.job(JobID), Stop: false }),
+  'a revert': ({ cluster }) => cluster.call(Job_Revert, { JobID, JobVersion: 1 }),
+  'a release that fails': (project) => project.release('bad', 'leaked'),
+};
+for (const [name, startAgain] of Object.entries(starts))
+  test(`an edit of a stopped project applies when it is started by ${name}`, async (t) => {
+    const { cluster, project } = await start(t);
+    for (const value of ['a', 'leaked']) await project.release('one', value);
+    await project.ends(cluster.call(Project_Down, { JobID }));
+    await project.patch({ web__KEY: 'rotated' });
+    await project.idle();
+    await startAgain(project);
+    await project.idle();
+    assert.equal(await project.running(), 'one:rotated');
+    await project.release('two', 'leaked');
+    assert.equal(await project.running(), 'two:rotated');
+  });
+
+test('a rollback and a revert keep a rotated external secret', async (t) => {
+  const { cluster, project } = await start(t);
+  await project.patch({ web__KEY: 'leaked' });
+  for (const Commit of ['one', 'two'])
+    await project.ends(cluster.call(Project_Release, { Job: mockProjectJob(Commit), Options: { Commit } }));
+  await project.patch({ web__KEY: 'rotated' });
+  await project.ends(cluster.call(Project_Rollback, { JobID }));
+  const { Kind, Commit } = (await project.get()).Releases?.[0] ?? {};
+  assert.deepEqual([await project.running(), Kind, Commit], ['one:rotated', 'rollback', 'one']);
+  await cluster.call(Job_Revert, { JobID, JobVersion: 1 });
+  await project.idle();
+  assert.equal(await project.running(), 'two:rotated');
+});
+
+test("another job's task reads the edited value, and a conversion that of the files", async (t) => {
+  const { cluster, project } = await start(t);
+  await project.release('one');
+  await cluster.run({ ...mockProjectJob('one'), ID: 'backup', Meta: null });
+  await project.patch({ web__KEY: 'b' });
+  await project.idle();
+  assert.deepEqual(await project.items('task', 'backup'), { web__KEY: 'b' });
+  assert.deepEqual(
+    (await cluster.call(Variables_Read, { Path: 'nomad/jobs/shop', Unedited: true })).Data?.Items,
+    { web__KEY: 'a' },
+  );
+});
+
+test('a handwritten template sees an edit', async (t) => {
+  const { project } = await start(t);
+  const [task, side] = mockProjectJob('one').TaskGroups?.[0]?.Tasks ?? [];
+  const Templates = [
+    { DestPath: 'local/a', EmbeddedTmpl: '{{- with nomadVar "nomad/jobs/shop" }}{{.web__KEY}}{{ end }}' },
+  ];
+  await project.ends(
+    project.submit(mockProjectJob('one', { web: { Tasks: [task, { ...side, Templates }] } })),
+  );
+  await project.patch({ web__KEY: 'b' });
+  assert.deepEqual(await project.items('task'), { web__KEY: 'b' });
+});
+
+test('a release says that it replaces an item that was added in the cluster', async (t) => {
+  const { cluster, project } = await start(t);
+  await project.release('one');
+  await project.patch({ web__EXTRA: 'real' });
+  const request = { Job: mockProjectJob('one', { key: 'web__EXTRA' }), Items: { web__EXTRA: 'placeholder' } };
+  assert.match(await project.ends(cluster.call(Project_Release, request)), /web__EXTRA was changed both/);
+});

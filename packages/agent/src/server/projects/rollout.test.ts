@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import {
+  Deployment_Fail,
+  Deployment_Pause,
+  type Job,
+  Operation_Cancel,
+  Operation_Get,
+  Project_Down,
+  Project_Scale,
+} from '@serai/api';
+import { must } from '#base';
+import { deleteJob, jobKey, upsertJob } from '#state';
+import { mockEvalOf, mockProjectJob, TestCluster, TestProject } from '#testing';
+
+const JobID = 'shop';
+
+async function start(t: TestContext) {
+  const cluster = await TestCluster.start(t);
+  return { cluster, project: await new TestProject(cluster).addNode() };
+}
+
+const migrating = (code: string): Job => mockProjectJob(code, { migrates: true });
+const oldLayout = mockProjectJob('one', { isOldLayout: true });
+
+test('a stop is rejected during a migration, and names the command that interrupts it', async (t) => {
+  const { cluster, project } = await start(t);
+  project.holdsMigrations = true;
+  const started = project.submit(migrating('one'));
+  const { ID } = (await started).Operation;
+  await cluster.advance(2_000, 500);
+  for (const purge of [false, true])
+    await assert.rejects(
+      cluster.stopJob(JobID, { purge }),
+      new RegExp(`serai operation cancel ${ID.slice(0, 8)}`),
+    );
+  await cluster.call(Operation_Cancel, { OperationID: ID });
+  await project.ends(started, 'canceled');
+  await cluster.run(migrating('two'));
+  await assert.rejects(cluster.stopJob(JobID), /serai deployment fail/);
+  await cluster.call(Deployment_Fail, {
+    DeploymentID: cluster.state.latestDeployment('default', JobID)?.ID ?? '',
+  });
+  await cluster.stopJob(JobID);
+});
+
+test('a failed migration lets a parallel one end', async (t) => {
+  const { cluster, project } = await start(t);
+  await project.release('one');
+  project.holdsMigrations = true;
+  const groups = migrating('two').TaskGroups ?? [];
+  const started = project.submit({
+    ...migrating('two'),
+    TaskGroups: [...groups, { ...must(groups[0], 'group'), Name: 'migrate2' }],
+  });
+  await cluster.advance(3_000, 500);
+  const runs = () => cluster.live(JobID).filter(({ TaskGroup }) => TaskGroup !== 'web');
+  const [failing = assert.fail(), other] = runs();
+  cluster.nodeOf(failing).force(failing.ID, { status: 'failed', healthy: false });
+  await cluster.advance(10_000, 500);
+  assert.deepEqual([runs().map(({ ID }) => ID), cluster.job(JobID).Version], [[other?.ID], 1]);
+  project.holdsMigrations = false;
+  await project.ends(started, 'failed');
+  assert.equal(await project.running(), 'one:a');
+});
+
+test('the servers go back from a directly registered job that must stop first', async (t) => {
+  const { cluster, project } = await start(t);
+  await project.ends(project.submit(oldLayout));
+  await cluster.run(mockProjectJob('bad'));
+  await project.idle();
+  assert.equal(await project.running(), 'one:a');
+});
+
+test('a release can be canceled while its stop hangs', async (t) => {
+  const { cluster, project } = await start(t);
+  await project.ends(project.submit(oldLayout));
+  cluster.nodeOf(must(cluster.live(JobID)[0], 'allocation')).goSilent();
+  const { Operation } = await project.submit(mockProjectJob('two'));
+  await cluster.advance(1_000, 500);
+  assert.equal(cluster.job(JobID).Stop, true);
+  await cluster.call(Operation_Cancel, { OperationID: Operation.ID });
+  await cluster.advance(1_000, 500);
+  assert.equal(cluster.job(JobID).Stop, false);
+});
+
+test('a release that finds no node after it has stopped the project goes back', async (t) => {
+  const { cluster, project } = await start(t);
+  await project.ends(project.submit(oldLayout));
+  const node = cluster.nodeOf(must(cluster.live(JobID)[0], 'allocation'));
+  const job = mockProjectJob('two', {
+    web: { Networks: [{ ReservedPorts: [{ Label: 'http', Value: 8080 }] }] },
+  });
+  node.goSilent();
+  const started = project.submit(job);
+  await cluster.advance(1_000, 500);
+  await cluster.run({ ...job, ID: 'rival', Meta: null });
+  await node.wake();
+  assert.match(
+    await project.ends(started, 'failed'),
+    /previous release is serving.*no node can run web now$/s,
+  );
+  assert.equal(
+    (await cluster.call(Operation_Get, { OperationID: (await started).Operation.ID })).Operation?.Cause,
+    'unplaced',
+  );
+});
+
+test('neither a scaling nor an edit rolls a paused deployment out', async (t) => {
+  const { cluster, project } = await start(t);
+  await project.release('one');
+  const node = cluster.nodeOf(must(cluster.live(JobID)[0], 'allocation'));
+  const { outcome } = node;
+  node.outcome = () => ({ status: 'running' });
+  await cluster.run(mockProjectJob('two'));
+  const DeploymentID = cluster.state.latestDeployment('default', JobID)?.ID ?? '';
+  await cluster.call(Deployment_Pause, { DeploymentID, Pause: true });
+  await project.patch({ web__KEY: 'b' });
+  assert.match(
+    await project.ends(cluster.call(Project_Scale, { JobID, Counts: { web: 2 } }), 'failed'),
+    /is paused/,
+  );
+  assert.equal(cluster.job(JobID).Version, 1);
+  await cluster.call(Deployment_Pause, { DeploymentID, Pause: false });
+  node.outcome = outcome;
+  await project.idle();
+  assert.equal(await project.running(), 'two:b');
+});
+
+for (const change of ['changed', 'purged'])
+  test(`waiting operations leave a job alone that a leader of 0.4.0 has ${change}`, async (t) => {
+    const { cluster, project } = await start(t);
+    project.holdsMigrations = true;
+    await cluster.run(migrating('one'));
+    const waiting = [
+      project.submit(mockProjectJob('stale')),
+      cluster.call(Project_Down, { JobID, Purge: true }),
+    ];
+    await Promise.all(waiting);
+    await cluster.server.context.writes.write('write as 0.4.0 does', (tx) => {
+      const record = must(tx.get('projects', jobKey('default', JobID)), 'record');
+      if (change === 'purged')
+        deleteJob(tx, { namespace: 'default', jobId: JobID, evals: [mockEvalOf(cluster.job(JobID))] });
+      else upsertJob(tx, { job: mockProjectJob('newer') });
+      tx.put('projects', record);
+    });
+    project.holdsMigrations = false;
+    for (const each of waiting)
+      assert.match(await project.ends(each, 'failed'), /earlier release was the leader/);
+    await project.release('again');
+  });
+
+test('the record keeps the count of a service that was left out, and the restarts of 0.3.0', async (t) => {
+  const { cluster, project } = await start(t);
+  await project.ends(project.submit(oldLayout));
+  await project.release('one');
+  await project.ends(cluster.call(Project_Scale, { JobID, Counts: { web: 2 } }));
+  const Tasks = oldLayout.TaskGroups?.[0]?.Tasks?.slice(1);
+  await cluster.run(mockProjectJob('one', { web: { Name: 'side', Tasks } }));
+  await project.release('two');
+  assert.deepEqual([await project.running(), (await project.get()).RestartsByDefault], ['two:a,two:a', true]);
+});
+
+test("a release's options are limited, and too large a source is dropped with a warning", async (t) => {
+  const { cluster, project } = await start(t);
+  await assert.rejects(
+    project.submit(oldLayout, 'a', { Basis: { a: 'x'.repeat(200_000) } }),
+    /options exceed/,
+  );
+  await project.release('one', 'a', {
+    Source: 'x'.repeat(cluster.server.context.options.jobMaxSourceBytes + 1),
+  });
+  const [operation] = cluster.state.list('operations');
+  assert.match(operation?.Log?.find(({ IsWarning }) => IsWarning)?.Text ?? '', /will be discarded/);
+});

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: MPL-2.0
+// What a Compose project remembers about its services, so that one that was left out returns to its data. Pure.
+
+import { posix } from 'node:path';
+import type { GroupRelease, Job, Task, TaskGroup } from '@serai/api';
+import { groupRelease, hasSharedGroups, mountsOf, pinnedHostOf, pinnedNodeOf, writableSources } from '#model';
+import type { ServiceRow } from '../../tables/project-rows.ts';
+
+/** Number of services that a project remembers. Those that were left out first are forgotten. */
+const keptServices = 200;
+/** Number of paths, and of volumes, that are remembered for one service. */
+const keptMounts = 32;
+
+/** Adds the services of a job version. `isGood` means that its release has succeeded. */
+export function withServicesOf(
+  known: readonly ServiceRow[] | undefined,
+  job: Job | undefined,
+  isGood = false,
+): readonly ServiceRow[] {
+  if (!job) return known ?? [];
+  const rows = new Map(known?.map((row) => [row.Service, row]));
+  for (const group of job.TaskGroups ?? [])
+    for (const task of group.Tasks ?? []) {
+      const row = serviceRow(rows.get(task.Name), { job, group, task });
+      const Pin = groupRelease(job, group.Name)?.Images?.[task.Name];
+      const hasData = Boolean(task.VolumeMounts?.length) || writableSources(task).length > 0;
+      rows.delete(task.Name);
+      rows.set(
+        task.Name,
+        isGood && hasData && Pin?.Reference
+          ? { ...row, Image: { Name: String(task.Config?.['image']), Pin } }
+          : row,
+      );
+    }
+  return [...rows.values()].slice(-keptServices);
+}
+
+function serviceRow(
+  old: ServiceRow | undefined,
+  { job, group, task }: { readonly job: Job; readonly group: TaskGroup; readonly task: Task },
+): ServiceRow {
+  // Serai 0.3.0 mounted a laptop's read-only files from the node, which does not have them.
+  const paths = mountsOf(task)
+    .filter(
+      ({ source }) =>
+        source.startsWith('/') && (!hasSharedGroups(job) || writableSources(task).includes(source)),
+    )
+    .map(({ source, target }) => [posix.resolve('/', target), source] as const);
+  const volumes = Object.values(group.Volumes ?? {}).flatMap(({ PerAlloc, Source }) =>
+    PerAlloc ? Source : [],
+  );
+  const host = pinnedHostOf(group);
+  return {
+    ...old,
+    Service: task.Name,
+    Host: host ?? old?.Host ?? '',
+    NodeID: (host ? pinnedNodeOf(group) : old?.NodeID) ?? '',
+    Paths: Object.fromEntries(
+      [...new Map([...Object.entries(old?.Paths ?? {}), ...paths])].slice(-keptMounts),
+    ),
+    Count: hasSharedGroups(job) ? 1 : group.Count,
+    OwnVolumes: [...new Set([...(old?.OwnVolumes ?? []), ...volumes])].slice(-keptMounts),
+  };
+}
+
+/** Gives a returning group the images that last ran on its data, unless a pull was requested. */
+export function withEarlierPins(
+  release: GroupRelease,
+  { Tasks }: TaskGroup,
+  known: readonly ServiceRow[],
+): GroupRelease {
+  if (release.Pull !== 'missing') return release;
+  const Images = { ...release.Images };
+  for (const { Name, Config } of Tasks ?? []) {
+    const image = known.find(({ Service }) => Service === Name)?.Image;
+    if (image && image.Name === Config?.['image'] && Images[Name]?.Reference === '') Images[Name] = image.Pin;
+  }
+  return { ...release, Images };
+}

@@ -25,14 +25,22 @@ export function jobParser(deps: {
 /** Converts a Docker Compose file for `/v1/jobs/compose`. The importer is loaded on first use. */
 export async function convertCompose(
   request: Static<typeof ComposeBody>,
+  oversubscribes: boolean,
 ): Promise<Static<typeof ConvertedCompose>> {
   const { convertPastedCompose } = await import('#compose');
   const { Compose: text, Name: name, Env: env, Hostname: hostname } = request;
-  const { job, hcl, notes, secrets = null } = convertPastedCompose({ text, name, env, hostname });
+  const {
+    job,
+    hcl,
+    notes,
+    options,
+    secrets = null,
+  } = convertPastedCompose({ text, name, env, hostname, oversubscribes });
   return {
     JobHCL: formatHcl(hcl, `${job}.nomad.hcl`),
     Notes: notes,
     SecretsPath: `nomad/jobs/${job}`,
     Secrets: secrets,
+    ...(request.ForRelease && { Options: options }),
   };
 }

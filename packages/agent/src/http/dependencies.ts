@@ -169,7 +169,10 @@ export interface Services {
   readonly agent: AgentInfo;
   readonly parseJob: ParseJob;
   /** Converts a Compose file without file access. Absent where only part of the API is served. */
-  readonly convertCompose?: (request: Static<typeof ComposeBody>) => Promise<Static<typeof ConvertedCompose>>;
+  readonly convertCompose?: (
+    request: Static<typeof ComposeBody>,
+    oversubscribes: boolean,
+  ) => Promise<Static<typeof ConvertedCompose>>;
   readonly clock: Clock;
   readonly log: Logger;
   /** The agent's side of the Consul-compatible API. Absent if the catalog is disabled. */

@@ -5,6 +5,7 @@ import { AllocListStub } from '../objects/allocation.ts';
 import { Deployment } from '../objects/deployment.ts';
 import { Evaluation } from '../objects/evaluation.ts';
 import { Job, JobAction, JobListStub, JobSpec, JobSubmission, JobSummary } from '../objects/job.ts';
+import { ReleaseOptions } from '../objects/project.ts';
 import { Allocations_Exec } from '../rpc/client-allocations.ts';
 import {
   Job_Allocations,
@@ -110,13 +111,21 @@ export const JobParseBody = struct('', {
 /** Contains only the fields in the source, unless `Canonicalize` is set. */
 const ParsedJob: Schema<Input<JobSpec>> = { kind: 'any' };
 /** A Docker Compose file to convert, with the contents of its `.env` and the host name of the node for its volumes. */
-export const ComposeBody = struct('', { Compose: str, Name: str, Env: str, Hostname: str });
+export const ComposeBody = struct('', {
+  Compose: str,
+  Name: str,
+  Env: str,
+  Hostname: str,
+  /** Uses the memory limits of `compose up`, and returns `Options`. */
+  ForRelease: opt(bool),
+});
 /** The job file converted from a Compose file. It reads `Secrets` from a variable at `SecretsPath`, yet to be created. */
 export const ConvertedCompose = struct('', {
   JobHCL: str,
   Notes: list(str),
   SecretsPath: str,
   Secrets: map(str),
+  Options: opt(ReleaseOptions),
 });
 /** Request body that forces a new evaluation of a job. */
 export const JobEvaluateBody = struct('', {

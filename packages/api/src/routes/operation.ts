@@ -5,7 +5,7 @@ import { Operation_Cancel, Operation_Get, Operation_List } from '../rpc/operatio
 import { list } from '../schema.ts';
 import { routeGroup } from './declare.ts';
 import { forward, found } from './forward.ts';
-import { flag } from './query.ts';
+import { flag, text } from './query.ts';
 import { json } from './route.ts';
 
 /** HTTP route declarations for operations. */
@@ -13,6 +13,8 @@ export const operationRoutes = routeGroup('operation', {
   list: forward({
     by: Operation_List,
     path: '/v1/operations',
+    query: { project: text },
+    args: ({ query }) => ({ Project: query.project ?? '' }),
     blocking: true,
     response: json(list(Operation)),
     result: (reply) => reply.Operations ?? [],

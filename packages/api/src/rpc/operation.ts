@@ -3,15 +3,15 @@
 
 import { Operation } from '../objects/operation.ts';
 import { atLeader, lists, readsObject, writes } from '../permissions/access.ts';
-import { bool, list, ptr, str, struct } from '../schema.ts';
-import { GenericRequest, method, queryMeta, queryOptions, writeMeta, writeRequest } from './method.ts';
+import { bool, list, opt, ptr, str, struct } from '../schema.ts';
+import { method, queryMeta, queryOptions, writeMeta, writeRequest } from './method.ts';
 
 /** The reply of an RPC that starts or cancels an operation. */
 export const OperationResponse = struct('OperationResponse', { Operation, ...writeMeta });
 
 /** RPC that lists the operations of a namespace and of the whole cluster, newest first. */
 export const Operation_List = method('Operation.List', atLeader(lists('by_operation')), {
-  request: GenericRequest,
+  request: struct('OperationListRequest', { Project: opt(str), ...queryOptions }),
   reply: struct('OperationListResponse', { Operations: list(Operation), ...queryMeta }),
 });
 

@@ -40,7 +40,7 @@ export function apiSocketUrl(path: string, query: UrlQuery = {}): string {
   return url.href;
 }
 
-/** Builds links to the detail page of a job, allocation, node, service, volume or evaluation. */
+/** Builds links to the detail page of an object, such as a job or a node. */
 export const linkTo = {
   job: (
     job: { readonly ID: string; readonly Namespace?: string | undefined },
@@ -60,6 +60,13 @@ export const linkTo = {
     to('services', namespace === '' ? { name, source: 'catalog' } : { name, namespace }),
   volume: (type: string, { ID, Namespace }: { readonly ID: string; readonly Namespace: string }): string =>
     to(`storage/volumes/${type}/${encodePathSegment(ID)}@${Namespace}`),
+  app: (
+    { ID, Namespace }: { readonly ID: string; readonly Namespace: string },
+    view = '',
+    query?: UrlQuery,
+  ): string => to(`apps/${encodePathSegment(ID)}@${Namespace}${view === '' ? '' : `/${view}`}`, query),
+  operation: ({ ID, Namespace }: { readonly ID: string; readonly Namespace: string }): string =>
+    to(`operations/${encodePathSegment(ID)}`, { namespace: Namespace }),
   evaluation: (id: string): string => to('evaluations', { id }),
 } as const;
 

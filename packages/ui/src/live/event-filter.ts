@@ -15,6 +15,7 @@ const work = ['Job', 'Allocation', 'Deployment', 'Evaluation'] as const;
 /** Event topics by the first part of a route's name. Other routes have no events. */
 const topics: Readonly<Record<string, readonly string[]>> = {
   jobs: work,
+  project: work,
   allocations: ['Allocation'],
   deployments: ['Deployment', 'Allocation'],
   evaluations: ['Evaluation'],
@@ -69,6 +70,8 @@ const polled: ReadonlySet<string> = new Set([
   'overview.attention',
   'overview.jobs',
   'services.get',
+  'project.list',
+  'project.get',
   'namespaces.list',
   'acl-roles.list',
 ]);

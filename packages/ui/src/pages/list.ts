@@ -15,6 +15,14 @@ export const pages: readonly PageEntry[] = [
     menu: { group: 'top', icon: 'overview', key: 'h' },
   },
   {
+    path: 'apps',
+    title: pageTitles.apps,
+    load: () => import('./apps/apps.tsx'),
+    menu: { group: 'run', icon: 'play' },
+  },
+  { path: 'apps/:id*@:namespace/:view', title: pageTitles.apps, load: () => import('./apps/app.tsx') },
+  { path: 'apps/:id*@:namespace', title: pageTitles.apps, load: () => import('./apps/app.tsx') },
+  {
     path: 'jobs',
     title: pageTitles.jobs,
     load: () => import('./jobs/list/jobs.tsx'),
@@ -193,6 +201,13 @@ export const pages: readonly PageEntry[] = [
     load: () => import('./audit/changes.tsx'),
     menu: { group: 'top', icon: 'clock', key: 't' },
   },
+  {
+    path: 'operations',
+    title: pageTitles.operations,
+    load: () => import('./operations/operations.tsx'),
+    menu: { group: 'cluster', icon: 'restart' },
+  },
+  { path: 'operations/:id', title: pageTitles.operations, load: () => import('./operations/operation.tsx') },
   {
     path: 'backups',
     title: pageTitles.backups,

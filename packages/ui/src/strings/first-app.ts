@@ -62,7 +62,7 @@ export const firstAppStrings = {
 /** UI strings for converting a Docker Compose file in the job editor. */
 export const composeStrings = {
   detected: 'This is a Compose file',
-  detectedHint: 'Convert it to a job file, then review and run that.',
+  detectedHint: 'Convert it to a job file, review that, and run it as a release of an app.',
   name: 'Job name',
   nameHint: 'Default: the name in the file.',
   hostname: 'Node for volumes',

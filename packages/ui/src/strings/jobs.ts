@@ -153,6 +153,7 @@ export const versionStrings = {
   current: 'current',
   stable: 'stable',
   stopped: 'stopped',
+  failed: 'failed',
   compare: 'Compare with',
   previous: 'the previous version',
   oldest: 'This is the oldest stored version.',

@@ -4,6 +4,8 @@
 /** The titles of the web UI's pages, for the navigation menu, the browser window and page headers. */
 export const pageTitles = {
   home: 'Overview',
+  apps: 'Apps',
+  operations: 'Operations',
   jobs: 'Jobs',
   run: 'Run a job',
   newApp: 'Deploy an app',

@@ -2,10 +2,12 @@
 // Converts a Compose file that arrives over the API. It is untrusted and has no directory: no file or environment
 // variable of the agent is read, and its size is limited.
 
+import type { ReleaseOptions } from '@serai/api';
 import { AppError } from '#base';
 import { parseEnvFile } from '../read/env-file.ts';
 import { parseComposeYaml } from '../read/yaml-file.ts';
 import { convertCompose } from './convert.ts';
+import { releaseOptionsOf } from './stack.ts';
 
 /** Maximum size in characters of a Compose file, and of its variables, in the web UI. Larger files need `import compose`. */
 export const maxPastedComposeSize = 32 * 1024;
@@ -25,6 +27,8 @@ interface PastedCompose {
   readonly env: string;
   /** The host name of the node whose Docker volumes to use, or '' for host volumes that the cluster places. */
   readonly hostname: string;
+  /** Whether a service without a memory limit may exceed its reservation. */
+  readonly oversubscribes?: boolean;
 }
 
 /** The job file converted from a pasted Compose file, with notes and the items of the job's variable. */
@@ -32,6 +36,7 @@ interface ConvertedPaste {
   readonly job: string;
   readonly hcl: string;
   readonly notes: readonly string[];
+  readonly options: ReleaseOptions;
   readonly secrets: Readonly<Record<string, string>> | undefined;
 }
 
@@ -41,7 +46,13 @@ const noFile = (path: string): never => {
 };
 
 /** Converts a Compose file without access to any other file. @throws AppError `invalid` */
-export function convertPastedCompose({ text, name, env, hostname }: PastedCompose): ConvertedPaste {
+export function convertPastedCompose({
+  text,
+  name,
+  env,
+  hostname,
+  oversubscribes = false,
+}: PastedCompose): ConvertedPaste {
   if (
     Math.max(text.length, env.length) > maxPastedComposeSize ||
     Math.max(name.length, hostname.length) > 253
@@ -56,6 +67,7 @@ export function convertPastedCompose({ text, name, env, hostname }: PastedCompos
     text,
     name,
     variables: values,
+    oversubscribes,
     ...(hostname === '' ? { volumes: 'host' as const } : { node: { hostname } }),
     secretsFile: 'secrets.json',
     files: {
@@ -100,5 +112,11 @@ export function convertPastedCompose({ text, name, env, hostname }: PastedCompos
   ];
   const secrets =
     stack.secrets && (JSON.parse(stack.secrets) as { readonly Items: Record<string, string> }).Items;
-  return { job: stack.job, hcl: stack.hcl, notes, secrets: secrets || undefined };
+  return {
+    job: stack.job,
+    hcl: stack.hcl,
+    notes,
+    options: releaseOptionsOf(stack),
+    secrets: secrets || undefined,
+  };
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts all services of a Compose file to one job, with a group for each service. Pure.
 
+import type { ReleaseOptions } from '@serai/api';
 import { shellQuote } from '#base';
 import type { PushedPath } from '#images';
 import type { ComposeFile } from '../read/document.ts';
@@ -78,6 +79,18 @@ export interface ConvertedStack {
   /** The names of the interpolated variables that have a value, and of those that are unset and have no default. */
   readonly variableNames: { readonly filled: readonly string[]; readonly unset: readonly string[] };
 }
+
+/** Returns the options of a release that follow from its files. */
+export const releaseOptionsOf = ({
+  profiles,
+  variableNames,
+  fixedCounts,
+}: ConvertedStack): ReleaseOptions => ({
+  Profiles: profiles,
+  Variables: variableNames.filled,
+  UnsetVariables: variableNames.unset,
+  FixedCounts: fixedCounts,
+});
 
 /** Converts a Compose file to a job file. @throws AppError `invalid` that names the services that cannot be converted */
 export function convertStack(

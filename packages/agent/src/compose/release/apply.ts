@@ -12,6 +12,7 @@ import {
 } from '@serai/api';
 import { AppError, counted } from '#base';
 import { noIngressNodeWarning, tasksOf } from '#model';
+import { releaseOptionsOf } from '../convert/stack.ts';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
 import type { Inspection } from './inspect.ts';
@@ -103,10 +104,7 @@ function submit(
   const Options = {
     Source: hcl,
     Commit: request.commit,
-    Profiles: stack.profiles,
-    Variables: stack.variableNames.filled,
-    UnsetVariables: stack.variableNames.unset,
-    FixedCounts: stack.fixedCounts,
+    ...releaseOptionsOf(stack),
     PullGroups: pulled,
     OptionalPullGroups: optionallyPulled,
     KeptImages: [...(imageSources ?? [])].flatMap(([service, { kind }]) =>

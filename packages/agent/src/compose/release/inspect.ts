@@ -4,7 +4,7 @@
 import { hostname } from 'node:os';
 import { type AllocListStub, type Project, routes, unlessStatus, type Variable } from '@serai/api';
 import { UsageError } from '#base';
-import { noMemoryLimit, noOversubscriptionWarning, tasksOf } from '#model';
+import { noOversubscriptionWarning, oversubscriptionProbe, tasksOf } from '#model';
 import { type ComposeProject, composeNames, convertCompose } from '../convert/convert.ts';
 import { LocalComposeProject } from '../docker/local-docker.ts';
 import { composeJobOf } from './converted-job.ts';
@@ -92,10 +92,7 @@ export async function inspectProject(
   };
 }
 
-/** Asks by validating a job, because a tenant's token can't read the scheduler's configuration. */
 async function allowsOversubscription({ client }: ComposeSession, ID: string): Promise<boolean> {
-  const Resources = { MemoryMB: 128, MemoryMaxMB: noMemoryLimit };
-  const Tasks = [{ Name: 'probe', Driver: 'docker', Config: { image: 'probe:1' }, Resources }];
-  const body = { Job: { ID, Name: ID, TaskGroups: [{ Name: 'probe', Tasks }] } };
+  const body = { Job: oversubscriptionProbe(ID) };
   return !(await client.value(routes.jobs.validate, { body })).Warnings.includes(noOversubscriptionWarning);
 }

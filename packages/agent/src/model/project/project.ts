@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Rules for the job of a Compose project. Pure.
 
-import type { Allocation, Job, Task, TaskGroup, TaskState } from '@serai/api';
+import type { Allocation, Input, Job, JobSpec, Task, TaskGroup, TaskState } from '@serai/api';
 import { findTaskGroup, isTerminal } from '../alloc.ts';
 import { isComposeJob } from '../healthcheck.ts';
 import { runsOnce } from '../release/release.ts';
+import { noMemoryLimit } from '../resources.ts';
 import { dataChangingGroup } from './mounts.ts';
 
 /** Whether a job is that of a Compose project, and not one of its one-off runs. */
@@ -92,4 +93,11 @@ export const pushedNameOf = (job: string, service: string, content: 'image' | 'f
 export function errorExitCode({ State, Events }: Pick<TaskState, 'State' | 'Events'>): number | undefined {
   const last = Events?.findLast(({ Type }) => ['Terminated', 'Killed', 'Started'].includes(Type));
   return State === 'dead' && last?.Type === 'Terminated' ? last.ExitCode || undefined : undefined;
+}
+
+/** Returns a job whose validation warns unless memory can be oversubscribed. A tenant's token can't read that setting. */
+export function oversubscriptionProbe(ID: string): Input<JobSpec> {
+  const Resources = { MemoryMB: 128, MemoryMaxMB: noMemoryLimit };
+  const Tasks = [{ Name: 'probe', Driver: 'docker', Config: { image: 'probe:1' }, Resources }];
+  return { ID, Name: ID, TaskGroups: [{ Name: 'probe', Tasks }] };
 }

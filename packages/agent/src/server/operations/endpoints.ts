@@ -11,6 +11,7 @@ import {
   type Requirement,
 } from '@serai/api';
 import { AppError } from '#base';
+import { projectLock } from '#model';
 import { cancelOperation, type OperationRow, type StateReader } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
@@ -44,6 +45,10 @@ export function operationEndpoints(context: OperationContext): readonly Endpoint
         const Operations = [...state.list('operations', { prefix: args.Prefix })]
           .filter(
             (row) => (wanted === '*' || [wanted, ''].includes(row.Namespace)) && isVisible(rpc.guard, row),
+          )
+          .filter(
+            ({ Namespace, Locks }) =>
+              !args.Project || Locks.includes(projectLock({ Namespace, ID: args.Project })),
           )
           .sort((a, b) => Date.parse(b.Created) - Date.parse(a.Created) || b.Sequence - a.Sequence)
           .map((row) => ({ ...view(state, row), Log: null }));

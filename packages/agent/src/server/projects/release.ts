@@ -174,7 +174,9 @@ function checkAgainst(
     if (value !== Options.Basis?.[what] && value !== (next.get(what) ?? value))
       throw new AppError(
         'conflict',
-        `another release has set ${what}, which this one would undo: run "serai compose up" again`,
+        Options.Basis
+          ? `another release has set ${what}, which this one would undo: run "serai compose up" again`
+          : `another release has set ${what}, which this one would undo: release the project with "serai compose up"`,
       );
 }
 

@@ -15,7 +15,7 @@ export function Page({ params, query }: PageProps): JSX.Element {
           request={{
             job: JobID,
             namespace: Namespace,
-            allocation: ID,
+            allocations: [ID],
             group: '',
             task: params['task'] ?? query.get('task') ?? '',
           }}

@@ -67,6 +67,8 @@ function detailsLink({ Object: kind, ID, Namespace }: AttentionItem): string | u
       return linkTo.job({ ID, Namespace });
     case 'node':
       return linkTo.node(ID);
+    case 'operation':
+      return linkTo.operation({ ID, Namespace });
     case 'backup':
       return to('backups');
     case 'git-source':

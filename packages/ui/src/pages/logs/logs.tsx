@@ -31,7 +31,7 @@ export function Page({ query }: PageProps): JSX.Element {
         request={{
           job,
           namespace,
-          allocation: '',
+          allocations: [],
           group: query.get('group') ?? '',
           task: query.get('task') ?? '',
         }}

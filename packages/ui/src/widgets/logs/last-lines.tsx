@@ -31,7 +31,7 @@ export function LastLines({ alloc }: LastLinesProps): JSX.Element | null {
     const found = new LogBuffer();
     const feed = new LogFeed({ client: client(), buffer: found, signal: abort.signal, changed: () => {} });
     feed
-      .read({ job, namespace, allocation, group: '', task, back, follow: false })
+      .read({ job, namespace, allocations: [allocation], group: '', task, back, follow: false })
       .then(() => setBuffer(found))
       .catch(() => {});
     return () => abort.abort();

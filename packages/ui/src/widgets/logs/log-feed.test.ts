@@ -25,7 +25,7 @@ test('reading a long log yields to the event loop', async () => {
   const timer = setInterval(() => {
     turns += 1;
   });
-  await feed.read({ job: 'web', namespace: 'default', allocation: '', group: '', task: '', back: 1 });
+  await feed.read({ job: 'web', namespace: 'default', allocations: [], group: '', task: '', back: 1 });
   clearInterval(timer);
   assert.equal(buffer.length, chunks * 50);
   assert.ok(turns > 2, `${turns} turns`);

@@ -15,8 +15,8 @@ export interface LogSource {
 export interface LogRequest {
   readonly job: string;
   readonly namespace: string;
-  /** '' selects all allocations. */
-  readonly allocation: string;
+  /** Empty for all. */
+  readonly allocations: readonly string[];
   readonly group: string;
   readonly task: string;
   /** Bytes to read from the end of each log. */
@@ -50,11 +50,11 @@ export class LogFeed {
   }
 
   /** Resolves when the stream has ended. */
-  async read({ job, namespace, allocation, group, task, back, follow = true }: LogRequest): Promise<void> {
+  async read({ job, namespace, allocations, group, task, back, follow = true }: LogRequest): Promise<void> {
     const { client, signal, changed } = this.#parts;
     const response = await client.open(routes.overview.logs, {
       params: { id: job },
-      query: { group, task, alloc: allocation === '' ? [] : [allocation], follow, bytes: back },
+      query: { group, task, alloc: allocations, follow, bytes: back },
       options: { namespace },
       signal,
     });

@@ -118,6 +118,7 @@ export const usageChecks: readonly UiCheck[] = [
       await press(page, 'Convert to a job');
       await press(page, 'Plan');
       await press(page, 'Run');
+      await sees(page, 'Release 1');
       await assertSecretOf('blog');
     },
   },

@@ -11,6 +11,7 @@ import {
   LinkButton,
   Loading,
   Markdown,
+  Notice,
   nanosecondsToMs,
   PageHeader,
   Tabs,
@@ -18,6 +19,7 @@ import {
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { jobState } from '../../../objects/index.ts';
+import { appStrings } from '../../../strings/apps.ts';
 import { jobStrings as strings } from '../../../strings/jobs.ts';
 import { JobActions } from './actions.tsx';
 import { Allocations } from './allocations.tsx';
@@ -27,7 +29,7 @@ import { Launches } from './launches.tsx';
 import { Overview } from './overview.tsx';
 import { JobEvaluations, JobServices } from './related.tsx';
 import { Versions } from './versions.tsx';
-import type { JobTabProps } from './view.ts';
+import { isAppJob, type JobTabProps } from './view.ts';
 
 const views: Readonly<Record<string, ComponentType<JobTabProps>>> = {
   overview: Overview,
@@ -63,6 +65,15 @@ export function Page({ params, query }: PageProps): JSX.Element {
   return (
     <>
       <Head key={`${job.Namespace} ${job.ID}`} job={job} overview={overview} />
+      {isAppJob(job) && (
+        <Notice
+          tone="off"
+          title={appStrings.ofJob}
+          actions={<LinkButton href={linkTo.app(job)}>{appStrings.open}</LinkButton>}
+        >
+          {appStrings.ofJobHint}
+        </Notice>
+      )}
       <JobTabs job={job} current={name} />
       <View key={`view ${job.Namespace} ${job.ID}`} job={job} overview={overview} query={query} />
     </>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The Versions tab of a job.
 
-import { type Job, type JobDiff, routes } from '@serai/api';
+import { type Job, type JobDiff, type ProjectRelease, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { GuardedButton, linkTo, ProblemNotice, setQuery } from '../../../app/index.ts';
@@ -10,7 +10,7 @@ import { useLive } from '../../../live/index.ts';
 import { changeCount, diffSummary, JobDiffView, RevertJob } from '../../../objects/index.ts';
 import { jobStrings, versionStrings as strings } from '../../../strings/jobs.ts';
 import { actionStrings } from '../../../strings/objects.ts';
-import { type JobTabProps, jobRouteInput } from './view.ts';
+import { isAppJob, type JobTabProps, jobRouteInput } from './view.ts';
 
 /** Lists a job's stored versions with their diffs, and buttons to edit or roll back. */
 export function Versions({ job, query }: JobTabProps): JSX.Element {
@@ -19,6 +19,14 @@ export function Versions({ job, query }: JobTabProps): JSX.Element {
     ...jobRouteInput(job),
     query: { diffs: true, ...(/^\d+$/.test(against) ? { diff_version: Number(against) } : {}) },
   });
+  const releases = useLive(routes.project.get, isAppJob(job) ? jobRouteInput(job) : undefined).value
+    ?.Releases;
+  const deployments = useLive(routes.jobs.deployments, jobRouteInput(job)).value;
+  const failed = new Set(
+    [...(releases ?? []), ...(deployments ?? [])].flatMap(({ Status, JobVersion }) =>
+      Status === 'failed' ? JobVersion : [],
+    ),
+  );
   if (!value)
     return error === undefined ? <Loading lines={6} /> : <ProblemNotice error={error} retry={retry} whole />;
   const versions = value.Versions ?? [];
@@ -37,7 +45,14 @@ export function Versions({ job, query }: JobTabProps): JSX.Element {
       </div>
       <ul class="versions">
         {versions.map((version, i) => (
-          <VersionLine key={version.Version} version={version} diff={value.Diffs?.[i]} isCurrent={i === 0} />
+          <VersionLine
+            key={version.Version}
+            version={version}
+            diff={value.Diffs?.[i]}
+            isCurrent={i === 0}
+            hasFailed={!version.Stable && failed.has(version.Version)}
+            release={releases?.find(({ JobVersion }) => JobVersion === version.Version)}
+          />
         ))}
       </ul>
     </>
@@ -48,9 +63,11 @@ interface VersionProps {
   readonly version: Job;
   readonly diff: JobDiff | undefined;
   readonly isCurrent: boolean;
+  readonly hasFailed: boolean;
+  readonly release: ProjectRelease | undefined;
 }
 
-function VersionLine({ version, diff, isCurrent }: VersionProps): JSX.Element {
+function VersionLine({ version, diff, isCurrent, hasFailed, release }: VersionProps): JSX.Element {
   const [open, setOpen] = useState(false);
   const [reverting, setReverting] = useState(false);
   const changes = diff ? changeCount(diff) : 0;
@@ -60,6 +77,7 @@ function VersionLine({ version, diff, isCurrent }: VersionProps): JSX.Element {
         <strong>{jobStrings.version(version.Version)}</strong>
         {isCurrent && <Badge tone="busy" plain label={strings.current} />}
         {version.Stable && <Badge tone="good" plain label={strings.stable} />}
+        {hasFailed && <Badge tone="bad" plain label={strings.failed} />}
         {version.Stop && <Badge tone="off" plain label={strings.stopped} />}
         {version.Origin?.Commit && (
           <code title={`${version.Origin.Source}: ${version.Origin.Path}`}>
@@ -87,7 +105,7 @@ function VersionLine({ version, diff, isCurrent }: VersionProps): JSX.Element {
           >
             {strings.edit}
           </LinkButton>
-          {!isCurrent && !version.Stop && (
+          {!isCurrent && !version.Stop && (version.Stable || !isAppJob(version)) && (
             <GuardedButton
               permission={`submit-job on namespace ${version.Namespace}`}
               small
@@ -99,7 +117,9 @@ function VersionLine({ version, diff, isCurrent }: VersionProps): JSX.Element {
           )}
         </div>
       </div>
-      {!open && diff && changes > 0 && <p class="muted">{diffSummary(diff)}</p>}
+      {!open && diff && changes > 0 && (
+        <p class="muted">{release?.Changes?.join('; ') || diffSummary(diff)}</p>
+      )}
       {!diff && <p class="muted">{strings.oldest}</p>}
       {open && diff && <JobDiffView diff={diff} />}
       {reverting && <RevertJob job={version} version={version.Version} onClose={() => setReverting(false)} />}

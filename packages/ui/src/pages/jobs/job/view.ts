@@ -19,3 +19,7 @@ export const jobRouteInput = ({
   params: { id: ID },
   options: { namespace: Namespace },
 });
+
+/** Whether a job is that of a Compose project, which has an app page. */
+export const isAppJob = ({ Meta, ParentID }: Job): boolean =>
+  Meta?.['compose_project'] !== undefined && ParentID === '';

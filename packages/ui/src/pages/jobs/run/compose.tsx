@@ -6,7 +6,6 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, problemMessage, useDraft } from '../../../app/index.ts';
 import { Button, capitalize, Field, Notice, Section } from '../../../design/index.ts';
-import { useLive } from '../../../live/index.ts';
 import { composeStrings as strings } from '../../../strings/first-app.ts';
 import type { JobDraft } from './submit.ts';
 
@@ -19,32 +18,31 @@ interface Props {
 export const isComposeFile = (source: string): boolean =>
   /^services:/m.test(source) && !/^job\s+"/m.test(source);
 
-/** Returns the host name of the only ready node, or '' if there is a choice or the token can't read nodes. */
-function useOnlyHostname(): string {
-  const { value: nodes } = useLive(routes.nodes.list, { options: { filter: 'Status == ready', perPage: 2 } });
-  const id = nodes?.length === 1 ? nodes[0]?.ID : undefined;
-  const { value: node } = useLive(routes.nodes.get, id === undefined ? undefined : { params: { id } });
-  return node?.Attributes?.['unique.hostname'] ?? '';
-}
-
 /** The form that replaces the Compose file in the job editor with the job file converted from it. */
 export function ComposeConverter({ draft, onChange }: Props): JSX.Element {
-  const only = useOnlyHostname();
   const unsaved = useDraft<{ Name?: string; Hostname?: string; Env?: string }>('compose settings');
-  const settings = { Name: '', Hostname: only, Env: '', ...unsaved.value };
+  const settings = { Name: '', Hostname: '', Env: '', ...unsaved.value };
   const set = (changes: typeof unsaved.value): void => unsaved.set({ ...unsaved.value, ...changes });
   const [busy, setBusy] = useState(false);
   const [failure, setFailure] = useState('');
   const convert = async (): Promise<void> => {
     setBusy(true);
     try {
-      const { JobHCL, Notes, SecretsPath, Secrets } = await client().value(routes.jobs.convertCompose, {
-        options: { namespace: draft.namespace },
-        body: { ...settings, Compose: draft.source },
-      });
+      const { JobHCL, Notes, SecretsPath, Secrets, Options } = await client().value(
+        routes.jobs.convertCompose,
+        {
+          options: { namespace: draft.namespace },
+          body: { ...settings, Compose: draft.source, ForRelease: true },
+        },
+      );
       unsaved.discard();
       const secrets = Secrets ? { path: SecretsPath, items: Secrets } : undefined;
-      onChange({ ...draft, source: JobHCL, secrets, converted: { from: draft.source, notes: Notes ?? [] } });
+      onChange({
+        ...draft,
+        source: JobHCL,
+        secrets,
+        converted: { from: draft.source, notes: Notes ?? [], options: Options ?? {} },
+      });
     } catch (error) {
       setFailure(problemMessage(error));
     } finally {

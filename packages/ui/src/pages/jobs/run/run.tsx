@@ -35,7 +35,7 @@ import {
 } from './messages.ts';
 import { PlanView } from './plan-view.tsx';
 import { PolicyFailures, PolicyOverride } from './policy-failures.tsx';
-import { type JobDraft, loadDraft, type PlannedJob, plan, registerPlannedJob } from './submit.ts';
+import { type JobDraft, loadDraft, type PlannedJob, plan, runPlannedJob } from './submit.ts';
 
 /** The page to run a new job, or to edit the job in the URL at its newest version or at `?version=`. */
 export function Page({ params, query }: PageProps): JSX.Element {
@@ -132,12 +132,12 @@ function useSubmission(draft: JobDraft, onSubmitted: () => void): Submission {
   const look = (): Promise<void> => attempt('plan', async () => setPlanned(await plan(draft)));
   const run = (of: PlannedJob): Promise<void> =>
     attempt('run', async () => {
-      await change(
-        () => registerPlannedJob(of),
+      const href = await change(
+        () => runPlannedJob(of),
         strings.submitted(inNamespace(of.target.ID, of.target.Namespace)),
       );
       onSubmitted();
-      navigate(linkTo.job(of.target));
+      navigate(href);
     });
   return { planned, errors, busy, clearErrors: () => setErrors(nothing), look, run };
 }

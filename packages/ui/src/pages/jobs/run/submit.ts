@@ -9,10 +9,11 @@ import {
   type JobSpec,
   type JobSubmission,
   make,
+  type ReleaseOptions,
   routes,
   Variable,
 } from '@serai/api';
-import { client, findExisting } from '../../../app/index.ts';
+import { client, findExisting, linkTo } from '../../../app/index.ts';
 import { inNamespace } from '../../../strings/design.ts';
 import { composeStrings, firstAppStrings } from '../../../strings/first-app.ts';
 
@@ -40,7 +41,9 @@ export interface JobDraft {
   /** Secrets that the job reads from a variable, which is created just before the job is registered. */
   readonly secrets?: { readonly path: string; readonly items: Readonly<Record<string, string>> } | undefined;
   /** The Compose file that the job file was converted from, and the notes of the conversion. */
-  readonly converted?: { readonly from: string; readonly notes: readonly string[] } | undefined;
+  readonly converted?:
+    | { readonly from: string; readonly notes: readonly string[]; readonly options: ReleaseOptions }
+    | undefined;
 }
 
 /** The contents of the web UI's job editor, together with the parsed job and its scheduler plan. */
@@ -165,4 +168,24 @@ export async function registerPlannedJob({ draft, job, target, result }: Planned
       PolicyOverride: draft.override === true,
     },
   });
+}
+
+/** Runs a planned job, as a release if it is from a Compose file. Returns the link to its page. */
+export async function runPlannedJob(planned: PlannedJob): Promise<string> {
+  const { draft, job, target } = planned;
+  // A release can't override a policy.
+  if (!draft.converted || !job?.Meta?.['compose_project'] || draft.override) {
+    await registerPlannedJob(planned);
+    return linkTo.job(target);
+  }
+  // Without a `Basis`, the servers reject a release that would move an existing project's data.
+  await client().value(routes.project.release, {
+    options: { namespace: target.Namespace },
+    body: {
+      Job: job,
+      Items: draft.secrets?.items ?? null,
+      Options: { ...draft.converted.options, Source: draft.source },
+    },
+  });
+  return linkTo.app(target);
 }

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: MPL-2.0
+// Tests the pages of apps and operations with a token that has the Compose guide's policy. Runs inside the test sandbox.
+// With UI_PICTURES=DIRECTORY, it saves screenshots.
+
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import type { Page } from 'playwright-core';
+import { ComposeMachine } from './stage/compose-machine.ts';
+import { waitTimeoutMs } from './stage/program.ts';
+import { desktop, hasBrowser, phone, TestBrowser } from './ui/browser.ts';
+import { assertAccessible, replaceText, signedInContext, visit } from './ui/fixture.ts';
+
+const compose = (migration: string): string => `name: shop
+services:
+  migrate: { image: "serai/test:1", init: true, command: [sh, -c, "${migration}"] }
+  db: { image: "serai/test:1", init: true, restart: always, command: sleep 999, volumes: ["data:/data"], deploy: { update_config: { monitor: 1s } } }
+  web:
+    image: serai/test:1
+    init: true
+    restart: always
+    command: busybox httpd -f
+    deploy: { update_config: { monitor: 1s, parallelism: 2 } }
+    environment: { TOKEN: swordfish }
+    depends_on: { migrate: { condition: service_completed_successfully } }
+    labels:
+      - traefik.enable=true
+      - traefik.http.routers.web.rule=Host(\`shop.test\`)
+      - traefik.http.routers.web.entrypoints=web
+      - traefik.http.services.web.loadbalancer.server.port=80
+volumes: { data: }
+`;
+
+async function review(page: Page, name: string): Promise<void> {
+  const directory = process.env['UI_PICTURES'];
+  for (const view of [phone, desktop]) {
+    await page.setViewportSize(view);
+    if (directory) await page.screenshot({ path: join(directory, `${name}-${view.width}.png`) });
+    assert.equal(
+      await page.evaluate('document.documentElement.scrollWidth > innerWidth'),
+      false,
+      `${name} is too wide`,
+    );
+  }
+  await assertAccessible(page, name);
+}
+
+test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missing' }, async (t) => {
+  const machine = await ComposeMachine.start({ isDefault: true });
+  t.after(() => machine.stop());
+  const tenant = { cwd: join(machine.directory, 'shop'), env: await machine.tenant('dev', 'shop') };
+  mkdirSync(tenant.cwd);
+  await using browser = await TestBrowser.start('https://127.0.0.1:4649');
+  const page = await (await signedInContext({ browser }, tenant.env['NOMAD_TOKEN'] ?? '')).newPage();
+  page.setDefaultTimeout(waitTimeoutMs);
+  const main = page.getByRole('main');
+  const sees = (text: string | RegExp) =>
+    main
+      .getByText(text)
+      .first()
+      .waitFor()
+      .catch(async () => assert.fail(`no ${text} in:\n${await main.textContent()}`));
+  const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
+  const confirm = (name: string) =>
+    page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
+  const follow = (name: string) => main.getByRole('link', { name }).first().click();
+  const token = async () =>
+    /^TOKEN=(.*)$/m.exec(await machine.ok('compose exec -i=false -p shop web busybox env', tenant))?.[1];
+
+  await t.test('a pasted file with a volume becomes a release', async () => {
+    await page.goto('/ui/apps');
+    await follow('Paste a Compose file');
+    await replaceText(page.getByLabel('Job file'), compose('echo migrated'));
+    for (const name of ['Convert to a job', 'Plan', 'Run']) await press(name);
+    for (const text of [/Release 1\s*Successful/, 'http://shop.test/', 'dev/shop--data', 'No backup'])
+      await sees(text);
+    assert.match(await machine.ok('job inspect shop', tenant), /"MemoryMaxMB": -1/);
+    await visit(page, 'apps');
+    await sees('migrate, db, web');
+    await review(page, 'apps');
+  });
+
+  await t.test('a failed release has its commit and its own logs, and is not offered', async () => {
+    machine.file('shop/compose.yaml', compose('echo no such column; exit 1'));
+    const git =
+      'git init -q && git add . && git -c user.name=a -c user.email=a@example.com commit -qm a && git rev-parse HEAD';
+    const commit = execFileSync('sh', ['-c', git], { cwd: tenant.cwd, encoding: 'utf8' });
+    assert.equal((await machine.serai('compose up', tenant)).code, 1);
+    await visit(page, 'jobs/shop@dev/versions');
+    const failed = main.getByRole('listitem').filter({ hasText: 'failed' });
+    await failed.getByText('migrate: new command').waitFor();
+    assert.equal(await failed.getByRole('button', { name: 'Roll back' }).count(), 0);
+    await follow('Open the app');
+    await sees(new RegExp(`Release 2\\s*Failed.* by dev\\s*${commit.slice(0, 8)}`));
+    await review(page, 'app');
+    await failed.getByRole('link', { name: 'Logs' }).click();
+    await sees(/no such column\s*$/);
+    assert.equal(await main.getByText('migrated').count(), 0);
+    await review(page, 'logs');
+  });
+
+  await t.test('a hidden value is edited and rolled back, and a service is scaled', async () => {
+    await visit(page, 'apps/shop@dev/environment');
+    await sees('TOKEN');
+    assert.doesNotMatch(await page.content(), /swordfish/);
+    await press('Show values');
+    await sees('swordfish');
+    await press('Edit web__TOKEN');
+    await page.getByLabel('New value').fill('rotated');
+    await confirm('Save and roll out');
+    await sees(/Live\s*edited in the cluster/);
+    await review(page, 'environment');
+    assert.equal(await token(), 'rotated');
+    await follow('Releases');
+    await sees('web: TOKEN changed');
+    assert.equal(await main.getByRole('button', { name: 'Roll back' }).count(), 1);
+    await press('Roll back to release 1');
+    await confirm('Roll back');
+    await sees(/Release 4\s*Successful/);
+    await review(page, 'releases');
+    await follow('Overview');
+    await press('Scale web');
+    await page.getByLabel('Replicas').fill('2');
+    await confirm('Scale');
+    await sees('2 of 2 ready');
+    assert.equal(await token(), 'swordfish');
+  });
+
+  await t.test('a migration outlasts a stop, and its operation is followed and canceled', async () => {
+    machine.file('shop/compose.yaml', compose('sleep 999'));
+    await machine.ok('compose up -d', tenant);
+    await visit(page, 'apps/shop@dev');
+    await sees('Running: release of project shop by dev');
+    await follow('Follow');
+    await sees('migrate: running');
+    assert.match((await machine.serai('job stop -detach shop', tenant)).stderr, /serai operation cancel/);
+    await review(page, 'operation');
+    await press('Cancel operation');
+    await confirm('Cancel operation');
+    await sees('The previous release is serving');
+    await follow('Operations');
+    await sees('Scaling of project shop');
+    await review(page, 'operations');
+  });
+
+  await t.test("the job list is readable, and another namespace's app is not", async () => {
+    await visit(page, 'jobs');
+    await main.getByRole('table').getByText('shop').waitFor();
+    await visit(page, 'apps/shop@default');
+    await sees('Permission denied');
+  });
+  assert.deepEqual(browser.errors, []);
+});

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: MPL-2.0
+// The logs of one release.
+
+import { type Project, routes } from '@serai/api';
+import type { JSX } from 'preact';
+import { setQuery } from '../../app/index.ts';
+import { EmptyState, Select } from '../../design/index.ts';
+import { useLive } from '../../live/index.ts';
+import { Loaded } from '../../objects/index.ts';
+import { appStrings, releaseStrings as strings } from '../../strings/apps.ts';
+import { LogViewer } from '../../widgets/logs/index.ts';
+import { type AppProps, appRouteInput } from './view.ts';
+
+/** Number of a release's instances whose logs are shown, the newest first. */
+const shownInstances = 100;
+
+/** A job version without a release of its own, such as a scaling or the way back from a failure, runs the last good one. */
+const releaseOfVersion = ({ Releases, Release }: Project, version: number): number | undefined =>
+  Releases?.find(
+    ({ JobVersion, Status, Number: number }) =>
+      JobVersion === version || (JobVersion < version && (Status === 'successful' || number === Release)),
+  )?.Number;
+
+/** Streams the logs of the instances that run a release, or that ended with it. */
+export function ReleaseLogs({ app, number }: AppProps & { readonly number: number }): JSX.Element {
+  const result = useLive(routes.jobs.allocations, appRouteInput(app));
+  const allocations = (result.value ?? [])
+    .filter(({ JobVersion }) => releaseOfVersion(app, JobVersion) === number)
+    .sort((a, b) => b.CreateIndex - a.CreateIndex)
+    .slice(0, shownInstances)
+    .map(({ ID }) => ID);
+  const options = (app.Releases ?? []).map((each) => ({
+    value: String(each.Number),
+    text: `${strings.name(each.Number)} (${each.Status})`,
+  }));
+  return (
+    <>
+      <div class="filters">
+        <Select
+          bare
+          label={appStrings.release}
+          value={String(number)}
+          options={options}
+          onChange={(release) => setQuery({ release })}
+        />
+      </div>
+      <Loaded result={result}>
+        {() =>
+          allocations.length === 0 ? (
+            <EmptyState title={strings.noLogs}>{strings.noLogsHint}</EmptyState>
+          ) : (
+            <LogViewer
+              request={{ job: app.ID, namespace: app.Namespace, allocations, group: '', task: '' }}
+              nameOf={(id) => id.slice(0, 4)}
+            />
+          )
+        }
+      </Loaded>
+    </>
+  );
+}

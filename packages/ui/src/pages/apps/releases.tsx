@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: MPL-2.0
+// An app's releases.
+
+import { type Operation, type ProjectRelease, routes } from '@serai/api';
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { client, GuardedButton, linkTo, useClusterActions } from '../../app/index.ts';
+import { Badge, ConfirmDialog, LinkButton, nanosecondsToMs, Time } from '../../design/index.ts';
+import { statusBadge } from '../../objects/index.ts';
+import { appStrings, releaseStrings as strings } from '../../strings/apps.ts';
+import { inNamespace } from '../../strings/design.ts';
+import { type AppProps, appRouteInput } from './view.ts';
+
+/** Lists an app's releases, or the newest `count` of them. */
+export function Releases({
+  app,
+  operations,
+  count,
+}: AppProps & { readonly operations: readonly Operation[]; readonly count?: number }): JSX.Element {
+  return (
+    <ul class="versions">
+      {app.Releases?.slice(0, count).map((release) => (
+        <ReleaseLine
+          key={release.Number}
+          app={app}
+          release={release}
+          operation={operations.find(({ ID }) => ID === release.OperationID)}
+        />
+      ))}
+    </ul>
+  );
+}
+
+function ReleaseLine({
+  app,
+  release,
+  operation,
+}: AppProps & { readonly release: ProjectRelease; readonly operation: Operation | undefined }): JSX.Element {
+  const [isAsking, setAsking] = useState(false);
+  const { change } = useClusterActions();
+  const { Number: number, Kind, Status, By, Commit, Changes, CanRollBack } = release;
+  const rollBack = (): Promise<unknown> =>
+    client().value(routes.project.rollback, { ...appRouteInput(app), body: { Release: number } });
+  return (
+    <li>
+      <div class="version-line">
+        <strong>{strings.name(number)}</strong>
+        <Badge plain {...statusBadge(Status)} />
+        {number === app.Release && <span class="tag">{strings.current}</span>}
+        {strings.kinds[Kind] && <span class="tag">{strings.kinds[Kind]}</span>}
+        <span class="muted">
+          <Time at={nanosecondsToMs(release.Time)} />
+          {By && strings.by(By)}
+        </span>
+        {Commit && (
+          <span class="muted">
+            <code title={Commit}>{Commit.slice(0, 8)}</code> {Commit.endsWith('-dirty') && strings.dirty}
+          </span>
+        )}
+        <div class="actions">
+          {operation && (
+            <LinkButton small kind="quiet" href={linkTo.operation(operation)}>
+              {strings.steps}
+            </LinkButton>
+          )}
+          <LinkButton small kind="quiet" href={linkTo.app(app, 'logs', { release: String(number) })}>
+            {appStrings.logs}
+          </LinkButton>
+          {CanRollBack && (
+            <GuardedButton
+              small
+              icon="revert"
+              permission={`project.rollback on namespace ${app.Namespace}`}
+              label={strings.rollBackTo(number)}
+              onClick={() => setAsking(true)}
+            >
+              {strings.rollBack}
+            </GuardedButton>
+          )}
+        </div>
+      </div>
+      {Changes?.map((line) => (
+        <p key={line} class="long">
+          {line}
+        </p>
+      ))}
+      {release.Error && <p class="muted long">{release.Error}</p>}
+      {isAsking && (
+        <ConfirmDialog
+          title={strings.rollBackTitle(inNamespace(app.ID, app.Namespace), number)}
+          action={strings.rollBack}
+          revision={app.Release}
+          run={() => change(rollBack, strings.rollingBack(number))}
+          onClose={() => setAsking(false)}
+        >
+          <p>{strings.rollBackHint}</p>
+        </ConfirmDialog>
+      )}
+    </li>
+  );
+}

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: MPL-2.0
+// UI strings of apps, which are Compose projects.
+
+import { pluralize } from './count.ts';
+
+/** UI strings of the app list, and of an app's overview. */
+export const appStrings = {
+  name: 'Name',
+  status: 'Status',
+  url: 'URL',
+  services: 'Services',
+  service: 'Service',
+  image: 'Image',
+  ports: 'Published ports',
+  release: 'Release',
+  logs: 'Logs',
+  job: 'Job',
+  none: 'No apps yet',
+  noneHint: 'An app is a Compose project. Run “serai compose up” in its directory, or paste its file.',
+  paste: 'Paste a Compose file',
+  tabsLabel: 'Sections of the app',
+  tabs: { overview: 'Overview', releases: 'Releases', environment: 'Environment', logs: 'Logs' },
+  ofJob: 'This job runs a Compose project',
+  ofJobHint: 'Its app page has the releases, environment and volumes.',
+  open: 'Open the app',
+  stopped: 'Stopped',
+  completed: 'Completed',
+  running: 'Running',
+  runsOnce: 'Once per release',
+  ready: (ready: number, count: number): string => `${ready} of ${count} ready`,
+  scale: 'Scale',
+  scaleService: (service: string): string => `Scale ${service}`,
+  scaleTitle: (service: string, app: string): string => `Scale ${service} of ${app}`,
+  replicas: 'Replicas',
+  scaleHint: (count: number): string => `It has ${pluralize(count, 'replica')}. Nothing else restarts.`,
+  scaleInvalid: 'Enter a whole number.',
+  scaling: (service: string): string => `Scaling ${service}`,
+  volumes: 'Volumes',
+  mount: 'Mount',
+  data: 'Data',
+  lastBackup: 'Last backup',
+  noVolumes: 'No service has a volume.',
+  onHost: (source: string, host: string): string => (host ? `${source} on ${host}` : source),
+  noBackup: 'No backup',
+  backupFailed: 'Failing',
+  backupOverdue: 'Overdue',
+  backupUnknown: 'Unknown',
+} as const;
+
+/** UI strings of an app's releases. */
+export const releaseStrings = {
+  name: (number: number): string => `Release ${number}`,
+  latest: 'Latest releases',
+  current: 'current',
+  kinds: { rollback: 'rollback', environment: 'environment change' } as Readonly<Record<string, string>>,
+  by: (name: string): string => ` by ${name}`,
+  dirty: 'with uncommitted changes',
+  steps: 'Steps',
+  rollBack: 'Roll back',
+  rollBackTo: (number: number): string => `Roll back to release ${number}`,
+  rollBackTitle: (app: string, number: number): string => `Roll ${app} back to release ${number}?`,
+  rollBackHint:
+    'The services that differ get the images, files and environment of that release. Data, replica counts and external secrets stay as they are.',
+  rollingBack: (number: number): string => `Rolling back to release ${number}`,
+  noLogs: 'No logs of this release',
+  noLogsHint: 'Its instances have not started, belong to a later release now, or were garbage-collected.',
+} as const;
+
+/** UI strings of an app's environment. */
+export const environmentStrings = {
+  value: 'Value',
+  hidden: '••••••••',
+  show: 'Show values',
+  hide: 'Hide values',
+  none: 'The app has no stored environment or secrets.',
+  edited: 'edited in the cluster',
+  edit: (key: string): string => `Edit ${key}`,
+  editTitle: (name: string, app: string): string => `Change ${name} of ${app}`,
+  noValue: 'Enter the new value.',
+  newValue: 'New value',
+  impact: (services: string): string =>
+    `This replaces the instances of ${services}, and is undone if they fail. Later releases keep the value until the one in your files changes.`,
+  stoppedImpact: 'The value applies when the app starts.',
+  unusedImpact: 'No service reads this item.',
+  save: 'Save and roll out',
+  saved: (name: string): string => `Saved ${name}`,
+  conflict: 'The variable is locked, or was changed at the same moment. Try again.',
+} as const;

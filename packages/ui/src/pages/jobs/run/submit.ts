@@ -172,9 +172,10 @@ export async function registerPlannedJob({ draft, job, target, result }: Planned
 
 /** Runs a planned job, as a release if it is from a Compose file. Returns the link to its page. */
 export async function runPlannedJob(planned: PlannedJob): Promise<string> {
-  const { draft, job, target } = planned;
-  // A release can't override a policy.
-  if (!draft.converted || !job?.Meta?.['compose_project'] || draft.override) {
+  const { draft, job, target, result } = planned;
+  const mustWait = result.JobModifyIndex === 0 && Object.keys(result.FailedTGAllocs ?? {}).length > 0;
+  // A release can't override a policy, or wait for a first node that can run it.
+  if (!draft.converted || !job?.Meta?.['compose_project'] || draft.override || mustWait) {
     await registerPlannedJob(planned);
     return linkTo.job(target);
   }

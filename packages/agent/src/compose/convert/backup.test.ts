@@ -83,3 +83,8 @@ test("a dump command reads a password from the service's environment, and restar
   assert.deepEqual(job.TaskGroups?.[1]?.Tasks?.[0]?.Backup?.DumpCommand, ['dump', `-p\${PW}`]);
   assert.ok(!tasksUpdated(convert('', { more }), job, 'tool'));
 });
+
+test("an escaped variable in a dump command is left to the command's shell", () => {
+  const job = convert(`x-serai-backup: { dump_command: [sh, -c, "dump $\${PW}"], restore_command: load }`);
+  assert.equal(job.TaskGroups?.[0]?.Tasks?.[0]?.Backup?.DumpCommand?.[2], `dump \${COMPOSE_DOLLAR}{PW}`);
+});

@@ -69,11 +69,15 @@ export class ServiceEnvironment {
       // HCL would normalize the text.
       if (hasValue || this.#concealedBefore.has(word) || !isNormalized(word)) return `\${${this.#add(word)}}`;
       if (escapes) return word.replaceAll('${', () => '$${');
-      // The client expands a check twice. Only the last pass has a template's variables, so the `$` must be one of those.
-      return word.replace(/\$(?=\{[\w.-]+\})/g, () => {
-        this.#items.set(dollarVariable, '$');
-        return `\${${dollarVariable}}`;
-      });
+      return this.#withLiteralDollars(word);
+    });
+  }
+
+  /** The client expands a check twice. Only the last pass has a template's variables, so the `$` must be one of those. */
+  #withLiteralDollars(text: string): string {
+    return text.replace(/\$(?=\{[\w.-]+\})/g, () => {
+      this.#items.set(dollarVariable, '$');
+      return `\${${dollarVariable}}`;
     });
   }
 
@@ -90,7 +94,9 @@ export class ServiceEnvironment {
       const [name, value] = known.find(([, each]) => text.includes(each)) ?? [];
       if (value) return text.split(value).map(replaced).join(`\${${name}}`);
       const hasSecret = secrets.some((each) => text.includes(each) || each.split(/\s+/).includes(text));
-      return text !== '' && (hasSecret || !isNormalized(text)) ? `\${${this.#add(text)}}` : text;
+      return text !== '' && (hasSecret || !isNormalized(text))
+        ? `\${${this.#add(text)}}`
+        : this.#withLiteralDollars(text);
     };
     return words.map(replaced);
   }

@@ -13,7 +13,7 @@ import type { Inspection } from './inspect.ts';
 export interface LocalImages {
   find(name: string): Promise<LocalImage | undefined>;
   isLocalOnly(image: LocalImage): Promise<boolean>;
-  /** Undefined if the registry could not be asked. */
+  /** Undefined if the registry did not respond. False without an engine to ask it. */
   isInRegistry(tag: string): Promise<boolean | undefined>;
   fitsNodes(image: LocalImage): Promise<boolean>;
 }

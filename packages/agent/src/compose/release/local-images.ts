@@ -58,7 +58,8 @@ export function localImages(session: ComposeSession): LocalImages {
     isInRegistry: async (tag) => {
       const engine = await engineOf();
       return (
-        engine && (await attempt(`the registry of ${tag}`, (options) => isInRegistry(engine, tag, options)))
+        engine !== undefined &&
+        (await attempt(`the registry of ${tag}`, (options) => isInRegistry(engine, tag, options)))
       );
     },
     fitsNodes: async ({ platform }) => (await nodePlatforms(session)).includes(platform),

@@ -234,13 +234,13 @@ export class Restic {
       );
   }
 
-  /** Checks a repository's structure, and with `readData` every byte or a part such as `3/30`. Nothing may write to it meanwhile. */
+  /** Checks a repository's structure, and every byte or a part such as `3/30`. Nothing may write to it meanwhile. */
   async check(
     repository: Repository,
-    { readData, signal }: { readonly readData: boolean | string; readonly signal: AbortSignal },
+    { readData, signal }: { readonly readData: true | string; readonly signal: AbortSignal },
   ): Promise<void> {
     const flag = readData === true ? '--read-data' : `--read-data-subset=${readData}`;
-    await this.#run(repository, ['check', '--no-lock', ...(readData ? [flag] : [])], { signal });
+    await this.#run(repository, ['check', '--no-lock', flag], { signal });
   }
 
   /** The same for all commands, each of which has its own mounts. restic finds a parent snapshot by this path. */

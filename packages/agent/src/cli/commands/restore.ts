@@ -218,13 +218,9 @@ async function download(
   }
 }
 
-/** A target counts as in use until two backups are missing, going by the last intervals, and for at least two hours. */
+/** The target does not tell how often its cluster makes backups, so even an old one may be of a running cluster. */
 function takeOverLines(snapshots: readonly Snapshot[], nowMs: number): string[] {
-  const [lastMs = 0, ...earlier] = snapshots
-    .map(({ timeMs }) => timeMs)
-    .sort((a, b) => b - a)
-    .slice(0, 3);
-  if (nowMs - lastMs > 2 * Math.max(3_600_000, ...earlier.map((ms) => lastMs - ms))) return [];
+  const lastMs = Math.max(...snapshots.map(({ timeMs }) => timeMs));
   return [
     `A cluster backed up to this target ${formatAge(lastMs, nowMs)}, and may still be running. If so, this restore ends its backups,`,
     'and both run the same jobs. To rehearse a restore, use -trial.',

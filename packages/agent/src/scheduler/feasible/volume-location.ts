@@ -45,6 +45,14 @@ function locationCheck(
   if (!records.some((record) => volumeGeneration(record) > 0)) return undefined;
   const elsewhere = `volume ${name} is on another node`;
   const mustFollow = !wantsVolumePerNode(job, group) || records.some(({ HeldBy }) => HeldBy !== '');
+  const [own] = records
+    .filter(
+      ({ NodeID, LastUser }) =>
+        NodeID !== '' && LastUser?.JobID === job.ID && LastUser.TaskGroup === group.Name,
+    )
+    .sort((a, b) => (b.LastUser?.CreateIndex ?? 0) - (a.LastUser?.CreateIndex ?? 0));
+  // A leftover, or another job's volume of that name, must not stand in for one that is moved or awaits its restore.
+  const needsOwn = own !== undefined && volumeGeneration(own) > 0 && !wantsVolumePerNode(job, group);
   return (node) => {
     const id = (use.kind === 'host' && node.HostVolumes?.[name]?.ID) || '';
     const here = records.find((record) =>
@@ -52,6 +60,7 @@ function locationCheck(
     );
     if (here?.HeldBy) return `volume ${name} ${held}`;
     if (id !== '') return here && state.hostVolume?.(id)?.NodeID !== node.ID ? elsewhere : undefined;
+    if (here && needsOwn && volumeGeneration(here) === 0) return elsewhere;
     return !here && mustFollow ? elsewhere : undefined;
   };
 }

@@ -82,4 +82,5 @@ interface VolumeRecord {
   /** `volumeGeneration` reads these two. */
   readonly Generation?: number;
   readonly Pinned: boolean;
+  readonly LastUser?: Pick<Allocation, 'JobID' | 'TaskGroup' | 'CreateIndex'> | null;
 }

@@ -15,6 +15,7 @@ import {
   areRivals,
   isNamesake,
   isPerNode,
+  isStillNeeded,
   labelOf,
   lastUserOf,
   type Source,
@@ -62,14 +63,16 @@ export function resumeClusterRestore(tx: Tx, given: ClusterRestore, stamp: Stamp
   const [last] = operationsOf(tx, '')
     .filter((row): row is OperationRow<ClusterRestore> => row.Kind === clusterRestore.name)
     .sort((a, b) => b.ModifyIndex - a.ModifyIndex);
-  if (!last || (last.Status === 'succeeded' && stamp.nowMs - Date.parse(last.Ended) > outcomeMs))
-    throw new AppError('not-found', 'the cluster has no unfinished restore');
+  const finished = new AppError('not-found', 'the cluster has no unfinished restore');
+  if (!last) throw finished;
+  const isLongOver = last.Status === 'succeeded' && stamp.nowMs - Date.parse(last.Ended) > outcomeMs;
   const difference = differenceOf(last.Args, given);
   if (difference)
     throw new AppError(
       'conflict',
-      `this machine was already restored ${difference}, and nothing was changed. Repeat the command as it was, or run "serai reset" to start over${given.Trial && !last.Args.Trial ? '. Do that now: this cluster takes over the target with its first backup' : ''}`,
+      `this machine was already restored ${difference}, and nothing was changed. Repeat the command as it was, or run "serai reset" to start over${given.Trial && !last.Args.Trial && !isLongOver ? '. Do that now: this cluster takes over the target with its first backup' : ''}`,
     );
+  if (isLongOver) throw finished;
   return isOperationOpen(last) || last.Status === 'succeeded'
     ? operationView(tx, last)
     : startClusterRestore(tx, last.Args, stamp);
@@ -97,11 +100,21 @@ const lacksData = (state: StateReader, { row, nodeId }: Source): boolean =>
  */
 export function missingVolumes(state: StateReader): Source[] {
   const isPresent = (source: Source): number => Number(!source.isLost && !isPerNode(source));
+  const needed = new Set(
+    volumeSources(state).flatMap((source) => (isStillNeeded(state, source) ? source.row.ID : [])),
+  );
+  const isNeeded = ({ row }: Source): number => Number(needed.has(row.ID));
   const usedAt = (source: Source): number => lastUserOf(source)?.CreateIndex ?? 0;
   const newestMs = ({ row }: Source): number => Date.parse(row.Backups[0]?.Time ?? '') || 0;
   const all = volumeSources(state)
     .filter(({ nodeId }) => nodeId !== '')
-    .sort((a, b) => usedAt(b) - usedAt(a) || isPresent(b) - isPresent(a) || newestMs(b) - newestMs(a));
+    .sort(
+      (a, b) =>
+        isNeeded(b) - isNeeded(a) ||
+        usedAt(b) - usedAt(a) ||
+        isPresent(b) - isPresent(a) ||
+        newestMs(b) - newestMs(a),
+    );
   return all.filter(
     (source, at) =>
       lacksData(state, source) &&

@@ -211,15 +211,24 @@ export const isNamesake = (a: BackupSourceRow, b: BackupSourceRow): boolean =>
 /** Returns the newest allocation that has used a volume, even if it was garbage collected. */
 export function lastUserOf({ row, users }: Source): NonNullable<BackupSourceRow['LastUser']> | null {
   const [newest] = users.toSorted((a, b) => b.CreateIndex - a.CreateIndex);
-  return newest ? { JobID: newest.JobID, CreateIndex: newest.CreateIndex } : (row.LastUser ?? null);
+  return newest
+    ? { JobID: newest.JobID, TaskGroup: newest.TaskGroup, CreateIndex: newest.CreateIndex }
+    : (row.LastUser ?? null);
 }
 
-/** Whether two volumes of one name hold the data of two jobs that both still need it. */
+/** Whether two volumes of one name hold the data of two groups that both still need it. */
 export function areRivals(state: StateReader, a: Source, b: Source): boolean {
   if (!isNamesake(a.row, b.row) || a.row.Kind === 'host' || isPerNode(a) || isPerNode(b)) return false;
-  const jobs = [a, b].map((source) => lastUserOf(source)?.JobID);
-  return (
-    jobs[0] !== jobs[1] && jobs.every((id) => groupsUsing(state, a.row).some(({ job }) => job.ID === id))
+  const [one, other] = [a, b].map(lastUserOf);
+  const isSameGroup = one?.JobID === other?.JobID && one?.TaskGroup === other?.TaskGroup;
+  return !isSameGroup && isStillNeeded(state, a) && isStillNeeded(state, b);
+}
+
+/** Whether the group that last used a volume still has a volume of its name. */
+export function isStillNeeded(state: StateReader, source: Source): boolean {
+  const last = lastUserOf(source);
+  return groupsUsing(state, source.row).some(
+    ({ job, group }) => job.ID === last?.JobID && group.Name === last.TaskGroup,
   );
 }
 

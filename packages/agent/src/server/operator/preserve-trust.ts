@@ -10,7 +10,6 @@ import {
   activeRootKey,
   backupSettings,
   clusterMetadata,
-  isTrialCluster,
   listCas,
   meshAuthorityKey,
   rootKeys,
@@ -50,7 +49,9 @@ function preserveBackups(restored: Tx, current: StateReader): void {
   const isNewer = (row: { readonly ModifyIndex: number }, old?: { readonly ModifyIndex: number }): boolean =>
     row.ModifyIndex > (old?.ModifyIndex ?? 0);
   const settings = backupSettings(current);
-  if (settings && (isTrialCluster(current) || isNewer(settings, backupSettings(restored))))
+  // A trial, a predecessor and a successor share the cluster's ID, but not its indexes or its right to the target.
+  const old = backupSettings(restored);
+  if (settings && (settings.Writer !== old?.Writer || isNewer(settings, old)))
     restored.put('backupSettings', settings);
   for (const { ID } of [...restored.list('backupOperations')]) restored.delete('backupOperations', ID);
   for (const row of current.list('backupOperations')) restored.put('backupOperations', row);

@@ -70,12 +70,13 @@ export class VaultKeyPublisher {
   /** Makes every Vault cluster drop the withdrawn keys now. @throws AppError `conflict` with the fix if one has not */
   async enforce(signal: AbortSignal): Promise<void> {
     const { store, vaults } = this.#context;
-    if (vaults.all.length > 0 && this.#isAnothers)
+    const trusting = vaults.all.filter(({ auth }) => auth.kind === 'identity');
+    if (trusting.length > 0 && this.#isAnothers)
       throw new AppError(
         'conflict',
         'a trial or superseded cluster does not change the keys that Vault trusts',
       );
-    for (const cluster of vaults.all.filter(({ auth }) => auth.kind === 'identity')) {
+    for (const cluster of trusting) {
       try {
         if ((await this.#sync(cluster, signal)) !== 'not-set-up') continue;
         const [jwt] = this.#jwts([activeRootKey(store.snapshot())?.KeyID ?? '']);

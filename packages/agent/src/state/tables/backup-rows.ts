@@ -92,7 +92,11 @@ export interface BackupSourceRow {
   /** Whether a restore has replaced only part of its files. It stays held until another succeeds. */
   readonly IsIncomplete?: boolean;
   /** Its newest allocation as of its last backup. It outlives that allocation. */
-  readonly LastUser?: { readonly JobID: string; readonly CreateIndex: number } | null;
+  readonly LastUser?: {
+    readonly JobID: string;
+    readonly TaskGroup: string;
+    readonly CreateIndex: number;
+  } | null;
   /** Whether no allocation used it at its last backup. */
   readonly WasIdle?: boolean;
   /** How many samples of its repository have been read back. */

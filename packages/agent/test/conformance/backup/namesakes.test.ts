@@ -103,3 +103,25 @@ test("a static volume's diverged directory is reported, and left alone", async (
   assert.ok((await scene.attention()).includes('high volume-diverged data'));
   assert.deepEqual(away.orders, []);
 });
+
+test("the volume of a job that has ended does not stand in for a running job's", async (t) => {
+  const { scene, cluster, first, lose } = await prepare(t, ['db', 'report']);
+  await cluster.stopJob('report');
+  for (const machine of scene.machines.slice(0, 2)) await lose(machine);
+  assert.deepEqual(
+    missingVolumes(cluster.state).map(({ row }) => row.ID),
+    [first],
+  );
+});
+
+test('a job whose volume awaits its restore does not start on a leftover', async (t) => {
+  const { scene, cluster, second, lose } = await prepare(t, ['db', 'db']);
+  const row = must(cluster.state.get('backupSources', second), 'volume');
+  await cluster.server.context.writes.write('test', (tx) =>
+    updateBackupSource(tx, row, () => ({ Generation: 1 })),
+  );
+  await lose(scene.machines[1]);
+  await cluster.run({ ...cluster.job('db'), Constraints: null });
+  await scene.pass(30_000);
+  assert.deepEqual(cluster.live('db'), []);
+});

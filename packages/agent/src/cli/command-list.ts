@@ -334,6 +334,7 @@ export const commandList: Readonly<Record<string, Group | string | readonly [str
   'operation cancel': 'Cancel an operation and undo it',
   'operation follow': 'Print the progress of an operation until it ends',
   'operation list': 'List unfinished and recent operations',
+  'operation resolve': 'Report that you have done what an operation needs',
   'operation status': 'Show the steps and the log of an operation',
   operator: group('Operate the cluster'),
   'operator api': ['Send a request to the API', () => import('./commands/operator/api.ts')],

@@ -73,6 +73,7 @@ export function impactLines(impact: ChangeImpact, { Kind, Spec, Cascade }: Propo
       Kept,
     ),
     ...section('This lifts restrictions:', Weakened),
+    ...(impact.MissingHistory ? [impact.MissingHistory] : []),
     ...exposedLines(impact),
     ...restartLines(Restarts),
   ];

@@ -79,6 +79,8 @@ export interface ClusterFacts {
   readonly rawExecExposures?: readonly RawExecExposure[];
   /** The hosts that namespaces other than `default` publish without a reservation. */
   readonly unreservedHosts?: readonly { readonly Name: string; readonly Namespace: string }[];
+  readonly unfinishedLockouts?: readonly UnfinishedWork[];
+  readonly unfinishedRotations?: readonly UnfinishedWork[];
   /** Deleted objects, with what still refers to their names. */
   readonly leftovers?: readonly { readonly object: string; readonly references: readonly string[] }[];
   /** If the cluster does not confine tenants: the jobs that doing so could affect. */
@@ -96,6 +98,15 @@ export interface CatalogFacts {
   readonly openBootstrap?: { readonly accessorId: string | undefined } | undefined;
   /** Other catalog tokens that may write ACLs or read the gossip key. */
   readonly privilegedTokens: readonly { readonly accessorId: string; readonly description: string }[];
+}
+
+/** A lockout or CA rotation that is not finished, with the command that finishes it. */
+export interface UnfinishedWork {
+  readonly name: string;
+  readonly why: string;
+  readonly command: string;
+  /** It is not reported before this time. */
+  readonly fromMs?: number;
 }
 
 /** A stopped allocation whose job can keep its tasks running indefinitely, even after a purge. */

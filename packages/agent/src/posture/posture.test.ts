@@ -146,6 +146,16 @@ const runningTask = (fields: { Denied: boolean; JobID?: string }): Partial<Clust
 /** The fault that each check detects. */
 const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'tls-http': agents({ HTTPS: false }),
+  'lockout-unfinished': {
+    unfinishedLockouts: [
+      { name: 'lockout of machine a', why: 'it was interrupted', command: 'serai node revoke -stolen a' },
+    ],
+  },
+  'ca-rotation-unfinished': {
+    unfinishedRotations: [
+      { name: 'rotation of the root CA', why: 'the old root is trusted', command: 'serai ca rotate -finish' },
+    ],
+  },
   'tls-rpc': agents({ RPCTls: false }),
   'tls-server-names': agents({ RPCServerNames: false }),
   'tls-client-certificates': agents({ ACL: false }),

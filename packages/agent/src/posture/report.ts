@@ -12,6 +12,7 @@ import { runningTaskChecks } from './checks/running-tasks.ts';
 import { sandboxChecks } from './checks/sandbox.ts';
 import { tenantChecks } from './checks/tenants.ts';
 import { transportChecks } from './checks/transport.ts';
+import { unfinishedChecks } from './checks/unfinished.ts';
 
 /** All checks that the cluster security audit runs. */
 export const postureChecks: readonly SecurityCheck[] = [
@@ -24,6 +25,7 @@ export const postureChecks: readonly SecurityCheck[] = [
   ...runningTaskChecks,
   ...jobChecks,
   ...meshChecks,
+  ...unfinishedChecks,
 ];
 
 /** The severities of security findings, from highest to lowest. */

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // All kinds of operation, in one list.
 
+import { personCascadeKind } from './acl/off-boarding.ts';
 import { backupKinds } from './backup/kinds.ts';
 import type { ServerContext } from './context.ts';
+import { namespaceCascadeKind } from './namespaces/cascade.ts';
 import type { OperationKind } from './operations/kind.ts';
 import { downKind } from './projects/down.ts';
 import { environmentKind } from './projects/environment.ts';
 import { releaseKind } from './projects/release.ts';
 import { rollbackKind } from './projects/rollback.ts';
 import { scaleKind } from './projects/scale.ts';
+import { machineLockoutKind } from './stolen/steps.ts';
 
 /** A kind's steps are only ever run with its own arguments and data. */
 const listed = <Args, Data>(kind: OperationKind<ServerContext, Args, Data>): OperationKind<ServerContext> =>
@@ -21,5 +24,8 @@ export const operationKinds: readonly OperationKind<ServerContext>[] = [
   listed(scaleKind),
   listed(environmentKind),
   listed(downKind),
+  listed(machineLockoutKind),
+  listed(personCascadeKind),
+  listed(namespaceCascadeKind),
   ...backupKinds,
 ];

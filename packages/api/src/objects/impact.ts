@@ -81,6 +81,10 @@ export const ChangeImpact = struct('ChangeImpact', {
   VaultMounts: opt(list(str)),
   /** The address of that Vault, as the servers have it. */
   VaultAddress: opt(str),
+  /** For a person: why full access is assumed. */
+  MissingHistory: opt(str),
+  /** The latest operation that off-boards this namespace or person. */
+  OperationID: opt(str),
 });
 /** What a deletion or a write would do besides the obvious. */
 export interface ChangeImpact extends Static<typeof ChangeImpact> {}

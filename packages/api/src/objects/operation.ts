@@ -42,6 +42,8 @@ export const Operation = struct('Operation', {
   Cause: opt(str),
   /** Why its effects could not be undone. */
   UndoError: str,
+  /** What a person must do before it continues. */
+  Needs: opt(str),
   /** What it waits for, such as another operation. This and `Progress` are not stored. */
   WaitingFor: str,
   Progress: list(OperationProgress),
@@ -56,3 +58,7 @@ export interface Operation extends Static<typeof Operation> {}
 /** Whether an operation has not ended. */
 export const isOperationOpen = ({ Status }: Pick<Operation, 'Status'>): boolean =>
   Status === 'queued' || Status === 'running' || Status === 'undoing';
+
+/** Whether the servers have done all that they can: the operation has ended, or needs a person. */
+export const isOperationSettled = (operation: Pick<Operation, 'Status' | 'Needs'>): boolean =>
+  !isOperationOpen(operation) || Boolean(operation.Needs);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { Operation } from '../objects/operation.ts';
-import { Operation_Cancel, Operation_Get, Operation_List } from '../rpc/operation.ts';
+import { Operation_Cancel, Operation_Get, Operation_List, Operation_Resolve } from '../rpc/operation.ts';
 import { list } from '../schema.ts';
 import { routeGroup } from './declare.ts';
 import { forward, found } from './forward.ts';
@@ -26,6 +26,14 @@ export const operationRoutes = routeGroup('operation', {
     response: json(Operation),
     args: ({ params }) => ({ OperationID: params.id }),
     result: (reply) => found(reply.Operation, 'operation not found'),
+  }),
+  resolve: forward({
+    by: Operation_Resolve,
+    path: '/v1/operation/:id/resolve',
+    response: json(Operation),
+    security: { audit: 'critical' },
+    args: ({ params }) => ({ OperationID: params.id }),
+    result: (reply) => reply.Operation,
   }),
   cancel: forward({
     by: Operation_Cancel,

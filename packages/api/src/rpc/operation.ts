@@ -26,3 +26,9 @@ export const Operation_Cancel = method('Operation.Cancel', writes('by_operation'
   request: struct('OperationCancelRequest', { OperationID: str, IfQueued: bool, ...writeRequest }),
   reply: OperationResponse,
 });
+
+/** RPC by which a person reports having done what an operation needs, or what a failed one has left undone. */
+export const Operation_Resolve = method('Operation.Resolve', writes('by_operation', 'object'), {
+  request: struct('OperationResolveRequest', { OperationID: str, ...writeRequest }),
+  reply: OperationResponse,
+});

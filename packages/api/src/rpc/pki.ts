@@ -200,15 +200,15 @@ const stolenFields = {
   Machine: str,
   Reason: str,
   /**
-   * Whether to take the next step. Otherwise nothing changes. After the last one, it reports that the caller has revoked
-   * the Vault tokens, so that the same jobs' other tasks replace theirs.
+   * Whether to start the lockout and wait for its next step. Otherwise nothing changes. After the last one, it has
+   * tasks replace the Vault tokens that the caller has revoked.
    */
   Advance: bool,
 } as const;
 /** The body of a request to lock out a stolen machine. */
 export const StolenMachineBody = struct('StolenMachineBody', stolenFields);
 
-/** RPC that locks out a stolen machine, one step per call. The steps that remain are stored, so any caller can resume. */
+/** RPC that locks out a stolen machine, or previews that. A repeated call reports the progress, and resumes after a failure. */
 export const Pki_RevokeStolen = method('Pki.RevokeStolen', manages, {
   request: struct('RevokeStolenRequest', { ...stolenFields, ...writeRequest }),
   reply: struct('RevokeStolenResponse', {
@@ -227,6 +227,10 @@ export const Pki_RevokeStolen = method('Pki.RevokeStolen', manages, {
     VaultAddress: str,
     /** The number of running tasks that the remaining steps restart. */
     Restarts: opt(int),
+    /** Why every step is taken, if the servers don't know all that the machine held. */
+    MissingHistory: opt(str),
+    /** The latest operation that locks it out. */
+    OperationID: opt(str),
     ...writeMeta,
   }),
 });

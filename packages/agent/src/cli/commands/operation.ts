@@ -8,7 +8,7 @@ import { activityOf, followOperation, outcomeOf } from '../operations/follow.ts'
 import { progressText } from '../operations/progress.ts';
 import { formatAge, formatTime, shortId } from '../output/format.ts';
 import { formatKeyValue, formatList } from '../output/ui.ts';
-import { listCommand, showCommand } from '../verbs.ts';
+import { changeCommand, listCommand, showCommand } from '../verbs.ts';
 
 const idArgument = 'the ID of the operation';
 
@@ -127,5 +127,18 @@ An operation that has begun a step that cannot be undone, such as replacing a vo
     );
     context.ui.output(`==> Canceling the ${operation.Description}`);
     return flags.bool('detach') ? 0 : await watch(context, api, { operation, expected: 'canceled' });
+  },
+});
+
+/** The `serai operation resolve` command. */
+export const resolve = changeCommand({
+  usage: 'operation resolve [options] <id>',
+  help: `
+Reports that you have done by other means what a lockout waits for, such as revoking Vault tokens, or what a failed one
+has left undone. The servers do not verify it. Usually, run the command that "serai attention" names instead.`,
+  argument: idArgument,
+  change: async ({ api, argument }) => {
+    const request = requestFor(await findOperation(api, argument));
+    return `Resolved the ${(await api.client.value(routes.operation.resolve, request)).Description}`;
   },
 });

@@ -21,6 +21,8 @@ interface Following {
   readonly onState?: (operation: Operation) => Promise<void>;
   /** Precedes each line of the log. An indent by default. */
   readonly prefix?: string;
+  /** Whether it is a lockout that this command has started. That prints no log, and returns once a person is needed. */
+  readonly isLockout?: boolean;
 }
 
 /** Prints an operation's log and progress, and returns it once it has ended. The caller reports the outcome. */
@@ -36,12 +38,16 @@ export async function followOperation(
     for (;;) {
       terminal.signal.throwIfAborted();
       const now = await nextState(terminal, api, seen ?? { ...operation, ModifyIndex: 0 });
-      for (const { Number: number, Text, IsWarning } of now.Log ?? [])
+      for (const { Number: number, Text, IsWarning } of following.isLockout ? [] : (now.Log ?? []))
         if (number > (seen?.Log?.at(-1)?.Number ?? 0))
           await display.print(IsWarning ? 'error' : 'output', `${following.prefix ?? '    '}${Text}`);
       await following.onState?.(now);
-      if (!isOperationOpen(now)) return now;
-      if (now.Status === 'queued' && now.WaitingFor !== '' && now.WaitingFor !== seen?.WaitingFor)
+      if (!isOperationOpen(now) || (following.isLockout && now.Needs)) return now;
+      if (
+        (now.Status === 'queued' || now.Needs || following.isLockout) &&
+        now.WaitingFor !== '' &&
+        now.WaitingFor !== seen?.WaitingFor
+      )
         await display.print('output', `    Waiting for ${now.WaitingFor}`);
       await display.show(now.Progress ?? [], ID, activityOf(now));
       seen = now;
@@ -62,13 +68,14 @@ export async function lostTrack(
 ): Promise<Error> {
   const { operation } = following;
   const { ID, Description } = operation;
-  const advice = `Follow it with "serai operation follow ${shortId(ID)}", or cancel it with "serai operation cancel ${shortId(ID)}"`;
+  const cancel = following.isLockout ? '' : `, or cancel it with "serai operation cancel ${shortId(ID)}"`;
+  const advice = `Follow it with "serai operation follow ${shortId(ID)}"${cancel}`;
   if (!terminal.signal.aborted)
     return new Error(
       `Lost track of the ${Description}, which may continue: ${(error as Error).message}. ${advice}`,
       { cause: error },
     );
-  if (!following.isWatching && (await withdraw(terminal, api, operation)))
+  if (!following.isWatching && !following.isLockout && (await withdraw(terminal, api, operation)))
     return new Error(`Interrupted. The ${Description} had not begun, and was withdrawn`);
   return new Error(`Interrupted. The ${Description} continues. ${advice}`);
 }

@@ -12,6 +12,7 @@ import {
   bootstrapAcl,
   deleteNodes,
   gossipRotationKey,
+  markExposureGap,
   revokeCertSubject,
   rewrapRootKey,
   secretHash,
@@ -84,6 +85,7 @@ export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): N
     NextRun: new Date(stamp.nowMs + firstBackupMs).toISOString(),
   });
   for (const { ID } of [...tx.list('backupOperations')]) tx.delete('backupOperations', ID);
+  markExposureGap(tx);
   for (const { ID } of [...tx.list('operations')]) tx.delete('operations', ID);
   for (const { OperationID } of [...tx.list('releaseDrafts')]) tx.delete('releaseDrafts', OperationID);
   for (const row of [...tx.list('backupSources')])

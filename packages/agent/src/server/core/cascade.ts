@@ -9,3 +9,10 @@ export const cascadeOf = (
   args: { readonly Cascade?: boolean },
   { caller }: Pick<AccessGuard, 'caller'>,
 ): Cascade | undefined => (args.Cascade ? { nowMs: clock.nowMs(), spared: caller.id } : undefined);
+
+/** A request for a cascading deletion. */
+export interface CascadeCall {
+  readonly cascade: Cascade;
+  readonly by: AccessGuard['caller'];
+  readonly signal: AbortSignal;
+}

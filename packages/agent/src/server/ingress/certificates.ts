@@ -14,7 +14,15 @@ import {
   twoThirdsOfLifetime,
   wildcardOfHost,
 } from '#ingress';
-import { type IngressCertificateRow, ingressSettingsRow, putIngressSecret, type StateReader } from '#state';
+import {
+  dropIngressOrder,
+  type IngressCertificateRow,
+  ingressSettingsRow,
+  putIngressSecret,
+  type StateReader,
+  type Tx,
+  updateIngressCertificate,
+} from '#state';
 import { ingressPurpose } from '../keyring/sealed-fields.ts';
 import type { IngressContext } from './context.ts';
 
@@ -212,4 +220,13 @@ export async function ensureIngressSecret(
     if (!tx.get('ingressSecrets', Name)) putIngressSecret(tx, { Name, Public: made.open, Sealed });
   });
   return openIngressSecret(context, Name) ?? made;
+}
+
+/** Deletes the ingress's local CA, and has all but the supplied certificates renewed with new keys. */
+export function dropIngressKeys(tx: Tx): void {
+  tx.delete('ingressSecrets', ingressSecretNames.authority);
+  for (const { ID, Source } of [...tx.list('ingressCertificates')]) {
+    dropIngressOrder(tx, ID);
+    if (Source !== 'supplied') updateIngressCertificate(tx, ID, { RenewAtMs: 0, RetryAtMs: 0 });
+  }
 }

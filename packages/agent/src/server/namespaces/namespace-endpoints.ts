@@ -9,36 +9,18 @@ import {
   Namespace_UpsertNamespaces,
 } from '@serai/api';
 import { AppError } from '#base';
-import { formatErrors, isClientTerminal, isParameterized, isPeriodic, validateNamespace } from '#model';
-import {
-  type Cascade,
-  cancelOperation,
-  deleteNamespaces,
-  operationsOf,
-  recordCascade,
-  removeDependents,
-  requireDeletableNamespace,
-  type StateReader,
-  stopJob,
-  upsertNamespaces,
-  wasDeleted,
-} from '#state';
+import { formatErrors, validateNamespace } from '#model';
+import { deleteNamespaces, requireDeletableNamespace, type StateReader, upsertNamespaces } from '#state';
 import { cascadeOf } from '../core/cascade.ts';
 import { contentHash } from '../core/content-hash.ts';
 import type { CoreContext } from '../core/context.ts';
-import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
+import { type Args, type Endpoint, endpoint, type Reply, type ServerCall } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
-import { stampFor } from '../core/stamp.ts';
-import { jobEvaluation } from '../evals/evaluations.ts';
 import type { KeyringContext } from '../keyring/context.ts';
-import { hasRelyingParties, isWithdrawnSinceDeletion, withdrawIdentities } from '../keyring/withdrawal.ts';
-import { VaultKeyPublisher } from '../vault/key-publisher.ts';
+import { emptyNamespace, offBoardTeams } from './cascade.ts';
 
 /** Maximum number of namespaces, node pools or quotas in one request. */
 export const maxObjectsPerRequest = 100;
-
-/** Number of a namespace's dependents that one write removes. */
-const dependentsPerWrite = 200;
 
 /** Returns the RPC endpoints that read and write namespaces. */
 export function namespaceEndpoints(context: KeyringContext): readonly Endpoint[] {
@@ -65,9 +47,7 @@ export function namespaceEndpoints(context: KeyringContext): readonly Endpoint[]
       }),
     ),
     endpoint(Namespace_UpsertNamespaces, (args) => upsert(context, args)),
-    endpoint(Namespace_DeleteNamespaces, (args, { guard, signal }) =>
-      remove(context, args, { cascade: cascadeOf(context, args, guard), signal }),
-    ),
+    endpoint(Namespace_DeleteNamespaces, (args, rpc) => remove(context, args, rpc)),
   ];
 }
 
@@ -113,77 +93,23 @@ function admitted(namespace: Namespace): Namespace {
 async function remove(
   context: KeyringContext,
   args: Args<typeof Namespace_DeleteNamespaces>,
-  { cascade, signal }: { readonly cascade: Cascade | undefined; readonly signal: AbortSignal },
+  { guard, signal }: ServerCall,
 ): Promise<Reply<typeof Namespace_DeleteNamespaces>> {
   const names = requireBatch(args.Namespaces ?? [], 'namespace', 'delete');
+  const cascade = cascadeOf(context, args, guard);
+  if (cascade) {
+    await offBoardTeams(context, names, { cascade, by: guard.caller, signal });
+    return { Index: context.store.index };
+  }
   const { region } = context.options;
-  const before = context.store.snapshot();
-  // A cascade also removes what an earlier deletion left.
-  const existing = names.filter(
-    (name) => !cascade || before.namespace(name) || !wasDeleted(before, 'namespace', name),
-  );
   const check = (state: StateReader): void => {
-    for (const name of existing) requireDeletableNamespace(state, name, cascade ? undefined : region);
+    for (const name of names) requireDeletableNamespace(state, name, region);
   };
-  for (const name of names) {
-    if (cascade) await stopJobs(context, name, check);
-    for (let isLeft = true; isLeft; )
-      ({ result: isLeft } = await context.writes.write('empty namespace', (tx) => {
-        check(tx);
-        return removeDependents(tx, { kind: 'namespace', name }, { cascade, most: dependentsPerWrite });
-      }));
-  }
-  const withdraws = cascade !== undefined && hasRelyingParties(context);
-  if (withdraws) {
-    // A task that still runs would get a new identity. Volumes don't delay this, although they keep the namespace.
-    const state = context.store.snapshot();
-    for (const name of existing) if (isRunning(state, name)) requireDeletableNamespace(state, name, region);
-    if (!names.every((name) => isWithdrawnSinceDeletion(state, 'namespace', name)))
-      await withdrawIdentities(context, { isKeyStolen: false });
-    await new VaultKeyPublisher(context).enforce(signal);
-  }
-  const { index } = await context.writes.write('delete namespaces', (tx) => {
-    deleteNamespaces(tx, existing, region);
-    for (const name of withdraws ? existing : [])
-      recordCascade(tx, { kind: 'namespace', name }, { Withdrawn: true });
-  });
+  for (const name of names) await emptyNamespace(context, name, { check });
+  const { index } = await context.writes.write('delete namespaces', (tx) =>
+    deleteNamespaces(tx, names, region),
+  );
   return { Index: index };
-}
-
-const isRunning = (state: StateReader, namespace: string): boolean =>
-  [...state.jobs({ namespace })].some(
-    ({ ID, Status }) => Status !== 'dead' || !state.allocsByJob(namespace, ID).every(isClientTerminal),
-  );
-
-/** Stops the jobs and operations of a namespace. The deletion is rejected until they have stopped. */
-async function stopJobs(
-  context: CoreContext,
-  namespace: string,
-  check: (state: StateReader) => void,
-): Promise<void> {
-  const { jobTrackedVersions: trackedVersions } = context.options;
-  // A release would start its job again.
-  await context.writes.write('cancel operation', (tx) => {
-    check(tx);
-    for (const { ID } of operationsOf(tx, namespace))
-      cancelOperation(tx, ID, 'its namespace is being deleted');
-  });
-  const running = [...context.store.snapshot().jobs({ namespace })].filter(
-    ({ Stop, Status }) => !Stop && Status !== 'dead',
-  );
-  for (const { ID: jobId } of running) {
-    const stamp = stampFor(context);
-    await context.writes.write('deregister job', (tx) => {
-      check(tx);
-      const [job, at] = [tx.job(namespace, jobId), stamp()];
-      if (!job || job.Stop) return;
-      const evals =
-        isPeriodic(job) || isParameterized(job)
-          ? []
-          : [jobEvaluation(job, { triggeredBy: 'job-deregister' }, at)];
-      stopJob(tx, { namespace, jobId, evals, nowNs: at.nowNs, trackedVersions });
-    });
-  }
 }
 
 /** Returns the namespaces, node pools or quotas of a request. Throws if there are none or too many. */

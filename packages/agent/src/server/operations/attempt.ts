@@ -153,6 +153,16 @@ export class Attempt implements Run {
     }
   };
 
+  readonly needsPerson: Run['needsPerson'] = async (what) => {
+    const isResolved = ({ ResolvedAt, Position }: OperationRow): boolean => ResolvedAt === Position;
+    await this.#update((tx) => (isResolved(this.#rowIn(tx)) ? {} : { Needs: what }));
+    const resolved = this.until((state, watch) => {
+      watch.row('operations', this.id);
+      return isResolved(this.#rowIn(state));
+    });
+    await this.waitFor(`a person to ${what}`, resolved);
+  };
+
   readonly until: Run['until'] = async (look) => {
     for (;;) {
       this.signal.throwIfAborted();

@@ -22,6 +22,8 @@ import type { OperationStep } from './kind.ts';
 const maxStepResumptions = 20;
 /** Maximum number of times that a failed undo is tried again. */
 const maxUndoRetries = 5;
+/** Maximum number of times that a step of a lockout is tried again. A CA rotation restarts the etcd members. */
+const maxLockoutRetries = 5;
 /** Maximum number of characters in an operation's error. The rest is cut off. */
 const maxOperationErrorLength = 8_192;
 /** Milliseconds before a failed write or undo is tried again. */
@@ -29,6 +31,8 @@ const retryMs = 5_000;
 
 type Step = OperationStep<OperationContext, unknown, unknown>;
 type Change = Partial<OperationRow>;
+
+const isTemporary = ({ code }: AppError): boolean => code === 'unavailable' || code === 'internal';
 
 const failure = (message: string): Change => ({
   Cancelable: false,
@@ -78,7 +82,8 @@ export class OperationDriver {
     const fields = { kind: Kind, operation_id: ID };
     for (let isResumed = Status !== 'queued'; !term.aborted; ) {
       try {
-        if (isResumed) await this.#change(ID, ({ Resumptions }) => ({ Resumptions: Resumptions + 1 }));
+        if (isResumed)
+          await this.#change(ID, ({ Resumptions, Needs }) => (Needs ? {} : { Resumptions: Resumptions + 1 }));
         isResumed = false;
         const row = store.snapshot().get('operations', ID);
         if (!row) return;
@@ -109,6 +114,10 @@ export class OperationDriver {
     const error = row.IsCanceled
       ? undefined
       : await this.#attempt(row, this.#stepAt(row, row.Position), term);
+    if (error && row.FinishWith && isTemporary(error) && row.Resumptions < maxLockoutRetries) {
+      await this.#context.clock.sleep(retryMs, term);
+      return await this.#change(row.ID, ({ Resumptions }) => ({ Resumptions: Resumptions + 1 }));
+    }
     await this.#change(row.ID, (now) => {
       if (this.#isRewound(now)) return {};
       if (now.IsCanceled) return { Status: 'undoing', Resumptions: 0 };
@@ -120,6 +129,7 @@ export class OperationDriver {
   /** The starter may have lost its permissions while the operation was queued. */
   #begin(row: OperationRow): Change {
     if (row.IsCanceled) return { Status: 'canceled' };
+    if (row.FinishWith) return this.#enter(row, 0);
     const needed = kindOf(this.#context, row)?.permissions(row.Namespace, row.Args).write ?? 'management';
     try {
       const acl = row.Starter && this.#context.authorizer.byReference(row.Starter).acl;
@@ -199,7 +209,7 @@ export class OperationDriver {
   }
 
   #end(tx: Tx, row: OperationRow, stamp: Stamp): void {
-    const ended = { ...row, Cancelable: false, Ended: stamp.nowIso };
+    const ended = { ...row, ...(row.Needs && { Needs: '' }), Cancelable: false, Ended: stamp.nowIso };
     updateOperation(tx, row.ID, ended);
     kindOf(this.#context, row)?.onEnd?.(tx, ended, stamp);
   }

@@ -8,11 +8,12 @@ import {
   Operation_Cancel,
   Operation_Get,
   Operation_List,
+  Operation_Resolve,
   type Requirement,
 } from '@serai/api';
 import { AppError } from '#base';
 import { projectLock } from '#model';
-import { cancelOperation, type OperationRow, type StateReader } from '#state';
+import { cancelOperation, type OperationRow, type StateReader, type Tx, updateOperation } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { namespaceOf, query } from '../core/query.ts';
@@ -65,6 +66,16 @@ export function operationEndpoints(context: OperationContext): readonly Endpoint
         };
       }),
     ),
+    endpoint(Operation_Resolve, async ({ OperationID }, { guard }) => {
+      const { index, result } = await context.writes.write('resolve operation', (tx) => {
+        const row = find(tx, guard, OperationID);
+        if (!row) throw new AppError('not-found', 'operation not found');
+        guard.require(needs(row, 'write'), row.Namespace);
+        resolve(tx, row);
+        return view(tx, tx.get('operations', row.ID) ?? row);
+      });
+      return { Operation: result, Index: index };
+    }),
     endpoint(Operation_Cancel, async ({ OperationID, IfQueued }, { guard }) => {
       const { index, result } = await context.writes.write('cancel operation', (tx) => {
         const row = find(tx, guard, OperationID);
@@ -78,6 +89,13 @@ export function operationEndpoints(context: OperationContext): readonly Endpoint
       return { Operation: result, Index: index };
     }),
   ];
+}
+
+function resolve(tx: Tx, row: OperationRow): void {
+  if (row.Needs) updateOperation(tx, row.ID, { Needs: '', ResolvedAt: row.Position });
+  else if (row.Status === 'failed' && row.FinishWith) updateOperation(tx, row.ID, { FinishWith: '' });
+  else if (row.ResolvedAt === undefined)
+    throw new AppError('conflict', `the ${row.Description} needs nothing from you`);
 }
 
 function whyTooLate(row: OperationRow): string {

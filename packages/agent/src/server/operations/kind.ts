@@ -26,6 +26,8 @@ export interface OperationRun<Context, Args, Data> {
   readonly report: (name: string, progress: Omit<OperationProgress, 'Name'> | undefined) => void;
   /** Awaits something that has its own limit, such as another operation. The step can't stall meanwhile. */
   readonly waitFor: <T>(what: string, work: Promise<T>) => Promise<T>;
+  /** Waits until a person reports with `Operation.Resolve` having done `what`. For lockouts, which `attention` shows. */
+  readonly needsPerson: (what: string) => Promise<void>;
   /** Resolves with the first result of `look` other than undefined or false. It runs again when what it watches changes. */
   readonly until: <T>(look: (state: StateSnapshot, watch: WatchSet) => T | false | undefined) => Promise<T>;
   /** Calls an RPC method with the permissions that the starter has now, and audits it in the starter's name. */
@@ -55,6 +57,12 @@ export interface OperationKind<Context, Args = unknown, Data = unknown> {
   isVisibleTo?(guard: AccessGuard, args: Args): boolean;
   /** The steps by their stored names, in order. */
   readonly steps: Readonly<Record<string, OperationStep<Context, Args, Data>>>;
+  /**
+   * Makes it a lockout, and returns the command that repeats it. A lockout can't be canceled, doesn't depend on its
+   * starter's token (so its steps don't use `call`), retries after temporary errors, and is a high finding until it
+   * has succeeded. A new one replaces an unfinished one of the same object.
+   */
+  lockoutCommand?(args: Args): string;
   /** The kinds whose operations on the same object are canceled when one of this kind is started. */
   readonly preempts?: readonly string[];
   /** Whether a snapshot restore preserves the rows that it works on. Otherwise that ends it, without `undo`. */

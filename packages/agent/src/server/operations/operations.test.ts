@@ -6,10 +6,11 @@ import { type TestContext, test } from 'node:test';
 import { Job_Register, type Operation } from '@serai/api';
 import { type AuditedCall, noAuditor } from '#audit';
 import { AppError, must } from '#base';
-import { ensureCluster } from '#state';
+import { ensureCluster, operationsOf } from '#state';
 import { aclCluster, mockJob } from '#testing';
 import type { CoreContext } from '../core/context.ts';
 import { stampFor } from '../core/stamp.ts';
+import { namespaceCascadeKind } from '../namespaces/cascade.ts';
 import { preserveTrust } from '../operator/preserve-trust.ts';
 import type { OperationKind, OperationRun } from './kind.ts';
 import { startOperation } from './start.ts';
@@ -35,7 +36,9 @@ async function scene(t: TestContext, run: (run: Run) => Promise<void>, more: Par
       return noAuditor.begin(call);
     },
   };
-  const api = await aclCluster(t, { dependencies: { operationKinds: [kind], auditor } });
+  const api = await aclCluster(t, {
+    dependencies: { operationKinds: [namespaceCascadeKind as never, kind], auditor },
+  });
   const { cluster, root, value } = api;
   const person = async (Name: string, namespace: string, policy: string) => {
     await value(root, `PUT /v1/acl/policy/${Name}`, {
@@ -254,7 +257,10 @@ test('a namespace is deleted only after its operations were undone', async (t) =
     await ask(root, 'DELETE /v1/namespace/other?cascade=true');
     await cluster.settle();
   }
-  assert.deepEqual([undone, cluster.state.count('operations')], [['first'], 0]);
+  assert.deepEqual(
+    [undone, operationsOf(cluster.state, 'other'), cluster.state.namespace('other')],
+    [['first'], [], undefined],
+  );
 });
 
 test('a task that has ended has no permissions as a starter', async (t) => {

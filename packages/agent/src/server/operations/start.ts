@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
 // Starts operations, and presents them to callers.
 
-import { type Operation, zeroTime } from '@serai/api';
+import { isOperationOpen, type Operation, zeroTime } from '@serai/api';
 import { must } from '#base';
 import {
   blockerOf,
   cancelOperation,
   type OperationRow,
   openOperations,
+  operationsOf,
   queueOperation,
   type StateReader,
   sharesLock,
   type Tx,
+  updateOperation,
 } from '#state';
 import { type Principal, referenceTo } from '../authz/principal.ts';
 import type { Stamp } from '../core/stamp.ts';
@@ -49,6 +51,7 @@ export function startOperation<Context, Args, Data>(
   }: OperationRequest<NoInfer<Args>> & { readonly kind: OperationKind<Context, Args, Data> },
   { uuid, nowIso }: Stamp,
 ): Operation {
+  const FinishWith = kind.lockoutCommand?.(request.args);
   const row = queueOperation(tx, {
     ID: uuid(),
     Kind: kind.name,
@@ -61,7 +64,8 @@ export function startOperation<Context, Args, Data>(
       Description: must(kind.steps[Name], `step ${Name}`).description,
     })),
     Position: 0,
-    Cancelable: true,
+    Cancelable: !FinishWith,
+    ...(FinishWith && { FinishWith }),
     Error: '',
     UndoError: '',
     Log: [],
@@ -76,7 +80,20 @@ export function startOperation<Context, Args, Data>(
   for (const other of openOperations(tx))
     if (other.ID !== row.ID && kind.preempts?.includes(other.Kind) && sharesLock(row, other))
       cancelOperation(tx, other.ID, `it gave way to ${mention(row, other.Namespace)}`);
+  if (FinishWith) replaceEarlierLockouts(tx, row);
   return operationView(tx, row);
+}
+
+function replaceEarlierLockouts(tx: Tx, row: OperationRow): void {
+  for (const other of [...operationsOf(tx, row.Namespace)]) {
+    if (other.ID === row.ID || !other.FinishWith || !sharesLock(row, other)) continue;
+    updateOperation(tx, other.ID, { FinishWith: '' });
+    if (isOperationOpen(other))
+      updateOperation(tx, other.ID, {
+        IsCanceled: true,
+        Error: `${mention(row, other.Namespace)} replaced it`,
+      });
+  }
 }
 
 /** Names an operation to the readers of a namespace, who learn nothing about that of another namespace. */
@@ -97,6 +114,8 @@ export function operationView(state: StateReader, row: OperationRow, activity?: 
     Resumptions: _resumptions,
     IsCanceled: _canceled,
     IsRewound: _rewound,
+    ResolvedAt: _resolved,
+    FinishWith: _finish,
     ...shown
   } = row;
   const blocker = blockerOf(state, row);

@@ -8,16 +8,25 @@ import { rootKeyIdOf } from '#secrets';
 import {
   activeCa,
   activeRootKey,
+  allUsersExposure,
   backupSettings,
   clusterMetadata,
+  deletionOf,
+  forgetDeletion,
+  isExposureComplete,
   listCas,
+  markExposureGap,
   meshAuthorityKey,
+  recordAllocExposure,
+  recordExposure,
+  recordTokenExposure,
   rootKeys,
   type StateReader,
   type Tx,
   trustedRoots,
   wasDeleted,
 } from '#state';
+import { dropIngressKeys } from '../ingress/certificates.ts';
 
 /**
  * Copies the running cluster's CA rotations, revocations, deleted tokens and keyring rotations into the state that is about
@@ -30,6 +39,7 @@ export function preserveTrust(restored: Tx, current: StateReader): void {
   for (const { ID } of [...restored.list('operations')]) restored.delete('operations', ID);
   for (const { OperationID } of [...restored.list('releaseDrafts')])
     restored.delete('releaseDrafts', OperationID);
+  markExposureGap(restored);
   if (clusterId(current) === undefined || clusterId(current) !== clusterId(restored)) return;
   if (hasRotatedCa(restored, current)) {
     for (const { ID } of listCas(restored)) restored.delete('pkiAuthorities', ID);
@@ -37,7 +47,9 @@ export function preserveTrust(restored: Tx, current: StateReader): void {
   }
   for (const row of current.list('operations')) restored.put('operations', { ...row, IsRewound: true });
   preserveMeshCa(restored, current);
+  preserveThefts(restored, current);
   preserveCertificates(restored, current);
+  preserveExposure(restored, current);
   preserveJoinTokens(restored, current);
   preserveDeletedTokens(restored, current);
   preserveBackups(restored, current);
@@ -98,10 +110,37 @@ function preserveCertificates(restored: Tx, current: StateReader): void {
     if (replaces(row, restored.get('pkiHolders', row.ID))) restored.put('pkiHolders', row);
 }
 
+/** Keeps the progress of lockouts, and drops the ingress keys that one has replaced since the snapshot. */
+function preserveThefts(restored: Tx, current: StateReader): void {
+  for (const row of current.list('pkiHolders')) {
+    const old = restored.get('pkiHolders', row.ID)?.Theft;
+    if (!row.Theft || (old && old.Steps.length <= row.Theft.Steps.length)) continue;
+    restored.put('pkiHolders', row);
+    if (row.Theft.Done?.includes('ingress') && !old?.Done?.includes('ingress')) dropIngressKeys(restored);
+  }
+}
+
+/** Remembers what the allocations and tokens that the snapshot lacks gave access to. */
+function preserveExposure(restored: Tx, current: StateReader): void {
+  const isAhead = [...restored.list('exposures')].every(({ ID }) => current.get('exposures', ID));
+  for (const { ID, Held, IsComplete } of current.list('exposures')) {
+    if (ID === allUsersExposure && !(isAhead && isExposureComplete(current, ID))) continue;
+    recordExposure(restored, ID, Held);
+    if (!IsComplete) recordExposure(restored, ID, undefined);
+  }
+  recordAllocExposure(restored, [...current.list('allocs').filter(({ ID }) => !restored.alloc(ID))]);
+  for (const token of current.list('aclTokens'))
+    if (token.ModifyIndex !== restored.get('aclTokens', token.AccessorID)?.ModifyIndex)
+      recordTokenExposure(restored, token, current);
+}
+
 /** Keeps deleted tokens deleted. If one was a management token, the current ones stay, since one may have replaced it. */
 function preserveDeletedTokens(restored: Tx, current: StateReader): void {
   for (const row of current.list('deletions'))
-    if (!wasDeleted(restored, row.Kind, row.Name)) restored.put('deletions', row);
+    if (row.CreateIndex > (deletionOf(restored, row.Kind, row.Name)?.CreateIndex ?? 0)) {
+      forgetDeletion(restored, row.Kind, row.Name);
+      restored.put('deletions', row);
+    }
   const isDeleted = (table: 'aclTokens' | 'catalogTokens', hash: string): boolean =>
     wasDeleted(current, 'secret', hash) && current.byIndex(table, 'secret', hash).length === 0;
   for (const { AccessorID, SecretHash } of [...restored.list('catalogTokens')])

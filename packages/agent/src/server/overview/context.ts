@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { LoggedCall } from '#audit';
+import type { VaultClusters } from '#vault';
 import type { ReplicationStatus } from '../acl/regions/replication-status.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';
@@ -22,6 +23,7 @@ export interface OverviewContext extends CoreContext {
   readonly heartbeats: Heartbeats;
   readonly images: ImageReplica;
   readonly ingressNodes: IngressNodes;
+  readonly vaults: VaultClusters;
   readonly keyring: Keyring;
   readonly aclReplication: ReplicationStatus;
   /** Returns the calls that the agent remembers, newest first. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Aggregated views of the region for the CLI and the web UI.
 
-import type { OffBoardingContext } from '../acl/off-boarding.ts';
+import type { OffBoardingContext } from '../acl/person-exposure.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import type { KeyringContext } from '../keyring/context.ts';
 import { attentionEndpoint } from './attention/endpoint.ts';

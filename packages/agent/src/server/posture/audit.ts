@@ -10,6 +10,8 @@ import { ingressSettingsRow, type StateReader } from '#state';
 import { rawExecExposures } from '../acl/raw-exec.ts';
 import { callNode } from '../cluster/to-node.ts';
 import { recentLeftovers } from '../core/dependents.ts';
+import { unfinishedCaRotation, unfinishedLockouts } from '../keyring/unfinished-lockouts.ts';
+import { hasRelyingParties } from '../keyring/withdrawal.ts';
 import { auditInputFromState, catalogFacts } from './cluster-facts.ts';
 import type { PostureContext } from './context.ts';
 import { MisplacedAllocFinder } from './misplaced-allocs.ts';
@@ -29,6 +31,8 @@ export function auditCluster(
   const report = postureReport({
     ...auditInputFromState(state),
     ...tenantFacts(context, state),
+    unfinishedLockouts: unfinishedLockouts(state, hasRelyingParties(context)),
+    unfinishedRotations: unfinishedCaRotation(state),
     unreservedHosts: unreservedHosts(state),
     ...agents,
     misplacedAllocs: misplaced.find(state),

@@ -7,6 +7,7 @@ import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';
 import type { CatalogTokenResolver } from '../consul/acl/token-resolver.ts';
 import type { CoreContext } from '../core/context.ts';
+import type { Keyring } from '../keyring/keyring.ts';
 
 /** Server dependencies of the RPC endpoints that audit the cluster's security posture. */
 export interface PostureContext extends CoreContext {
@@ -14,6 +15,7 @@ export interface PostureContext extends CoreContext {
   readonly catalogTokenResolver: CatalogTokenResolver;
   readonly servers: RegionServers;
   readonly calls: ServerCalls;
+  readonly keyring: Keyring;
   readonly vaults: VaultClusters;
   /** Reports the agent's configuration. */
   readonly agentFacts: ((signal: AbortSignal) => Promise<AgentFacts>) | undefined;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-import type { ApplyContext } from '../apply/context.ts';
+
 import type { ClusterContext } from '../cluster/context.ts';
+import type { OperationContext } from '../operations/context.ts';
 import type { PkiContext } from '../pki/context.ts';
 import type { VaultContext } from '../vault/context.ts';
 
@@ -9,4 +10,4 @@ export interface StolenContext
   extends PkiContext,
     Pick<ClusterContext, 'calls'>,
     Pick<VaultContext, 'vaults'>,
-    Pick<ApplyContext, 'self'> {}
+    Pick<OperationContext, 'operationActivity'> {}

@@ -18,7 +18,8 @@ test('a stolen ingress node costs the mesh and ingress keys, and at most 1,000 s
     (_, n) => ({ ID: `${n}.test`, Source: 'acme' }) as IngressCertificateRow,
   );
   const reader = {
-    get: state.get.bind(state),
+    get: (table: 'exposures', key: string) =>
+      table === 'exposures' ? { IsComplete: true, CreateIndex: 1 } : state.get(table, key),
     allocsByNode: () => [],
     list: (table: string) => (table === 'ingressCertificates' ? certificates : []),
   };
@@ -33,7 +34,11 @@ test('a stolen ingress node costs the mesh and ingress keys, and at most 1,000 s
 });
 
 test("a stolen client's list has the credentials of the backup target, but not the recovery key", () => {
-  const reader = { list: (table: string) => (table === 'backupSettings' ? [{}] : []) };
+  const reader = {
+    get: () => undefined,
+    allocsByNode: () => [],
+    list: (table: string) => (table === 'backupSettings' ? [{}] : []),
+  };
   const context = { store: { snapshot: () => reader }, vaults: { all: [] } } as unknown as StolenContext;
   const holder = { Role: 'client' } as CertSubjectRow;
   const { Remaining } = exposureOf(context, { holder, name: 'n1', node: undefined });

@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds a stolen machine, and works out what it held.
 
-import type { Allocation, Job, Node, Task } from '@serai/api';
+import type { Job, Node, TaskGroup } from '@serai/api';
 import { AppError } from '#base';
 import { findTaskGroup } from '#model';
 import {
   type CertSubjectRow,
+  type Exposure,
+  exposureOfGroup,
   ingressNodeAttribute,
   ingressOrderKeyName,
+  isExposureComplete,
+  mergeExposures,
   meshAuthorityKey,
   type StateReader,
   type Theft,
@@ -62,36 +66,45 @@ export function findMachine({ store, gossip, options }: StolenContext, input: st
   );
 }
 
-interface RanTask {
-  readonly job: Job;
-  readonly task: Task;
+/** Adds the paths in Vault, which records leave out, to what a node gets with a task group. */
+function ofGroup(job: Job, group: TaskGroup): Exposure {
+  const paths = (group.Tasks ?? []).flatMap(({ Templates }) => (Templates ?? []).flatMap(literalSecretPaths));
+  return mergeExposures([
+    exposureOfGroup(job, group),
+    { Secrets: paths.map((path) => `Vault secret ${path}`) },
+  ]);
 }
 
-const tasksOf = ({ Job: job, TaskGroup }: Allocation): RanTask[] =>
-  job ? (findTaskGroup(job, TaskGroup)?.Tasks ?? []).map((task) => ({ job, task })) : [];
+/** Returns what a machine holds and has held. Without its whole history, that includes every job. */
+function heldBy(state: StateReader, { holder, node }: CertifiedMachine, isKnown: boolean): Exposure {
+  const ofAllocs = state.allocsByNode(node?.ID ?? holder.Holder).flatMap(({ Job: job, TaskGroup: name }) => {
+    const group = findTaskGroup(job, name);
+    return job && group ? ofGroup(job, group) : [];
+  });
+  const recorded = state.get('exposures', holder.ID)?.Held ?? {};
+  const ofJobs = [...state.list('jobs')]
+    .filter(({ Namespace, ID }) => !isKnown || recorded.IdentityJobs?.includes(`${Namespace}/${ID}`))
+    .flatMap((job) => (job.TaskGroups ?? []).map((group) => ofGroup(job, group)));
+  return mergeExposures([...ofAllocs, recorded, ...ofJobs]);
+}
 
-const jobName = ({ Namespace, ParentID, ID }: Job): string => `${Namespace}/${ParentID || ID}`;
-
-/** The secrets that a task may read by its name, and those that its job names. */
-function secretsOf(state: StateReader, { job, task }: RanTask): string[] {
-  const own = `nomad/jobs/${job.ParentID || job.ID}`;
-  const templates = task.Templates ?? [];
+/** The secrets that the tasks of `<namespace>/<job>` may read because of that name. */
+function secretsOf(state: StateReader, job: string): string[] {
+  const [namespace = ''] = job.split('/');
+  const own = `nomad/jobs${job.slice(namespace.length)}`;
   const variables = [
-    ...[...state.list('variables', { prefix: variableKey(job.Namespace, 'nomad/jobs') })]
-      .map(({ Path }) => Path)
-      .filter((path) => path === 'nomad/jobs' || `${path}/`.startsWith(`${own}/`)),
-    ...templates.flatMap(({ EmbeddedTmpl }) =>
-      Array.from(EmbeddedTmpl.matchAll(/\bnomadVar\s{1,8}"([^"]{1,200})"/g), ([, path]) => path),
-    ),
+    state.get('variables', variableKey(namespace, 'nomad/jobs')),
+    state.get('variables', variableKey(namespace, own)),
+    ...state.list('variables', { prefix: variableKey(namespace, `${own}/`) }),
   ];
   return [
-    ...variables.map((path) => `variable ${path} in namespace ${job.Namespace}`),
-    ...(task.Vault ? [`Vault secrets of job ${jobName(job)}`] : []),
-    ...templates.flatMap(literalSecretPaths).map((path) => `Vault secret ${path}`),
-    ...(task.Secrets ?? []).map(({ Provider, Path }) => `secret ${Path} of provider ${Provider}`),
-    `the volumes of job ${jobName(job)}, and any secret in its specification`,
+    ...variables.flatMap((each) => (each ? `variable ${each.Path} in namespace ${namespace}` : [])),
+    `the volumes of job ${job}, and any secret in its specification`,
   ];
 }
+
+const missingHistory =
+  'The servers have no complete record of what ran on this machine: it joined before an upgrade or a restore, or ran too many jobs. They assume that it ran every job, and take every step.';
 
 /** The secrets in the state that only an operator can replace. */
 function storedSecrets(state: StateReader): string[] {
@@ -130,20 +143,16 @@ const backupCredentials = (state: StateReader): string[] =>
   );
 
 /** Works out the steps that replace what a machine held, and the secrets that the operator has to replace. */
-export function exposureOf(
-  { store, vaults }: StolenContext,
-  { holder, name, node }: CertifiedMachine,
-): Theft {
+export function exposureOf({ store, vaults }: StolenContext, machine: CertifiedMachine): Theft {
+  const { holder, name, node } = machine;
   const state = store.snapshot();
   const isServer = holder.Role === 'server';
-  const allocs = node ? state.allocsByNode(node.ID) : [];
-  const tasks = allocs.flatMap(tasksOf);
-  const hasIdentities = isServer || tasks.some(({ task }) => task.Vault || task.Identities?.length);
-  const hasMesh = allocs.some(({ Job: job, TaskGroup }) => {
-    const group = findTaskGroup(job, TaskGroup);
-    return [group, ...(group?.Tasks ?? [])].some((each) => each?.Services?.some(({ Connect }) => Connect));
-  });
-  const isIngress = isServer || node?.Attributes?.[ingressNodeAttribute] === 'true';
+  const holdsAll = isServer || !isExposureComplete(state, holder.ID);
+  const { Jobs = [], IdentityJobs = [], Secrets = [], Access = [] } = heldBy(state, machine, !holdsAll);
+  const hasIdentities = holdsAll || IdentityJobs.length > 0;
+  const hasMesh = Access.includes('mesh');
+  const isIngress =
+    holdsAll || Access.includes('ingress') || node?.Attributes?.[ingressNodeAttribute] === 'true';
   const certificates = isIngress ? [...state.list('ingressCertificates')] : [];
   const steps = {
     revoke: true,
@@ -167,7 +176,8 @@ export function exposureOf(
             `${Source === 'supplied' ? 'replace and ' : ''}revoke the old ingress certificate ${ID} at its CA`,
         ),
       ...(isServer ? storedSecrets(state) : backupCredentials(state)),
-      ...tasks.flatMap((task) => secretsOf(state, task)),
+      ...Secrets,
+      ...Jobs.flatMap((job) => secretsOf(state, job)),
     ]),
   ];
   const more = secrets.length > maxListedSecrets ? [`and ${secrets.length - maxListedSecrets} more`] : [];
@@ -175,13 +185,8 @@ export function exposureOf(
     Name: name,
     NodeID: node?.ID ?? '',
     Steps: Object.entries(steps).flatMap(([step, isNeeded]) => (isNeeded ? step : [])),
-    VaultJobs: isServer
-      ? ['*']
-      : [
-          ...new Set(
-            tasks.filter(({ task }) => task.Vault || task.Identities?.length).map(({ job }) => jobName(job)),
-          ),
-        ],
+    VaultJobs: holdsAll ? ['*'] : IdentityJobs,
+    ...(holdsAll && !isServer && { MissingHistory: missingHistory }),
     Remaining: [...secrets.slice(0, maxListedSecrets), ...more],
   };
 }

@@ -12,7 +12,7 @@ import { type StepInput, steps } from './steps.ts';
 
 /** Runs a step that does not depend on which machine was stolen. */
 const run = ({ server }: TestCluster, step: string, signal: AbortSignal) =>
-  must(steps[step], step).run(server.context, { token: { secret: '', id: '' }, signal } as StepInput);
+  must(steps[step], step).run(server.context, { signal } as StepInput);
 
 test('after a theft, the mesh trusts none of its earlier roots', async (t) => {
   const cluster = await TestCluster.start(t, { options: { catalog: true } });

@@ -1,39 +1,59 @@
 // SPDX-License-Identifier: MPL-2.0
 // The steps that lock out a stolen machine. Each can be repeated after an interruption.
 
-import { Mesh_UpdateCA, make, Pki_Revoke } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, must, poll } from '#base';
 import {
   aclBootstrapKey,
+  activeCa,
   type CertSubjectRow,
   deleteReferenced,
-  dropIngressOrder,
   rootKeys,
   type StateReader,
   type Theft,
   trustedRoots,
-  updateIngressCertificate,
 } from '#state';
-import { ingressSecretNames } from '../ingress/certificates.ts';
+import { dropIngressKeys } from '../ingress/certificates.ts';
+import { stolenCommand } from '../keyring/unfinished-lockouts.ts';
 import { withdrawIdentities } from '../keyring/withdrawal.ts';
+import { vaultKeysStep, vaultTokensStep } from '../keyring/withdrawal-steps.ts';
+import { updateMeshAuthority } from '../mesh/authority.ts';
+import type { OperationKind, OperationRun } from '../operations/kind.ts';
+import { revokeCertificates } from '../pki/endpoints/ca-endpoints.ts';
 import { requirePki } from '../pki/endpoints/require-pki.ts';
 import { subjectsOnOldRoots } from '../pki/rotation.ts';
-import { VaultKeyPublisher } from '../vault/key-publisher.ts';
 import type { StolenContext } from './context.ts';
 import { addSealingKey, replaceGossipKey } from './server-keys.ts';
 
-/** The machine and the call that a step works on. */
+interface LockoutArgs {
+  /** `<role>/<ID>` */
+  readonly Holder: string;
+  readonly Reason: string;
+  /** The accessor ID of the starter's token, which is never deleted. */
+  readonly Spared: string;
+}
+
+interface LockoutData {
+  /** The root CA that is to be replaced. */
+  readonly OldRootID: string;
+}
+
+type Run = OperationRun<StolenContext, LockoutArgs, LockoutData>;
+
+/** The machine and the operation that a step works on. */
 export interface StepInput {
   readonly holder: CertSubjectRow;
   readonly theft: Theft;
-  readonly reason: string;
-  /** The caller's secret and accessor ID. */
-  readonly token: { readonly secret: string; readonly id: string };
+  readonly run: Run;
   readonly signal: AbortSignal;
 }
 
-/** A step either waits for something, or is done and may leave the operator something to do. */
-type Outcome = { readonly waiting?: string; readonly remaining?: readonly string[] };
+/** A step may leave the operator something to do. */
+type Outcome = { readonly remaining?: readonly string[] };
+
+/** Milliseconds for which running agents are awaited to renew their certificates. Then the lockout fails. */
+const agentRenewalMs = 900_000;
+/** Milliseconds that a CLI which follows the lockout has to renew its certificate. */
+const cliRenewalMs = 20_000;
 
 interface Step {
   readonly description: string;
@@ -52,11 +72,11 @@ function operatorToken(state: StateReader, { CreateIndex, Holder }: CertSubjectR
 
 async function deleteStoredTokens(
   { store, writes }: StolenContext,
-  { holder, token }: StepInput,
+  { holder, run }: StepInput,
 ): Promise<Outcome> {
   const state = store.snapshot();
   const first = operatorToken(state, holder);
-  if (first === token.id)
+  if (first === run.args.Spared)
     throw new AppError(
       'conflict',
       'your token is the one in operator-token on that machine. Create another with "serai acl token create -type=management", and run this command again with it in NOMAD_TOKEN',
@@ -74,15 +94,22 @@ async function deleteStoredTokens(
   };
 }
 
-async function finishCaRotation(context: StolenContext): Promise<Outcome> {
-  const state = context.store.snapshot();
-  if (trustedRoots(state).length < 2) return {};
-  const behind = subjectsOnOldRoots(state, context.clock.nowMs());
-  const running = behind.filter(
-    (id) => id.startsWith('server/') || state.node(id.slice('client/'.length))?.Status === 'ready',
+async function finishCaRotation(context: StolenContext, { run, signal }: StepInput): Promise<Outcome> {
+  const { store, clock } = context;
+  const onOldRoots = (): string[] => subjectsOnOldRoots(store.snapshot(), clock.nowMs());
+  const isRunning = (id: string): boolean =>
+    id.startsWith('server/') || store.snapshot().node(id.slice('client/'.length))?.Status === 'ready';
+  const renewal = (forMs: number, isAwaited: (id: string) => boolean) =>
+    poll({ clock, signal }, { everyMs: 1_000, forMs }, async () => !onOldRoots().some(isAwaited));
+  await run.waitFor(
+    'agents to renew their certificates, within ten minutes',
+    Promise.all([renewal(agentRenewalMs, isRunning), renewal(cliRenewalMs, (id) => id.startsWith('cli/'))]),
   );
-  if (running.length > 0)
-    return { waiting: `${running.length} agents to renew their certificates, within ten minutes` };
+  signal.throwIfAborted();
+  if (trustedRoots(store.snapshot()).length < 2) return {};
+  const behind = onOldRoots();
+  const late = behind.find(isRunning);
+  if (late) throw new AppError('conflict', `${late} has not renewed its certificate: start it, or remove it`);
   await requirePki(context).rotation.finish(true);
   return {
     remaining: behind.map((id) => `${id} missed the new CA: if you need it, join or invite it again`),
@@ -94,22 +121,13 @@ export const steps: Readonly<Record<string, Step>> = {
   revoke: {
     description:
       'Revoke its certificates and the join tokens that it may have used, and reschedule its allocations',
-    run: async ({ self, options, writes }, { holder, theft, reason, token, signal }) => {
-      await writes.write('delete join tokens', (tx) => {
+    run: async (context, { holder, theft, run }) => {
+      await context.writes.write('delete join tokens', (tx) => {
         for (const { ID, Role, CreateIndex } of [...tx.list('joinTokens')])
           if (Role === holder.Role && CreateIndex < holder.CreateIndex) tx.delete('joinTokens', ID);
       });
       for (const Holder of new Set([holder.ID, ...(theft.NodeID === '' ? [] : [`client/${theft.NodeID}`])]))
-        await self().call(
-          Pki_Revoke,
-          make(Pki_Revoke.request, {
-            Holder,
-            Reason: reason,
-            AuthToken: token.secret,
-            Region: options.region,
-          }),
-          { signal },
-        );
+        await revokeCertificates(context, { Serial: '', NodeID: '', Holder, Reason: run.args.Reason });
       return {};
     },
   },
@@ -155,27 +173,15 @@ export const steps: Readonly<Record<string, Step>> = {
   },
   mesh: {
     description: 'Replace the mesh CA, which closes all mesh connections',
-    run: async ({ self, options }, { token, signal }) => {
-      const args = make(Mesh_UpdateCA.request, {
-        Rotate: true,
-        Force: true,
-        AuthToken: token.secret,
-        Region: options.region,
-      });
-      await self().call(Mesh_UpdateCA, args, { signal });
+    run: async (context) => {
+      await updateMeshAuthority(context, { Rotate: true, Force: true, LeafTTL: 0 });
       return {};
     },
   },
   ingress: {
     description: "Replace the ingress's keys and its local CA",
     run: async ({ writes }) => {
-      await writes.write('schedule ingress renewal', (tx) => {
-        tx.delete('ingressSecrets', ingressSecretNames.authority);
-        for (const { ID, Source } of [...tx.list('ingressCertificates')]) {
-          dropIngressOrder(tx, ID);
-          if (Source !== 'supplied') updateIngressCertificate(tx, ID, { RenewAtMs: 0, RetryAtMs: 0 });
-        }
-      });
+      await writes.write('schedule ingress renewal', dropIngressKeys);
       return {
         remaining: [
           'where you trust the ingress\'s local CA, replace it with the output of "serai ingress ca"',
@@ -185,15 +191,18 @@ export const steps: Readonly<Record<string, Step>> = {
   },
   ca: {
     description: 'Create a new root CA',
-    run: async (context) => {
-      await requirePki(context).rotation.begin();
+    run: async (context, { run }) => {
+      const active = activeCa(context.store.snapshot(), 'root')?.ID ?? '';
+      const { OldRootID = active } = run.stored().Data;
+      await run.save(() => ({ OldRootID }));
+      if (active === OldRootID) await requirePki(context).rotation.begin();
       return {};
     },
   },
   vault: {
-    description: 'Make Vault reject the old workload identities',
-    run: async (context, { signal }) => {
-      await new VaultKeyPublisher(context).enforce(signal);
+    description: vaultKeysStep.description,
+    run: async (_, { run }) => {
+      await vaultKeysStep.run(run);
       return {};
     },
   },
@@ -211,5 +220,47 @@ export const steps: Readonly<Record<string, Step>> = {
   oldRoot: {
     description: 'Remove the old root CA. Clients that are down, and other CLI contexts, must join again',
     run: finishCaRotation,
+  },
+};
+
+/** Takes a step unless it is done. The machine's row keeps that, for a later operation and for a leader of 0.4.0. */
+async function take(name: string, step: Step, run: Run): Promise<void> {
+  const read = (state: StateReader): Pick<StepInput, 'holder' | 'theft'> => {
+    const holder = must(state.get('pkiHolders', run.args.Holder), 'stolen machine');
+    return { holder, theft: must(holder.Theft, 'report of the theft') };
+  };
+  const machine = read(run.context.store.snapshot());
+  if (!machine.theft.Steps.includes(name)) return;
+  if (machine.theft.MissingHistory) await run.log(machine.theft.MissingHistory);
+  const { remaining = [] } = await step.run(run.context, { ...machine, run, signal: run.signal });
+  if (machine.theft.Steps.length === 1)
+    await run.log(`This lists the secrets that you have to replace: ${stolenCommand(run.args.Holder)}`);
+  await run.save((tx) => {
+    const { holder, theft } = read(tx);
+    const next = {
+      ...theft,
+      Steps: theft.Steps.filter((each) => each !== name),
+      Done: [...(theft.Done ?? []), name],
+      Remaining: [...remaining, ...theft.Remaining],
+    };
+    tx.put('pkiHolders', { ...holder, Theft: next, ModifyIndex: tx.index });
+    return undefined;
+  });
+}
+
+/** The operation that locks out a stolen machine. */
+export const machineLockoutKind: OperationKind<StolenContext, LockoutArgs, LockoutData> = {
+  name: 'machine-lockout',
+  permissions: () => ({ read: 'operator:read', write: 'management' }),
+  lockoutCommand: ({ Holder }) => stolenCommand(Holder),
+  outlivesSnapshotRestore: true,
+  steps: {
+    ...Object.fromEntries(
+      Object.entries(steps).map(([name, step]) => [
+        name,
+        { description: step.description, run: (run: Run) => take(name, step, run) },
+      ]),
+    ),
+    vaultTokens: vaultTokensStep,
   },
 };

@@ -27,6 +27,7 @@ export function recordLeader(
     ...leader,
     Term: (before?.Term ?? 0) + 1,
     ChangesMs: [...(before?.ChangesMs ?? []), ...change].slice(-maxLeaderChanges),
+    ExposureIndex: before ? (before.ExposureIndex ?? tx.index) : 0,
     CreateIndex: before?.CreateIndex ?? tx.index,
     ModifyIndex: tx.index,
   });

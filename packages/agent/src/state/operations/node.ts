@@ -11,9 +11,11 @@ import {
   NodePool,
 } from '@serai/api';
 import { AppError } from '#base';
+import { ingressNodeAttribute } from '../tables/ingress-rows.ts';
 import type { Tx } from '../tx.ts';
 import { forgetDeletion, recordDeletion, wasDeleted } from './deletion-record.ts';
 import { upsertEvals } from './evaluation.ts';
+import { recordExposure } from './exposure.ts';
 import { forgetLastInstances, keepLastInstances } from './last-instances.ts';
 import { deleteServicesOfNode } from './service.ts';
 
@@ -243,7 +245,8 @@ export function upsertNodeEvents(tx: Tx, events: ReadonlyMap<string, readonly No
  */
 export function deleteNodes(tx: Tx, ids: readonly string[], evals?: readonly Evaluation[]): void {
   for (const id of ids) {
-    found(tx, id);
+    if (found(tx, id).Attributes?.[ingressNodeAttribute] === 'true')
+      recordExposure(tx, `client/${id}`, { Access: ['ingress'] });
     tx.delete('nodes', id);
     deleteServicesOfNode(tx, id);
     forgetLastInstances(tx, id);

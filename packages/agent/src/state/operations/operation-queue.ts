@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The stored operations: their order, their cancellation and their limits.
 
-import { isOperationOpen } from '@serai/api';
+import { isOperationOpen, isOperationSettled } from '@serai/api';
 import { AppError } from '#base';
 import type { StateReader } from '../reader.ts';
 import type { OperationRow } from '../tables/operation-rows.ts';
@@ -9,6 +9,8 @@ import type { Tx } from '../tx.ts';
 
 /** Maximum number of unfinished operations of one kind in a namespace. Another is rejected. */
 const maxOpenOperations = 64;
+/** Maximum number of stored operations of one kind in a namespace, with those that need a person. Another is rejected. */
+const maxStoredOperations = 2_000;
 /** Maximum number of finished operations that are kept for each kind and namespace. */
 const maxFinishedOperations = 100;
 /** Maximum size in bytes of an operation's arguments, which each of its writes stores again. */
@@ -24,6 +26,19 @@ export const openOperations = (state: StateReader, lock?: string): readonly Oper
 /** Returns the operations of a namespace, or with '' those of the cluster as a whole. */
 export const operationsOf = (state: StateReader, namespace: string): readonly OperationRow[] =>
   state.byIndex('operations', 'namespace', `/${namespace}`);
+
+/** Returns the latest operation of the whole cluster that locks an object, unless it was canceled. */
+export const latestOperation = (state: StateReader, lock: string): OperationRow | undefined =>
+  operationsOf(state, '')
+    .filter(({ Locks, IsCanceled }) => Locks.includes(lock) && !IsCanceled)
+    .sort(
+      (a, b) =>
+        Number(Boolean(b.FinishWith)) - Number(Boolean(a.FinishWith)) || b.ModifyIndex - a.ModifyIndex,
+    )[0];
+
+/** Whether an operation takes access away, and is under way or has failed without being repeated or resolved. */
+export const isUnfinishedLockout = ({ FinishWith, Status }: OperationRow): boolean =>
+  Boolean(FinishWith) && Status !== 'succeeded';
 
 /** Whether two operations work on the same object. */
 export const sharesLock = (a: OperationRow, b: OperationRow): boolean =>
@@ -41,10 +56,12 @@ export function queueOperation(
   given: Omit<OperationRow, 'Sequence' | 'CreateIndex' | 'ModifyIndex'>,
 ): OperationRow {
   const same = operationsOf(tx, given.Namespace).filter(({ Kind }) => Kind === given.Kind);
-  if (same.filter(isOperationOpen).length >= maxOpenOperations)
+  // Those that wait for a person must not keep anyone from being locked out.
+  const busy = same.filter((row) => !isOperationSettled(row));
+  if (busy.length >= maxOpenOperations || same.length >= maxStoredOperations)
     throw new AppError(
       'limit',
-      `${maxOpenOperations} operations of this kind are unfinished: see "serai operation list"`,
+      `${same.filter(isOperationOpen).length} operations of this kind are unfinished: see "serai operation list"`,
     );
   if (Buffer.byteLength(JSON.stringify(given.Args)) > maxOperationArgumentBytes)
     throw new AppError(
@@ -52,9 +69,10 @@ export function queueOperation(
       `the ${given.Description} has more than ${maxOperationArgumentBytes} bytes of arguments`,
     );
   // Those that need attention are dropped last.
+  const rank = (row: OperationRow): number => Number(row.UndoError !== '' || isUnfinishedLockout(row));
   const finished = same
     .filter((row) => !isOperationOpen(row))
-    .sort((a, b) => Number(b.UndoError !== '') - Number(a.UndoError !== '') || b.ModifyIndex - a.ModifyIndex);
+    .sort((a, b) => rank(b) - rank(a) || b.ModifyIndex - a.ModifyIndex);
   for (const { ID } of finished.slice(maxFinishedOperations - 1)) tx.delete('operations', ID);
   const open = openOperations(tx);
   const row = {

@@ -28,4 +28,8 @@ export interface OperationRow<Args = unknown, Data = unknown>
   readonly IsCanceled: boolean;
   /** Whether a snapshot has replaced the state since it was started. */
   readonly IsRewound?: true;
+  /** The position of the step that a person has reported as done. */
+  readonly ResolvedAt?: number;
+  /** For a lockout that is yet to be finished: the command that does so. A later one of the same object takes it over. */
+  readonly FinishWith?: string;
 }

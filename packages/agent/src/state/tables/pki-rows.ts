@@ -67,6 +67,9 @@ export interface Theft {
   /** Its node, or '' for a server without a client. */
   readonly NodeID: string;
   readonly Steps: readonly string[];
+  readonly Done?: readonly string[];
+  /** Why every step is taken. */
+  readonly MissingHistory?: string;
   /** The jobs that used Vault on it, as `<namespace>/<job>`, or `*`. */
   readonly VaultJobs: readonly string[];
   /** What the operator has to replace or do. */

@@ -46,6 +46,7 @@ import type {
   ServiceIndexRow,
   UserEventRow,
 } from './consul-rows.ts';
+import type { ExposureRow } from './exposure-rows.ts';
 import type { ImageBlobRow, ImageRow } from './image-rows.ts';
 import type {
   IngressCertificateRow,
@@ -112,6 +113,8 @@ export interface LeaderRow {
   readonly Term: number;
   /** When the leadership last moved to another server, in Unix milliseconds, oldest first. */
   readonly ChangesMs?: readonly number[];
+  /** The index since which every leader has recorded exposure. A leader of 0.4.0 drops this field. */
+  readonly ExposureIndex?: number;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }
@@ -232,6 +235,7 @@ export interface TableRows {
   notifyTargets: NotifyTargetRow;
   notifyMessages: NotifyMessageRow;
   deletions: DeletionRow;
+  exposures: ExposureRow;
   appliedObjects: AppliedObjectRow;
   gitSources: GitSourceRow;
   projects: ProjectRow;
@@ -329,6 +333,7 @@ export const tableNames = [
   'networkNames',
   'projects',
   'releaseDrafts',
+  'exposures',
   'images',
   'imageBlobs',
 ] as const satisfies readonly TableName[];

@@ -16,6 +16,8 @@ export interface OperationCase {
 
 export interface Prepared {
   readonly cluster: TestCluster;
+  /** The token that cancels and resolves it, in a cluster with ACLs. */
+  readonly token?: string;
   /** Starts the operation as a user would, and returns its ID. */
   readonly start: () => Promise<string>;
   /** Replaces the leader, if `cluster.restart` is not enough. */

@@ -2,7 +2,8 @@
 
 import { backupCases } from './backups.ts';
 import type { OperationCase } from './case.ts';
+import { lockoutCases } from './lockout-cases.ts';
 import { projectCases } from './project-cases.ts';
 
 /** Together they must take every step of every kind. */
-export const cases: readonly OperationCase[] = [...projectCases, ...backupCases];
+export const cases: readonly OperationCase[] = [...projectCases, ...backupCases, ...lockoutCases];

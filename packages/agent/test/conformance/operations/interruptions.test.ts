@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
-import { isOperationOpen, Operation_Cancel } from '@serai/api';
+import { isOperationOpen, Operation_Cancel, Operation_Resolve } from '@serai/api';
 import { must, systemClock } from '#base';
 import { operationKinds } from '../../../src/server/operation-kinds.ts';
 import type { OperationCase } from './case.ts';
@@ -39,10 +39,12 @@ async function begin(t: TestContext, { kind: name, prepare }: OperationCase, ...
   const { cluster, restart = () => cluster.restart() } = prepared;
   for (const point of points) armed.add(point);
   const id = await prepared.start();
+  const request = { OperationID: id, AuthToken: prepared.token ?? '' };
   const row = () => must(cluster.state.get('operations', id), 'operation');
   const until = async (isDone: () => boolean) => {
     for (let round = 0; !isDone(); round++) {
       assert.ok(round < 5_000 && isOperationOpen(row()), JSON.stringify(row()));
+      if (row().Needs) await cluster.call(Operation_Resolve, request);
       await cluster.advance(200);
       // Some steps write files.
       await systemClock.sleep(0);
@@ -52,7 +54,7 @@ async function begin(t: TestContext, { kind: name, prepare }: OperationCase, ...
     row,
     restart,
     release: release.resolve,
-    cancel: () => cluster.call(Operation_Cancel, { OperationID: id }),
+    cancel: () => cluster.call(Operation_Cancel, request),
     reaches: (point: string) => until(() => !armed.has(point)),
     ends: async (status: 'succeeded' | 'canceled') => {
       await until(() => !isOperationOpen(row()));
@@ -77,6 +79,8 @@ for (const each of cases)
         await operation.restart();
         await operation.ends('succeeded');
       });
+      // A lockout can't be canceled from its start on.
+      if (undisturbed.row().FinishWith && point !== `before ${steps[0]}`) continue;
       await t.test(`has all of its effect or none if it is canceled ${point}`, async (t) => {
         const operation = await begin(t, each, point, 'after undo');
         await operation.reaches(point);

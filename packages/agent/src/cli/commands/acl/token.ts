@@ -9,8 +9,8 @@ import { findTokenAccessorId } from '../../connection/find-acl.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 import { type Guarded, guardDeletion, guardFlags, restartLines } from '../../guard.ts';
+import { cascadeId, takeVaultStep, unfinishedCascade } from '../../operations/lockout.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
-import { revokeInVault, unfinishedCascade } from '../../vault-logins.ts';
 import { changeCommand, listCommand, showCommand } from '../../verbs.ts';
 import { tokenText } from './show.ts';
 
@@ -68,14 +68,10 @@ Creates an ACL token with the permissions of its policies and roles. The secret 
 });
 
 /** Deletes the tokens of a person. A cascade also replaces the credentials of tasks that they could copy. */
-async function deleteUser(
-  call: Guarded & Pick<CommandContext, 'env' | 'clock'>,
-  user: string,
-  cascade: boolean,
-): Promise<string> {
+async function deleteUser(call: Guarded & CommandContext, user: string, cascade: boolean): Promise<string> {
   const impact = await guardDeletion(call, 'user', user, cascade);
   const namespaces = impact?.ExposedNamespaces ?? [];
-  if (impact && !impact.Removed?.length && namespaces.length === 0)
+  if (impact && !impact.Removed?.length && namespaces.length === 0 && !impact.Exposed?.length)
     throw new Error(`${JSON.stringify(user)} has no token or invitation: see "serai acl token list"`);
   const mounts = impact?.VaultMounts ?? [];
   const advance = () =>
@@ -87,12 +83,14 @@ async function deleteUser(
   await advance();
   for (const line of restartLines(impact?.Restarts)) call.ui.output(line);
   const matches = (namespace: string): boolean => namespace === '' || namespaces.includes(namespace);
-  try {
-    await revokeInVault(call, { mounts, matches }, impact?.VaultAddress ?? '');
-  } finally {
-    // Has the tasks replace the revoked tokens, even if it failed partway.
-    if (mounts.length > 0) await advance();
-  }
+  const operationId = mounts.length > 0 ? await cascadeId(call.api, 'user', user) : undefined;
+  await takeVaultStep(call, call.api, {
+    mounts,
+    matches,
+    address: impact?.VaultAddress ?? '',
+    operationId,
+    recheck: advance,
+  });
   return `The tokens of ${user} were deleted`;
 }
 
@@ -105,7 +103,8 @@ tokens are withdrawn. The tokens that were created with it are listed, and remai
 
 To off-board a person, run "serai acl token delete -cascade -user alice@example.com". If they could get at the credentials
 of tasks, it also replaces the workload identities, revokes those namespaces' Vault tokens with your VAULT_ADDR and
-VAULT_TOKEN, and lists the secrets that they could read. If it fails partway, run it again.`,
+VAULT_TOKEN, and lists the secrets that they could read, also with tokens that have expired. The servers finish this even
+if the command is interrupted.`,
   flags: {
     cascade: {
       kind: 'bool',

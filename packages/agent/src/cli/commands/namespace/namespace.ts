@@ -7,11 +7,11 @@ import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { guardDeletion, guardFlags, restartLines } from '../../guard.ts';
+import { cascadeId, followLockout, takeVaultStep, unfinishedCascade } from '../../operations/lockout.ts';
 import { dataFlags, printData, schemaOf, templateFlag } from '../../output/data.ts';
 import { formatJson } from '../../output/format.ts';
 import { formatKeyValue, heading } from '../../output/ui.ts';
 import type { Ui } from '../../terminal.ts';
-import { revokeInVault, unfinishedCascade } from '../../vault-logins.ts';
 import { changeCommand, listCommand } from '../../verbs.ts';
 import { quotaLimitsText } from '../quota/limits.ts';
 
@@ -116,23 +116,34 @@ VAULT_TOKEN. Volumes are never deleted: delete them yourself, and run it again.`
     const cascade = call.flags.bool('cascade');
     const impact = await guardDeletion(call, 'namespace', name, cascade);
     const input = { params: { name }, query: { ...(cascade && { cascade }) } };
-    const onWait = (waits: number) =>
-      waits === 0 && ui.warn('Its tokens and policies are deleted. Waiting for its allocations to stop.');
     let failure: unknown;
-    await poll({ clock, signal }, { everyMs: 1_000, forMs: stopTimeoutMs, onWait }, async () => {
+    let isWaiting = false;
+    // The last request returns the outcome. Servers of 0.4.0 have no operation, and continue only when they are asked again.
+    await poll({ clock, signal }, { everyMs: 1_000, forMs: stopTimeoutMs }, async () => {
       failure = await api.client.value(routes.namespaces.delete, input).then(
         () => undefined,
         (error: unknown) => error,
       );
-      return !(cascade && hasApiReason(failure, 'namespace-has-workloads'));
+      if (!(cascade && hasApiReason(failure, 'namespace-has-workloads'))) return true;
+      if (isWaiting) return false;
+      isWaiting = true;
+      ui.warn('Its tokens and policies are deleted. Waiting for its allocations to stop.');
+      const id = await cascadeId(api, 'namespace', name);
+      if (id) await followLockout(call, api, { id });
+      return false;
     });
     // Also while a volume keeps the namespace, since the team is locked out by now.
     const isLockedOut = !failure || hasApiReason(failure, 'namespace-in-use');
     const mounts = cascade ? (impact?.VaultMounts ?? []) : [];
     if (!isLockedOut) throw mounts.length > 0 ? unfinishedCascade(failure) : failure;
     for (const line of restartLines(impact?.Restarts)) ui.output(line);
-    const filter = { mounts, matches: (namespace: string) => namespace === name };
-    await revokeInVault(call, filter, impact?.VaultAddress ?? '').catch((error: unknown) => {
+    const step = {
+      mounts,
+      matches: (namespace: string) => namespace === name,
+      address: impact?.VaultAddress ?? '',
+      operationId: mounts.length > 0 ? await cascadeId(api, 'namespace', name) : undefined,
+    };
+    await takeVaultStep(call, api, step).catch((error: unknown) => {
       failure ??= error;
     });
     if (failure) throw failure;

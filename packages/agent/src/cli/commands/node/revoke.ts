@@ -17,7 +17,8 @@ within seconds, it can neither renew nor rejoin, and its allocations are resched
 can no longer be controlled, so power it off. To readmit the machine, run "serai reset" on it and join with a new token.
 
 -stolen also replaces the keys that the machine held, revokes its Vault tokens with your VAULT_ADDR and VAULT_TOKEN, and lists
-the secrets that it could read. It takes a client or a server, by name or ID, and resumes where it was interrupted.`,
+the secrets that it could read. It takes a client or a server, by name or ID. The servers finish the lockout even if the
+command is interrupted. Run it again to resume after a failure, or to see the secrets again.`,
   flags: {
     stolen: {
       kind: 'bool',

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// `serai node revoke -stolen`: takes the servers through the steps that lock out a machine.
+// `serai node revoke -stolen`: starts the lockout of a machine, and follows it.
 
-import { ApiError, routes } from '@serai/api';
+import { ApiError, type Operation, routes } from '@serai/api';
+import { poll, retry } from '#base';
 import type { ApiFlag } from '../../api-flags.ts';
 import type { CommandContext } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
@@ -9,13 +10,16 @@ import { renewContext } from '../../connection/renewal.ts';
 import { apiSettings } from '../../connection/settings.ts';
 import type { Flags } from '../../flags.ts';
 import { confirmLoss, restartLines } from '../../guard.ts';
-import { revokeInVault } from '../../vault-logins.ts';
+import { followLockout, takeVaultStep } from '../../operations/lockout.ts';
 
-/** Time in milliseconds for which one step waits for agents or for a leader. After it, the command fails. */
+/** Time in milliseconds for which a leader of 0.4.0 is asked for the next step. After it, the command fails. */
 const stepTimeoutMs = 900_000;
-const pauseMs = 2_000;
-/** Maximum number of attempts at a step that fails on the servers. A CA rotation restarts their etcd members. */
-const maxStepAttempts = 5;
+/** How a request is repeated during a leader change. */
+const outage = {
+  everyMs: 2_000,
+  forMs: 10_000,
+  when: (error: unknown) => !(error instanceof ApiError) || error.status >= 500,
+};
 
 /** Locks out a stolen machine, or resumes that. @throws Error if a step fails */
 export async function revokeStolen(
@@ -23,7 +27,7 @@ export async function revokeStolen(
   flags: Flags<ApiFlag | 'reason' | 'yes'>,
   input: string,
 ): Promise<void> {
-  const { ui, clock, signal } = context;
+  const { ui } = context;
   const call = (Machine: string, Advance: boolean) =>
     connect(context, flags).client.value(routes.pki.revokeStolen, {
       body: { Machine, Advance, Reason: flags.text('reason') },
@@ -31,36 +35,36 @@ export async function revokeStolen(
   let status = await call(input, false);
   const plan = (status.Pending ?? []).map((step) => `  ${step}`);
   const restarts = restartLines(status.Restarts);
+  const why = status.MissingHistory ? [status.MissingHistory] : [];
   await confirmLoss(
     context,
-    plan.length > 0 ? [`To lock out ${status.Name} (${status.Holder}):`, ...plan, ...restarts] : [],
+    plan.length > 0 ? [`To lock out ${status.Name} (${status.Holder}):`, ...plan, ...restarts, ...why] : [],
     flags.bool('yes'),
   );
-  for (let step = status.Pending?.[0]; step !== undefined; step = status.Pending?.[0]) {
-    ui.output(`==> ${step}`);
-    const endMs = clock.monotonicMs() + stepTimeoutMs;
-    for (let failures = 0, shown = ''; status.Pending?.[0] === step; ) {
-      try {
-        // The last step of a server drops the root of this context's certificate.
-        const { saved } = apiSettings(flags, context.env);
-        if (saved && status.Holder.startsWith('server/') && status.Pending?.length === 1 && shown === '')
-          await renewContext(saved, context);
-        status = await call(status.Holder, true);
-      } catch (cause) {
-        if ((cause instanceof ApiError && cause.status < 500) || ++failures === maxStepAttempts)
-          throw new Error(
-            `${cause instanceof Error ? cause.message : cause}\nRun this command again to resume.`,
-            { cause },
-          );
-      }
-      if (status.Pending?.[0] !== step) break;
-      if (clock.monotonicMs() > endMs)
-        throw new Error(`Still waiting for ${status.Waiting}. Run this command again to resume.`);
-      if (status.Waiting !== shown) ui.output(`    Waiting for ${status.Waiting}`);
-      shown = status.Waiting;
-      await clock.sleep(pauseMs, signal);
+  const unprinted = [...(status.Pending ?? [])];
+  const announce = async (pending: readonly string[]): Promise<void> => {
+    while (unprinted[0] !== undefined && pending.indexOf(unprinted[0]) < 1) {
+      ui.output(`==> ${unprinted.shift()}`);
+      // The last step of a server drops the root of this context's certificate.
+      const { saved } = apiSettings(flags, context.env);
+      if (saved && unprinted.length === 0 && status.Holder.startsWith('server/'))
+        await renewContext(saved, context);
     }
-  }
+  };
+  const onState = ({ Steps, Position }: Operation) =>
+    announce((Steps ?? []).slice(Position).map(({ Description }) => Description));
+  // One round is enough, except that a leader of 0.4.0 takes one step for each request.
+  await poll(context, { everyMs: 1_000, forMs: stepTimeoutMs }, async () => {
+    await announce(status.Pending ?? []);
+    status = await retry(context, outage, () => call(status.Holder, true));
+    if (status.OperationID) {
+      await followLockout(context, connect(context, flags), { id: status.OperationID, onState });
+      status = await retry(context, outage, () => call(status.Holder, false));
+    }
+    return !status.Pending?.length;
+  });
+  if (status.Pending?.length)
+    throw new Error(`Still waiting for ${status.Waiting}. Run this command again to resume.`);
   for (const line of restarts) ui.output(line);
   const remaining = (status.Remaining ?? []).map((line) => `  ${line}`);
   if (remaining.length > 0) ui.output(['Replace or do these yourself:', ...remaining].join('\n'));
@@ -68,11 +72,12 @@ export async function revokeStolen(
   const mounts = status.VaultMounts ?? [];
   const matches = (namespace: string, jobId: string): boolean =>
     jobId === '' || jobs.includes('*') || jobs.includes(`${namespace}/${jobId}`);
-  try {
-    await revokeInVault(context, { mounts, matches }, status.VaultAddress);
-  } finally {
-    // The same jobs' tasks on other nodes have lost their tokens too, even if it failed partway.
-    if (mounts.length > 0) await call(status.Holder, true);
-  }
+  await takeVaultStep(context, connect(context, flags), {
+    mounts,
+    matches,
+    address: status.VaultAddress,
+    operationId: status.OperationID,
+    recheck: () => call(status.Holder, true),
+  });
   ui.output(`${status.Name} is locked out.`);
 }

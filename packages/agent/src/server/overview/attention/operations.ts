@@ -2,6 +2,7 @@
 // The problems of operations.
 
 import { type OperationRow, operationsOf, type StateReader, sharesLock } from '#state';
+import type { Unfinished } from '../../keyring/unfinished-lockouts.ts';
 import type { Issue } from './issue.ts';
 
 const weekMs = 7 * 86_400_000;
@@ -33,3 +34,16 @@ export function operationIssues(state: StateReader): readonly Issue[] {
       goneMs: Date.parse(Ended) + weekMs,
     }));
 }
+
+/** Milliseconds for which the person who began a lockout is left to finish it, before others are notified. */
+const lockoutNoticeMs = 900_000;
+
+/** Reports a lockout or a CA rotation that is unfinished. */
+export const unfinishedIssue = (found: Unfinished): Issue => ({
+  ...found,
+  kind: `${found.kind}-unfinished`,
+  object: 'operation',
+  severity: 'high',
+  what: `The ${found.name} is not finished`,
+  notifyFromMs: found.sinceMs + lockoutNoticeMs,
+});

@@ -5,6 +5,8 @@ import type { Job, Node, Requirement } from '@serai/api';
 import { findCertSubject, isNodeAlive, lastLeader, replicationSource, type StateSnapshot } from '#state';
 import { ingressRouteHealth } from '../../ingress/route-health.ts';
 import { ingressRoutes } from '../../ingress/routes.ts';
+import { unfinishedCaRotation, unfinishedLockouts } from '../../keyring/unfinished-lockouts.ts';
+import { hasRelyingParties } from '../../keyring/withdrawal.ts';
 import { serviceHealthTables } from '../../services/service-instances.ts';
 import type { OverviewContext } from '../context.ts';
 import { PerJobCache } from '../per-job-cache.ts';
@@ -21,7 +23,7 @@ import { jobView } from './job-view.ts';
 import { jobIssues } from './jobs.ts';
 import { heldVolumes } from './machines.ts';
 import { brokenLinkIssues, silentNodeIssue } from './nodes.ts';
-import { operationIssues } from './operations.ts';
+import { operationIssues, unfinishedIssue } from './operations.ts';
 import { PlacementExplainer } from './placement-explainer.ts';
 import { leaderChangeIssues, replicationIssues, serverIssues, unreplicatingServerIssues } from './servers.ts';
 import {
@@ -220,14 +222,18 @@ function otherParts(context: OverviewContext, nodeIssues: FindNodeIssues): reado
       name: 'certificates',
       needs: 'operator:read',
       issues: cachedByTables(
-        (state) => [...certificateIssues(state), ...suppliedCertificateIssues(state)],
+        (state) => [
+          ...certificateIssues(state),
+          ...suppliedCertificateIssues(state),
+          ...unfinishedCaRotation(state).map(unfinishedIssue),
+        ],
         'pkiAuthorities',
         'pkiHolders',
         'pkiCertificates',
         'ingressCertificates',
       ),
     },
-    { name: 'tokens', needs: 'management', issues: cachedByTables(tokenIssues, 'aclTokens') },
+    { name: 'tokens', needs: 'management', issues: accessIssues(context) },
     {
       name: 'servers',
       needs: 'agent:read',
@@ -244,6 +250,18 @@ function otherParts(context: OverviewContext, nodeIssues: FindNodeIssues): reado
       ],
     },
   ];
+}
+
+function accessIssues(context: OverviewContext): Category['issues'] {
+  const ofTokens = cachedByTables(tokenIssues, 'aclTokens');
+  const ofLockouts = cachedByTables(
+    (state) => unfinishedLockouts(state, hasRelyingParties(context)).map(unfinishedIssue),
+    'operations',
+    'pkiHolders',
+    'deletions',
+    'rootKeys',
+  );
+  return (state) => [...ofTokens(state), ...ofLockouts(state)];
 }
 
 /** Returns the problems of the region's servers, which are known even while nothing can be written. */

@@ -17,13 +17,14 @@ import {
   type Cascade,
   defaultNamespace,
   isTokenExpired,
+  latestOperation,
   referencedKinds,
   requireOtherTokens,
   type StateReader,
   wasDeleted,
 } from '#state';
 import { jwtAddress, jwtMounts } from '#vault';
-import { exposureOfPerson, type OffBoardingContext } from '../../acl/off-boarding.ts';
+import { exposureOfPerson, type OffBoardingContext } from '../../acl/person-exposure.ts';
 import { attachedTo } from '../../acl/policy-endpoints.ts';
 import { cascadeOf } from '../../core/cascade.ts';
 import { describeAffected, leftovers } from '../../core/dependents.ts';
@@ -42,10 +43,14 @@ const withdrawal = 'workload identities: the signing key is replaced, and all ot
 
 /** Returns the Overview.ChangeImpact endpoint. */
 export function changeImpactEndpoint(context: Context): Endpoint {
-  return endpoint(Overview_ChangeImpact, (args, { guard }) => ({
-    Impact: impactOf(context, args, cascadeOf(context, args, guard)),
-    ...queryMetaAt(context.store.index),
-  }));
+  return endpoint(Overview_ChangeImpact, (args, { guard }) => {
+    const impact = impactOf(context, args, cascadeOf(context, args, guard));
+    const operation = args.Cascade && latestOperation(context.store.snapshot(), `${args.Kind}/${args.Name}`);
+    return {
+      Impact: operation ? { ...impact, OperationID: operation.ID } : impact,
+      ...queryMetaAt(context.store.index),
+    };
+  });
 }
 
 function impactOf(context: Context, change: ProposedChange, cascade: Cascade | undefined): ChangeImpact {
@@ -98,8 +103,18 @@ function ofPersonCascade(
   { name, cascade }: { readonly name: string; readonly cascade: Cascade },
   ofTokens: ChangeImpact,
 ): ChangeImpact {
-  const { namespaces, isCurrent, secrets } = exposureOfPerson(context, name, cascade);
-  const impact = { ...ofTokens, ...(secrets.length > 0 && { Exposed: secrets }) };
+  const { namespaces, isCurrent, secrets, hasFormerTokens, missingHistory } = exposureOfPerson(
+    context,
+    name,
+    cascade,
+  );
+  const impact = {
+    ...ofTokens,
+    ...(hasFormerTokens &&
+      !ofTokens.Removed?.length && { Removed: ['the record of their expired and deleted tokens'] }),
+    ...(secrets.length > 0 && { Exposed: secrets }),
+    ...(missingHistory && { MissingHistory: missingHistory }),
+  };
   if (namespaces.length === 0 || !hasRelyingParties(context)) return impact;
   const isWithdrawn = !isCurrent && isWithdrawnSinceDeletion(context.store.snapshot(), 'user', name);
   const all = withVault(context, isWithdrawn ? impact : withWithdrawal(context, impact));

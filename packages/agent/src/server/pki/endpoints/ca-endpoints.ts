@@ -27,7 +27,7 @@ const machineId = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 export function caEndpoints(context: PkiContext): readonly Endpoint[] {
   return [
     endpoint(Pki_Rotate, (args) => rotate(context, args)),
-    endpoint(Pki_Revoke, (args) => revoke(context, args)),
+    endpoint(Pki_Revoke, (args) => revokeCertificates(context, args)),
   ];
 }
 
@@ -52,7 +52,11 @@ async function rotate(context: PkiContext, args: Args<typeof Pki_Rotate>): Promi
   return { ActiveRootID: rootId, RequestPEM: '', Index: index };
 }
 
-async function revoke(context: PkiContext, args: Args<typeof Pki_Revoke>): Promise<Reply<typeof Pki_Revoke>> {
+/** Revokes a certificate, or all of a node or holder, and expels that machine. */
+export async function revokeCertificates(
+  context: PkiContext,
+  args: Pick<Args<typeof Pki_Revoke>, 'Serial' | 'NodeID' | 'Holder' | 'Reason'>,
+): Promise<Reply<typeof Pki_Revoke>> {
   const pki = requirePki(context);
   const { Serial, NodeID, Holder } = args;
   if ([Serial, NodeID, Holder].filter((each) => each !== '').length !== 1) {

@@ -7,6 +7,7 @@ import type { StateReader } from '../../reader.ts';
 import type { AclBootstrap, AclTokenRow } from '../../tables/acl-rows.ts';
 import { aclBootstrapKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
+import { allUsersExposure, resetExposure } from '../exposure.ts';
 import { type NewAclToken, upsertAclTokens } from './token.ts';
 
 /** Returns the ACL bootstrap record, or undefined if ACLs have not been bootstrapped. */
@@ -30,6 +31,7 @@ export function bootstrapAcl(tx: Tx, token: NewAclToken, resetIndex: number): Ac
   }
   // Two resets in one batch would share an index, and the second would need no new file.
   if (done?.ResetIndex === tx.index) tx.defer();
+  if (!aclBootstrap(tx)) resetExposure(tx, allUsersExposure);
   tx.put('aclBootstrap', {
     ResetIndex: tx.index,
     CreateIndex: done?.CreateIndex ?? tx.index,

@@ -6,6 +6,7 @@ import { AppError } from '#base';
 import type { StateReader } from '../../reader.ts';
 import type { AclTokenRow, Issued } from '../../tables/acl-rows.ts';
 import type { Tx } from '../../tx.ts';
+import { aclOfPolicy, recordExposure, revealedNamespaces } from '../exposure.ts';
 import { aclRole, aclRoleByName } from './role.ts';
 
 /** Maximum number of ACL tokens in a region. Creating more fails. */
@@ -58,6 +59,7 @@ export function upsertAclTokens(tx: Tx, tokens: readonly NewAclToken[]): AclToke
       CreateIndex: existing?.CreateIndex ?? tx.index,
       ModifyIndex: tx.index,
     };
+    if (existing) recordTokenExposure(tx, existing);
     tx.put('aclTokens', row);
     return row;
   });
@@ -86,6 +88,20 @@ export function usersOf({ Login, Name }: AclTokenRow): readonly string[] {
   return Login?.Users ?? (Name === '' ? [] : [Name.replace(/ \(invitation \w+\)$/, '')]);
 }
 
+/** Adds a token that is being changed or deleted to the records of its person, and of those through whom it was created. */
+export function recordTokenExposure(tx: Tx, token: AclTokenRow, state: StateReader = tx): void {
+  const issuers = (token.Issuers ?? []).flatMap((issuer) => /^user:(.*)/s.exec(issuer)?.[1] ?? []);
+  const ofRoles = rolesOf(state, token).flatMap((role) => (role.Policies ?? []).map(({ Name }) => Name));
+  const Policies = [...(token.Policies ?? []), ...ofRoles].filter((name) => state.get('aclPolicies', name));
+  const Namespaces = revealedNamespaces(
+    state,
+    Policies.map((name) => aclOfPolicy(state, name)),
+  );
+  const Access = token.Type === 'management' ? (['management'] as const) : [];
+  for (const name of [...usersOf(token), ...issuers])
+    recordExposure(tx, `user/${name}`, { Policies, Namespaces, Access });
+}
+
 /**
  * Deletes tokens that expired before `expiredBeforeMs`, unusable one-time tokens and ended sessions. Returns the number
  * deleted.
@@ -98,7 +114,10 @@ export function expireAclTokens(
     .byIndex('aclTokens', 'expires', 'yes')
     .filter((token) => isTokenExpired(token, times.expiredBeforeMs))
     .slice(0, maxExpiredTokens);
-  for (const { AccessorID } of tokens) tx.delete('aclTokens', AccessorID);
+  for (const token of tokens) {
+    recordTokenExposure(tx, token);
+    tx.delete('aclTokens', token.AccessorID);
+  }
   const oneTime = [...tx.list('aclOneTimeTokens')]
     .filter(({ ExpiresAt }) => Date.parse(ExpiresAt) <= times.nowMs)
     .slice(0, maxExpiredTokens);

@@ -7,6 +7,7 @@ import { AppError } from '#base';
 import { clientStatus, desiredStatus, isClientTerminal } from '#model';
 import type { Tx } from '../../tx.ts';
 import { upsertEvals } from '../evaluation.ts';
+import { recordAllocExposure } from '../exposure.ts';
 import { TouchedJobs } from '../job/job-status.ts';
 import { pruneSubmissions, pruneVersions } from '../job/job-version.ts';
 import { deleteServicesOfAlloc } from '../service.ts';
@@ -169,11 +170,11 @@ export function resumeAlloc(tx: Tx, lost: Allocation, nowNs: number): void {
  */
 export function deleteAllocs(tx: Tx, ids: readonly string[], trackedVersions?: number): void {
   const touched = new TouchedJobs(tx);
-  for (const id of ids) {
-    const alloc = tx.alloc(id);
-    if (!alloc) continue;
-    tx.delete('allocs', id);
-    deleteServicesOfAlloc(tx, id);
+  const allocs = [...new Set(ids)].flatMap((id) => tx.alloc(id) ?? []);
+  recordAllocExposure(tx, allocs);
+  for (const alloc of allocs) {
+    tx.delete('allocs', alloc.ID);
+    deleteServicesOfAlloc(tx, alloc.ID);
     touched.add(alloc);
   }
   for (const { namespace, id } of touched.jobs()) {

@@ -7,6 +7,7 @@ import type { StateReader } from '../../reader.ts';
 import { certSubjectKey } from '../../tables/keys.ts';
 import type { CertSubjectRow, PkiCertificateRow } from '../../tables/pki-rows.ts';
 import type { Tx } from '../../tx.ts';
+import { resetExposure } from '../exposure.ts';
 
 /** A newly issued certificate, with the details to record about its subject. */
 interface IssuedLeaf {
@@ -67,6 +68,7 @@ export function recordCertificate(tx: Tx, issued: IssuedLeaf): void {
   const known = checkCertSubject(tx, Role, Holder);
   const indexes = { CreateIndex: tx.index, ModifyIndex: tx.index };
   tx.put('pkiCertificates', { ...certificate, Revoked: zeroTime, RevokedReason: '', ...indexes });
+  if (!known && Role === 'client' && !tx.node(Holder)) resetExposure(tx, certSubjectKey(Role, Holder));
   const Issuers = issued.node?.Issuers ?? known?.Issuers;
   tx.put('pkiHolders', {
     ...(Issuers && { Issuers }),

@@ -147,11 +147,15 @@ export function expirePki(tx: Tx, nowMs: number): number {
   for (const { ID, Expires, UsesLeft } of tx.list('joinTokens')) {
     if (Date.parse(Expires) <= nowMs || UsesLeft <= 0) take(expired.tokens, ID);
   }
-  for (const { Role, Holder, NotAfter } of tx.list('pkiHolders')) {
+  for (const { Role, Holder, NotAfter, Theft } of tx.list('pkiHolders')) {
+    if (Theft?.Steps.length) continue;
     if (Date.parse(NotAfter) + rejoinWindowMs <= nowMs) take(expired.holders, certSubjectKey(Role, Holder));
   }
   for (const key of expired.certificates) tx.delete('pkiCertificates', key);
   for (const key of expired.tokens) tx.delete('joinTokens', key);
-  for (const key of expired.holders) tx.delete('pkiHolders', key);
+  for (const key of expired.holders) {
+    tx.delete('pkiHolders', key);
+    tx.delete('exposures', key);
+  }
   return maxExpiredRows - left;
 }

@@ -6,6 +6,7 @@ import { formatErrors } from '#model';
 import { builtInNodePools, defaultNamespace } from '../../defaults.ts';
 import type { StateReader } from '../../reader.ts';
 import type { Tx } from '../../tx.ts';
+import { recordTokenExposure } from '../acl/token.ts';
 import { recordDeletion } from '../deletion-record.ts';
 import {
   authMethodReferences,
@@ -111,7 +112,9 @@ function drop(tx: Tx, target: Referenced): void {
   const { kind, name } = target;
   if (kind === 'user' || !isStored(tx, target)) return;
   const token = kind === 'token' ? tx.get('aclTokens', name) : undefined;
+  if (kind === 'namespace') tx.delete('exposures', `namespace/${name}`);
   if (token) {
+    recordTokenExposure(tx, token);
     recordDeletion(tx, 'secret', token.SecretHash);
     for (const { SecretHash } of [...tx.byIndex('aclSessions', 'token', name)])
       tx.delete('aclSessions', SecretHash);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { unfinishedCascade } from './vault-logins.ts';
+import { unfinishedCascade } from './lockout.ts';
 
 test('a cascade that fails says what remains, and how to finish', () => {
   assert.match(

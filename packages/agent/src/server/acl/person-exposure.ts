@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: MPL-2.0
+// Works out what a person could copy or read, with the tokens that they have and with those that are gone.
+
+import type { Allocation, Task } from '@serai/api';
+import type { Acl } from '#acl';
+import { findTaskGroup, isTerminal } from '#model';
+import {
+  aclOfPolicy,
+  affectedBy,
+  allUsersExposure,
+  type Cascade,
+  deletionOf,
+  isExposureComplete,
+  revealedNamespaces,
+  type StateReader,
+} from '#state';
+import { describeAffected } from '../core/dependents.ts';
+import type { AclContext } from './context.ts';
+
+/** The services that off-boarding a person needs. */
+export type OffBoardingContext = Pick<AclContext, 'authorizer' | 'store'>;
+
+/** What a person could copy or read. */
+interface PersonExposure {
+  /** The namespaces with tasks that have credentials for other systems, including those of an earlier off-boarding. */
+  readonly namespaces: readonly string[];
+  /** Whether one of them was exposed after the last off-boarding. */
+  readonly isCurrent: boolean;
+  /** The secrets that only the operator can replace, one line for each kind. */
+  readonly secrets: readonly string[];
+  /** Whether tokens of theirs have expired or were deleted since the last off-boarding. */
+  readonly hasFormerTokens: boolean;
+  /** Why full access is assumed, or ''. */
+  readonly missingHistory: string;
+}
+
+const tasksOf = ({ Job, TaskGroup }: Allocation): readonly Task[] =>
+  findTaskGroup(Job, TaskGroup)?.Tasks ?? [];
+
+/** The jobs with identities for other systems whose allocations were collected. */
+const collectedJobs = (state: StateReader, namespace: string): readonly string[] =>
+  state.get('exposures', `namespace/${namespace}`)?.Held.IdentityJobs ?? [];
+
+function secretsOf(
+  state: StateReader,
+  acls: readonly Pick<Acl, 'allows'>[],
+  namespaces: ReadonlySet<string>,
+): string[] {
+  const reached = [...state.list('allocs')].filter(({ Namespace }) => namespaces.has(Namespace));
+  const stored = new Set(reached.map(({ Namespace, JobID }) => `${Namespace}/${JobID}`));
+  const collected = [...namespaces]
+    .flatMap((name) => collectedJobs(state, name))
+    .filter((job) => !stored.has(job));
+  const variables = [...state.list('variables')].filter(
+    ({ Namespace: namespace, Path: path }) =>
+      (namespaces.has(namespace) && `${path}/`.startsWith('nomad/jobs/')) ||
+      acls.some((acl) => acl.allows({ on: 'variable', namespace, path, capability: 'read' })),
+  );
+  const jobs = (what: string, allocs: readonly Allocation[], has: (task: Task) => unknown) => {
+    const names = allocs
+      .filter((alloc) => tasksOf(alloc).some(has))
+      .map((each) => `${each.Namespace}/${each.JobID}`);
+    return Array.from(new Set(names), (label) => ({ what, label }));
+  };
+  return describeAffected([
+    ...variables.map(({ Namespace, Path }) => ({ what: 'variable', label: `${Path} in ${Namespace}` })),
+    ...jobs('the Vault secrets of job', reached, ({ Vault }) => Vault),
+    ...collected.map((label) => ({
+      what: 'the secrets in Vault or other systems of the finished job',
+      label,
+    })),
+    ...jobs('the secret blocks of job', reached, ({ Secrets }) => Secrets?.length),
+    ...jobs(
+      'NOMAD_TOKEN, which works in this cluster until "serai job restart -reschedule", of job',
+      reached.filter((alloc) => !isTerminal(alloc)),
+      ({ Identity }) => Identity?.Env || Identity?.File,
+    ),
+  ]);
+}
+
+/** Works out what a user's former tokens, and those that a cascade deletes, could copy or read. */
+export function exposureOfPerson(
+  { store, authorizer }: OffBoardingContext,
+  name: string,
+  cascade: Cascade,
+): PersonExposure {
+  const state = store.snapshot();
+  const removed = affectedBy(state, { kind: 'user', name }, cascade);
+  const live = removed.flatMap(({ is, fate }) =>
+    is?.kind === 'token' && fate === 'removed' ? (authorizer.byAccessor(is.name)?.acl ?? []) : [],
+  );
+  const record = state.get('exposures', `user/${name}`);
+  const earlier = deletionOf(state, 'user', name)?.Exposed ?? [];
+  const { Policies = [], Namespaces = [], Access = [] } = record?.Held ?? {};
+  const isKnown = record
+    ? record.IsComplete
+    : removed.length > 0 || earlier.length > 0 || isExposureComplete(state, allUsersExposure);
+  const everything = [{ allows: () => true }];
+  const hadAll = !isKnown || Access.includes('management');
+  const open = new Set([...Namespaces, ...revealedNamespaces(state, hadAll ? everything : live)]);
+  const withIdentities = new Set(
+    state
+      .list('allocs')
+      .filter((alloc) => tasksOf(alloc).some((task) => task.Vault || task.Identities?.length))
+      .map(({ Namespace }) => Namespace),
+  );
+  const current = [...open].filter(
+    (namespace) =>
+      !isKnown || withIdentities.has(namespace) || state.get('exposures', `namespace/${namespace}`),
+  );
+  // Nothing tells which variables a deleted policy allowed.
+  const readsAll = hadAll || Policies.some((policy) => !state.get('aclPolicies', policy));
+  const acls = readsAll ? everything : [...live, ...Policies.map((policy) => aclOfPolicy(state, policy))];
+  return {
+    namespaces: [...new Set([...earlier, ...current])].sort(),
+    isCurrent: current.length > 0,
+    secrets: secretsOf(state, acls, new Set([...open, ...earlier])),
+    hasFormerTokens: Object.keys(record?.Held ?? {}).length > 0,
+    missingHistory: isKnown
+      ? ''
+      : `The servers have no complete record of ${JSON.stringify(name)}, whose tokens may have expired before an upgrade or a restore. They assume full access, and take every step. Check the spelling of the name.`,
+  };
+}

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: MPL-2.0
+// Lockouts that are begun late, fail, wait for a person, or lose their starter.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import * as api from '@serai/api';
+import { AppError, must } from '#base';
+import { isExposureComplete, recordCascade, recordExposure, recordLeader, resetExposure } from '#state';
+import { preserveTrust } from '../../../src/server/operator/preserve-trust.ts';
+import { type LockoutScene, lockoutScene, machineId } from './lockout-scene.ts';
+
+const holder = `client/${machineId}`;
+
+async function findings({ call }: LockoutScene): Promise<string> {
+  const { Attention } = await call(api.Overview_Attention, {});
+  return (Attention?.Items ?? [])
+    .filter(({ Kind, Severity }) => Kind.endsWith('-unfinished') && Severity === 'high')
+    .map(({ Why, Command }) => `${Why}: ${Command}`)
+    .join('\n');
+}
+
+const ofPerson = async ({ call }: LockoutScene, Name: string) =>
+  must((await call(api.Overview_ChangeImpact, { Kind: 'user', Name, Cascade: true })).Impact, 'impact');
+
+test('garbage collection changes neither the lockout of a machine nor that of a person', async (t) => {
+  const scene = await lockoutScene(t);
+  const { call, cluster, node, bob } = scene;
+  const plan = async () => ({ ...(await call(api.Pki_RevokeStolen, { Machine: 'worker' })), Index: 0 });
+  const early = await plan();
+  assert.deepEqual(early.VaultJobs, ['acme/pay']);
+  await call(api.Job_Deregister, { JobID: 'pay', Namespace: 'acme', Purge: true });
+  await cluster.advance(10_000);
+  node.stop();
+  await cluster.advance(120_000);
+  await call(api.System_GarbageCollect, {});
+  await cluster.settle();
+  assert.deepEqual(
+    [cluster.state.count('allocs'), cluster.state.get('aclTokens', bob.AccessorID)],
+    [0, undefined],
+  );
+  assert.deepEqual(await plan(), early);
+  assert.deepEqual((await ofPerson(scene, 'bob')).ExposedNamespaces, ['acme']);
+  assert.equal((await ofPerson(scene, 'misspelled')).ExposedNamespaces, undefined);
+  await call(api.ACL_DeleteTokens, { User: 'bob', Cascade: true });
+  assert.equal(await scene.isOldKeyPublished(), false);
+});
+
+test('after a leader of 0.4.0, the worst is assumed, and the plan says why', async (t) => {
+  const scene = await lockoutScene(t);
+  await scene.write((tx) => {
+    const leader = { ServerID: 'a', Name: 'a', Address: '' };
+    tx.put('leaders', { ...leader, Term: 1, CreateIndex: 1, ModifyIndex: 1 });
+    recordLeader(tx, leader, 0);
+  });
+  const machine = await scene.call(api.Pki_RevokeStolen, { Machine: 'worker' });
+  const person = await ofPerson(scene, 'alice');
+  assert.deepEqual([machine.VaultJobs, person.ExposedNamespaces], [['*'], ['acme', 'default']]);
+  for (const { MissingHistory = '' } of [machine, person]) assert.match(MissingHistory, /no complete record/);
+});
+
+test("a lockout outlives its starter's token and a restore, and is a finding until a person has done their part", async (t) => {
+  const scene = await lockoutScene(t);
+  const { call, cluster, operation } = scene;
+  const starter = await scene.token({ Type: 'management' });
+  await Promise.all([
+    call(api.Pki_RevokeStolen, { Machine: 'worker', Advance: true, AuthToken: starter.SecretID }).catch(
+      () => undefined,
+    ),
+    call(api.ACL_DeleteTokens, { AccessorIDs: [starter.AccessorID] }),
+  ]);
+  await scene.write((tx) => preserveTrust(tx, cluster.state));
+  const { ID: OperationID } = await operation(holder);
+  assert.equal(await scene.isOldKeyPublished(), false);
+  // The CLI of 0.4.0 sends this even if it could not revoke anything.
+  await call(api.Pki_RevokeStolen, { Machine: 'worker', Advance: true });
+  assert.match(await findings(scene), /VAULT_TOKEN: serai node revoke -stolen client/);
+  await call(api.ACL_UpsertPolicies, {
+    Policies: [api.make(api.ACLPolicy, { Name: 'ops', Rules: 'operator { policy = "write" }' })],
+  });
+  const { SecretID } = await scene.token({ Type: 'client', Policies: ['ops'] });
+  await assert.rejects(call(api.Operation_Resolve, { OperationID, AuthToken: SecretID }), /denied/);
+  await call(api.Operation_Resolve, { OperationID });
+  assert.deepEqual([(await operation(holder)).Status, await findings(scene)], ['succeeded', '']);
+});
+
+test('a failed cascade is a finding until it is repeated', async (t) => {
+  const scene = await lockoutScene(t);
+  const offBoard = () => scene.call(api.ACL_DeleteTokens, { User: 'bob', Cascade: true });
+  scene.vault.failure = new AppError('unavailable', 'sealed');
+  await assert.rejects(offBoard(), /may still accept/);
+  assert.match(await findings(scene), /sealed: serai acl token delete -cascade -user bob/);
+  scene.vault.failure = undefined;
+  await offBoard();
+  assert.match(await findings(scene), /^someone has to revoke.*$/);
+});
+
+test('what 0.4.0 left half done, and an unfinished CA rotation, are findings', async (t) => {
+  const scene = await lockoutScene(t);
+  await scene.write((tx) => {
+    const Theft = { Name: 'worker', NodeID: '', Steps: ['identity'], VaultJobs: [], Remaining: [] };
+    tx.put('pkiHolders', { ...must(tx.get('pkiHolders', holder), 'holder'), Theft });
+    recordCascade(tx, { kind: 'user', name: 'eve' }, { Exposed: ['acme'] });
+  });
+  for (const command of [/-stolen client/, /-user eve/]) assert.match(await findings(scene), command);
+  await scene.call(api.Pki_RevokeStolen, { Machine: 'worker', Advance: true });
+  await scene.operation(holder);
+  await scene.call(api.Pki_Rotate, {});
+  assert.equal(await findings(scene), '');
+  await scene.cluster.clock.advance(3_600_000);
+  assert.match(await findings(scene), /ca rotate -finish/);
+  await scene.call(api.Pki_Rotate, { Finish: true, Force: true });
+  assert.equal(await findings(scene), '');
+});
+
+// maxExposureLength, maxExposureRecords
+test('limit: a record that is too large or was dropped counts as missing', async (t) => {
+  const { write } = await lockoutScene(t);
+  const fill = write((tx) => {
+    recordExposure(tx, holder, { Jobs: ['x'.repeat(32_768)] });
+    assert.deepEqual([isExposureComplete(tx, holder), isExposureComplete(tx, 'users')], [false, true]);
+    for (let n = 0; n < 20_000; n++) resetExposure(tx, `user/${n}`);
+    assert.deepEqual([tx.count('exposures') < 20_000, isExposureComplete(tx, 'users')], [true, false]);
+    throw new AppError('conflict', 'rolled back');
+  });
+  await assert.rejects(fill, /rolled back/);
+});

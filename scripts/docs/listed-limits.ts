@@ -51,6 +51,9 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
   ],
   Operations: [
     'maxOpenOperations',
+    'maxStoredOperations',
+    'maxExposureLength',
+    'maxExposureRecords',
     'maxFinishedOperations',
     'operationStallTimeoutMs',
     'maxStepResumptions',

@@ -15,6 +15,7 @@ import {
   shortcuts,
   unsupportedConsulCommands,
 } from './command-list.ts';
+import { destructiveCommands } from './destructive-commands.ts';
 
 /** An entry in the table of CLI commands: the command's name, its one-line description, and how to load it. */
 export interface CommandEntry {
@@ -50,7 +51,9 @@ function groupModule(name: string): Load | undefined {
 async function loadCommand(name: string, load = groupModule(name)): Promise<Command> {
   const exported: readonly Partial<Command>[] = Object.values(await must(load, `module of "${name}"`)());
   const found = exported.find(({ usage }) => usage !== undefined && commandName({ usage }) === name);
-  return must(found, `command "${name}"`) as Command;
+  const command = must(found, `command "${name}"`) as Command;
+  const loss = destructiveCommands[name];
+  return typeof loss === 'object' ? (await import('./guard.ts')).withGuard(command, loss) : command;
 }
 
 const commands = Object.entries(commandList).flatMap(([name, row]): CommandEntry[] => {

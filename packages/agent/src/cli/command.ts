@@ -21,8 +21,10 @@ export interface CommandContext {
   readonly readBytes: (path: string, maxBytes?: number) => Promise<Uint8Array>;
   /** Whether standard input is a pipe or a file. */
   readonly stdinIsPiped: boolean;
-  /** Prompts the user on the terminal. Undefined when the session is not interactive. */
+  /** Asks the person who typed the command. Undefined in a script, also one that runs on a terminal. */
   readonly ask?: ((question: string) => Promise<string>) | undefined;
+  /** Prompts on any terminal, for input that the command line calls for, as `-batch-wait=ask` does. */
+  readonly prompt?: ((question: string) => Promise<string>) | undefined;
   /** Absolute path of the `serai` executable, for shell completion. */
   readonly program?: string | undefined;
   /** Replaces the process's terminal, for tests. */

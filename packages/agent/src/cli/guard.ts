@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// The guard for destructive changes: it shows the loss, and asks on a terminal. Without one, the command goes on.
+// The guard for destructive changes: it shows the loss, and asks the person who typed the command. A script goes on.
 
 import { ApiError, type ChangeImpact, type Impact, type ProposedChange, routes } from '@serai/api';
-import type { CommandContext } from './command.ts';
+import type { Command, CommandContext } from './command.ts';
 import type { Api } from './connection/api.ts';
+import type { Loss } from './destructive-commands.ts';
 import type { FlagSpecs } from './flags.ts';
 
 /** The flag of commands that have the guard. */
 export const guardFlags = {
   yes: {
     kind: 'bool',
-    help: 'Do not ask before a change that deletes other objects or lifts a restriction.',
+    help: 'Do not ask before a change that destroys something or lifts a restriction.',
   },
 } as const satisfies FlagSpecs;
 
@@ -20,7 +21,7 @@ export interface Guarded extends Pick<CommandContext, 'ui' | 'ask'> {
   readonly flags: { bool(name: 'yes'): boolean };
 }
 
-/** Prints a loss to standard error, and asks on a terminal unless `isConfirmed`. @throws Error if the answer is no */
+/** Prints a loss to standard error, and asks a person unless `isConfirmed`. @throws Error if the answer is no */
 export async function confirmLoss(
   { ui, ask }: Pick<CommandContext, 'ui' | 'ask'>,
   lines: readonly string[],
@@ -30,6 +31,52 @@ export async function confirmLoss(
   ui.warn(lines.join('\n'));
   if (ask && !isConfirmed && !/^y(es)?$/i.test((await ask('Continue? [y/N] ')).trim()))
     throw new Error('Canceled: nothing was changed');
+}
+
+/** Asks a person about a loss that the command line already states. A script prints nothing. */
+export async function confirmEvidentLoss(
+  context: Pick<CommandContext, 'ui' | 'ask'>,
+  line: string,
+  isConfirmed: boolean,
+): Promise<void> {
+  if (context.ask && !isConfirmed) await confirmLoss(context, [line], false);
+}
+
+/** Adds `-yes` and the question to a command whose loss is always the same. */
+export function withGuard(command: Command, { effect, flag, isEvident }: Loss): Command {
+  return {
+    ...command,
+    flags: { ...command.flags, ...guardFlags },
+    run: async (context, flags, args) => {
+      const line = `This ${effect}.`;
+      if (flag === undefined || flags.bool(flag))
+        await (isEvident
+          ? confirmEvidentLoss(context, line, flags.bool('yes'))
+          : confirmLoss(context, [line], flags.bool('yes')));
+      return await command.run(context, flags, args);
+    },
+  };
+}
+
+/**
+ * Returns a preview of a loss. If that fails, a person is asked whether to go on without it. A script goes on, as it does
+ * after any preview, and is warned unless only its token or the servers' release rules the preview out.
+ */
+export async function previewLoss<T>(
+  context: Pick<CommandContext, 'ui' | 'ask'>,
+  reading: Promise<T>,
+  isConfirmed: boolean,
+): Promise<T | undefined> {
+  try {
+    return await reading;
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    const line = `Could not determine what this deletes or changes: ${error.message}`;
+    await (error.status < 500
+      ? confirmEvidentLoss(context, line, isConfirmed)
+      : confirmLoss(context, [line], isConfirmed));
+    return undefined;
+  }
 }
 
 /** Says how many tasks restart because their workload identities are replaced, if any. */
@@ -79,13 +126,10 @@ export function impactLines(impact: ChangeImpact, { Kind, Spec, Cascade }: Propo
   ];
 }
 
-/** Previews a change. A token that may not do so, and a server from before 0.4.0, leave the answer to the change itself. */
-async function preview({ api }: Guarded, body: ProposedChange): Promise<ChangeImpact | undefined> {
-  return await api.client.value(routes.overview.changeImpact, { body }).catch((error: unknown) => {
-    // An older server would ignore the cascade.
-    if (body.Cascade || !(error instanceof ApiError)) throw error;
-    return undefined;
-  });
+function preview(call: Guarded, body: ProposedChange): Promise<ChangeImpact | undefined> {
+  const reading = call.api.client.value(routes.overview.changeImpact, { body });
+  // A server without previews would ignore the cascade.
+  return body.Cascade ? reading : previewLoss(call, reading, call.flags.bool('yes'));
 }
 
 /** Guards the deletion of an object, and returns its impact. */
@@ -99,7 +143,15 @@ export async function guardDeletion(
   const impact = await preview(call, change);
   // The deletion is about to be rejected.
   const isRejected = !Cascade && Boolean(impact?.InUse?.length);
-  if (impact && !isRejected) await confirmLoss(call, impactLines(impact, change), call.flags.bool('yes'));
+  if (!impact || isRejected) return impact;
+  const [lines, yes] = [impactLines(impact, change), call.flags.bool('yes')];
+  if (lines.length > 0 || Cascade || Kind === 'user') await confirmLoss(call, lines, yes);
+  else
+    await confirmEvidentLoss(
+      call,
+      `This deletes the ${Kind.replace('-', ' ')} ${JSON.stringify(Name)}.`,
+      yes,
+    );
   return impact;
 }
 

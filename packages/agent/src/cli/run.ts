@@ -36,6 +36,7 @@ export async function runCli(argv: readonly string[]): Promise<number> {
   });
   // With `2>&1 | tee`, Ctrl-C closes stderr, too. An unhandled write error would abort the rollback.
   if (mustFinish) process.stderr.on('error', () => {});
+  const hasTerminal = isatty(0) && process.stderr.isTTY === true;
   const code = await dispatch(argv, {
     ui,
     env: stripEnvCarriageReturns(process.env),
@@ -46,7 +47,8 @@ export async function runCli(argv: readonly string[]): Promise<number> {
     readBytes,
     stdinIsPiped: stdinIsPiped(),
     program: installPaths.launcher,
-    ask: isatty(0) && process.stderr.isTTY === true ? ask : undefined,
+    ask: hasTerminal && (await (await import('./typed-command.ts')).wasTyped()) ? ask : undefined,
+    prompt: hasTerminal ? ask : undefined,
   });
   process.off('SIGINT', interrupt);
   process.off('SIGTERM', interrupt);

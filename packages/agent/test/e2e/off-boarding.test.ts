@@ -5,11 +5,12 @@ import assert from 'node:assert/strict';
 import { appendFileSync, chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import type { Operation } from '@serai/api';
 import type { Secret } from '#base';
 import { loginByJwt, lookUpSelf } from '#vault';
 import { Newcomer } from './stage/newcomer.ts';
 import { peerProgram } from './stage/peers.ts';
-import { eventually, waitTimeoutMs } from './stage/program.ts';
+import { eventually, Running, root, runProgram, waitTimeoutMs } from './stage/program.ts';
 import { VaultProgram } from './stage/vault-program.ts';
 
 const program = peerProgram('vault');
@@ -135,9 +136,63 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
     assert.deepEqual(JSON.parse(patched.stdout).Items, { password: 'x', user: 'app' });
   });
 
-  await t.test('a machine, in two runs because the first has no Vault token', async () => {
-    const nodeSecret = readFileSync(join(worker.data, 'client/secret-id'), 'utf8').trim();
+  const asAdmin = { env: { HOME: join(admin.directory, 'home') }, cwd: admin.directory };
+  await t.test('on a terminal, a typed command asks, and a script goes on', async () => {
+    const onTerminal = (line: string) =>
+      runProgram(['-qec', line, '/dev/null'], { ...asAdmin, program: 'script', input: 'n\n' });
+    await admin.ok('var put doomed a=b');
+    for (const line of ['var purge doomed', 'operator snapshot restore before.snap'])
+      assert.match((await onTerminal(`${root}serai ${line}`)).stdout, /Canceled/);
+    const { stdout } = await onTerminal(`sh ${file('purge.sh', `${root}serai var purge doomed\ntrue\n`)}`);
+    assert.match(stdout, /permanently deletes[\s\S]*Successfully purged/);
+  });
+
+  /** Kills a command while Vault holds its operation up, and waits until the servers have done all that they can. */
+  const interrupt = async (line: string, name: string): Promise<void> => {
+    const reports = (why: string) =>
+      eventually(`the ${name} shows ${why}`, waitTimeoutMs, async () => {
+        const { stdout } = await admin.ok('operator api /v1/operations');
+        const operation = JSON.parse(stdout).find(({ Description }: Operation) => Description === name);
+        return (operation && `${operation.Status} ${operation.Needs}`.includes(why)) || undefined;
+      });
+    vault.signal('SIGSTOP');
+    const command = new Running(line.split(' '), asAdmin);
+    try {
+      await reports('running');
+    } finally {
+      await command.stop('SIGKILL');
+      vault.signal('SIGCONT');
+    }
+    await reports('VAULT_TOKEN');
+    for (const report of ['attention', 'audit posture'])
+      assert.ok((await admin.serai(report.split(' '))).stdout.includes(name), report);
+  };
+
+  await t.test('a person whose token is gone, with the command killed half way', async () => {
+    await admin.ok(`acl policy apply dev ${file('p.hcl', 'namespace "default" { policy = "write" }')}`);
+    const { stdout } = await admin.ok('acl token create -json -policy=dev -name=bob');
+    await admin.ok(`acl token delete ${JSON.parse(stdout).AccessorID}`);
+    await admin.ok('system gc');
     const jwt = readFileSync(bystander.path, 'utf8');
+    await interrupt('acl token delete -cascade -user bob', 'off-boarding of bob');
+    await assert.rejects(logIn(jwt), /signature|no known key/);
+    assert.match(await withVault('acl token delete -cascade -user bob'), /nomad\/jobs\/web/);
+    await assert.rejects(lookUpSelf(vault.client(), bystander.token), { code: 'denied' });
+  });
+
+  await t.test('a machine after garbage collection, with the command killed half way', async () => {
+    const nodeSecret = readFileSync(join(worker.data, 'client/secret-id'), 'utf8').trim();
+    const { jwt, token } = await eventually('the task has a valid identity', waitTimeoutMs, async () => {
+      const jwt = readFileSync(bystander.path, 'utf8');
+      return { jwt, token: (await logIn(jwt)).token };
+    });
+    await admin.ok('job stop -purge -detach web');
+    await eventually('the allocation is collected', waitTimeoutMs, async () => {
+      await admin.ok('system gc');
+      return JSON.parse((await admin.ok('operator api /v1/allocations')).stdout).length === 0 || undefined;
+    });
+    await interrupt('node revoke -stolen worker', 'lockout of machine worker');
+    await assert.rejects(logIn(jwt), /signature|no known key/);
     const first = await admin.serai(['node', 'revoke', '-stolen', 'worker']);
     assert.equal(first.code, 1);
     assert.doesNotMatch((await admin.ok('join-token list')).stdout, /client/);
@@ -145,8 +200,8 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
     assert.match(first.stderr, /Vault tokens may still work/);
     assert.ok(first.stderr.includes(`VAULT_ADDR=${vault.address}`), first.stderr);
     assert.doesNotMatch(await withVault('node revoke -stolen worker'), /==>/);
-    await assert.rejects(lookUpSelf(vault.client(), bystander.token), { code: 'denied' });
-    await assert.rejects(logIn(jwt), /signature|no known key/);
+    await assert.rejects(lookUpSelf(vault.client(), token), { code: 'denied' });
+    assert.doesNotMatch((await admin.serai(['attention'])).stdout, /is not finished/);
     assert.match((await admin.serai(['node', 'status', `-token=${nodeSecret}`])).stderr, /403/);
   });
 });

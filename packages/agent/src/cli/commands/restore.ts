@@ -151,8 +151,9 @@ const occupied = ({ dataDir }: DataDirLayout): UsageError =>
 async function recoveryKey(context: CommandContext, flags: RestoreFlags): Promise<Secret> {
   const given = await givenRecoveryKey(context, flags);
   if (given) return given;
-  if (!context.ask) throw new UsageError('pass the recovery key with -key-file, or set SERAI_RECOVERY_KEY');
-  return parseRecoveryKey(await context.ask('Recovery key: '));
+  const { ask, prompt = ask } = context;
+  if (!prompt) throw new UsageError('pass the recovery key with -key-file, or set SERAI_RECOVERY_KEY');
+  return parseRecoveryKey(await prompt('Recovery key: '));
 }
 
 /** Stores the backup in the data directory, and returns the flags of `serai up` that it implies. With -list it only prints. */

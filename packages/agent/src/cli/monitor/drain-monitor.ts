@@ -17,9 +17,9 @@ interface Options {
 const waitCheckMs = 5_000;
 
 /** Returns the preview of a node's drain, or undefined if the servers don't give one. */
-export const drainImpact = (
+const drainImpact = (
   { client }: Api,
-  query: { readonly action: 'drain' | 'drain-waits'; readonly node: string },
+  query: { readonly action: 'drain-waits'; readonly node: string },
   signal: AbortSignal,
 ): Promise<Impact | undefined> =>
   client.value(routes.overview.impact, { query, signal }).catch(() => {

@@ -23,6 +23,8 @@ interface DownRequest {
   readonly purge: boolean;
   /** Whether the containers of Docker Compose are started again. */
   readonly rollback: boolean;
+  /** Shows what a purge deletes, and throws if the user declines. */
+  readonly confirm: (lines: readonly string[]) => Promise<void>;
   /** Reads the project's files, if there are any. */
   readonly read: () => Promise<ComposeProject | undefined>;
 }
@@ -40,8 +42,7 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
   if (!request.isNamed) checkComposeOwner(job, project);
   if (local) await checkRollback(session, { id, job, local });
   await checkServersRelease(session);
-  if (purge && !(await composeHostVolumes(session, { id, job })))
-    session.warn('This token may not list host volumes, so none is deleted.');
+  if (purge) await confirmPurge(session, request, job);
   // The containers to start are chosen by the job's allocations, so a purge then comes last.
   if (job || purge) await stopComposeJob(session, id, purge && !local);
   if (job && local) await checkNoTaskRuns(session, local, id);
@@ -54,6 +55,20 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
   const path = projectVariablePath(id);
   if (job) session.step(`Deleted job "${id}" and variable ${path}`);
   else session.note(`if the project had secrets, delete them with "serai var purge ${path}"`);
+}
+
+async function confirmPurge(
+  session: ComposeSession,
+  { id, confirm }: DownRequest,
+  job: Job | undefined,
+): Promise<void> {
+  const volumes = await composeHostVolumes(session, { id, job });
+  if (!volumes) session.warn('This token may not list host volumes, so none is deleted.');
+  if (!job && !volumes?.length) return;
+  await confirm([
+    `This permanently deletes project "${id}" in namespace "${session.namespace}" with its releases, images and secrets${volumes ? ', and the data of all its host volumes' : ''}.`,
+    ...(volumes ?? []).map(({ Name }) => `  host volume ${Name}`),
+  ]);
 }
 
 async function stackOf(

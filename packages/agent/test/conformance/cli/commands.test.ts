@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { apiFlags } from '../../../src/cli/api-flags.ts';
 import type { Command } from '../../../src/cli/command.ts';
 import { type CommandEntry, commandTable } from '../../../src/cli/command-table.ts';
+import { destructiveCommands } from '../../../src/cli/destructive-commands.ts';
 import type { FlagSpec, FlagSpecs } from '../../../src/cli/flags.ts';
 import { type ExpectedFlag, readContract } from './fixture.ts';
 import { commandsNotYet, flagsNotYet, underWay } from './not-yet.ts';
@@ -126,7 +127,9 @@ const ours: Readonly<Record<string, string>> = {
   'job start -policy-override': 'Sentinel policies are checked, as in job run',
   'job run -preserve-resources': 'Nomad 1.11',
   'job run -pull': 'pins the images of a job again',
-  'job scale -yes': 'skips the question about a loss',
+  ...Object.fromEntries(
+    Object.keys(destructiveCommands).map((name) => [`${name} -yes`, 'skips the question about a loss']),
+  ),
   'job plan -json-output': 'Nomad 2.0',
   'operator debug -log-file-export': 'Nomad 1.10',
   'operator debug -log-lookback': 'Nomad 1.10',

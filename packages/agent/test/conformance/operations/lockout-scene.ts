@@ -26,7 +26,7 @@ const server = { address: 'http://vault.test', namespace: '', tls: { serverName:
 const identity = { audience: ['vault.io'], ttlMs: 0, env: false, file: false, extraClaims: {} };
 export const machineId = '11111111-1111-4111-8111-111111111111';
 
-async function startCluster(t: TestContext, dependencies: TestClusterOptions['dependencies']) {
+async function startCluster(t: TestContext, dependencies: TestClusterOptions['dependencies'], rsa: boolean) {
   const directory = await mkdtemp(join(tmpdir(), 'serai-lockout-'));
   const clock = new VirtualClock();
   const vault = new FakeVault(clock);
@@ -36,7 +36,7 @@ async function startCluster(t: TestContext, dependencies: TestClusterOptions['de
       catalog: true,
       acl: { ...noAcls, enabled: true },
       pki: { directory, leafLifetimeMs: 86_400_000, rules: autoTls, dnsNames: [], ipAddresses: [] },
-      keyring: { ...testKeyring, wrapping: { kind: 'file', path: join(directory, 'sealing.key') } },
+      keyring: { ...testKeyring, rsa, wrapping: { kind: 'file', path: join(directory, 'sealing.key') } },
       vaults: [{ name: 'default', server, jwtMount: 'jwt-nomad', auth: { kind: 'identity', identity } }],
     },
     dependencies: {
@@ -49,8 +49,13 @@ async function startCluster(t: TestContext, dependencies: TestClusterOptions['de
   return { cluster, vault };
 }
 
-export async function lockoutScene(t: TestContext, dependencies: TestClusterOptions['dependencies'] = {}) {
-  const { cluster, vault } = await startCluster(t, dependencies);
+/** The servers log in to Vault only with `rsa`, whose keys are slow to generate. */
+export async function lockoutScene(
+  t: TestContext,
+  dependencies: TestClusterOptions['dependencies'] = {},
+  { rsa = false } = {},
+) {
+  const { cluster, vault } = await startCluster(t, dependencies, rsa);
   const AuthToken = (await cluster.call(api.ACL_Bootstrap, {})).Tokens?.[0]?.SecretID ?? '';
   const call: TestCluster['call'] = (method, args) => cluster.call(method, { AuthToken, ...args });
   const write = (change: (tx: Tx) => void) => cluster.server.context.writes.write('test', change);

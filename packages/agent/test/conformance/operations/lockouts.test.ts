@@ -84,7 +84,7 @@ test("a lockout outlives its starter's token and a restore, and is a finding unt
 });
 
 test('a failed cascade is a finding until it is repeated', async (t) => {
-  const scene = await lockoutScene(t);
+  const scene = await lockoutScene(t, {}, { rsa: true });
   const offBoard = () => scene.call(api.ACL_DeleteTokens, { User: 'bob', Cascade: true });
   scene.vault.failure = new AppError('unavailable', 'sealed');
   await assert.rejects(offBoard(), /may still accept/);

@@ -87,6 +87,10 @@ disable_mlock = true
     await this.call('sys/seal', {});
   }
 
+  signal(signal: NodeJS.Signals): void {
+    this.#child?.kill(signal);
+  }
+
   async unseal(): Promise<void> {
     await this.client().call({ path: 'sys/unseal', body: { key: this.#unsealKey } });
     // The node takes a moment to become active.

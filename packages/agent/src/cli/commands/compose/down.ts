@@ -4,6 +4,7 @@ import { UsageError } from '#base';
 import { composeDown } from '#compose';
 import { defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
+import { confirmLoss, guardFlags } from '../../guard.ts';
 import {
   composeProfileFlag,
   composeProjectFlags,
@@ -26,6 +27,7 @@ Stops the job of a Compose project and waits until its tasks have stopped. Its v
     ...composeProjectFlags,
     ...composeProfileFlag,
     ...removeOrphansFlag,
+    ...guardFlags,
     purge: {
       kind: 'bool',
       help: 'Also delete the job, its releases, images and variable, and its host volumes with their data.',
@@ -51,6 +53,7 @@ Stops the job of a Compose project and waits until its tasks have stopped. Its v
       isNamed: flags.has('project-name'),
       purge: flags.bool('purge'),
       rollback: flags.bool('rollback'),
+      confirm: (lines) => confirmLoss(context, lines, flags.bool('yes')),
       read: async () =>
         (await hasComposeFile(context, flags))
           ? {

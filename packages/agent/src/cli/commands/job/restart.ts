@@ -64,7 +64,7 @@ export const restartFlags = {
  */
 export function parseRestartOptions(
   flags: Flags<keyof typeof restartFlags>,
-  { ask }: Pick<CommandContext, 'ask'>,
+  { ask, prompt = ask }: Pick<CommandContext, 'ask' | 'prompt'>,
 ): RestartOptions {
   const tasks = flags.list('task');
   const allTasks = flags.bool('all-tasks');
@@ -83,11 +83,13 @@ export function parseRestartOptions(
   if (onError !== 'ask' && onError !== 'fail')
     throw new UsageError(`-on-error must be ask or fail, not ${JSON.stringify(onError)}`);
   const asksOnError = onError === 'ask' && !(yes && !flags.has('on-error'));
-  if (!ask && waitMs === 'ask') throw new UsageError('-batch-wait=ask requires a terminal');
-  if (!ask && asksOnError)
+  if (!prompt && waitMs === 'ask') throw new UsageError('-batch-wait=ask requires a terminal');
+  if (!prompt && asksOnError)
     throw new UsageError(
       '-on-error=ask requires a terminal: pass -on-error=fail, or -yes to continue after errors',
     );
+  // A script on a terminal stops at an error, unless it has asked for the question.
+  const orFail = ask || flags.has('on-error') ? 'ask' : 'fail';
   return {
     groups: flags.list('group'),
     tasks,
@@ -97,7 +99,7 @@ export function parseRestartOptions(
     noShutdownDelay: flags.bool('no-shutdown-delay'),
     batch: parseBatchSize(flags.text('batch-size')),
     waitMs,
-    onError: asksOnError ? 'ask' : onError === 'fail' ? 'fail' : 'continue',
+    onError: asksOnError ? orFail : onError === 'fail' ? 'fail' : 'continue',
   };
 }
 
@@ -178,7 +180,10 @@ async function confirm({ ask }: CommandContext, id: string): Promise<void> {
 
 const isYes = (reply: string): boolean => ['y', 'yes'].includes(reply.toLowerCase());
 
-function supervisor({ ask, clock, signal, ui }: CommandContext, timeline: Timeline): RestartSupervisor {
+function supervisor(
+  { ask, prompt = ask, clock, signal, ui }: CommandContext,
+  timeline: Timeline,
+): RestartSupervisor {
   const wait = async (ms: number): Promise<void> => {
     timeline.headline(`Waiting ${formatDuration(ms)} before restarting the next batch`);
     await clock.sleep(ms, signal);
@@ -186,10 +191,10 @@ function supervisor({ ask, clock, signal, ui }: CommandContext, timeline: Timeli
   return {
     wait,
     describe: (error) => describeFailure(error).message,
-    confirmAfterError: async () => isYes((await ask?.('Proceed with the next batch? [y/N]')) ?? ''),
+    confirmAfterError: async () => isYes((await prompt?.('Proceed with the next batch? [y/N]')) ?? ''),
     confirmBatch: async (next, of) => {
       for (;;) {
-        const reply = (await ask?.(`Proceed with batch ${next} of ${of}? [Y/n/<wait duration>]`)) ?? '';
+        const reply = (await prompt?.(`Proceed with batch ${next} of ${of}? [Y/n/<wait duration>]`)) ?? '';
         if (reply === '' || isYes(reply)) return true;
         if (['n', 'no'].includes(reply.toLowerCase())) return false;
         const ms = parseDurationMs(reply);

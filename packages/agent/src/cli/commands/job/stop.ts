@@ -7,7 +7,7 @@ import { detachFlag, verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { findJobId, type JobId, jobTarget } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
-import { closedRouteLines, confirmLoss } from '../../guard.ts';
+import { closedRouteLines, confirmEvidentLoss, confirmLoss, previewLoss } from '../../guard.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 
 /** The `serai job stop` command. */
@@ -28,7 +28,10 @@ Stops jobs and their allocations. A stopped job remains visible and can be start
       help: "Priority of the evaluation, from 1 to 100. Default: the job's priority.",
     },
     'no-shutdown-delay': { kind: 'bool', help: 'Stop tasks immediately, ignoring shutdown_delay.' },
-    yes: { kind: 'bool', help: "Do not ask for an ID prefix, or before closing other jobs' ingress routes." },
+    yes: {
+      kind: 'bool',
+      help: "Do not ask for an ID prefix, before a purge, or before closing other jobs' ingress routes.",
+    },
   },
   usesApi: true,
   rejectsLateFlags: true,
@@ -39,18 +42,28 @@ Stops jobs and their allocations. A stopped job remains visible and can be start
     for (const input of args) {
       const job = await findJobId(api, input);
       if (job.ID !== input && !flags.bool('yes')) await confirmStop(context, job.ID);
-      await confirmLoss(context, closedRouteLines(await previewStop(api, job)), flags.bool('yes'));
+      const yes = flags.bool('yes');
+      await confirmLoss(
+        context,
+        closedRouteLines(await previewLoss(context, previewStop(api, job), yes)),
+        yes,
+      );
+      if (flags.bool('purge'))
+        await confirmEvidentLoss(
+          context,
+          `This permanently deletes job ${JSON.stringify(job.ID)} with its history.`,
+          yes,
+        );
       worst = Math.max(worst, await stop(api, context, { flags, job }));
     }
     return worst;
   },
 });
 
-/** A token or a server that can't preview the stop doesn't prevent it. */
-function previewStop(api: Api, job: JobId): Promise<Impact | undefined> {
+function previewStop(api: Api, job: JobId): Promise<Impact> {
   const { options } = jobTarget(api, job);
   const query = { action: 'stop', job: job.ID };
-  return api.client.value(routes.overview.impact, { options, query }).catch(() => undefined);
+  return api.client.value(routes.overview.impact, { options, query });
 }
 
 async function confirmStop({ ask }: CommandContext, id: string): Promise<void> {

@@ -7,8 +7,8 @@ import { type Api, connect } from '../../connection/api.ts';
 import { findNode } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
-import { confirmLoss } from '../../guard.ts';
-import { DrainMonitor, drainImpact, failingGroups } from '../../monitor/drain-monitor.ts';
+import { confirmLoss, previewLoss } from '../../guard.ts';
+import { DrainMonitor, failingGroups } from '../../monitor/drain-monitor.ts';
 import { drainWithVolumes, volumesToDrain } from '../backup/drain.ts';
 import { localNodeId } from './target.ts';
 
@@ -59,7 +59,8 @@ The command monitors the drain until it ends. Interrupting it does not cancel th
       await confirm(context, node, flags.bool('enable') ? 'enable' : 'disable');
     const volumes = flags.bool('move-volumes') ? await volumesToDrain(context, api, node.ID) : [];
     if (flags.bool('enable')) {
-      const impact = await drainImpact(api, { action: 'drain', node: node.ID }, context.signal);
+      const reading = api.client.value(routes.overview.impact, { query: { action: 'drain', node: node.ID } });
+      const impact = await previewLoss(context, reading, flags.bool('yes'));
       const following = volumes.flatMap(({ AllocIDs }) => AllocIDs ?? []);
       await confirmLoss(
         context,

@@ -6,7 +6,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { findNodeByName } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
-import { guardFlags } from '../../guard.ts';
+import { confirmEvidentLoss, guardFlags } from '../../guard.ts';
 
 /** The `serai node revoke` command. */
 export const command = defineCommand({
@@ -36,6 +36,11 @@ command is interrupted. Run it again to resume after a failure, or to see the se
     }
     const api = connect(context, flags);
     const node = await findNodeByName(api, args[0] ?? '');
+    await confirmEvidentLoss(
+      context,
+      `This revokes node ${node.Name} for good, and reschedules its allocations.`,
+      flags.bool('yes'),
+    );
     await attempting(
       'Error revoking the node',
       api.client.value(routes.pki.revoke, {

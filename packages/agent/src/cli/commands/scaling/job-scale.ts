@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { ApiError, routes } from '@serai/api';
+import { routes } from '@serai/api';
 import { UsageError } from '#base';
 import { findTaskGroup, volumeWriterWarnings } from '#model';
 import { defineCommand } from '../../command.ts';
@@ -8,7 +8,7 @@ import { detachFlag, policyOverrideFlag, verboseFlag } from '../../common-flags.
 import { type Api, connect } from '../../connection/api.ts';
 import { findJobId, type JobId, jobTarget } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
-import { confirmLoss } from '../../guard.ts';
+import { confirmLoss, previewLoss } from '../../guard.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 
 /** The `serai job scale` command. */
@@ -31,7 +31,8 @@ active deployment.`,
     const api = connect(context, flags);
     const job = await findJobId(api, input);
     const group = named ?? (await onlyGroup(api, job));
-    const risks = await newWriterWarnings(api, job, { group, count });
+    const risks =
+      (await previewLoss(context, newWriterWarnings(api, job, { group, count }), flags.bool('yes'))) ?? [];
     await confirmLoss(context, risks, flags.bool('yes'));
     const body = {
       Count: count,
@@ -73,10 +74,7 @@ async function newWriterWarnings(
   to: { group: string; count: number },
 ): Promise<string[]> {
   if (to.count < 2) return [];
-  const job = await api.client.value(routes.jobs.get, jobTarget(api, id)).catch((error: unknown) => {
-    if (!(error instanceof ApiError)) throw error;
-    return undefined;
-  });
+  const job = await api.client.value(routes.jobs.get, jobTarget(api, id));
   const group = findTaskGroup(job, to.group);
   return job && group && group.Count < 2 ? volumeWriterWarnings(job, { ...group, Count: to.count }) : [];
 }

@@ -50,9 +50,13 @@ function builtinPolicySource(
   };
 }
 
-/** Returns the level of a policy that is applied without one. Scripts get Nomad's default even for an existing policy. */
-async function defaultLevel({ ask }: CommandContext, { client }: Api, name: string): Promise<string> {
-  if (!ask) return 'advisory';
+/** Returns the level of a policy that is applied without one. Without a terminal, it is Nomad's default even for an existing policy. */
+async function defaultLevel(
+  { ask, prompt = ask }: CommandContext,
+  { client }: Api,
+  name: string,
+): Promise<string> {
+  if (!prompt) return 'advisory';
   const reading = unlessStatus([404], client.value(routes.sentinel.get, { params: { name } }));
   return (await attempting('Error reading Sentinel policy', reading))?.EnforcementLevel ?? 'advisory';
 }

@@ -5,7 +5,7 @@ import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
-import { confirmLoss, guardFlags } from '../../guard.ts';
+import { confirmEvidentLoss, confirmLoss, guardFlags } from '../../guard.ts';
 import { printCasConflict, variableCasIndex } from './put.ts';
 
 /** The `serai var purge` command. */
@@ -44,6 +44,12 @@ export const command = defineCommand({
       names ? [`This permanently deletes the items ${names}.`] : [],
       flags.bool('yes'),
     );
+    if (!names && !isMissing)
+      await confirmEvidentLoss(
+        context,
+        'This permanently deletes the variable with all of its items.',
+        flags.bool('yes'),
+      );
     try {
       const query = cas === undefined ? {} : { cas };
       await client.value(routes.variables.delete, { params: { path }, query });

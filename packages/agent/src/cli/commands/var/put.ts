@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { ApiError, decode, routes, VariableResponse } from '@serai/api';
+import { ApiError, decode, routes, unlessStatus, VariableResponse } from '@serai/api';
 import { UsageError } from '#base';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
-import { confirmLoss } from '../../guard.ts';
+import { confirmLoss, previewLoss } from '../../guard.ts';
 import { formatUnixNano } from '../../output/format.ts';
 import { variableFromArgs } from './arguments.ts';
 import { printVariable, variableOutputFlags, variableOutputFormat } from './output.ts';
@@ -56,7 +56,14 @@ since. -force skips this check. If -namespace differs from the file's, it stores
     // A token may be allowed to write a variable without reading it.
     const replaced =
       cas === undefined && !flags.bool('force') && Object.keys(input.Items ?? {}).length > 0
-        ? await client.value(routes.variables.get, { params, ...options }).catch(() => undefined)
+        ? await attempting(
+            'Error creating variable',
+            previewLoss(
+              context,
+              unlessStatus([404], client.value(routes.variables.get, { params, ...options })),
+              false,
+            ),
+          )
         : undefined;
     const dropped = Object.keys(replaced?.Items ?? {}).filter(
       (key) => !Object.hasOwn(input.Items ?? {}, key),

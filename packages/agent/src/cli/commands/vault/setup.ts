@@ -2,14 +2,14 @@
 
 import type { JsonWebKey } from 'node:crypto';
 import { routes } from '@serai/api';
-import { systemRandom, UsageError } from '#base';
+import { AppError, systemRandom, UsageError } from '#base';
 import type { VaultSetup } from '#vault';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { apiSettings } from '../../connection/settings.ts';
 import type { Flags } from '../../flags.ts';
-import { confirmLoss, guardFlags } from '../../guard.ts';
+import { confirmEvidentLoss, confirmLoss, guardFlags } from '../../guard.ts';
 import { performSetup } from '../../setup-steps.ts';
 
 /** Maximum size in bytes of the CA file that `vault setup` reads. Larger files are rejected. */
@@ -78,7 +78,16 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
     const legacy = flags.bool('legacy');
     const guard = async (): Promise<void> => {
       const path = `auth/${plain(flags, 'auth-path')}/config`;
-      const found = await caller.call({ path, token }).catch(() => undefined);
+      const found = await caller.call({ path, token }).catch(async (error: unknown) => {
+        const { code, message } = AppError.from(error);
+        if (changes && code !== 'not-found' && code !== 'invalid')
+          await confirmEvidentLoss(
+            context,
+            `Could not determine whether ${path} is another cluster's: ${message}`,
+            flags.bool('yes'),
+          );
+        return undefined;
+      });
       const sign = changes && found && (await signOfOtherCluster(context, flags, found.data));
       if (!sign) return;
       const loss = `${path} ${sign}. If it is another cluster's, its tasks can no longer log in: pass this cluster's -auth-path.`;

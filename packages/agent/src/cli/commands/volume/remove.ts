@@ -7,6 +7,8 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { nodePrefixOf } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
+import { confirmLoss, guardFlags } from '../../guard.ts';
+import { shortId } from '../../output/format.ts';
 import { csiSecretFlag, csiSecretHeaders, findCsiVolume, requireCsiVolume } from './csi.ts';
 import { findHostVolume, ignoreCsiDenial, volumeType } from './find.ts';
 
@@ -27,6 +29,7 @@ Deletes a volume and its data. The directory of a registered host volume is pres
       help: 'Type of the volume, if a host volume and a CSI volume have the same name.',
     },
     ...csiSecretFlag,
+    ...guardFlags,
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -38,6 +41,11 @@ Deletes a volume and its data. The directory of a registered host volume is pres
       type === 'host' ? undefined : await findCsiVolume(client, arg).catch(ignoreCsiDenial(type));
     if (volume && (type === 'csi' || volume.ID === arg)) {
       const { ID, Namespace } = volume;
+      await confirmLoss(
+        context,
+        [`This permanently deletes CSI volume ${ID} in namespace ${Namespace} with its data.`],
+        flags.bool('yes'),
+      );
       const input = {
         params: { id: ID },
         options: { namespace: Namespace },
@@ -48,7 +56,13 @@ Deletes a volume and its data. The directory of a registered host volume is pres
       return 0;
     }
     if (type === 'csi') throw new Error(`No CSI volume with the id ${JSON.stringify(arg)}`);
-    const { ID, Namespace } = await findHostVolume(client, arg);
+    const { ID, Namespace, Name, NodeID, PluginID } = await findHostVolume(client, arg);
+    const data = PluginID === '' ? 'Its directory remains' : 'Its data is permanently deleted';
+    await confirmLoss(
+      context,
+      [`This deletes volume ${Name} in namespace ${Namespace} on node ${shortId(NodeID)}. ${data}.`],
+      flags.bool('yes'),
+    );
     const input = {
       params: { id: ID },
       query: { force: flags.bool('force') },

@@ -7,6 +7,7 @@ import { UsageError } from '#base';
 import { defineCommand } from '../../../command.ts';
 import { exactArgs, jsonFlag } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
+import { confirmLoss, guardFlags } from '../../../guard.ts';
 import { formatBytes, formatJson, formatTime } from '../../../output/format.ts';
 import { formatKeyValue, formatList } from '../../../output/ui.ts';
 import { keyFileFlag, snapshotKeyOf } from '../../../snapshot-key.ts';
@@ -87,7 +88,7 @@ const trustReminder = `==> ACL tokens, policies and intentions are as they were 
 export const restore = defineCommand({
   usage: 'operator snapshot restore [options] <file>',
   help: 'Replaces the state of the servers with a snapshot. The file is verified before anything is changed. Certificate revocations and CA rotations that this cluster made after the snapshot stay in effect.',
-  flags: { ...keyFileFlag },
+  flags: { ...keyFileFlag, ...guardFlags },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the file');
@@ -96,6 +97,13 @@ export const restore = defineCommand({
     const { inspectSnapshotFile, openSnapshotFile } = await import('#storage');
     await inspectSnapshotFile(path, key);
     const { client } = connect(context, flags);
+    await confirmLoss(
+      context,
+      [
+        'This discards the changes to jobs, variables, policies and all other state since the snapshot was saved.',
+      ],
+      flags.bool('yes'),
+    );
     // Ask first, because the restore can invalidate this caller's credentials. A failed query must not block a recovery.
     const caStatus = await client.value(routes.pki.status, {}).catch(() => undefined);
     await retryAfterLeaderChange(context, async () =>

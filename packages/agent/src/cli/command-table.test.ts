@@ -64,6 +64,10 @@ test('every command that a listed module exports has a row, and every row has it
   );
   const exported = new Set<unknown>();
   for (const load of loads)
-    for (const value of Object.values(await load())) if (value?.usage !== undefined) exported.add(value);
-  assert.deepEqual(new Set(await Promise.all(commandTable.map(({ load }) => load()))), exported);
+    for (const value of Object.values(await load()))
+      if (value?.usage !== undefined) exported.add(value.usage);
+  assert.deepEqual(
+    new Set(await Promise.all(commandTable.map(async ({ load }) => (await load()).usage))),
+    exported,
+  );
 });

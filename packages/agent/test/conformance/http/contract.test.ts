@@ -177,6 +177,8 @@ const ours = new Set([
   'GET /v1/operation/:x',
   'PUT /v1/operation/:x/cancel',
   'POST /v1/operation/:x/cancel',
+  'PUT /v1/operation/:x/resolve',
+  'POST /v1/operation/:x/resolve',
   'GET /v1/backups',
   'GET /v1/backup/operation/:x',
   'PUT /v1/backup/setup',

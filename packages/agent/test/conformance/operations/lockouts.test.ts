@@ -90,6 +90,7 @@ test('a failed cascade is a finding until it is repeated', async (t) => {
   await assert.rejects(offBoard(), /may still accept/);
   assert.match(await findings(scene), /sealed: serai acl token delete -cascade -user bob/);
   scene.vault.failure = undefined;
+  scene.vault.secrets.set('auth/jwt-nomad/config', { jwks_url: 'http://serai.test' });
   await offBoard();
   assert.match(await findings(scene), /^someone has to revoke.*$/);
 });

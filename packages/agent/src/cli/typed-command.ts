@@ -3,7 +3,7 @@
 // the leader of the terminal's foreground process group, while a script's commands are only members of it.
 
 import { readFile } from 'node:fs/promises';
-import { runProgram } from '#base';
+import { localPlatform, runProgram } from '#base';
 
 /** Maximum number of ancestors that are examined. */
 const maxAncestors = 16;
@@ -29,7 +29,7 @@ export function isTyped(chain: readonly Ancestor[]): boolean {
 
 /** Returns a process's parent, its terminal's foreground group, and its arguments. */
 async function describe(pid: number): Promise<readonly (string | undefined)[]> {
-  if (process.platform !== 'linux') {
+  if (!localPlatform.runsAgents) {
     const { stdout } = await runProgram('/bin/ps', [
       '-o',
       'ppid=',

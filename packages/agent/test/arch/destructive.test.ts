@@ -13,7 +13,7 @@ const list = (text: string): string[] => text.trim().split(/,\s*/);
 const harmlessVerbs = list(`
   action, agent, agent-info, allocs, allow, api, apply, attention, bootstrap, ca, changes, check, checks, clone, completion,
   config, configure, create, datacenters, debug, deny, deployments, dispatch, eligibility, eval, event, exec, explain, export,
-  fmt, follow, fs, generate, get, get-config, health, history, impact, info, init, inspect, install, intentions, invite, jobs,
+  fmt, follow, fs, generate, get, get-config, health, history, info, init, inspect, install, intentions, invite, jobs,
   join, keygen, lifetime, list, list-peers, lock, login, logs, maint, match, members, metrics, monitor, nodes, overview,
   password, patch, pause, placement, plan, port-forward, posture, promote, ps, push, put, read, register, reload, renew,
   reserve, restart, resume, rtt, run, run-task, save, scaling-events, search, self, services, set-agent-token, set-config,
@@ -26,7 +26,7 @@ const harmlessCommands = list(`
   consul kv import, consul leave, consul logout, consul services deregister, deployment fail, git create, git sync, git update,
   import client, import compose, import nomad, ingress configure, job periodic force, job revert, job tag unset,
   join-token delete, operation cancel, operation resolve, operator etcd upgrade, operator gossip keyring remove,
-  operator gossip keyring rotate, operator keyring, operator raft transfer-leadership, operator root keyring rotate, restore,
+  operator gossip keyring rotate, operator impact, operator keyring, operator raft transfer-leadership, operator root keyring rotate, restore,
   server force-leave, server migrate-state, service delete, system gc, system reconcile summaries, tls migrate,
   volume claim delete, volume detach, volume move`);
 

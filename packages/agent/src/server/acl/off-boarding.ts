@@ -7,10 +7,10 @@ import type { CascadeCall } from '../core/cascade.ts';
 import { stampFor } from '../core/stamp.ts';
 import { offBoardCommand } from '../keyring/unfinished-lockouts.ts';
 import { hasRelyingParties, isWithdrawnSinceDeletion, withdrawIdentities } from '../keyring/withdrawal.ts';
-import { vaultKeysStep, vaultTokensStep } from '../keyring/withdrawal-steps.ts';
 import { awaitLockout } from '../operations/await-lockout.ts';
 import type { OperationKind } from '../operations/kind.ts';
 import { startOperation } from '../operations/start.ts';
+import { vaultKeysStep, vaultTokensStep } from '../operations/vault-steps.ts';
 import type { AclContext } from './context.ts';
 import { exposureOfPerson } from './person-exposure.ts';
 

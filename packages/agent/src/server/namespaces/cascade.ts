@@ -26,10 +26,10 @@ import { stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import type { KeyringContext } from '../keyring/context.ts';
 import { hasRelyingParties, isWithdrawnSinceDeletion, withdrawIdentities } from '../keyring/withdrawal.ts';
-import { vaultKeysStep, vaultTokensStep } from '../keyring/withdrawal-steps.ts';
 import { awaitLockout } from '../operations/await-lockout.ts';
 import type { OperationKind, OperationRun } from '../operations/kind.ts';
 import { startOperation } from '../operations/start.ts';
+import { vaultKeysStep, vaultTokensStep } from '../operations/vault-steps.ts';
 
 /** Number of a namespace's dependents that one write removes. */
 const dependentsPerWrite = 200;

@@ -15,9 +15,9 @@ import {
 import { dropIngressKeys } from '../ingress/certificates.ts';
 import { stolenCommand } from '../keyring/unfinished-lockouts.ts';
 import { withdrawIdentities } from '../keyring/withdrawal.ts';
-import { vaultKeysStep, vaultTokensStep } from '../keyring/withdrawal-steps.ts';
 import { updateMeshAuthority } from '../mesh/authority.ts';
 import type { OperationKind, OperationRun } from '../operations/kind.ts';
+import { vaultKeysStep, vaultTokensStep } from '../operations/vault-steps.ts';
 import { revokeCertificates } from '../pki/endpoints/ca-endpoints.ts';
 import { requirePki } from '../pki/endpoints/require-pki.ts';
 import { subjectsOnOldRoots } from '../pki/rotation.ts';

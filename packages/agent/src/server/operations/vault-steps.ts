@@ -3,9 +3,9 @@
 
 import { requestVaultRecheck } from '#state';
 import { jwtAddress } from '#vault';
-import type { OperationRun } from '../operations/kind.ts';
+import type { KeyringContext } from '../keyring/context.ts';
 import { VaultKeyPublisher } from '../vault/key-publisher.ts';
-import type { KeyringContext } from './context.ts';
+import type { OperationRun } from './kind.ts';
 
 type Run = Pick<OperationRun<KeyringContext, unknown, unknown>, 'context' | 'signal' | 'needsPerson'>;
 

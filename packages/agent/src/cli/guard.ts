@@ -2,6 +2,7 @@
 // The guard for destructive changes: it shows the loss, and asks the person who typed the command. A script goes on.
 
 import { ApiError, type ChangeImpact, type Impact, type ProposedChange, routes } from '@serai/api';
+import { AppError } from '#base';
 import type { Command, CommandContext } from './command.ts';
 import type { Api } from './connection/api.ts';
 import type { Loss } from './destructive-commands.ts';
@@ -35,11 +36,11 @@ export async function confirmLoss(
 
 /** Asks a person about a loss that the command line already states. A script prints nothing. */
 export async function confirmEvidentLoss(
-  context: Pick<CommandContext, 'ui' | 'ask'>,
+  context: Pick<CommandContext, 'ui' | 'ask' | 'mayBeScript'>,
   line: string,
   isConfirmed: boolean,
 ): Promise<void> {
-  if (context.ask && !isConfirmed) await confirmLoss(context, [line], false);
+  if (context.ask && !context.mayBeScript && !isConfirmed) await confirmLoss(context, [line], false);
 }
 
 /** Adds `-yes` and the question to a command whose loss is always the same. */
@@ -52,7 +53,7 @@ export function withGuard(command: Command, { effect, flag, isEvident }: Loss): 
       if (flag === undefined || flags.bool(flag))
         await (isEvident
           ? confirmEvidentLoss(context, line, flags.bool('yes'))
-          : confirmLoss(context, [line], flags.bool('yes')));
+          : confirmLoss(context, [line], flags.bool('yes') || context.mayBeScript === true));
       return await command.run(context, flags, args);
     },
   };
@@ -70,9 +71,10 @@ export async function previewLoss<T>(
   try {
     return await reading;
   } catch (error) {
-    if (!(error instanceof ApiError)) throw error;
-    const line = `Could not determine what this deletes or changes: ${error.message}`;
-    await (error.status < 500
+    const { code, message } = AppError.from(error);
+    if (code === 'canceled') throw error;
+    const line = `Could not determine what this deletes or changes: ${message}`;
+    await (error instanceof ApiError && error.status < 500
       ? confirmEvidentLoss(context, line, isConfirmed)
       : confirmLoss(context, [line], isConfirmed));
     return undefined;
@@ -137,9 +139,10 @@ export async function guardDeletion(
   call: Guarded,
   Kind: string,
   Name: string,
-  Cascade = false,
+  cascade: boolean | 'full-access' = false,
 ): Promise<ChangeImpact | undefined> {
-  const change = { Kind, Name, Cascade, Spec: '' };
+  const Cascade = cascade !== false;
+  const change = { Kind, Name, Cascade, Spec: '', ...(cascade === 'full-access' && { FullAccess: true }) };
   const impact = await preview(call, change);
   // The deletion is about to be rejected.
   const isRejected = !Cascade && Boolean(impact?.InUse?.length);

@@ -37,6 +37,7 @@ export async function runCli(argv: readonly string[]): Promise<number> {
   // With `2>&1 | tee`, Ctrl-C closes stderr, too. An unhandled write error would abort the rollback.
   if (mustFinish) process.stderr.on('error', () => {});
   const hasTerminal = isatty(0) && process.stderr.isTTY === true;
+  const isTyped = hasTerminal ? await (await import('./typed-command.ts')).wasTyped() : false;
   const code = await dispatch(argv, {
     ui,
     env: stripEnvCarriageReturns(process.env),
@@ -47,7 +48,8 @@ export async function runCli(argv: readonly string[]): Promise<number> {
     readBytes,
     stdinIsPiped: stdinIsPiped(),
     program: installPaths.launcher,
-    ask: hasTerminal && (await (await import('./typed-command.ts')).wasTyped()) ? ask : undefined,
+    ask: isTyped === false ? undefined : ask,
+    mayBeScript: isTyped === undefined,
     prompt: hasTerminal ? ask : undefined,
   });
   process.off('SIGINT', interrupt);

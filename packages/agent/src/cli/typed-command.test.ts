@@ -24,3 +24,11 @@ for (const [chain, expected] of Object.entries(chains))
       .map((each) => ({ commandLine: each.replace('*', ''), leadsForeground: each.startsWith('*') }));
     assert.equal(isTyped(processes), expected);
   });
+
+test('it is unknown on Windows, and behind ssh -t', () => {
+  const remote = ['serai', 'sshd: ann@pts/0'].map((commandLine, at) => ({
+    commandLine,
+    leadsForeground: at === 0,
+  }));
+  assert.deepEqual([isTyped([]), isTyped(remote)], [undefined, undefined]);
+});

@@ -19,12 +19,14 @@ const wrapper = /^(\S*\/)?((sudo|doas|time|timeout|npx|npm exec)( |$)|(ba|da|z)?
 /** A shell that runs a file. With `set -m`, its commands lead the foreground too. */
 const scriptShell = /^(\S*\/)?(ba|da|z|k)?sh( -[a-hj-z]+)* [^-]/;
 
-/** Whether a person typed the first of these processes, each of which is the child of the next. */
-export function isTyped(chain: readonly Ancestor[]): boolean {
+/** Whether a person typed the first of these processes, each of which is the child of the next. Undefined if it is unknown. */
+export function isTyped(chain: readonly Ancestor[]): boolean | undefined {
   const starter = chain.findIndex(({ commandLine }, at) => at > 0 && !wrapper.test(commandLine));
   // Only the outermost wrapper counts, since sudo gives its command a terminal of its own.
   const outermost = chain.at(starter < 0 ? -1 : starter - 1);
-  return (outermost?.leadsForeground ?? true) && !scriptShell.test(chain[starter]?.commandLine ?? '');
+  // Windows has no such processes to examine, and `ssh -t` hides what started it.
+  if (!outermost || chain[starter]?.commandLine.startsWith('sshd')) return undefined;
+  return outermost.leadsForeground && !scriptShell.test(chain[starter]?.commandLine ?? '');
 }
 
 /** Returns a process's parent, its terminal's foreground group, and its arguments. */
@@ -47,8 +49,8 @@ async function describe(pid: number): Promise<readonly (string | undefined)[]> {
   return [fields[1], fields[5], ...(await readFile(`/proc/${pid}/cmdline`, 'utf8')).split('\0')];
 }
 
-/** Whether a person typed this command. Where processes can't be examined, as on Windows, that is assumed. */
-export async function wasTyped(): Promise<boolean> {
+/** Whether a person typed this command. */
+export async function wasTyped(): Promise<boolean | undefined> {
   const chain: Ancestor[] = [];
   for (let pid = process.pid; pid > 0 && chain.length < maxAncestors; ) {
     const [parent, foreground, ...words] = await describe(pid).catch(() => []);

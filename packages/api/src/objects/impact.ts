@@ -52,6 +52,8 @@ export const changeFields = {
   Spec: str,
   /** Whether the deletion also removes what it would otherwise keep. */
   Cascade: bool,
+  /** For a person's cascade: whether full access is assumed, whatever the servers have on record. */
+  FullAccess: opt(bool),
 } as const;
 
 /** A deletion or a write whose impact is previewed. */
@@ -81,7 +83,7 @@ export const ChangeImpact = struct('ChangeImpact', {
   VaultMounts: opt(list(str)),
   /** The address of that Vault, as the servers have it. */
   VaultAddress: opt(str),
-  /** For a person: why full access is assumed. */
+  /** For a person: what the servers don't know about their past access. */
   MissingHistory: opt(str),
   /** The latest operation that off-boards this namespace or person. */
   OperationID: opt(str),

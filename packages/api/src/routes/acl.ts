@@ -175,9 +175,14 @@ export const aclTokenRoutes = routeGroup('acl-tokens', {
     by: ACL_DeleteTokens,
     methods: remove,
     path: '/v1/acl/tokens',
-    query: { user: text, cascade: flag },
+    query: { user: text, cascade: flag, full_access: flag },
     security: { audit: 'critical' },
-    args: ({ query }) => ({ AccessorIDs: null, User: query.user ?? '', Cascade: query.cascade }),
+    args: ({ query }) => ({
+      AccessorIDs: null,
+      User: query.user ?? '',
+      Cascade: query.cascade,
+      FullAccess: query.full_access,
+    }),
   }),
 });
 

@@ -117,6 +117,7 @@ export const ACL_DeleteTokens = method(
       /** Serai extension: deletes the tokens of this user instead. */
       User: opt(str),
       Cascade: opt(bool),
+      FullAccess: opt(bool),
       ...writeRequest,
     }),
     reply: GenericResponse,

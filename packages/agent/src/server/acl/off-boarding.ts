@@ -12,7 +12,7 @@ import type { OperationKind } from '../operations/kind.ts';
 import { startOperation } from '../operations/start.ts';
 import { vaultKeysStep, vaultTokensStep } from '../operations/vault-steps.ts';
 import type { AclContext } from './context.ts';
-import { exposureOfPerson } from './person-exposure.ts';
+import { exposureOfPerson, type Person } from './person-exposure.ts';
 
 /** Maximum number of characters of each line about exposed secrets that an off-boarding keeps for its log. */
 const maxNoteLength = 500;
@@ -52,10 +52,11 @@ export const personCascadeKind: OperationKind<AclContext, PersonArgs> = {
  */
 export async function offBoardPerson(
   context: AclContext,
-  name: string,
+  person: Person,
   { cascade, by, signal }: CascadeCall,
 ): Promise<number> {
-  const { namespaces, isCurrent, secrets, missingHistory } = exposureOfPerson(context, name, cascade);
+  const { namespaces, isCurrent, secrets, missingHistory } = exposureOfPerson(context, person, cascade);
+  const { name } = person;
   const user = { kind: 'user', name } as const;
   const lock = `user/${name}`;
   const withdraws = namespaces.length > 0 && hasRelyingParties(context);

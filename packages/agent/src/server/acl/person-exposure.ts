@@ -20,6 +20,13 @@ import type { AclContext } from './context.ts';
 /** The services that off-boarding a person needs. */
 export type OffBoardingContext = Pick<AclContext, 'authorizer' | 'store'>;
 
+/** Someone to off-board. */
+export interface Person {
+  readonly name: string;
+  /** Whether the operator says to assume that. */
+  readonly hadFullAccess: boolean | undefined;
+}
+
 /** What a person could copy or read. */
 interface PersonExposure {
   /** The namespaces with tasks that have credentials for other systems, including those of an earlier off-boarding. */
@@ -30,7 +37,7 @@ interface PersonExposure {
   readonly secrets: readonly string[];
   /** Whether tokens of theirs have expired or were deleted since the last off-boarding. */
   readonly hasFormerTokens: boolean;
-  /** Why full access is assumed, or ''. */
+  /** What the servers don't know, or ''. */
   readonly missingHistory: string;
 }
 
@@ -81,7 +88,7 @@ function secretsOf(
 /** Works out what a user's former tokens, and those that a cascade deletes, could copy or read. */
 export function exposureOfPerson(
   { store, authorizer }: OffBoardingContext,
-  name: string,
+  { name, hadFullAccess }: Person,
   cascade: Cascade,
 ): PersonExposure {
   const state = store.snapshot();
@@ -92,9 +99,8 @@ export function exposureOfPerson(
   const record = state.get('exposures', `user/${name}`);
   const earlier = deletionOf(state, 'user', name)?.Exposed ?? [];
   const { Policies = [], Namespaces = [], Access = [] } = record?.Held ?? {};
-  const isKnown = record
-    ? record.IsComplete
-    : removed.length > 0 || earlier.length > 0 || isExposureComplete(state, allUsersExposure);
+  // A name without any trace may be misspelled, so only the operator can say that it had access.
+  const isKnown = !hadFullAccess && record?.IsComplete !== false;
   const everything = [{ allows: () => true }];
   const hadAll = !isKnown || Access.includes('management');
   const open = new Set([...Namespaces, ...revealedNamespaces(state, hadAll ? everything : live)]);
@@ -116,8 +122,17 @@ export function exposureOfPerson(
     isCurrent: current.length > 0,
     secrets: secretsOf(state, acls, new Set([...open, ...earlier])),
     hasFormerTokens: Object.keys(record?.Held ?? {}).length > 0,
-    missingHistory: isKnown
-      ? ''
-      : `The servers have no complete record of ${JSON.stringify(name)}, whose tokens may have expired before an upgrade or a restore. They assume full access, and take every step. Check the spelling of the name.`,
+    missingHistory: hadFullAccess ? '' : historyGap(state, name, { isKnown, hadAll }),
   };
+}
+
+function historyGap(
+  state: StateReader,
+  name: string,
+  { isKnown, hadAll }: Record<'isKnown' | 'hadAll', boolean>,
+): string {
+  const gap = `The servers have no complete record of ${JSON.stringify(name)}`;
+  if (!isKnown) return `${gap}. They assume full access, and take every step.`;
+  if (hadAll || isExposureComplete(state, allUsersExposure)) return '';
+  return `${gap}. If they had tokens that expired before an upgrade or a restore, pass -full-access to take every step.`;
 }

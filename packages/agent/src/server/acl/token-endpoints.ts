@@ -71,7 +71,13 @@ export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
       const ids = user ? [] : requireAclObjects(args.AccessorIDs, 'token');
       const cascade = cascadeOf(context, args, guard);
       if (user && cascade)
-        return { Index: await offBoardPerson(context, user, { cascade, by: guard.caller, signal }) };
+        return {
+          Index: await offBoardPerson(
+            context,
+            { name: user, hadFullAccess: args.FullAccess },
+            { cascade, by: guard.caller, signal },
+          ),
+        };
       const { index } = await context.writes.write('delete ACL tokens', (tx) =>
         user ? deleteReferenced(tx, { kind: 'user', name: user }) : deleteAclTokens(tx, ids, cascade),
       );

@@ -36,7 +36,16 @@ export const stolenCommand = (holder: string): string => `serai node revoke -sto
 export const offBoardCommand = (name: string): string =>
   `serai acl token delete -cascade -user ${name.startsWith('-') ? '-- ' : ''}${shellQuote(name)}`;
 
-function ofOperation(row: OperationRow): Unfinished {
+/** Whether repeating a namespace's cascade would empty one that was created or restored since. */
+function hasSuccessor(state: StateReader, { Locks, Args, IsRewound }: OperationRow): boolean {
+  const namespace = state.namespace(/^namespace\/(.*)/.exec(Locks[0] ?? '')?.[1] ?? '');
+  return (
+    namespace !== undefined &&
+    (IsRewound === true || namespace.CreateIndex > (Args as { readonly Index: number }).Index)
+  );
+}
+
+function ofOperation(state: StateReader, row: OperationRow): Unfinished {
   const id = row.ID.slice(0, 8);
   const obstacle = row.Needs ? `someone has to ${row.Needs}` : row.Error;
   return {
@@ -49,6 +58,11 @@ function ofOperation(row: OperationRow): Unfinished {
       : 'wait for it',
     command: obstacle ? (row.FinishWith ?? '') : `serai operation follow ${id}`,
     sinceMs: Date.parse(row.Created),
+    ...(obstacle &&
+      hasSuccessor(state, row) && {
+        next: "a namespace of that name exists again, which the command would empty. Revoke the old team's credentials by hand, then close this",
+        command: `serai operation resolve ${id}`,
+      }),
   };
 }
 
@@ -56,7 +70,7 @@ function ofOperation(row: OperationRow): Unfinished {
 export function unfinishedLockouts(state: StateReader, hasRelyingParties: boolean): Unfinished[] {
   const operations = operationsOf(state, '').filter(isUnfinishedLockout);
   const reported = new Set(operations.flatMap(({ Locks }) => Locks));
-  const found = operations.map(ofOperation);
+  const found = operations.map((row) => ofOperation(state, row));
   const next = 'run the command again';
   for (const { ID, Theft, Revoked } of state.list('pkiHolders'))
     if (Theft?.Steps.length && !reported.has(ID))

@@ -40,11 +40,17 @@ export function upsertNode(tx: Tx, input: UpsertNode): Node {
   if (existing && existing.SecretID !== '' && existing.SecretID !== node.SecretID) {
     throw new AppError('denied', 'node secret ID does not match. Not registering node.', { status: 500 });
   }
+  if (existing) recordIngressExposure(tx, existing);
   const stored = existing ? registeredAgain(tx, existing, input) : firstTime(tx, node, nowIso);
   tx.put('nodes', stored);
   ensurePool(tx, stored.NodePool);
   upsertNodeEvals(tx, input.evals);
   return stored;
+}
+
+function recordIngressExposure(tx: Tx, { ID, Attributes }: Node): void {
+  if (Attributes?.[ingressNodeAttribute] === 'true')
+    recordExposure(tx, `client/${ID}`, { Access: ['ingress'] });
 }
 
 function firstTime(tx: Tx, node: Node, nowIso: string): Node {
@@ -245,8 +251,7 @@ export function upsertNodeEvents(tx: Tx, events: ReadonlyMap<string, readonly No
  */
 export function deleteNodes(tx: Tx, ids: readonly string[], evals?: readonly Evaluation[]): void {
   for (const id of ids) {
-    if (found(tx, id).Attributes?.[ingressNodeAttribute] === 'true')
-      recordExposure(tx, `client/${id}`, { Access: ['ingress'] });
+    recordIngressExposure(tx, found(tx, id));
     tx.delete('nodes', id);
     deleteServicesOfNode(tx, id);
     forgetLastInstances(tx, id);

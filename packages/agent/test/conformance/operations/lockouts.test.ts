@@ -19,8 +19,11 @@ async function findings({ call }: LockoutScene): Promise<string> {
     .join('\n');
 }
 
-const ofPerson = async ({ call }: LockoutScene, Name: string) =>
-  must((await call(api.Overview_ChangeImpact, { Kind: 'user', Name, Cascade: true })).Impact, 'impact');
+const ofPerson = async ({ call }: LockoutScene, Name: string, FullAccess = false) =>
+  must(
+    (await call(api.Overview_ChangeImpact, { Kind: 'user', Name, Cascade: true, FullAccess })).Impact,
+    'impact',
+  );
 
 test('garbage collection changes neither the lockout of a machine nor that of a person', async (t) => {
   const scene = await lockoutScene(t);
@@ -54,7 +57,12 @@ test('after a leader of 0.4.0, the worst is assumed, and the plan says why', asy
   });
   const machine = await scene.call(api.Pki_RevokeStolen, { Machine: 'worker' });
   const person = await ofPerson(scene, 'alice');
-  assert.deepEqual([machine.VaultJobs, person.ExposedNamespaces], [['*'], ['acme', 'default']]);
+  assert.deepEqual([machine.VaultJobs, person.ExposedNamespaces], [['*'], undefined]);
+  await scene.call(api.ACL_DeleteTokens, { User: 'alcie', Cascade: true });
+  assert.equal(await scene.isOldKeyPublished(), true, 'a misspelled name changes nothing');
+  assert.deepEqual((await ofPerson(scene, 'alice', true)).ExposedNamespaces, ['acme', 'default']);
+  await scene.call(api.ACL_DeleteTokens, { User: 'alice', Cascade: true, FullAccess: true });
+  assert.equal(await scene.isOldKeyPublished(), false);
   for (const { MissingHistory = '' } of [machine, person]) assert.match(MissingHistory, /no complete record/);
 });
 
@@ -124,4 +132,24 @@ test('limit: a record that is too large or was dropped counts as missing', async
     throw new AppError('conflict', 'rolled back');
   });
   await assert.rejects(fill, /rolled back/);
+});
+
+for (const change of ['narrowed', 'deleted'])
+  test(`a person's exposure outlives a policy that was ${change} first`, async (t) => {
+    const scene = await lockoutScene(t);
+    const Policies = [api.make(api.ACLPolicy, { Name: 'acme', Rules: 'node { policy = "read" }' })];
+    if (change === 'narrowed') await scene.call(api.ACL_UpsertPolicies, { Policies });
+    else await scene.call(api.ACL_DeletePolicies, { Names: ['acme'] });
+    assert.deepEqual((await ofPerson(scene, 'bob')).ExposedNamespaces, ['acme']);
+  });
+
+test('the advice for an unfinished cascade does not empty a new namespace of that name', async (t) => {
+  const scene = await lockoutScene(t);
+  const create = () =>
+    scene.call(api.Namespace_UpsertNamespaces, { Namespaces: [api.make(api.Namespace, { Name: 'old' })] });
+  await create();
+  await scene.call(api.Namespace_DeleteNamespaces, { Namespaces: ['old'], Cascade: true });
+  assert.match(await findings(scene), /namespace delete -cascade old$/);
+  await create();
+  assert.match(await findings(scene), /serai operation resolve \w+$/);
 });

@@ -2,6 +2,7 @@
 // The `acl token` commands.
 
 import { ACLToken, type ACLTokenResponse, type ACLTokenRoleLink, make, routes } from '@serai/api';
+import { UsageError } from '#base';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { exactArgs, pageFlags } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
@@ -68,19 +69,29 @@ Creates an ACL token with the permissions of its policies and roles. The secret 
 });
 
 /** Deletes the tokens of a person. A cascade also replaces the credentials of tasks that they could copy. */
-async function deleteUser(call: Guarded & CommandContext, user: string, cascade: boolean): Promise<string> {
+async function deleteUser(
+  call: Guarded & CommandContext,
+  user: string,
+  cascade: boolean | 'full-access',
+): Promise<string> {
   const impact = await guardDeletion(call, 'user', user, cascade);
   const namespaces = impact?.ExposedNamespaces ?? [];
   if (impact && !impact.Removed?.length && namespaces.length === 0 && !impact.Exposed?.length)
     throw new Error(`${JSON.stringify(user)} has no token or invitation: see "serai acl token list"`);
   const mounts = impact?.VaultMounts ?? [];
-  const advance = () =>
+  const advance = (isFirst = false) =>
     call.api.client
-      .value(routes.aclTokens.deleteOfUser, { query: { user, cascade } })
+      .value(routes.aclTokens.deleteOfUser, {
+        query: {
+          user,
+          cascade: cascade !== false,
+          full_access: isFirst && cascade === 'full-access' ? true : undefined,
+        },
+      })
       .catch((error: unknown) => {
         throw mounts.length > 0 ? unfinishedCascade(error) : error;
       });
-  await advance();
+  await advance(true);
   for (const line of restartLines(impact?.Restarts)) call.ui.output(line);
   const matches = (namespace: string): boolean => namespace === '' || namespaces.includes(namespace);
   const operationId = mounts.length > 0 ? await cascadeId(call.api, 'user', user) : undefined;
@@ -110,6 +121,10 @@ if the command is interrupted.`,
       kind: 'bool',
       help: 'Also revoke the tokens, catalog tokens and CLI certificates that derive from it, except your own token.',
     },
+    'full-access': {
+      kind: 'bool',
+      help: 'With -cascade and -user: take every step, as for a person whose tokens expired before the upgrade from 0.4.0.',
+    },
     user: {
       kind: 'bool',
       help: "The argument is a person instead: the name of tokens or invitations, or a login's sub, email or preferred_username.",
@@ -121,7 +136,10 @@ if the command is interrupted.`,
   change: async (call) => {
     const { api, argument, flags } = call;
     const cascade = flags.bool('cascade');
-    if (flags.bool('user')) return await deleteUser(call, argument, cascade);
+    const isFull = flags.bool('full-access');
+    if (isFull && !(cascade && flags.bool('user')))
+      throw new UsageError('-full-access needs -cascade and -user');
+    if (flags.bool('user')) return await deleteUser(call, argument, isFull ? 'full-access' : cascade);
     const accessor = await findTokenAccessorId(api, argument);
     await guardDeletion(call, 'token', accessor, cascade);
     await api.client.value(routes.aclTokens.delete, {

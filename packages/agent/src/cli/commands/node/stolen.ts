@@ -36,6 +36,10 @@ export async function revokeStolen(
   const plan = (status.Pending ?? []).map((step) => `  ${step}`);
   const restarts = restartLines(status.Restarts);
   const why = status.MissingHistory ? [status.MissingHistory] : [];
+  if (status.Holder.startsWith('server/') && apiSettings(flags, context.env).saved)
+    why.push(
+      'If you interrupt this command, run it again: otherwise this CLI context misses the new CA too.',
+    );
   await confirmLoss(
     context,
     plan.length > 0 ? [`To lock out ${status.Name} (${status.Holder}):`, ...plan, ...restarts, ...why] : [],

@@ -24,7 +24,7 @@ import {
   wasDeleted,
 } from '#state';
 import { jwtAddress, jwtMounts } from '#vault';
-import { exposureOfPerson, type OffBoardingContext } from '../../acl/person-exposure.ts';
+import { exposureOfPerson, type OffBoardingContext, type Person } from '../../acl/person-exposure.ts';
 import { attachedTo } from '../../acl/policy-endpoints.ts';
 import { cascadeOf } from '../../core/cascade.ts';
 import { describeAffected, leftovers } from '../../core/dependents.ts';
@@ -62,7 +62,9 @@ function impactOf(context: Context, change: ProposedChange, cascade: Cascade | u
   if (Kind === 'token') requireOtherTokens([name], cascade);
   const lost = lostManagement(context, { kind: Kind, name }, cascade);
   const ofTokens = { ...impact, Removed: [...(impact.Removed ?? []), ...lost] };
-  return Kind === 'user' && cascade ? ofPersonCascade(context, { name, cascade }, ofTokens) : ofTokens;
+  return Kind === 'user' && cascade
+    ? ofPersonCascade(context, { name, hadFullAccess: change.FullAccess, cascade }, ofTokens)
+    : ofTokens;
 }
 
 /** Describes the loss if a deletion leaves no management token. */
@@ -100,12 +102,12 @@ function withVault({ vaults }: Context, impact: ChangeImpact): ChangeImpact {
 /** Adds the credentials of tasks and the secrets that a person could copy. */
 function ofPersonCascade(
   context: Context,
-  { name, cascade }: { readonly name: string; readonly cascade: Cascade },
+  { name, hadFullAccess, cascade }: Person & { readonly cascade: Cascade },
   ofTokens: ChangeImpact,
 ): ChangeImpact {
   const { namespaces, isCurrent, secrets, hasFormerTokens, missingHistory } = exposureOfPerson(
     context,
-    name,
+    { name, hadFullAccess },
     cascade,
   );
   const impact = {

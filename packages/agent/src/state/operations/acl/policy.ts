@@ -6,6 +6,7 @@ import { AppError } from '#base';
 import type { StateReader } from '../../reader.ts';
 import { jobKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
+import { recordHolderExposure } from './token-exposure.ts';
 
 /** Maximum number of ACL policies in a region, each of which is kept compiled. Creating more fails. */
 const maxAclPolicies = 20_000;
@@ -45,6 +46,7 @@ export function upsertAclPolicies(tx: Tx, policies: readonly ACLPolicy[]): void 
     if (!existing && tx.count('aclPolicies') >= maxAclPolicies) {
       throw new AppError('limit', `there are ${maxAclPolicies} ACL policies already: delete some`);
     }
+    if (existing && existing.Rules !== policy.Rules) recordHolderExposure(tx, 'policy', policy.Name);
     tx.put('aclPolicies', {
       ...policy,
       CreateIndex: existing?.CreateIndex ?? tx.index,

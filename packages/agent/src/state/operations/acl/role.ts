@@ -6,6 +6,7 @@ import { AppError } from '#base';
 import type { StateReader } from '../../reader.ts';
 import type { Tx } from '../../tx.ts';
 import { aclPolicy } from './policy.ts';
+import { recordHolderExposure } from './token-exposure.ts';
 
 /** Maximum number of ACL roles in a region. Creating more fails. */
 const maxAclRoles = 20_000;
@@ -31,6 +32,7 @@ export function upsertAclRoles(tx: Tx, roles: readonly ACLRole[]): void {
     if (!existing && tx.count('aclRoles') >= maxAclRoles) {
       throw new AppError('limit', `there are ${maxAclRoles} ACL roles already: delete some`);
     }
+    if (existing) recordHolderExposure(tx, 'role', role.ID);
     tx.put('aclRoles', { ...role, CreateIndex: existing?.CreateIndex ?? tx.index, ModifyIndex: tx.index });
   }
 }

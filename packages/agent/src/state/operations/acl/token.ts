@@ -6,8 +6,8 @@ import { AppError } from '#base';
 import type { StateReader } from '../../reader.ts';
 import type { AclTokenRow, Issued } from '../../tables/acl-rows.ts';
 import type { Tx } from '../../tx.ts';
-import { aclOfPolicy, recordExposure, revealedNamespaces } from '../exposure.ts';
 import { aclRole, aclRoleByName } from './role.ts';
+import { recordTokenExposure, usersOf } from './token-exposure.ts';
 
 /** Maximum number of ACL tokens in a region. Creating more fails. */
 const maxAclTokens = 1_000_000;
@@ -81,25 +81,6 @@ export function issuedBy(state: StateReader, accessorId: string): Issued {
   if (!issuer) return {};
   const users = token ? usersOf(token).map((name) => `user:${name}`) : [];
   return { Issuers: [...[...(issuer.Issuers ?? []), ...users].slice(0, maxIssuers - 1), accessorId] };
-}
-
-/** Returns the names of the person who has a token: those of the login, or else the token's or its invitation's. */
-export function usersOf({ Login, Name }: AclTokenRow): readonly string[] {
-  return Login?.Users ?? (Name === '' ? [] : [Name.replace(/ \(invitation \w+\)$/, '')]);
-}
-
-/** Adds a token that is being changed or deleted to the records of its person, and of those through whom it was created. */
-export function recordTokenExposure(tx: Tx, token: AclTokenRow, state: StateReader = tx): void {
-  const issuers = (token.Issuers ?? []).flatMap((issuer) => /^user:(.*)/s.exec(issuer)?.[1] ?? []);
-  const ofRoles = rolesOf(state, token).flatMap((role) => (role.Policies ?? []).map(({ Name }) => Name));
-  const Policies = [...(token.Policies ?? []), ...ofRoles].filter((name) => state.get('aclPolicies', name));
-  const Namespaces = revealedNamespaces(
-    state,
-    Policies.map((name) => aclOfPolicy(state, name)),
-  );
-  const Access = token.Type === 'management' ? (['management'] as const) : [];
-  for (const name of [...usersOf(token), ...issuers])
-    recordExposure(tx, `user/${name}`, { Policies, Namespaces, Access });
 }
 
 /**

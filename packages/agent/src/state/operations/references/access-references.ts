@@ -6,7 +6,7 @@ import type { StateReader } from '../../reader.ts';
 import type { AclTokenRow, Issued } from '../../tables/acl-rows.ts';
 import type { JoinTokenRow } from '../../tables/pki-rows.ts';
 import { bindingRulesOf } from '../acl/auth-method.ts';
-import { usersOf } from '../acl/token.ts';
+import { usersOf } from '../acl/token-exposure.ts';
 import { catalogGrantByName, deleteCatalogGrant } from '../consul/acl-grant.ts';
 import { deleteCatalogToken } from '../consul/acl-token.ts';
 import { revokeCertSubject } from '../pki/revocation.ts';

@@ -6,7 +6,7 @@ import { formatErrors } from '#model';
 import { builtInNodePools, defaultNamespace } from '../../defaults.ts';
 import type { StateReader } from '../../reader.ts';
 import type { Tx } from '../../tx.ts';
-import { recordTokenExposure } from '../acl/token.ts';
+import { recordHolderExposure, recordTokenExposure } from '../acl/token-exposure.ts';
 import { recordDeletion } from '../deletion-record.ts';
 import {
   authMethodReferences,
@@ -125,6 +125,7 @@ function drop(tx: Tx, target: Referenced): void {
 
 /** Deletes an object with the dependents that go with it. It need not exist. */
 export function deleteReferenced(tx: Tx, target: Referenced, cascade?: Cascade): void {
+  if (target.kind === 'policy' || target.kind === 'role') recordHolderExposure(tx, target.kind, target.name);
   removeDependents(tx, target, { cascade });
   drop(tx, target);
 }

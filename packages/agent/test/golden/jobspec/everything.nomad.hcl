@@ -512,6 +512,12 @@ job "everything" {
         max_pause       = "30s"
         dump_command    = ["pg_dumpall"]
         restore_command = ["psql"]
+
+        for_volume "db" {
+          recipe        = "postgres"
+          interval      = "10m"
+          stall_timeout = "30m"
+        }
       }
 
       leader         = true

@@ -259,6 +259,7 @@ function accessIssues(context: OverviewContext): Category['issues'] {
     'operations',
     'pkiHolders',
     'deletions',
+    'namespaces',
     'rootKeys',
   );
   return (state) => [...ofTokens(state), ...ofLockouts(state)];

@@ -46,6 +46,7 @@ test('each problem becomes a condition that names its fix', () => {
   const { nft: _, ...withoutNft } = healthy.programs;
   const rows: [Partial<HostFacts>, RegExp][] = [
     [{ controllers: ['cpu', 'pids'] }, /^protection memory limits are not enforced.* cgroup_enable=memory /],
+    [{ lacksLauncher: true }, /^protection .*secret variables.*secrets\//],
     [{ deniesUserNamespaces: true }, /^operation .*AppArmor.*serai\.apparmor/],
     [{ programs: { ...healthy.programs, nft: '0.9.0' } }, /^operation nft 0\.9\.0 is too old/],
     [{ services: ['ssh'] }, /^operation no service synchronizes the clock.*apt install chrony/],

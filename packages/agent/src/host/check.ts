@@ -40,7 +40,7 @@ export function checkHost(host: HostFacts, firewall: FirewallFacts): HostReport 
     notes.push(['Install', `for ${purposes}: ${installCommand(host.osRelease, packages)}`]);
   }
   const conditions = [
-    ...(runsTasks ? [...cgroups(host), ...firewalld(host)] : []),
+    ...(runsTasks ? [...cgroups(host), ...firewalld(host), ...launcher(host)] : []),
     ...versions(host, runsTasks),
     ...appArmor(host),
     ...(needsClock ? [clock(host)] : []),
@@ -99,6 +99,18 @@ function firewalld({ isRoot, services, programs, osRelease }: HostFacts): NodeCo
   if (!isRoot || !services?.includes('firewalld') || programs.nft !== undefined) return [];
   const what = "firewalld may block the traffic of tasks, because the agent can't read its rules without nft";
   return [{ kind: 'operation', id: 'firewalld', what, fix: installCommand(osRelease, ['nftables']) }];
+}
+
+function launcher({ lacksLauncher }: HostFacts): NodeCondition[] {
+  if (!lacksLauncher) return [];
+  return [
+    {
+      kind: 'protection',
+      id: 'secret-variables',
+      what: "Docker and Podman store the secret variables of containers on disk: Serai's launcher is missing for this architecture",
+      fix: 'pass secrets as files in secrets/, or run these tasks on x64 or arm64 nodes',
+    },
+  ];
 }
 
 function appArmor({ deniesUserNamespaces }: HostFacts): NodeCondition[] {

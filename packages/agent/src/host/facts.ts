@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Gathers the facts for the host check. Apart from asking each firewall program for its version once, it only reads files.
 
-import { parseMountInfo } from '#base';
+import { existsSync } from 'node:fs';
+import { launcherBinary, parseMountInfo } from '#base';
 import { hasBridgePlugins, type NetworkHost } from '#network';
 
 /** The programs that the host check looks for. */
@@ -47,6 +48,8 @@ export interface HostFacts {
   /** The installed programs, each with its version, or '' if that is unknown or doesn't matter. */
   readonly programs: Readonly<Partial<Record<HostProgram, string>>>;
   readonly hasCniPlugins: boolean;
+  /** Whether it has Docker or Podman, but not the launcher that keeps secret variables from them. */
+  readonly lacksLauncher?: boolean;
   /** The running systemd services. Undefined without systemd, and in a container. */
   readonly services: readonly string[] | undefined;
 }
@@ -84,6 +87,9 @@ export class HostFactReader {
       deniesUserNamespaces: isRestricted && (await read('/proc/self/attr/current'))?.trim() === 'unconfined',
       programs: Object.fromEntries(found.filter(([, version]) => version !== undefined)),
       hasCniPlugins: await hasBridgePlugins(this.#cniPath),
+      lacksLauncher:
+        !existsSync(launcherBinary()) &&
+        ((await this.#host.hasCommand('docker')) || (await this.#host.hasCommand('podman'))),
       services: await this.#services(),
     };
   }

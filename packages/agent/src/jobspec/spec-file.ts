@@ -66,6 +66,7 @@ const capabilitiesSpec: BlockSpec = blockSpec(NamespaceCapabilities, {
     disabled_task_drivers: 'DisabledTaskDrivers',
     enabled_network_modes: 'EnabledNetworkModes',
     disabled_network_modes: 'DisabledNetworkModes',
+    allowed_users: 'AllowedUsers',
   },
 });
 const poolRulesSpec: BlockSpec = blockSpec(NamespaceNodePoolConfiguration, {

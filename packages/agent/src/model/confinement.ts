@@ -2,7 +2,7 @@
 // Confined jobs: those whose submitter may not act as the agent's user on a node.
 
 import { createHash } from 'node:crypto';
-import type { Job, Namespace, Node } from '@serai/api';
+import type { Job, Namespace, Node, Task } from '@serai/api';
 
 /** The user IDs of confined tasks. systemd and shadow-utils assign none of them. */
 const confinedUids = { first: 0x7000_0000, count: 0x0ffe_0000 };
@@ -18,6 +18,10 @@ export function confinedUid({ Name, CreateIndex }: Pick<Namespace, 'Name' | 'Cre
   const hash = createHash('sha256').update(`${Name}/${CreateIndex}`).digest();
   return confinedUids.first + (hash.readUInt32BE() % confinedUids.count);
 }
+
+/** Whether a `raw_exec` task of a confined job runs as the `user` that it names, instead of its namespace's account. */
+export const keepsUser = ({ ConfinedUsers }: Job, { User }: Task): boolean =>
+  ConfinedUsers?.includes(User) === true;
 
 /** Whether a node runs the `raw_exec` tasks of confined jobs as their namespace's account. */
 export const confinesTasks = ({ Attributes }: Pick<Node, 'Attributes'>): boolean =>
@@ -35,3 +39,7 @@ export const usesRawExec = ({ TaskGroups }: Pick<Job, 'TaskGroups'>): boolean =>
 export const usesNodeAccess = (job: Pick<Job, 'TaskGroups'>): boolean =>
   usesRawExec(job) ||
   (job.TaskGroups ?? []).some(({ Tasks }) => Tasks?.some(({ Artifacts }) => Artifacts?.length));
+
+/** Whether a namespace can allow its confined tasks a host account. Clients also reject other names for root. */
+export const isAllowableUser = (user: string): boolean =>
+  /^\w[\w.-]*$/.test(user) && !/^(root|0+)$/.test(user);

@@ -22,6 +22,8 @@ export {
   confinedUid,
   confinesAttribute,
   confinesTasks,
+  isAllowableUser,
+  keepsUser,
   predatesConfinement,
   usesNodeAccess,
   usesRawExec,

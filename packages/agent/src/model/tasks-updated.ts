@@ -3,6 +3,7 @@
 
 import type { Job, NetworkResource, Resources, Service, Task, TaskGroup } from '@serai/api';
 import { clusterNamesOf, literalAliasesOf, usesClusterNetwork } from './cluster-network.ts';
+import { keepsUser } from './confinement.ts';
 import { equalObjects } from './equality.ts';
 import { combinedMeta } from './meta.ts';
 import { pinnedReference } from './release/release.ts';
@@ -70,10 +71,12 @@ export function taskUpdatedReason(
     TaskGroups?.find(({ Name }) => Name === group)?.Tasks?.find(({ Name }) => Name === task),
   );
   if (!before || !after) return `task "${task}" ${before ? 'removed' : 'added'}`;
+  const isSameAccount =
+    (a.ConfinedAs ?? 0) === (b.ConfinedAs ?? 0) && keepsUser(a, before) === keepsUser(b, after);
   const reason =
     taskReason(before, after) ??
     (pinnedReference(a, group, task) === pinnedReference(b, group, task) ? undefined : 'pinned image') ??
-    (after.Driver === 'raw_exec' && (a.ConfinedAs ?? 0) !== (b.ConfinedAs ?? 0) ? 'account' : undefined) ??
+    (after.Driver === 'raw_exec' && !isSameAccount ? 'account' : undefined) ??
     (equalObjects(combinedMeta(a, group, task), combinedMeta(b, group, task)) ? undefined : 'meta');
   return reason && `${reason} of task "${task}"`;
 }

@@ -20,6 +20,14 @@ export interface LogFiles {
   readonly maxFileBytes: number;
 }
 
+/** How the files that a process sees differ from the host's. It is ignored where the agent can't create mount namespaces. */
+export interface FileView {
+  /** The files that replace /etc/passwd and /etc/group. */
+  readonly accounts?: { readonly passwd: string; readonly group: string } | undefined;
+  /** Replaces the directory `closed` with one that has nothing but the path to `kept`, which is below it. */
+  readonly passage?: { readonly closed: string; readonly kept: string } | undefined;
+}
+
 /** The command, environment, user and isolation of a supervised process. */
 export interface ProcessSpec {
   /** Shown by `ps` after the supervisor's name, so it must not be secret. */
@@ -34,6 +42,7 @@ export interface ProcessSpec {
   readonly workDir: string;
   /** Defaults to the agent's user. */
   readonly identity?: Pick<UserIdentity, 'uid' | 'gid' | 'groups' | 'isConfined'> | undefined;
+  readonly view?: FileView | undefined;
   /** The network namespace file to join. Defaults to the agent's namespace. */
   readonly network?: string | undefined;
   /** In a container, the seccomp filter as hex-encoded BPF. Undefined allows all system calls. */
@@ -192,6 +201,15 @@ class Fields {
     if (cgroupPath !== undefined) this.addPath('C', cgroupPath, 'cgroup');
     if (spec.network !== undefined) this.addPath('w', spec.network, 'network namespace');
     if (spec.seccompFilter !== undefined) this.add('B', spec.seccompFilter, 'system calls');
+    const { accounts, passage } = spec.view ?? {};
+    if (accounts) {
+      this.addPath('h', accounts.passwd, 'list of users');
+      this.addPath('H', accounts.group, 'list of groups');
+    }
+    if (passage) {
+      this.addPath('y', passage.closed, 'private directory');
+      this.addPath('Y', passage.kept, 'allocation directory');
+    }
     if (spec.identity) {
       this.add('u', String(spec.identity.uid), 'user id');
       this.add('g', String(spec.identity.gid), 'group id');

@@ -57,6 +57,8 @@ function explain({ step, errno: number }: StartFailure, spec: StartingProcess): 
       ];
     case 'network':
       return ['unavailable', `can't join the network of the task's group (${spec.network}): ${reason}`];
+    case 'view':
+      return ['internal', `can't mount the files of the task's unprivileged account: ${reason}`];
     case 'runtime':
       return ['unavailable', `the container's runtime failed with exit code ${number}`];
     case 'cgroup':

@@ -67,6 +67,7 @@ export const layers: Readonly<Record<string, Imports>> = {
       'volumes',
       'images',
       'backup',
+      'artifact',
       'mesh',
       'ingress',
       'network',

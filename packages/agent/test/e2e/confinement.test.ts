@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// On a plain "serai up" as root, a deploy token's raw_exec task runs, but not as root, however it is started.
+// On a plain "serai up" as root, a deploy token's raw_exec task runs, but not as root. A stored version runs as it was admitted.
 
 import assert from 'node:assert/strict';
 import { chmodSync, copyFileSync, writeFileSync } from 'node:fs';
@@ -62,16 +62,29 @@ touch local/own secrets/own && echo uid $(${setuid} -u)`;
   const root = /^secret\nsecret\nsignal\n(neighbor\n)*capabilities\nuid 0\n$/;
   assert.match(await outputOf('a', `run ${granted} ${job('one')}`), root);
   file('dirs', directories.join(' '));
-  const ofA = await outputOf('a', `run ${a} ${job('one')}`);
-  assert.match(ofA, /^uid [1-9]\d{4,}\n$/, 'the same file, submitted without the capability');
-  assert.equal(await outputOf('a', `revert ${a} one 0`), ofA);
+  const ofA = await outputOf('a', `run ${a} ${job('one', 'meta { by = "a" }')}`);
+  assert.match(ofA, /^uid [1-9]\d{4,}\n$/, 'changed without the capability');
+  assert.match(await outputOf('a', `revert ${a} one 0`), root);
+  assert.equal(await outputOf('a', 'revert one 1'), ofA);
   await user.ok(`job run -namespace=a ${job('two', 'parameterized {}')}`);
-  assert.equal(await outputOf('a', `dispatch ${a} two`), ofA);
   file('dirs', directories.join(' '));
-  assert.match(await outputOf('a', 'dispatch two'), /neighbor\ncapabilities\nuid 0/);
+  assert.match(await outputOf('a', `dispatch ${a} two`), /neighbor\ncapabilities\nuid 0/);
   const ofB = await outputOf('b', `run ${b} ${job('one')}`);
   assert.match(ofB, /^uid [1-9]\d{4,}\n$/);
   assert.notEqual(ofB, ofA);
+
+  // The data directory is below a private one.
+  chmodSync(user.directory, 0o700);
+  const named = file(
+    'named.hcl',
+    `job "named" {\ntype = "batch"\ntask "t" {\ndriver = "raw_exec"\nuser = "daemon"\nconfig {\ncommand = "/bin/sh"
+args = ["-c", "touch $NOMAD_SECRETS_DIR/own && whoami; eval test ~$USER = $HOME || echo homeless; cat ${user.directory}/dirs; true"]\n}\n}\n}`,
+  );
+  assert.equal(await outputOf('b', `run ${b} ${named}`), ofB.replace('uid ', 'serai-'));
+  await user.ok('namespace apply -allowed-users=daemon b');
+  assert.equal(await outputOf('b', `run ${b} ${named}`), 'daemon\n');
+  assert.equal(await outputOf('a', `run ${a} ${named}`), ofA.replace('uid ', 'serai-'));
+  chmodSync(user.directory, 0o755);
 
   const sleeper =
     'job "idle" {\ntask "t" {\ndriver = "raw_exec"\nconfig {\ncommand = "/bin/sleep"\nargs = ["600"]\n}\n}\n}';
@@ -86,11 +99,11 @@ touch local/own secrets/own && echo uid $(${setuid} -u)`;
       '-job',
       'idle',
       setuid,
-      '-u',
+      '-un',
     ]);
     return code === 0 ? stdout : undefined;
   });
-  assert.equal(`uid ${inTask}`, ofB, 'without alloc-node-exec, and confined like the task');
+  assert.equal(inTask.replace('serai-', 'uid '), ofB, 'without alloc-node-exec, and confined like the task');
 
   await user.ok(`acl policy apply b ${file('p.hcl', 'operator { policy = "write" }')}`);
   const off = ['operator', 'scheduler', 'set-config', '-confine-tenants=false'];

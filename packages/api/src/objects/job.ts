@@ -818,6 +818,8 @@ export const Job = struct('Job', {
    * A job that is submitted with any value stays confined.
    */
   ConfinedAs: opt(uint),
+  /** The host accounts that its `raw_exec` tasks keep although it is confined, since its namespace allowed them. Set by the servers. */
+  ConfinedUsers: opt(list(str)),
   /** Whether it runs one task of its parent once, as for `job run-task`. Set by the servers. */
   OneOff: opt(bool),
   /** Set by the servers, which ignore a submitted value. */

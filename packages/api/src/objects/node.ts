@@ -262,6 +262,8 @@ export const NamespaceCapabilities = struct('NamespaceCapabilities', {
   DisabledTaskDrivers: list(str),
   EnabledNetworkModes: list(str),
   DisabledNetworkModes: list(str),
+  /** The host accounts that confined `raw_exec` tasks may name as their `user`. */
+  AllowedUsers: opt(list(str)),
 });
 export interface NamespaceCapabilities extends Static<typeof NamespaceCapabilities> {}
 /** A namespace's default node pool, and the pools that it allows or denies. */

@@ -41,7 +41,8 @@ export function addressCheck(
   const always = blockListOf(metadata);
   const internal = blockListOf(confinement ? [...nodeNetworks, ...confinement.taskNetworks] : []);
   const nodes = blockListOf(confinement?.nodeAddresses ?? []);
-  const remedy = 'use another address, or submit the job with the capability alloc-node-exec';
+  const remedy =
+    'use another address, or submit the job with the capability alloc-node-exec, as an operator\'s "serai job run" does';
   return (address, port, what) => {
     if (isIP(address) === 0) return undefined;
     const family = isIP(address) === 6 ? 'ipv6' : 'ipv4';

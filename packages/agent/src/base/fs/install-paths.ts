@@ -76,3 +76,7 @@ function kindOf(root: string): string {
   if (existsSync(join(root, 'packages'))) return 'checkout';
   return basename(dirname(root)) === 'node_modules' ? 'npm package' : 'copy';
 }
+
+/** Returns the path of the program that gives a container its secret variables. Only x64 and arm64 have one. */
+export const launcherBinary = (): string =>
+  join(installPaths.native, 'prebuilt', `serai-launch-${process.arch}`);

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The account that the `raw_exec` tasks of a confined job run as. It has no entry in /etc/passwd.
+// The account that the `raw_exec` tasks of a confined job run as.
 
-import { readFileSync, statSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { readFileSync } from 'node:fs';
 import type { Job, TaskGroup } from '@serai/api';
 import { AppError } from '#base';
 import { confinedGid } from '#model';
@@ -46,12 +45,12 @@ export function withoutDeviceFiles(job: Job, config: unknown): unknown {
   return { ...(config as object), cap_add, cap_drop: [...dropped, 'mknod'] };
 }
 
-/** Throws if a directory above an allocation's keeps confined accounts out, as that of root's home does. */
-export function requireReachable(allocDir: string): void {
-  for (let path = dirname(allocDir); path !== dirname(path); path = dirname(path))
-    if ((statSync(path).mode & 0o001) === 0)
-      throw new AppError(
-        'denied',
-        `the task's unprivileged account can't pass through ${path}: run "chmod o+x ${path}" on the node, or submit the job with the capability alloc-node-exec`,
-      );
+/** Returns a host account that a namespace allows, confined like the account `id`. @throws AppError `denied` for root */
+export function confinedHostAccount(id: number, account: UserIdentity): UserIdentity {
+  if (account.uid === 0)
+    throw new AppError(
+      'denied',
+      `a confined task can't run as "${account.name}", which is root on this node`,
+    );
+  return { ...account, groups: [...account.groups, id, confinedGid], isConfined: true };
 }

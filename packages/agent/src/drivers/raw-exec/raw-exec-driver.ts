@@ -12,16 +12,19 @@ import {
   rawExecTaskSchema,
   stringListField,
 } from '#model';
-import type { DriverCapabilities, TaskStart } from '../contract.ts';
+import type { DriverCapabilities, TaskExec, TaskStart } from '../contract.ts';
 import type { DriverDependencies, DriverFactory } from '../driver-factory.ts';
 import { findCommand } from '../supervised/command-path.ts';
 import { checkDeniedIds, type DeniedIds, deniedIdFields } from '../supervised/denied-ids.ts';
 import {
   accountEnv,
+  type ExecProcessSpec,
+  type ExecTarget,
   SupervisedDriver,
   type SupervisedOptions,
   type TaskProcess,
 } from '../supervised/supervised-driver.ts';
+import { confinedView } from './confined-view.ts';
 
 const name = 'raw_exec';
 const pluginFields = {
@@ -84,7 +87,17 @@ export class RawExecDriver extends SupervisedDriver {
         ...program.args.slice(1),
       ],
     };
-    return { ...program, ...adjusted, env: Object.fromEntries(env), workDir: work_dir || program.workDir };
+    return {
+      ...program,
+      ...adjusted,
+      env: Object.fromEntries(env),
+      workDir: work_dir || program.workDir,
+      view: confinedView(task, task.paths.stateDir),
+    };
+  }
+
+  protected override async execProcessOf(request: TaskExec, task: ExecTarget): Promise<ExecProcessSpec> {
+    return { ...(await super.execProcessOf(request, task)), view: confinedView(request, task.stateDir) };
   }
 
   protected commandOf(config: unknown): readonly [string, ...string[]] {

@@ -43,7 +43,7 @@ export interface SupervisedOptions {
  */
 export type TaskProcess = Pick<
   LaunchSpec,
-  'command' | 'args' | 'workDir' | 'identity' | 'network' | 'container' | 'seccompFilter'
+  'command' | 'args' | 'workDir' | 'identity' | 'network' | 'container' | 'seccompFilter' | 'view'
 > &
   Partial<Pick<LaunchSpec, 'env'>>;
 /**
@@ -52,7 +52,7 @@ export type TaskProcess = Pick<
  */
 export type ExecProcessSpec = Pick<
   SessionSpec,
-  'command' | 'workDir' | 'identity' | 'network' | 'cgroupPath' | 'runtime' | 'seccompFilter'
+  'command' | 'workDir' | 'identity' | 'network' | 'cgroupPath' | 'runtime' | 'seccompFilter' | 'view'
 >;
 
 /** The running task in which an exec session starts. */

@@ -61,6 +61,7 @@ const notWritten: Readonly<Record<string, readonly string[]>> = {
     'Version',
     'SubmitTime',
     'ConfinedAs',
+    'ConfinedUsers',
     'OneOff',
     'CreateIndex',
     'ModifyIndex',

@@ -65,6 +65,7 @@ const ignored: Readonly<Record<string, ReadonlySet<string>>> = {
     'VersionTag',
     'Origin',
     'ConfinedAs',
+    'ConfinedUsers',
     'OneOff',
     'Release',
     'Stable',

@@ -8,20 +8,21 @@ import { isInterpolated } from './path.ts';
 
 /**
  * Finds the tasks and checks of a group that could use the host's network without a `network` block asking for it, for
- * namespaces that forbid host networking. Returns a message with the cause and fix for each.
+ * namespaces that forbid host networking. Returns a message with the cause and fix for each, which suggests `allowedMode`.
  */
-export function hostNetworkUses(group: TaskGroup): string[] {
+export function hostNetworkUses(group: TaskGroup, allowedMode: string | undefined): string[] {
   const tasks = group.Tasks ?? [];
   return [
-    ...tasks.flatMap((task) => taskUse(group, task) ?? []),
+    ...tasks.flatMap((task) => taskUse(group, task, allowedMode) ?? []),
     ...checkUses(group.Services, ownPorts(group), group),
     ...tasks.flatMap((task) => checkUses(task.Services, ownPorts(group, task), group)),
   ];
 }
 
-function taskUse(group: TaskGroup, task: Task): string | undefined {
+function taskUse(group: TaskGroup, task: Task, allowedMode: string | undefined): string | undefined {
   const name = `task ${quote(task.Name)}`;
-  const fix = 'add a network block with an allowed mode to the group, such as network { mode = "bridge" }';
+  const example = allowedMode ? `, such as network { mode = ${quote(allowedMode)} }` : '';
+  const fix = `add a network block with an allowed mode to the group${example}`;
   // The mode of a group's block is checked by itself. A task's own block never creates a network.
   const hasNetwork = (group.Networks ?? []).length > 0;
   if (task.Driver !== 'docker' && task.Driver !== 'podman')

@@ -165,6 +165,7 @@ describe('a job in a namespace', () => {
       test('needs a group network for tasks that would run on the host network', () => {
         for (const Driver of ['exec', 'java', 'qemu', 'raw_exec']) {
           assert.match(errorsOf({ Driver }), /would run on it; add a network block/);
+          assert.match(errorsOf({ Driver }, {}, { EnabledNetworkModes: ['cluster'] }), /mode = "cluster"/);
           assert.equal(errorsOf({ Driver }, { Networks: bridge }), '');
           assert.equal(errorsOf({ Driver }, {}, { DisabledNetworkModes: ['bridge'] }), '');
         }

@@ -3,6 +3,7 @@
 
 import type { Job, Namespace, NodePool, TaskGroup } from '@serai/api';
 import { didYouMean, matchesGlob } from '#base';
+import { isAllowableUser } from '../confinement.ts';
 import { knownDrivers } from '../drivers/advice.ts';
 import { ErrorList, quote } from './error-list.ts';
 import { hostNetworkUses } from './namespace-networks.ts';
@@ -41,6 +42,11 @@ export function validateNamespace(namespace: Namespace): readonly string[] {
   for (const names of Object.values(capabilities ?? {})) checkNames(errors, 'capabilities', names);
   checkSpelling(errors, capabilities?.DisabledTaskDrivers, Object.keys(knownDrivers));
   checkSpelling(errors, capabilities?.DisabledNetworkModes, builtInNetworkModes);
+  for (const user of capabilities?.AllowedUsers ?? [])
+    errors.addIf(
+      !isAllowableUser(user),
+      `allowed_users: ${quote(user)} is not the name of an unprivileged account; for root, grant the capability alloc-node-exec`,
+    );
   if (pools) {
     checkNames(errors, 'node_pool_config', pools.Allowed);
     checkNames(errors, 'node_pool_config', pools.Denied);
@@ -143,10 +149,13 @@ function checkNetworks(
         'modes; write the mode without variables',
     );
   if (refused(['host'], enabled, disabled).length === 0) return errors;
+  const allowed = ['bridge', 'cluster', ...(enabled ?? []), 'none'].find(
+    (mode) => refused([mode], enabled, disabled).length === 0,
+  );
   const denial = `the host's network is not allowed in namespace ${quote(name)}`;
   return errors.concat(
     groups.flatMap((group) =>
-      hostNetworkUses(group).map((use) => `group ${quote(group.Name)}: ${denial}, and ${use}`),
+      hostNetworkUses(group, allowed).map((use) => `group ${quote(group.Name)}: ${denial}, and ${use}`),
     ),
   );
 }

@@ -129,15 +129,16 @@ export async function withJobDefaults(
   );
   const state = context.store.snapshot();
   const pinned = withPinnedImages(job, (reference) => findImage(state, job.Namespace, reference));
-  const confined = withConfinement(state, withProjectValues(state, withCreatedVolumes(pinned)), submitter);
-  return withImpliedConstraints({
+  const filled = withProjectValues(state, withCreatedVolumes(pinned));
+  const complete = withImpliedConstraints({
     ...withVaultLogins(
       context,
-      withConsulIdentities(withMeshDefaults(confined), context.options.consulIdentities),
+      withConsulIdentities(withMeshDefaults(filled), context.options.consulIdentities),
     ),
     ConsulToken: '',
     VaultToken: '',
   });
+  return withConfinement(state, complete, submitter);
 }
 
 /** Updates a job's Vault workload identities to match the servers' current Vault configuration. */

@@ -4,7 +4,7 @@
 import type { AdmissionRule } from './rule.ts';
 import { claimedDomainRule } from './rules/claimed-domain.ts';
 import { clientsRule } from './rules/clients.ts';
-import { confinedUserRule } from './rules/confined-user.ts';
+import { confinedJobRule } from './rules/confined-job.ts';
 import { createdVolumesRule } from './rules/created-volumes.ts';
 import { dependenciesRule } from './rules/dependencies.ts';
 import { driverConfigRule } from './rules/driver-config.ts';
@@ -46,7 +46,7 @@ export const admissionRules: readonly AdmissionRule[] = [
   regionRule,
   clientsRule,
   pushedImagesRule,
-  confinedUserRule,
+  confinedJobRule,
   reservedServiceRule,
   tagOverrideRule,
   sharedServiceNameRule,

@@ -75,8 +75,10 @@ async function compareJob(
   await runCooperatively(checkJobSize(job));
   const wanted = withScaledCounts(job, stored);
   // An unchanged file leaves the job as it is, whoever applies it.
-  const defaulted = { ...(await withJobDefaults(context, wanted)), ConfinedAs: stored?.ConfinedAs ?? 0 };
-  const isSame = stored !== undefined && !jobSpecChanged(stored, withServerFields(defaulted, stored));
+  const defaulted = await withJobDefaults(context, { ...wanted, ConfinedAs: stored?.ConfinedAs ?? 0 });
+  const isSame =
+    stored !== undefined &&
+    !jobSpecChanged(stored, withServerFields({ ...defaulted, ConfinedAs: stored.ConfinedAs ?? 0 }, stored));
   // A Git source would retry at every sync.
   const isRetry = isSame && commit === '' && deploymentOfCurrentVersion(state, stored)?.Status === 'failed';
   if (isSame && !isRetry) return undefined;

@@ -28,7 +28,6 @@ import {
   upsertEvals,
   upsertJob,
 } from '#state';
-import { withConfinement } from '../admission/confinement.ts';
 import { rerunErrors } from '../admission/rerun.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
@@ -205,10 +204,7 @@ export function failDeployment(
     return undefined;
   }
   if (job) holdRolledBackJob(tx, job);
-  // Otherwise a failing update would be a way to revert without the permission.
-  const target = withConfinement(tx, withRevertedRelease(back.to, registered), {
-    controlsNodes: () => !job?.ConfinedAs,
-  });
+  const target = withRevertedRelease(back.to, registered);
   upsertJob(tx, {
     job: { ...target, Stable: false, VersionTag: null, SubmitTime: stamp.nowNs, NomadTokenID: '' },
     submission: tx.jobSubmission(back.to.Namespace, back.to.ID, back.to.Version) ?? null,

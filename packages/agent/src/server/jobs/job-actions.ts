@@ -6,7 +6,6 @@ import { AppError } from '#base';
 import { isParameterized, isPeriodic, withRevertedRelease } from '#model';
 import { type StateReader, setStable, upsertEvals, upsertJob } from '#state';
 import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
-import { withConfinement } from '../admission/confinement.ts';
 import { checkMigrationSurvives, withLiveSecrets } from '../admission/project-jobs.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
 import { rerunErrors } from '../admission/rerun.ts';
@@ -76,11 +75,7 @@ async function revert(
   const { index, result } = await context.writes.write('revert job', (tx) => {
     const at = stamp();
     // An old version must not bring back server-issued Vault tokens, which would bypass the permission check.
-    const target = withConfinement(
-      tx,
-      withVaultLogins(context, withLiveSecrets(tx, revertTarget(tx, args))),
-      submitter,
-    );
+    const target = withVaultLogins(context, withLiveSecrets(tx, revertTarget(tx, args)));
     checkMigrationSurvives(tx, tx.job(namespace, args.JobID), target);
     admitDerivedJob(context, tx, { job: target, submitter, vaultLookups });
     const evals = jobNeedsEvaluation(target)

@@ -15,7 +15,6 @@ import {
 } from '#model';
 import { type CallerReference, findProject, isGoodRelease, type ReleaseRow, type StateReader } from '#state';
 import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
-import { withConfinement } from '../admission/confinement.ts';
 import { withLiveSecrets } from '../admission/project-jobs.ts';
 import { requireJobPermissions, submitterOf } from '../jobs/job-permissions.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
@@ -110,11 +109,7 @@ function admitted(
   // An old release may mount volumes that the starter could not submit.
   requireJobPermissions({ demand }, { job: scaled, override: false });
   const submitter = submitterOf({ caller });
-  const job = withConfinement(
-    state,
-    withVaultLogins(context, withRevertedRelease(scaled, current)),
-    submitter,
-  );
+  const job = withVaultLogins(context, withRevertedRelease(scaled, current));
   admitDerivedJob(context, state, { job, submitter });
   return job;
 }

@@ -15,7 +15,6 @@ import {
   updateProject,
   withCurrentRelease,
 } from '#state';
-import { withConfinement } from '../admission/confinement.ts';
 import { checkMigrationSurvives } from '../admission/project-jobs.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
 import { rerunErrors } from '../admission/rerun.ts';
@@ -259,7 +258,5 @@ export function restoredJob(
   const errors = rerunErrors(state, { job: before, accessorId: current.NomadTokenID, nowMs });
   if (errors.length > 0)
     throw new AppError('denied', `the previous release is no longer allowed: ${errors.join('; ')}`);
-  return withConfinement(state, withRevertedRelease(before, current), {
-    controlsNodes: () => !current.ConfinedAs,
-  });
+  return withRevertedRelease(before, current);
 }

@@ -35,7 +35,7 @@ struct stream {
 
 static struct {
   char *stateDir, *logRoot, *logPath, *logName, *command, *cwd, *cgroup, *boot, *socket, *launcher, *network, *callRules;
-  char *mount, *mountOptions, *unmount;
+  char *mount, *mountOptions, *unmount, *passwd, *group, *closed, *kept;
   char **argv, **envp, **runtime;
   u32 *groups;
   u64 commands, groupCount, uid, gid, maxBytes, maxFiles, rows, columns, stopSignal, stopMs;

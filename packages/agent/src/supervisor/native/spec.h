@@ -52,6 +52,10 @@ static void takeField(char *field, struct counts *counts) {
     case 'k': spec.stopSignal = number(value, 0); break;
     case 't': spec.stopMs = number(value, 0); break;
     case 'w': spec.network = value; break;
+    case 'h': spec.passwd = value; break;
+    case 'H': spec.group = value; break;
+    case 'y': spec.closed = value; break;
+    case 'Y': spec.kept = value; break;
     case 'I': spec.isInit = 1; break;
     case 'P': spec.isConfined = 1; break;
     case 'B': spec.callRules = value; break;

@@ -51,7 +51,7 @@ enum {
   NR_capset = 126, NR_setgroups = 116, NR_setresuid = 117, NR_setresgid = 119, NR_prctl = 157, NR_getdents64 = 217,
   NR_exit_group = 231, NR_openat = 257, NR_mknodat = 259, NR_unlinkat = 263, NR_renameat = 264, NR_ppoll = 271,
   NR_accept4 = 288, NR_signalfd4 = 289, NR_seccomp = 317, NR_dup3 = 292, NR_pipe2 = 293, NR_statx = 332, NR_close_range = 436,
-  NR_sendmsg = 46, NR_setsockopt = 54, NR_clock_gettime = 228, NR_mount = 165, NR_umount2 = 166
+  NR_sendmsg = 46, NR_setsockopt = 54, NR_clock_gettime = 228, NR_mount = 165, NR_umount2 = 166, NR_mkdirat = 258, NR_unshare = 272
 };
 static long call(long n, long a, long b, long c, long d, long e) {
   long r;
@@ -86,7 +86,7 @@ enum {
   NR_rt_sigaction = 134, NR_rt_sigprocmask = 135, NR_setresuid = 147, NR_setresgid = 149, NR_setsid = 157, NR_shutdown = 210,
   NR_setgroups = 159, NR_umask = 166, NR_socket = 198, NR_socketpair = 199, NR_setns = 268, NR_bind = 200, NR_listen = 201, NR_connect = 203, NR_accept4 = 242, NR_prctl = 167, NR_getpid = 172, NR_munmap = 215, NR_clone = 220,
   NR_execve = 221, NR_seccomp = 277, NR_mmap = 222, NR_wait4 = 260, NR_statx = 291, NR_close_range = 436,
-  NR_sendmsg = 211, NR_setsockopt = 208, NR_clock_gettime = 113, NR_mount = 40, NR_umount2 = 39
+  NR_sendmsg = 211, NR_setsockopt = 208, NR_clock_gettime = 113, NR_mount = 40, NR_umount2 = 39, NR_mkdirat = 34, NR_unshare = 97
 };
 static long call(long n, long a, long b, long c, long d, long e) {
   register long x8 __asm__("x8") = n;

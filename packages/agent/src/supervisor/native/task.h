@@ -8,9 +8,9 @@
 struct failure { long step, error; };
 /* arrays, not pointers: so that the program needs no relocation */
 static const char stepNames[][12] = {"cgroup", "network", "session", "output",    "terminal",
-                                     "groups", "group",   "user",    "directory", "exec"};
+                                     "groups", "group",   "user",    "directory", "exec", "view"};
 enum { stepCgroup, stepNetwork, stepSession, stepOutput, stepTerminal,
-       stepGroups, stepGroup,   stepUser,    stepDirectory, stepExec };
+       stepGroups, stepGroup,   stepUser,    stepDirectory, stepExec, stepView };
 
 static void must(int fd, long step, long result) {
   if (result >= 0) return;
@@ -23,6 +23,35 @@ static void joinNetwork(int error) {
   long fd = C3(openat, AT_FDCWD, spec.network, O_RDONLY | O_CLOEXEC);
   must(error, stepNetwork, fd);
   must(error, stepNetwork, C2(setns, fd, CLONE_NEWNET_));
+}
+
+enum { CLONE_NEWNS_ = 0x20000, MS_BIND_ = 0x1000, MS_REC_ = 0x4000, MS_SLAVE_ = 0x80000 };
+
+/* Covers a directory that the task's user can't enter with one that leads only to `spec.kept`. */
+static void openPassage(int error) {
+  long kept = C3(openat, AT_FDCWD, spec.kept, O_PATH | O_DIRECTORY | O_CLOEXEC);
+  must(error, stepView, kept);
+  must(error, stepView, C5(mount, "serai", spec.closed, "tmpfs", MS_NOSUID_ | MS_NODEV_, "size=64k,mode=0711"));
+  long mask = C1(umask, 0);
+  for (u64 i = length(spec.closed) + 1, end = length(spec.kept); i <= end; i++) {
+    if (i < end && spec.kept[i] != '/') continue;
+    spec.kept[i] = 0;
+    must(error, stepView, C3(mkdirat, AT_FDCWD, spec.kept, 0711));
+    if (i < end) spec.kept[i] = '/';
+  }
+  C1(umask, mask);
+  putNumber(put(text, "/proc/self/fd/"), (u64)kept);
+  must(error, stepView, C5(mount, text, spec.kept, 0, MS_BIND_ | MS_REC_, 0));
+}
+
+/* See FileView in ../spec.ts. It restricts nothing, so root in a container that may not mount goes on without it. */
+static void enterView(int error) {
+  if (C1(unshare, CLONE_NEWNS_) < 0 || C5(mount, 0, "/", 0, MS_SLAVE_ | MS_REC_, 0) < 0) return;
+  if (spec.passwd && spec.group) {
+    must(error, stepView, C5(mount, spec.passwd, "/etc/passwd", 0, MS_BIND_, 0));
+    must(error, stepView, C5(mount, spec.group, "/etc/group", 0, MS_BIND_, 0));
+  }
+  if (spec.closed && spec.kept) openPassage(error);
 }
 
 /* The first of the candidates that there is, as execvp does it. */
@@ -53,6 +82,7 @@ static void confine(int error) {
 static __attribute__((noreturn)) void becomeTask(int error, const int *stdio, int joinFd) {
   if (joinFd >= 0) must(error, stepCgroup, C3(write, joinFd, "0", 1));
   if (spec.network) joinNetwork(error);
+  if (spec.passwd || spec.closed) enterView(error);
   must(error, stepSession, C0(setsid));
   long null = C3(openat, AT_FDCWD, "/dev/null", O_RDWR | O_CLOEXEC);
   must(error, stepOutput, null);

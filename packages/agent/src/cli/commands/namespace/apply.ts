@@ -2,7 +2,7 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { make, Namespace, routes, unlessStatus } from '@serai/api';
+import { make, Namespace, NamespaceCapabilities, routes, unlessStatus } from '@serai/api';
 import { systemRandom, UsageError } from '#base';
 import { parseNamespace } from '#jobspec';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
@@ -22,6 +22,10 @@ or a name. With a name, only the fields given as flags are changed.`,
     ...guardFlags,
     description: { kind: 'text', help: 'Description of the namespace. Not valid with a file.' },
     quota: { kind: 'text', help: 'Quota to attach to the namespace. Not valid with a file.' },
+    'allowed-users': {
+      kind: 'text',
+      help: 'Comma-separated host accounts that confined raw_exec tasks may run as. Not valid with a file.',
+    },
     json: { kind: 'bool', help: "Parse the file as JSON in the HTTP API's format." },
   },
   usesApi: true,
@@ -47,7 +51,7 @@ async function fromFile(
   flags: FlagsOf<typeof command>,
   path: string,
 ): Promise<Namespace> {
-  for (const name of ['description', 'quota'] as const) {
+  for (const name of ['description', 'quota', 'allowed-users'] as const) {
     if (flags.has(name)) throw new UsageError(`-${name} cannot be used with a file: set it in the file`);
   }
   const source = await readDocument(context, path, 'namespace file');
@@ -62,7 +66,7 @@ const namePattern = /^[a-zA-Z0-9-]{1,128}$/;
 
 async function fromFlags(
   api: Api,
-  flags: Flags<'json' | 'description' | 'quota'>,
+  flags: Flags<'json' | 'description' | 'quota' | 'allowed-users'>,
   name: string,
 ): Promise<Namespace> {
   if (!namePattern.test(name)) {
@@ -72,8 +76,12 @@ async function fromFlags(
   if (flags.bool('json')) throw new UsageError(`-json requires a file, but there is none named ${name}`);
   const known = await unlessStatus([404], api.client.value(routes.namespaces.get, { params: { name } }));
   const namespace = known ?? make(Namespace, { Name: name });
+  const AllowedUsers = flags.textOr('allowed-users', '').match(/[^,\s]+/g) ?? [];
   return {
     ...namespace,
+    Capabilities: flags.has('allowed-users')
+      ? make(NamespaceCapabilities, { ...namespace.Capabilities, AllowedUsers })
+      : namespace.Capabilities,
     Description: flags.textOr('description', namespace.Description),
     Quota: flags.textOr('quota', namespace.Quota),
   };

@@ -50,6 +50,7 @@ function text(namespace: Namespace, ui: Ui): string {
   const { Capabilities: capabilities, NodePoolConfiguration: pools, Meta: meta } = namespace;
   const list = (names: readonly string[] | null | undefined, none: string): string =>
     names && names.length > 0 ? names.join(',') : none;
+  const users = list(capabilities?.AllowedUsers, '');
   const parts = [
     formatKeyValue([
       ['Name', namespace.Name],
@@ -59,6 +60,7 @@ function text(namespace: Namespace, ui: Ui): string {
       ['DisabledDrivers', list(capabilities?.DisabledTaskDrivers, '')],
       ['EnabledNetworkModes', list(capabilities?.EnabledNetworkModes, '*')],
       ['DisabledNetworkModes', list(capabilities?.DisabledNetworkModes, '')],
+      ...(users === '' ? [] : [['AllowedUsers', users] as const]),
     ]),
   ];
   const pairs = Object.entries(meta ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));

@@ -3,8 +3,9 @@
 // own users, so its driver gets the name unresolved.
 
 import type { TaskSetup } from '#drivers';
+import { keepsUser } from '#model';
 import { lookUpIdentity } from '#supervisor';
-import { confinedAccount, confinedId, requireReachable } from '../../task/confined-account.ts';
+import { confinedAccount, confinedHostAccount, confinedId } from '../../task/confined-account.ts';
 import { taskEnv } from '../../task/env-builder.ts';
 import type { TaskContext, TaskHook } from '../../task/task-hook.ts';
 
@@ -18,7 +19,10 @@ export async function resolveTaskUser(
 ): Promise<TaskSetup['user']> {
   if (context.driver.capabilities.fsIsolation === 'image') return null;
   const id = context.task.Driver === 'raw_exec' ? confinedId(context.job, context.group) : undefined;
-  if (id !== undefined) return confinedAccount(id, context.paths.taskDir);
+  if (id !== undefined)
+    return keepsUser(context.job, context.task)
+      ? confinedHostAccount(id, await lookUpIdentity(context.task.User))
+      : confinedAccount(id, context.paths.taskDir);
   const name = taskEnv(env, context).replace(context.task.User) || (context.driver.defaultUser ?? '');
   return name === '' ? null : await lookUpIdentity(name);
 }
@@ -27,7 +31,6 @@ export async function resolveTaskUser(
 export const taskUserHook: TaskHook = {
   name: 'task_user',
   prestart: async ({ allocDir, task, driver }, { user }) => {
-    if (user?.isConfined) requireReachable(allocDir.path);
     if (user) await allocDir.giveSecrets(task.Name, user);
     if (driver.capabilities.fsIsolation === 'image') await allocDir.giveToImage(task.Name);
     return {};

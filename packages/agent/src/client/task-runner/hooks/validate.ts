@@ -3,7 +3,7 @@
 
 import { AppError } from '#base';
 import type { TaskSetup } from '#drivers';
-import { optionDenyingUser, userPolicy } from '#model';
+import { keepsUser, optionDenyingUser, userPolicy } from '#model';
 import { taskEnv } from '../../task/env-builder.ts';
 import type { TaskContext, TaskHook } from '../../task/task-hook.ts';
 import { resolveTaskUser } from './task-user.ts';
@@ -30,7 +30,7 @@ function checkUser(
   { env, user }: Pick<TaskSetup, 'env' | 'user'>,
 ): void {
   const { task, driver } = context;
-  if (user?.isConfined) return;
+  if (user?.isConfined && !keepsUser(context.job, task)) return;
   // QEMU confines its guest even where it has no sandbox of its own.
   const isSandboxed = driver.capabilities.fsIsolation === 'chroot' || task.Driver === 'qemu';
   const policy = userPolicy(options, { driver: task.Driver, isSandboxed });

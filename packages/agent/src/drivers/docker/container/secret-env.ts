@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { chmod, copyFile, rm } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
-import { installPaths, SafeDir } from '#base';
+import { launcherBinary, SafeDir } from '#base';
 import { type DockerTaskConfig, parseDockerTaskConfig } from '#model';
 import type { TaskExec, TaskSetup, TaskStart } from '../../contract.ts';
 import type { ImageInspect } from '../engine/objects.ts';
@@ -21,8 +21,6 @@ type ImageConfig = NonNullable<ImageInspect['Config']>;
 
 /** A task's configuration, with the command that replaces the one of its image's `HEALTHCHECK`. */
 export type LaunchConfig = DockerTaskConfig & { readonly healthcheckTest?: readonly string[] | undefined };
-
-const launcherBinary = (): string => join(installPaths.native, 'prebuilt', `serai-launch-${process.arch}`);
 
 /** Whether a container with this setup starts through the launcher, which exists for x64 and arm64. */
 export const usesLauncher = ({ secretNames = [] }: TaskSetup): boolean =>

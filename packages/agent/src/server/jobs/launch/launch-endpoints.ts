@@ -6,7 +6,6 @@ import { AppError } from '#base';
 import { formatErrors, isPeriodic, isPeriodicActive } from '#model';
 import { type Tx, upsertJob } from '#state';
 import { admitDerivedJob } from '../../admission/admission.ts';
-import { withConfinement } from '../../admission/confinement.ts';
 import { checkRegistrationAllowed } from '../../admission/requests.ts';
 import type { Submitter } from '../../admission/rule.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
@@ -62,7 +61,7 @@ async function dispatch(
     const earlier = tx.dispatchedJob(parent.Namespace, parent.ID, args.IdempotencyToken);
     if (earlier) return { job: earlier, evalId: '', known: true };
     const now = stamp();
-    const child = withConfinement(tx, dispatchedChild(parent, wanted, now), submitter);
+    const child = dispatchedChild(parent, wanted, now);
     admitDerivedJob(context, tx, { job: child, submitter });
     return launchDispatched(tx, { child, stamp: now, trackedVersions });
   });

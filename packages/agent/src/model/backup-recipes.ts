@@ -29,7 +29,9 @@ addresses=$(psql -XwAt -d template1 -c 'SHOW listen_addresses')
 [ -n "$addresses" ] || fail 'PostgreSQL does not listen on TCP yet'`,
   dump: 'exec pg_dumpall -w --clean --if-exists',
   // The new server already has roles. Its superuser keeps its password, which may have been rotated since the backup.
-  restore: `own=$(printf '%s\\n' "$user" | edit 's/[^A-Za-z0-9_-]/./g')
+  // The trap makes the shell wait for psql, whose orphan PostgreSQL as PID 1 could take for a crashed backend.
+  restore: `trap 'exit 1' TERM
+own=$(printf '%s\\n' "$user" | edit 's/[^A-Za-z0-9_-]/./g')
 edit -e '1,/^.connect /{' -e '/^DROP ROLE /d' \\
   -e 's/^CREATE ROLE .*/DO $do$ BEGIN & EXCEPTION WHEN duplicate_object THEN NULL; END $do$;/' \\
   -e "/^ALTER ROLE \\"*$own\\"* WITH /s/ PASSWORD '[^']*'//" -e '}' |

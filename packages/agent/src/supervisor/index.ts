@@ -28,6 +28,13 @@ export * from './supervisor.ts';
 export * from './system/cgroup.ts';
 export type { CgroupMemoryUsage, CgroupUsage } from './system/cgroup-usage.ts';
 export { raiseCpuPriority } from './system/cpu-priority.ts';
-export { descendantsOf, isRunning, processesOfSession, readBootId, readStat } from './system/proc.ts';
+export {
+  descendantsOf,
+  isRunning,
+  processesOfSession,
+  readBootId,
+  readName,
+  readStat,
+} from './system/proc.ts';
 export { hasTaskUnit, taskUnit } from './system/task-unit.ts';
 export type { ProcessUsage, TreeUsage } from './system/usage.ts';

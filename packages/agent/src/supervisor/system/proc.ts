@@ -51,6 +51,9 @@ export function readStat(pid: number): ProcStat | undefined {
   return parseStat(readOrEmpty(`/proc/${pid}/stat`));
 }
 
+/** Returns the name of a process's program, or '' if there is no such process. */
+export const readName = (pid: number): string => readOrEmpty(`/proc/${pid}/comm`).trimEnd();
+
 /** Whether the process with this PID and start time is still running. A zombie is not. */
 export function isRunning(pid: number, startTicks: number): boolean {
   const stat = readStat(pid);

@@ -9,6 +9,9 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { must, systemClock } from '#base';
+import { descendantsOf, readStat } from '#supervisor';
+import { killCommand } from '../../../src/drivers/docker/container/kill-command.ts';
 import { recipeCommands } from '../../../src/model/backup-recipes.ts';
 import { eventually, waitTimeoutMs } from '../../e2e/stage/program.ts';
 
@@ -61,7 +64,14 @@ function task(
     await eventually('the server is up', waitTimeoutMs, ping);
   };
   const { DumpCommand, RestoreCommand } = recipeCommands({ Recipe: recipe }) ?? assert.fail();
-  return { sh, serve, dump: () => run(DumpCommand), restore: (dump: string) => run(RestoreCommand, dump) };
+  return {
+    cwd,
+    env,
+    sh,
+    serve,
+    dump: () => run(DumpCommand),
+    restore: (dump: string) => run(RestoreCommand, dump),
+  };
 }
 
 async function postgres(t: TestContext, password: string) {
@@ -88,6 +98,63 @@ test(
     for (const input of ['', dump, dump]) fresh.restore(input);
     assert.equal(fresh.sh('PGPASSWORD=app psql -At shop app', 'TABLE orders'), 'DROP ROLE app;');
     assert.throws(() => fresh.restore('nonsense;'), /syntax error/);
+  },
+);
+
+// maxKillRounds
+test(
+  'killing a command does not crash a PostgreSQL that is PID 1',
+  needs(`${postgresBin}/initdb`),
+  async (t) => {
+    let stop = async (): Promise<unknown> => undefined;
+    t.after(() => stop());
+    const { cwd, env, sh } = task(t, 'postgres', { password: '', variables: { PGUSER: 'postgres' } });
+    sh('initdb --no-sync -U postgres data');
+    const script = `ip link set lo up; exec setpriv --reuid=${nobody} --pdeathsig KILL postgres -F -D data -k $PWD -h 127.0.0.1 2>log`;
+    const server = spawn('unshare', ['--net', '--pid', '--fork', 'sh', '-ec', script], {
+      cwd,
+      env,
+      stdio: 'ignore',
+    });
+    const childOf = ({ pid = 0 }: { pid?: number | undefined }): number =>
+      must(descendantsOf(pid, 1)[0], 'child');
+    const ended = once(server, 'exit');
+    stop = async () => process.kill(childOf(server), 'SIGQUIT') && (await ended);
+    await eventually('the server is up', waitTimeoutMs, () => sh('psql', 'CREATE TABLE big ()'));
+    const initPid = childOf(server);
+    /** Like Docker, starts a session leader whose parent is outside. Resolves once a query of it waits. */
+    const exec = async (PGAPPNAME: string, command: readonly string[], input = '') => {
+      const enter = [`--target=${initPid}`, '--pid', '--no-fork', 'setsid', '--fork', '--wait'];
+      const child = spawn('nsenter', [...enter, ...command], {
+        cwd,
+        env: { ...env, PGAPPNAME },
+        stdio: ['pipe', 'ignore', 'ignore'],
+      });
+      child.stdin.write(input);
+      const waiting = `SELECT 1 FROM pg_stat_activity WHERE application_name = '${PGAPPNAME}' AND wait_event IN ('relation', 'PgSleep')`;
+      await eventually(
+        `the ${PGAPPNAME} waits`,
+        waitTimeoutMs,
+        () => sh('psql -At', waiting) || assert.fail(),
+      );
+      return childOf(child);
+    };
+    const holder = await exec('migration', ['psql', '-c', 'BEGIN; LOCK big; SELECT pg_sleep(600)']);
+    const { DumpCommand, RestoreCommand } = recipeCommands({ Recipe: 'postgres' }) ?? assert.fail();
+    for (const [name, command, input] of [
+      ['dump', DumpCommand, ''],
+      ['restore', RestoreCommand, 'TABLE big;\n'.repeat(1_000)],
+      ['check', ['sh', '-c', 'psql -c "TABLE big" | cat; sleep 600; true'], ''],
+      ['loop', ['sh', '-c', 'psql -c "TABLE big"; while :; do sleep 1; done'], ''],
+    ] as const) {
+      const pid = await exec(name, command, input);
+      const all = [pid, ...descendantsOf(pid, 100)];
+      await killCommand({ pid, initPid }, systemClock);
+      await eventually(`the ${name} is gone`, waitTimeoutMs, () => !all.some(readStat) || assert.fail());
+      assert.equal(sh('psql -At', 'SELECT 1'), '1');
+      assert.doesNotMatch(sh('cat log'), /terminating any other/, name);
+    }
+    assert.ok(readStat(holder));
   },
 );
 

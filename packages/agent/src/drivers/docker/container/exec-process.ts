@@ -7,12 +7,12 @@ import type { Socket } from 'node:net';
 import { PassThrough, Writable } from 'node:stream';
 import { bool, float, ptr, type Static, str, struct } from '@serai/api';
 import { AppError, type Clock } from '#base';
-import { processesOfSession } from '#supervisor';
 import type { ExecSession, ExitResult, TaskExec, TerminalSize } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
 import { FrameReader } from '../engine/frames.ts';
 import { ContainerInspect } from '../engine/objects.ts';
+import { killCommand } from './kill-command.ts';
 
 /** Interval in milliseconds between polls of an exec process. */
 const pollIntervalMs = 10;
@@ -81,6 +81,8 @@ class ExecProcess implements ExecSession {
   readonly #frames = new FrameReader();
   readonly #ended: Promise<ExitResult>;
   #killed = false;
+  /** Whether it still ran when it was killed. A script may then exit with 0, having lost only its child. */
+  #isCutShort = false;
 
   constructor(of: ExecOf, deps: ExecDependencies) {
     this.#of = of;
@@ -160,8 +162,11 @@ class ExecProcess implements ExecSession {
     if (!Running) return;
     // The daemon may be in another PID namespace.
     const isOurs = Pid > 0 && cgroupOf(Pid).includes(this.#of.containerId);
-    if (isOurs) for (const { pid } of processesOfSession(Pid)) process.kill(pid, 'SIGKILL');
-    else this.#of.socket.destroy();
+    if (isOurs) {
+      const { State } = await this.#inspectContainer();
+      this.#isCutShort = true;
+      await killCommand({ pid: Pid, initPid: State.Pid }, this.#deps.clock);
+    } else this.#of.socket.destroy();
   }
 
   async #end(): Promise<ExitResult> {
@@ -170,7 +175,7 @@ class ExecProcess implements ExecSession {
     const exitCode = await this.#exitCode();
     this.#of.socket.destroy();
     // The daemon does not report signals, so this exit code is taken to mean SIGKILL.
-    const code = exitCode ?? killedCode;
+    const code = this.#isCutShort ? killedCode : (exitCode ?? killedCode);
     return { exitCode: code, signal: code === killedCode ? 9 : 0, oomKilled: false };
   }
 
@@ -193,13 +198,14 @@ class ExecProcess implements ExecSession {
   /** Whether the container exited while the command was starting, which looks like a failed start. */
   async #wasCut(exitCode: number): Promise<boolean> {
     if (exitCode !== notStartedCode) return false;
-    const container = await this.#deps.engine.read(
-      ContainerInspect,
-      'GET',
-      `/containers/${this.#of.containerId}/json`,
-      { what: 'inspecting the container' },
-    );
-    return !container.State.Running;
+    return !(await this.#inspectContainer()).State.Running;
+  }
+
+  async #inspectContainer(): Promise<Static<typeof ContainerInspect>> {
+    return await this.#deps.engine.read(ContainerInspect, 'GET', `/containers/${this.#of.containerId}/json`, {
+      what: 'inspecting the container',
+      survivesClose: true,
+    });
   }
 
   async #inspect(): Promise<ExecInspect> {

@@ -22,11 +22,7 @@ const causes: readonly (readonly [RegExp, ResticFault, string])[] = [
   [/wrong password or no key found/, 'wrong-key', 'the recovery key does not open the backups in the target'],
   [/repository is already locked/, 'locked', 'another restic process has locked the repository'],
   [noSpace, 'target-full', 'the backup target is full'],
-  [
-    /401 Unauthorized/,
-    'target-denied',
-    'the REST server denied the login, which needs restic 0.16.1 or later',
-  ],
+  [/401 Unauthorized/, 'target-denied', 'the REST server denied the login'],
   [/Host key verification failed/, 'other', "the backup target's host key is not among the known hosts"],
   [
     /Access ?Denied|access key id|signature we calculated|Permission denied|Forbidden/i,

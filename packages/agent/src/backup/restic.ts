@@ -62,6 +62,8 @@ interface BackupOptions {
   readonly hold?: ResticHold | undefined;
   /** Accepts that files vanish or can't be read. */
   readonly mayBePartial?: boolean;
+  /** Replaces `discard` for a snapshot that lacks files. */
+  readonly discard?: (id: string) => Promise<void>;
   readonly onProgress: ResticProgress;
   readonly signal: AbortSignal;
 }
@@ -136,7 +138,7 @@ export class Restic {
   async backup(
     repository: Repository,
     input: BackupInput,
-    { tags, force, parent, hold, mayBePartial, onProgress, signal }: BackupOptions,
+    { tags, force, parent, hold, mayBePartial, discard, onProgress, signal }: BackupOptions,
   ): Promise<{ readonly id: string; readonly bytes: number }> {
     const made = { id: '', bytes: 0 };
     const files = { done: 0, seen: 0 };
@@ -172,7 +174,7 @@ export class Restic {
     } catch (error) {
       if (!hasResticFault(error, 'partial')) throw error;
       if (mayBePartial) return made;
-      await this.discard(repository, made.id, signal);
+      await (discard ? discard(made.id) : this.discard(repository, made.id, signal));
       throw error;
     }
     if (made.id === '') throw new AppError('internal', 'restic did not report a snapshot');
@@ -343,7 +345,7 @@ export class Restic {
       const env = {
         ...Object.fromEntries(proxyVariables.map((name) => [name, process.env[name] ?? ''])),
         ...access.env,
-        RESTIC_REPOSITORY: `${target.URL}/${path}`,
+        RESTIC_REPOSITORY: `${access.url ?? target.URL}/${path}`,
         RESTIC_PASSWORD: password.reveal(),
         RESTIC_PROGRESS_FPS: '2',
         TMPDIR: temporary,

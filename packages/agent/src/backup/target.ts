@@ -89,6 +89,8 @@ export function checkTarget(given: BackupTargetSpec): BackupTargetSpec {
 
 /** How restic reaches a target. */
 interface TargetAccess {
+  /** Replaces the target's URL. It holds a password, so it must not become an argument. */
+  readonly url?: string;
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
   /** The files to write first, by name. */
@@ -102,11 +104,11 @@ export function targetAccess(target: BackupTargetSpec, directory: string): Targe
   const caArgs = target.CACertPEM === '' ? [] : ['--cacert', join(directory, 'ca.pem')];
   const caFiles = target.CACertPEM === '' ? {} : { 'ca.pem': target.CACertPEM };
   if (kind === 'rest') {
-    const env = {
-      RESTIC_REST_USERNAME: target.RESTUsername ?? '',
-      RESTIC_REST_PASSWORD: target.RESTPassword ?? '',
-    };
-    return { args: caArgs, env, files: caFiles };
+    // Before 0.16.1, restic takes a login only from the URL.
+    const login = [target.RESTUsername, target.RESTPassword]
+      .map((part) => encodeURIComponent(part ?? ''))
+      .join(':');
+    return { url: target.URL.replace('://', `://${login}@`), args: caArgs, env: {}, files: caFiles };
   }
   if (kind === 's3') {
     return {

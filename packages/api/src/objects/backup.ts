@@ -77,6 +77,8 @@ export const KeptCopy = struct('KeptCopy', {
   Pending: bool,
   /** Whether its node was away during a restore, so that it may have writes that exist nowhere else. It does not expire. */
   Diverged: opt(bool),
+  /** When a diverged copy was given up. Its days count from then. */
+  Dismissed: opt(str),
   /** Whether it is a static volume's directory, which is only reported, and never moved or deleted. */
   InPlace: opt(bool),
 });
@@ -144,8 +146,9 @@ export const BackupOperation = struct('BackupOperation', {
   Scheduled: bool,
   /** `queued`, `running`, `succeeded` or `failed`. A canceled one has failed. */
   Status: str,
+  Canceled: opt(bool),
   Errors: list(str),
-  /** The longest time for which it froze or stopped tasks. */
+  /** The longest time for which it froze or stopped tasks, including the load of a dump. */
   Pause: duration,
   Created: time,
   Ended: time,
@@ -211,7 +214,11 @@ export const VolumeRestore = struct('VolumeRestore', {
 export const VolumeClone = struct('VolumeClone', { VolumeID: str, Node: str, Backup: str, As: str });
 
 /** A request to stop keeping a volume's diverged copies, its backup from before a shrink, or its lost data. */
-export const VolumeDismissal = struct('VolumeDismissal', { VolumeID: str });
+export const VolumeDismissal = struct('VolumeDismissal', {
+  VolumeID: str,
+  /** The ID prefix of a copy or backup, `lost` or `all`. It is required if more than one thing is kept. */
+  Item: opt(str),
+});
 
 /** A request to move a node's volumes to other nodes, and then to drain it. */
 export const VolumeDrain = struct('VolumeDrain', {

@@ -17,7 +17,7 @@ import {
 import { Operation, OperationProgress } from '../objects/operation.ts';
 import { atLeader, lists, manages, onNode, readsObject, writes } from '../permissions/access.ts';
 import { allOf, anyOf } from '../permissions/requirement.ts';
-import { bool, duration, int, list, ptr, type Static, str, struct } from '../schema.ts';
+import { bool, duration, int, list, opt, ptr, type Static, str, struct } from '../schema.ts';
 import { NodeVolumeOrder } from './host-volume.ts';
 import {
   GenericRequest,
@@ -95,7 +95,7 @@ export const Backup_Clone = method('Backup.Clone', toReplace, {
 
 /** RPC that lets the data expire that is kept of a volume until someone decides. */
 export const Backup_Dismiss = method('Backup.Dismiss', toReplace, {
-  request: struct('VolumeDismissRequest', { VolumeID: str, ...writeRequest }),
+  request: struct('VolumeDismissRequest', { VolumeID: str, Item: opt(str), ...writeRequest }),
   reply: struct('VolumeDismissResponse', { ...writeMeta }),
 });
 
@@ -202,7 +202,10 @@ export interface BackupOrderResult extends Static<typeof BackupOrderResult> {}
 export const BackupFrame = struct('BackupFrame', {
   Error: ptr(RpcErrorFrame),
   Payload: rawBytes,
-  /** From the leader: `end` of the archive, and `commit`. From the node: `staged`, and `done` with the results. */
+  /**
+   * From the leader: `end` of the archive, and `commit`. From the node: `staged`, `done` with the results, and
+   * `discarded` with snapshots that don't count.
+   */
   Signal: str,
   /** Sent just before an error whose cause the leader may react to: a `BackupFault` of the agent's `backup` module. */
   Reason: str,

@@ -47,7 +47,7 @@ export const backupStrings = {
   restoreAsHint: 'The name of a new volume. Empty replaces the data of this one.',
   cloneHint: 'The volume and its tasks stay as they are.',
   dismiss: 'Dismiss',
-  dismissTitle: (name: string): string => `Let the kept data of ${name} expire?`,
+  dismissTitle: (name: string): string => `Let all kept data of ${name} expire?`,
   dismissHint:
     'Diverged copies are deleted in 7 days. The backup from before a shrink, and those of a lost volume, expire.',
   dismissed: 'The kept data will expire',
@@ -72,5 +72,5 @@ export const backupStrings = {
     `${kind} of ${subject}${node && ` to ${node}`}`,
   created: 'Started',
   pause: 'Tasks paused',
-  outcomes: { running: 'Running', succeeded: 'Succeeded', failed: 'Failed' },
+  outcomes: { canceled: 'Canceled', running: 'Running', succeeded: 'Succeeded', failed: 'Failed' },
 } as const;

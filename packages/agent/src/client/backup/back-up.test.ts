@@ -4,7 +4,17 @@ import assert from 'node:assert/strict';
 import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { BackupOrder, make, OrderedVolume, second, TaskBackup, TaskState, VolumeRequest } from '@serai/api';
+import {
+  type BackupFrame,
+  BackupOrder,
+  BackupTargetSpec,
+  make,
+  OrderedVolume,
+  second,
+  TaskBackup,
+  TaskState,
+  VolumeRequest,
+} from '@serai/api';
 import { backupFaultOf } from '#backup';
 import { AppError, must } from '#base';
 import type { ExecSession } from '#drivers';
@@ -48,7 +58,7 @@ class Writer {
 }
 
 /** `unchanged` has the results of the first looks for changes. */
-function scene(Mode: string, unchanged: boolean[] = []) {
+function scene(Mode: string, unchanged: boolean[] = [], RESTUsername = '') {
   const [clock, gate, task] = [new VirtualClock(), new VolumeGate(), new Writer()];
   const { steps } = task;
   const Volumes = { data: make(VolumeRequest, { Type: 'host', Source: 'data' }) };
@@ -83,8 +93,14 @@ function scene(Mode: string, unchanged: boolean[] = []) {
       discard: async (_repository, id) => void (id && steps.push('discard')),
     },
   };
-  const order = make(BackupOrder, { Mode, MaxPause: 10 * second });
-  const backUp = () => backUpVolumes({ order, signal, step: () => () => {} }, [volume], deps);
+  const order = make(BackupOrder, {
+    Mode,
+    MaxPause: 10 * second,
+    Target: make(BackupTargetSpec, { RESTUsername }),
+  });
+  const send = async ({ Signal, Results }: Partial<BackupFrame>) =>
+    void steps.push(`${Signal}:${Results?.[0]?.Backup}`);
+  const backUp = () => backUpVolumes({ order, signal, send, step: () => () => {} }, [volume], deps);
   const start = () => gate.pass(allocVolumeUses(alloc), signal, () => steps.push('wait'));
   return { clock, task, steps, during, backUp, start, runners };
 }
@@ -110,6 +126,10 @@ test('a volume is read without a pause only if it stays unchanged, and never in 
   };
   assert.equal(await stepsOf('freeze', [true, true]), 'upload read');
   assert.equal(await stepsOf('freeze', [true, false]), 'upload read discard freeze read thaw');
+  assert.equal(
+    await stepsOf('freeze', [true, false], 'nodes'),
+    'upload read discarded:snapshot freeze read thaw',
+  );
   assert.equal(await stepsOf('stop', [true, true]), 'upload stop read');
 });
 
@@ -234,10 +254,10 @@ async function load(exitCodeOf: (input: string, runs: number) => number, { isRun
   return { outcome: must(outcomes[0], 'outcome'), inputs, steps };
 }
 
-test('a dump is loaded again while its database starts, and the error shows from the first failure', async () => {
+test('a dump is loaded again while its database starts, which is shown as a wait', async () => {
   const { outcome, inputs, steps } = await load((_input, runs) => (runs < 3 ? 2 : 0));
   assert.deepEqual([outcome, inputs], ['loaded', ['rows', '', 'rows', '', 'rows']]);
-  assert.match(steps[1] ?? '', /^retrying, because .* exited with code 2: ERROR: no role/);
+  assert.match(steps[1] ?? '', /^waiting for the database$/);
 });
 
 test("a dump that a running database rejects fails after one more attempt, with the command's error", async () => {

@@ -187,16 +187,24 @@ class VolumeBackup {
     const { text, signal, dump, hold } = how;
     const { order, step } = this.#run;
     const tags = [`volume=${volume.Namespace}/${volume.Name}`];
-    const options = { tags, force: !parent, parent, hold, onProgress: step(text), signal };
+    const discard = (id: string): Promise<void> => this.#discardOne(volume, id);
+    const options = { tags, force: !parent, parent, hold, discard, onProgress: step(text), signal };
     const input = dump ? { dump } : { volume: volume.path };
     this.#made.set(volume, await this.#deps.restic.backup(repositoryOf(order, volume), input, options));
   }
 
   async #discard(): Promise<void> {
-    const { order, signal } = this.#run;
-    for (const [volume, { id }] of this.#made)
-      await this.#deps.restic.discard(repositoryOf(order, volume), id, signal);
+    for (const [volume, { id }] of this.#made) await this.#discardOne(volume, id);
     this.#made.clear();
+  }
+
+  /** A REST server lets nodes only append, so the leader removes the snapshot. */
+  async #discardOne(volume: LocatedVolume, id: string): Promise<void> {
+    const { order, signal, send } = this.#run;
+    if (!order.Target.RESTUsername)
+      return await this.#deps.restic.discard(repositoryOf(order, volume), id, signal);
+    const Results = [make(BackupOrderResult, { VolumeID: volume.ID, Backup: id })];
+    await send({ Signal: 'discarded', Results }).catch(() => {});
   }
 
   #results(Mode: string, pauseMs: number): BackupOrderResult[] {

@@ -155,7 +155,7 @@ export async function loadDump(load: DumpLoad): Promise<void> {
         found.task.addEvent(taskEvents.hookMessage(`The dump was not loaded: ${message}`));
         throw error;
       }
-      step(`retrying, because ${message}`);
+      step('waiting for the database');
     }
     await clock.sleep(retryPauseMs, signal);
     isUp = await loadInto(found, () => [], { signal, clock }).then(

@@ -17,6 +17,7 @@ import type { RpcStream } from '#rpc';
 export interface RunningOrder {
   readonly order: BackupOrder;
   readonly signal: AbortSignal;
+  readonly send: (frame: Partial<BackupFrame>) => Promise<void>;
   /** Begins a step, and returns the function that reports its progress. */
   readonly step: (text: string) => ResticProgress;
 }
@@ -24,7 +25,6 @@ export interface RunningOrder {
 /** An order with its connection to the leader. */
 export interface Session extends RunningOrder {
   readonly volume: OrderedVolume;
-  readonly send: (frame: Partial<BackupFrame>) => Promise<void>;
   readonly receive: () => Promise<BackupFrame>;
   readonly cancel: (reason: unknown) => void;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The operation that backs up the state, or one set of volumes that are read together.
 
-import type { Operation } from '@serai/api';
+import type { BackupOrderResult, Operation } from '@serai/api';
 import { repositoryAt } from '#backup';
 import { AppError, counted } from '#base';
 import { isClientTerminal } from '#model';
@@ -39,6 +39,9 @@ import {
 } from './sources.ts';
 import { backUpState, countMissingLayers } from './state-backup.ts';
 import { type OpenTarget, openTarget, requireOwnTarget, targetForNodes } from './target.ts';
+
+/** Maximum number of a volume's expired snapshots to which a node may add. Further ones stay as long as the retention. */
+const maxExpiredSnapshots = 4_096;
 
 /** `interim`: the state lacks volumes' backups. `named`: a request that names the volume, and so accepts its contents. */
 type Cause = 'schedule' | 'interim' | 'request' | 'named';
@@ -210,7 +213,10 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
     MaxPause: Math.min(...sources.map(({ policy }) => policy.MaxPause)),
   };
   const Time = run.context.clock.nowIso();
-  const results = await NodeOrder.carryOut(order, orderCall(run, rows.map(labelOf).join(', ')));
+  const results = await NodeOrder.carryOut(order, {
+    ...orderCall(run, rows.map(labelOf).join(', ')),
+    onDiscarded: (discarded) => expire(run, rows, discarded),
+  });
   for (const source of sources) {
     const result = results.find(({ VolumeID, Missing }) => VolumeID === source.row.ID && !Missing);
     if (result)
@@ -222,6 +228,24 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
         Pause: result.Pause,
       });
     else await recordMissing(run, source);
+  }
+}
+
+/** Leaves snapshots to the next cleanup, which never removes a recorded backup. */
+async function expire(
+  run: Run,
+  rows: readonly BackupSourceRow[],
+  discarded: readonly BackupOrderResult[],
+): Promise<void> {
+  for (const row of rows) {
+    const id = discarded.find(({ VolumeID }) => VolumeID === row.ID)?.Backup.slice(0, 8);
+    if (id)
+      await run.save(
+        (tx) =>
+          void updateBackupSource(tx, row, ({ Expired }) =>
+            Expired.length < maxExpiredSnapshots ? { Expired: [...Expired, id] } : {},
+          ),
+      );
   }
 }
 

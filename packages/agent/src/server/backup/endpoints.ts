@@ -19,7 +19,7 @@ import {
 } from '@serai/api';
 import { AppError, must } from '#base';
 import { unqualifiedVolumeName } from '#model';
-import { requireSettledVolume, type Tx, updateBackupSource } from '#state';
+import type { Tx } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { pipeStreams } from '../cluster/pipe.ts';
 import { streamNode } from '../cluster/to-node.ts';
@@ -36,8 +36,8 @@ import { type Stamp, stampFor } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
 import { resumeClusterRestore } from './cluster-restore.ts';
 import type { BackupContext } from './context.ts';
+import { dismiss } from './dismiss.ts';
 import { drainArgs, volumeDrain } from './drain.ts';
-import { rescheduleUsers } from './holds.ts';
 import { asBackupOperation, coverageOf } from './operation.ts';
 import { findOperation, mayRead, overviewOf } from './overview.ts';
 import { startRelocation } from './relocate.ts';
@@ -54,7 +54,7 @@ import {
   requireRoom,
 } from './requests.ts';
 import { setUpBackups } from './setup.ts';
-import { isBackedUp, labelOf, type Source, volumeSources } from './sources.ts';
+import { isBackedUp, labelOf, volumeSources } from './sources.ts';
 import { openTarget, requireNoTrial } from './target.ts';
 
 type Started = Reply<typeof Backup_Run>;
@@ -127,11 +127,13 @@ function volumeEndpoints(context: BackupContext): readonly Endpoint[] {
       };
       return write(context, (tx, stamp) => startOperation(tx, request, stamp));
     }),
-    endpoint(Backup_Dismiss, async ({ VolumeID }, { guard }) => {
+    endpoint(Backup_Dismiss, async ({ VolumeID, Item }, { guard }) => {
       const source = findSource(guard, volumeSources(store.snapshot()), VolumeID);
       requireReplaceable(guard, [source]);
       const stamp = stampFor(context);
-      const { index } = await context.writes.write('dismiss kept data', (tx) => dismiss(tx, source, stamp()));
+      const { index } = await context.writes.write('dismiss kept data', (tx) =>
+        dismiss(tx, { source, item: Item ?? '' }, stamp()),
+      );
       return { Index: index };
     }),
   ];
@@ -206,17 +208,4 @@ async function startClone(
       stamp,
     );
   });
-}
-
-/** Nothing is deleted at once: the copies and backups expire like any others. */
-function dismiss(tx: Tx, { row, isLost }: Source, stamp: Stamp): void {
-  requireSettledVolume(tx, row);
-  updateBackupSource(tx, row, ({ Copies }) => ({
-    Shrinks: [],
-    Copies: Copies.map((copy) =>
-      copy.Diverged && tx.node(copy.NodeID) ? { ...copy, Diverged: false, Time: stamp.nowIso } : copy,
-    ),
-    ...(isLost && { NodeID: '', Generation: 0 }),
-  }));
-  if (isLost) rescheduleUsers(tx, [row], stamp);
 }

@@ -30,9 +30,9 @@ export function dueCopy(
   { Copies }: BackupSourceRow,
   nowMs: number,
 ): KeptCopy | undefined {
-  const kept = Copies.filter(({ Pending, Diverged }) => !Pending && !Diverged);
+  const kept = Copies.filter(({ Pending, Diverged, Dismissed }) => !Pending && !Diverged && !Dismissed);
   return Copies.find((copy) => {
-    const ageMs = nowMs - Date.parse(copy.Time);
+    const ageMs = nowMs - Math.max(Date.parse(copy.Time), Date.parse(copy.Dismissed || copy.Time));
     const node = state.node(copy.NodeID);
     if (!node) return ageMs > lostCopyMs;
     return (

@@ -37,6 +37,8 @@ interface OrderCall {
   readonly onProgress?: (progress: OperationProgress) => void;
   /** Whether to wait for a node that is down, too. One that only does not respond is always waited for. */
   readonly awaitsReturn?: boolean;
+  /** Receives snapshots that don't count, and that the node may be unable to remove. */
+  readonly onDiscarded?: (results: readonly BackupOrderResult[]) => Promise<void>;
   /** The node waits until the result settles. */
   readonly onPayload?: (payload: Uint8Array) => Promise<void>;
 }
@@ -155,7 +157,10 @@ export class NodeOrder {
   }
 
   /** Reads until the stream ends, and returns why that is a failure for whoever still waits. */
-  async #read({ context, signal, onProgress, onPayload }: OrderCall, repeatsMs: number): Promise<unknown> {
+  async #read(
+    { context, signal, onProgress, onPayload, onDiscarded }: OrderCall,
+    repeatsMs: number,
+  ): Promise<unknown> {
     const { clock } = context;
     const ended = Promise.withResolvers<unknown>();
     const onAbort = (): void => ended.resolve(signal.reason);
@@ -179,6 +184,7 @@ export class NodeOrder {
         if (error) return error;
         heardMs = clock.monotonicMs();
         if (frame.Payload?.length) await onPayload?.(frame.Payload);
+        if (frame.Signal === 'discarded') await onDiscarded?.(frame.Results ?? []);
         if (frame.Reason) this.#fault = frame.Reason;
         if (frame.Progress) noteProgress(frame.Progress);
         if (frame.Signal) this.#signals.set(frame.Signal, frame);

@@ -88,6 +88,7 @@ export function asBackupOperation(row: OperationRow): BackupOperation {
     Created,
     Ended,
     Status: listedStatus[Status] ?? Status,
+    ...(Status === 'canceled' && { Canceled: true }),
     Errors: [...errors, errors.join('\n').startsWith(error) ? '' : error, UndoError].filter(Boolean),
     Pause: Math.round(Data.PauseMs ?? 0) * 1e6,
   });

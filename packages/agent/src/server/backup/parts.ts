@@ -113,10 +113,15 @@ async function collectEnded(run: Run, state: StateReader): Promise<void> {
     const { Errors, Pause } = row
       ? asBackupOperation(row)
       : { Errors: ['the record of a part is gone'], Pause: 0 };
-    const { Data } = run.stored();
+    const { Data, IsCanceled } = run.stored();
+    const isAsWanted = IsCanceled && row?.Status === 'canceled' && !row.UndoError;
     await run.save(() => ({
       Open: (Data.Open ?? []).filter((each) => each.ID !== ID),
-      ...withErrors(Data, Label || (row?.IsCanceled ? `the ${row.Description}` : ''), Errors ?? []),
+      ...withErrors(
+        Data,
+        Label || (row?.IsCanceled ? `the ${row.Description}` : ''),
+        isAsWanted ? [] : (Errors ?? []),
+      ),
       PauseMs: Math.max(Data.PauseMs ?? 0, Pause / 1e6),
     }));
   }
@@ -144,10 +149,15 @@ export function requireNoErrors({ stored }: BackupRun): void {
 
 /** Cancels the parts that are under way, and waits for their end. Those that have finished stay. */
 export async function cancelParts(run: Run): Promise<void> {
-  const { Open = [] } = run.stored().Data;
+  const {
+    Data: { Open = [] },
+    IsCanceled,
+    Error: error,
+  } = run.stored();
   if (Open.length === 0) return;
   await run.save((tx) => {
-    for (const { ID } of Open) cancelOperation(tx, ID, 'the operation that started it has ended');
+    for (const { ID } of Open)
+      cancelOperation(tx, ID, IsCanceled ? error : 'the operation that started it has failed');
     return undefined;
   });
   await runParts(run, []);

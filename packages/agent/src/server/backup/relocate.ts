@@ -54,6 +54,7 @@ const onNodes =
 /** The move of the volumes that some allocations use. */
 export const volumeMove: BackupKind<RelocationArgs, Relocation> = {
   name: 'volume-move',
+  preempts: [sourceBackup.name, repositoryCheck.name],
   permissions: replacePermissions,
   steps: {
     stage: { description: 'Copy the data while the tasks run', run: onNodes(stage) },
@@ -67,7 +68,6 @@ export const volumeMove: BackupKind<RelocationArgs, Relocation> = {
 export const volumeRestore: typeof volumeMove = {
   ...volumeMove,
   name: 'volume-restore',
-  preempts: [sourceBackup.name, repositoryCheck.name],
 };
 
 interface RelocationRequest {

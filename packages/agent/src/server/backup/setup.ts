@@ -17,6 +17,7 @@ import {
   type BackupSettingsRow,
   type BackupSourceRow,
   backupSettings,
+  isTrialCluster,
   openOperations,
   stateSourceId,
   type Tx,
@@ -57,7 +58,7 @@ export async function setUpBackups(
   const claim = { before, isSame, takesOver, signal };
   const epoch = isGiven ? await claimTarget(toolsOf(context), secrets, claim).catch(rejectTarget) : undefined;
   const held = isGiven && before ? await listHeld(context, secrets, signal) : undefined;
-  if (setup.NodeTarget) await tryNodeTarget(toolsOf(context), secrets, signal);
+  if (setup.NodeTarget) await tryNodeTarget(context, secrets, { takesOver, signal });
   const nextMs = clock.nowMs() + policy.Interval / 1e6;
   const settings = {
     ...policy,
@@ -188,18 +189,27 @@ function secretsOf(
 
 /** The REST server must serve the target itself, or the servers could not look after what nodes write. */
 async function tryNodeTarget(
-  { restic }: BackupTools,
-  { nodeTarget: target, key }: TargetSecrets,
-  signal: AbortSignal,
+  context: BackupContext,
+  secrets: TargetSecrets,
+  { takesOver, signal }: Pick<Claim, 'takesOver' | 'signal'>,
 ): Promise<void> {
+  const { nodeTarget: target, key } = secrets;
   if (!target) return;
-  await restic.snapshots(repositoryAt({ target, key }, stateSourceId), signal).catch((cause: unknown) => {
-    throw new AppError(
-      'invalid',
-      `${target.URL} does not serve the backups of the target: ${AppError.from(cause).message}`,
-      { cause },
-    );
-  });
+  const { restic } = toolsOf(context);
+  const requireServed = (path: string): Promise<unknown> =>
+    restic.snapshots(repositoryAt({ target, key }, path), signal).catch((cause: unknown) => {
+      throw new AppError(
+        'invalid',
+        `${target.URL} does not serve the backups of the target: ${AppError.from(cause).message}`,
+        { cause },
+      );
+    });
+  await requireServed(stateSourceId);
+  if (isTrialCluster(context.store.snapshot()) && !takesOver) return;
+  // Only something new tells the target from a copy of it.
+  const marker = `markers/${context.random.uuid()}`;
+  await restic.init(repositoryAt(secrets, marker), signal).catch(rejectTarget);
+  await requireServed(marker);
 }
 
 /** The circumstances in which a target is claimed. */

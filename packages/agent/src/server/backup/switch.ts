@@ -36,6 +36,9 @@ const pollMs = 100;
 
 const transfersOf = (run: RelocationRun): readonly Transfer[] => run.stored().Data.Transfers ?? [];
 
+const pauseMs = (run: RelocationRun, nowMs: number): number =>
+  Math.max(0, nowMs - (run.stored().Data.StoppedMs || nowMs));
+
 /** Continues from the stored phase until the volumes have their new contents. */
 export async function switchOver(run: RelocationRun): Promise<void> {
   const all = ordersOf(run);
@@ -53,7 +56,10 @@ export async function switchOver(run: RelocationRun): Promise<void> {
       run.report(labelOf(row), undefined);
       if (!LoadsDump || !row.AwaitsDump) continue;
       await orders.loadDump();
-      await run.save((tx, { nowNs }) => void endDumpWait(tx, ID, nowNs));
+      await run.save((tx, { nowNs, nowMs }) => {
+        endDumpWait(tx, ID, nowNs);
+        return { PauseMs: pauseMs(run, nowMs) };
+      });
     }
   } finally {
     for (const orders of all) orders[Symbol.dispose]();
@@ -158,12 +164,12 @@ async function commit(run: RelocationRun, all: readonly TransferOrders[]): Promi
     !Spec || store.snapshot().node(NodeID)?.HostVolumes?.[Spec.Name]?.ID === Spec.ID;
   for (let waitedMs = 0; waitedMs < offerWaitMs && !transfersOf(run).every(isOffered); waitedMs += pollMs)
     await clock.sleep(pollMs, run.signal);
-  const { Results, StoppedMs } = run.stored().Data;
+  const { Results } = run.stored().Data;
   await run.save((tx, stamp) => {
     for (const transfer of transfersOf(run))
       recordSwitch(tx, { transfer, result: must(Results?.[transfer.ID], 'result'), args: run.args }, stamp);
     releaseVolumes(tx, run.id, stamp);
-    return { Phase: 'switched', PauseMs: StoppedMs ? Math.max(0, stamp.nowMs - StoppedMs) : 0 };
+    return { Phase: 'switched', PauseMs: pauseMs(run, stamp.nowMs) };
   });
 }
 

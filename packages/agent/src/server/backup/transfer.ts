@@ -188,7 +188,7 @@ export function recordSwitch(
       // Restoring what was kept for a decision is that decision.
       Shrinks: Shrinks.filter((shrink) => shrink.Backup !== Backup),
       Copies: Copies.map((copy) =>
-        copy.ID === Backup && copy.Diverged ? { ...copy, Diverged: false, Time: nowIso } : copy,
+        copy.ID === Backup && copy.Diverged ? { ...copy, Diverged: false, Dismissed: nowIso } : copy,
       ),
     }));
 }

@@ -37,11 +37,12 @@ test("a stolen client's list has the credentials of the backup target, but not t
   const reader = {
     get: () => undefined,
     allocsByNode: () => [],
-    list: (table: string) => (table === 'backupSettings' ? [{}] : []),
+    list: (table: string) => (table === 'backupSettings' ? [{ NodeURL: 'rest:https://r' }] : []),
   };
   const context = { store: { snapshot: () => reader }, vaults: { all: [] } } as unknown as StolenContext;
   const holder = { Role: 'client' } as CertSubjectRow;
   const { Remaining } = exposureOf(context, { holder, name: 'n1', node: undefined });
   assert.match(Remaining.join(), /credentials of the backup target/);
+  assert.match(Remaining.join(), /login of the backups' REST server/);
   assert.doesNotMatch(Remaining.join(), /recovery key/);
 });

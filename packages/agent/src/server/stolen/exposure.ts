@@ -120,6 +120,7 @@ function storedSecrets(state: StateReader): string[] {
       () =>
         'the credentials of the backup target, and the recovery key; "serai backup setup -new-key" with another path replaces it',
     ),
+    ...restLogin(state),
     ...[...state.list('notifyTargets')].map(({ Name }) => `the URL of notification target ${Name}`),
     ...[...state.list('aclAuthMethods')]
       .filter(({ Type }) => Type === 'OIDC')
@@ -137,10 +138,20 @@ function storedSecrets(state: StateReader): string[] {
 
 /** A client gets the target's credentials with any volume that it backs up, including one that has since left it. */
 const backupCredentials = (state: StateReader): string[] =>
-  [...state.list('backupSettings')].map(
-    () =>
-      'the credentials of the backup target, if it ever had a volume; "serai backup setup" takes new ones',
-  );
+  [...state.list('backupSettings')]
+    .map(
+      ({ NodeURL }) =>
+        `the credentials of the backup target, if it ${NodeURL ? 'had a volume before -node-target was set' : 'ever had a volume'}; "serai backup setup" takes new ones`,
+    )
+    .concat(restLogin(state));
+
+const restLogin = (state: StateReader): string[] =>
+  [...state.list('backupSettings')]
+    .filter(({ NodeURL }) => NodeURL)
+    .map(
+      ({ NodeURL }) =>
+        `the login of the backups' REST server; replace it there, then run "serai backup setup -node-target=${NodeURL}"`,
+    );
 
 /** Works out the steps that replace what a machine held, and the secrets that the operator has to replace. */
 export function exposureOf({ store, vaults }: StolenContext, machine: CertifiedMachine): Theft {

@@ -222,7 +222,7 @@ async function appendOnly({ server, at, run, source, tenant }: Scene): Promise<v
   const [command = '', ...words] = server.machine.enter();
   const script = `. ${at('node-env')}; ${restic} --no-cache forget ${stored()[0]} >/dev/null 2>&1
     for method in GET DELETE POST; do
-      curl -s --noproxy '*' -o /dev/null -w '%{http_code} ' -u $RESTIC_REST_USERNAME:$RESTIC_REST_PASSWORD -X $method -d x \${RESTIC_REPOSITORY#rest:}/snapshots/${stored()[0]}
+      curl -s --noproxy '*' -o /dev/null -w '%{http_code} ' -X $method -d x \${RESTIC_REPOSITORY#rest:}/snapshots/${stored()[0]}
     done`;
   assert.equal(execFileSync(command, [...words, 'sh', '-c', script], { encoding: 'utf8' }), '200 403 403 ');
 }

@@ -119,7 +119,7 @@ function Dismiss({ source }: SourceProps): JSX.Element | null {
   const { change } = useClusterActions();
   const isLost = Kind !== 'host' && NodeID !== '' && NodeName === '';
   if (!isLost && !BeforeShrink && !Copies?.some(({ Diverged }) => Diverged)) return null;
-  const request = { body: { VolumeID }, options: { namespace } };
+  const request = { body: { VolumeID, Item: 'all' }, options: { namespace } };
   return (
     <>
       <GuardedButton

@@ -182,13 +182,14 @@ const operationColumns: readonly Column<BackupOperation>[] = [
 ];
 
 function Outcome({
-  operation: { ID, Namespace, Status: status, Errors },
+  operation: { ID, Namespace, Status: status, Errors, Canceled },
 }: {
   readonly operation: BackupOperation;
 }): JSX.Element {
   const isOpen = status !== 'succeeded' && status !== 'failed';
   const request = { params: { id: ID }, options: { namespace: Namespace || 'default' } };
   const { value } = useLive(routes.backup.operation, isOpen ? request : undefined, { everyMs });
+  if (Canceled) return <Badge tone="off" label={strings.outcomes.canceled} />;
   if (status === 'succeeded') return <Badge tone="good" label={strings.outcomes.succeeded} />;
   const steps = (value?.Progress ?? []).map(
     ({ Name, Step, DoneBytes }) => `${Name}: ${Step}${DoneBytes > 0 ? ` (${formatBytes(DoneBytes)})` : ''}`,

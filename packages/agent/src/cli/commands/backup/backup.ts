@@ -215,34 +215,61 @@ export const dismiss = defineCommand({
   help: `
 Lets the data expire that is kept of a volume until you decide: its diverged copies, its backup from before a sharp
 shrink, and its backups if it is a Docker or static volume that was lost with its node. This ends their alerts.`,
-  flags: { yes: { kind: 'bool', help: 'Do not ask for confirmation.' } },
+  flags: {
+    item: {
+      kind: 'text',
+      hint: 'id',
+      help: 'The copy or backup to dismiss, "lost" or "all". Required if there is more than one.',
+    },
+    yes: { kind: 'bool', help: 'Do not ask for confirmation.' },
+  },
   usesApi: true,
   flagsAnywhere: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the volume');
     const api = connect(context, flags);
     const source = findSource(await readOverview(api), args[0] ?? '', { mayBeLost: true });
-    const { ID: VolumeID, Kind, NodeID, NodeName, Copies, BeforeShrink } = source;
-    const lines = [
-      ...(Copies ?? [])
-        .filter(({ Diverged }) => Diverged)
-        .map(
-          (copy) =>
-            `The diverged copy on node ${copy.NodeName} ${copy.InPlace ? 'stays, but is no longer reported' : 'is deleted in 7 days'}.`,
-        ),
-      ...(BeforeShrink
-        ? [
-            `Backup ${BeforeShrink}, from before the shrink, expires like any other, as do those from before earlier ones.`,
-          ]
-        : []),
-      ...(Kind !== 'host' && NodeID !== '' && NodeName === ''
-        ? ['The lost volume counts as deleted: its backups expire, and its jobs run without its data.']
-        : []),
-    ];
-    if (lines.length === 0) throw new Error(`Volume ${sourceName(source)} has nothing to dismiss`);
-    await confirmLoss(context, lines, flags.bool('yes'));
-    await api.client.value(routes.backup.dismiss, { body: { VolumeID } });
-    context.ui.output(`==> Dismissed the kept data of volume ${sourceName(source)}`);
+    const Item = flags.text('item');
+    const chosen = keptItems(source, Item).filter(({ id }) => Item === 'all' || id.startsWith(Item));
+    if (chosen.length === 0)
+      throw new Error(`Volume ${sourceName(source)} has ${Item ? `no item ${Item}` : 'nothing'} to dismiss`);
+    if (chosen.length > 1 && Item !== 'all')
+      throw new Error(
+        `Nothing was dismissed. Choose one of these, or -item=all:\n${chosen.map(({ id, effect }) => `  -item=${id.slice(0, 8)}  ${effect}`).join('\n')}`,
+      );
+    await confirmLoss(
+      context,
+      chosen.map(({ effect }) => effect),
+      flags.bool('yes'),
+    );
+    await api.client.value(routes.backup.dismiss, { body: { VolumeID: source.ID, Item } });
+    context.ui.output(
+      `==> Dismissed ${Item === '' || Item === 'all' ? 'the kept data' : `item ${Item}`} of volume ${sourceName(source)}`,
+    );
     return 0;
   },
 });
+
+/** The servers list only the latest shrink, so a backup that `item` names may be from before an earlier one. */
+function keptItems(
+  { Kind, NodeID, NodeName, Copies, Backups, BeforeShrink }: BackupSource,
+  item: string,
+): { id: string; effect: string }[] {
+  const items = (Copies ?? [])
+    .filter(({ Diverged }) => Diverged)
+    .map((copy) => ({
+      id: copy.ID,
+      effect: `The diverged copy on node ${copy.NodeName} ${copy.InPlace ? 'stays, but is no longer reported' : 'is deleted in 7 days'}.`,
+    }));
+  if (BeforeShrink) {
+    const id = Backups?.find(({ ID }) => ID === item)?.ID ?? BeforeShrink;
+    const others = item === 'all' ? ', as do those from before earlier ones' : '';
+    items.push({ id, effect: `Backup ${id}, from before the shrink, expires like any other${others}.` });
+  }
+  if (Kind !== 'host' && NodeID !== '' && NodeName === '')
+    items.push({
+      id: 'lost',
+      effect: 'The lost volume counts as deleted: its backups expire, and its jobs run without its data.',
+    });
+  return items;
+}

@@ -89,7 +89,11 @@ function overviewSections(
     .filter(({ Status }, at) => at < shownOperations || Status === 'queued' || Status === 'running')
     .map((each) => {
       const why = each.Errors?.[0] === undefined ? '' : `: ${each.Errors[0]}`;
-      return [formatAge(Date.parse(each.Created), nowMs), backupOperationText(each), `${each.Status}${why}`];
+      return [
+        formatAge(Date.parse(each.Created), nowMs),
+        backupOperationText(each),
+        `${each.Canceled ? 'canceled' : each.Status}${why}`,
+      ];
     });
   const header = ['ID', 'Name', 'Kind', 'Node', 'Mode', 'Last Backup', 'Size', 'Backups', 'Status'];
   return [

@@ -77,7 +77,13 @@ export async function followBackup(
     .finally(() => display.clear(operation.ID));
   if (ended.Status === 'failed') {
     const errors = (ended.Errors ?? []).map((line) => `    ${line}`);
-    await display.print('error', [`==> The ${backupOperationText(ended)} failed:`, ...errors].join('\n'));
+    await display.print(
+      'error',
+      [
+        `==> The ${backupOperationText(ended)} ${ended.Canceled ? 'was canceled' : 'failed'}:`,
+        ...errors,
+      ].join('\n'),
+    );
     return false;
   }
   const pause = ended.Pause > 0 ? `; tasks paused for ${formatDuration(ended.Pause / 1e6)}` : '';

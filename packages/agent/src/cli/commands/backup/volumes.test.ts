@@ -42,3 +42,9 @@ test('-as never reaches the route that replaces data, even if it is empty', asyn
 test('a restore does not take the empty successor of a lost volume for that volume', async () => {
   assert.match((await restore([{}, { ID: 'lost', NodeName: '' }])).warnings, /2 volumes match/);
 });
+
+test('a restore of the newest backup names the one from before a shrink', async () => {
+  const shrunk = [{ Backups: [{ ID: 'b' }, { ID: 'a' }], BeforeShrink: 'a' }];
+  assert.match((await restore(shrunk)).warnings, /shrank.*-backup=a/);
+  assert.doesNotMatch((await restore(shrunk, '-backup=a')).warnings, /shrank/);
+});

@@ -55,7 +55,11 @@ To get single files back, use -as. It leaves the volume and its tasks alone, and
     if (!flags.has('as') && source.NodeID !== '' && (found || wanted === 'empty')) {
       await confirmLoss(
         context,
-        [...lossLines(source, age), ...namesakeLines(source, overview.Sources ?? [])],
+        [
+          ...lossLines(source, age),
+          ...(wanted === '' ? shrinkLines(source) : []),
+          ...namesakeLines(source, overview.Sources ?? []),
+        ],
         flags.bool('yes'),
       );
       if (!found && !context.ask && !flags.bool('yes'))
@@ -84,6 +88,14 @@ function lossLines(source: BackupSource, contents: string | undefined): string[]
   return [
     ...lines,
     'If that disk still exists, join the machine again with its data directory instead: the volume then returns.',
+  ];
+}
+
+function shrinkLines({ Backups, BeforeShrink }: BackupSource): string[] {
+  const before = Backups?.find(({ ID }) => ID === BeforeShrink);
+  if (!before) return [];
+  return [
+    `The newest backup was made after the volume shrank sharply, and may lack data. To restore the one from before, use -backup=${before.ID}.`,
   ];
 }
 

@@ -7,7 +7,9 @@ import {
   backupSettings,
   clusterMetadata,
   isTrialCluster,
+  openOperations,
   type StateReader,
+  volumeLock,
 } from '#state';
 import { backoffOf } from '../../backup/records.ts';
 import { intervalMsOf, lateness } from '../../backup/schedule.ts';
@@ -25,6 +27,8 @@ import { keptDataIssues } from './kept-data.ts';
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
+/** Milliseconds after which a restore that still loads its dump is reported. */
+const slowLoadMs = hourMs / 4;
 
 /** Returns the problems of backups. Those of one volume have its namespace. */
 export function backupIssues(state: StateReader): readonly Issue[] {
@@ -33,14 +37,18 @@ export function backupIssues(state: StateReader): readonly Issue[] {
   const volumes = all.filter(isBackedUp);
   const kept = all.flatMap((source) => keptDataIssues(state, source, all));
   if (!settings) return [...kept, ...withoutTarget(state, volumes)];
-  const unloaded = all.filter(({ row, nodeId }) => row.AwaitsDump && nodeId !== '').map(unloadedDump);
+  const unloaded = all
+    .filter(({ row, nodeId }) => row.AwaitsDump && nodeId !== '')
+    .map((source) => ({ ...unloadedDump(source), ...whileRestoring(state, source) }));
   if (isTrialCluster(state)) return [...kept, ...unloaded, trial];
   if (settings.SupersededMs) return [...kept, ...unloaded, superseded(settings.SupersededMs)];
   return [
     ...kept,
     ...unloaded,
     ...withoutBlock(state, all),
-    ...[sourceOf(state, stateSourceRow(state)), ...volumes].flatMap((source) => issuesOf(source, settings)),
+    ...[sourceOf(state, stateSourceRow(state)), ...volumes].flatMap((source) =>
+      issuesOf(state, source, settings),
+    ),
   ];
 }
 
@@ -77,10 +85,40 @@ const unloadedDump = ({ row }: Source): Issue => ({
   name: row.Name,
   what: `The tasks of ${labelOf(row)} run without its data`,
   why: 'a restore has emptied it, and its dump has not been loaded. Until then, their services get no traffic',
-  next: 'unless "serai backup list" shows that the restore is still running, fix the cause and restore it again',
+  next: 'fix the cause and restore it again',
   command: `serai volume restore ${shellQuote(row.ID.slice(0, 8))}`,
   sinceMs: 0,
 });
+
+/** A restore that is under way is reported only if it is slow, and must not be repeated. */
+function whileRestoring(state: StateReader, { row }: Source): Partial<Issue> {
+  const restore = openOperations(state, volumeLock(row.ID)).find(({ Kind }) => Kind === 'volume-restore');
+  if (!restore) return {};
+  const sinceMs = Math.max(Date.parse(restore.Created), row.RestoredMs ?? 0);
+  return {
+    why: 'its restore is still loading the dump. Until then, their services get no traffic',
+    next: 'check that the restore makes progress',
+    command: `serai operation follow ${restore.ID.slice(0, 8)}`,
+    sinceMs,
+    fromMs: sinceMs + slowLoadMs,
+  };
+}
+
+/** Another backup would only wait behind the operation that has the volume. */
+function whileBusy(state: StateReader, { row, mode }: Source): Partial<Issue> {
+  const [busy] = openOperations(state, volumeLock(row.ID));
+  if (!busy || row.Error !== '') return {};
+  const id = busy.ID.slice(0, 8);
+  const hint =
+    busy.Kind === 'backup' && mode === 'dump'
+      ? ': its dump_command may be waiting for a lock in the database'
+      : '';
+  return {
+    why: `the ${busy.Description} (operation ${id}) has not finished${hint}`,
+    next: `if it makes no progress, fix the cause, or end it with "serai operation cancel ${id}"`,
+    command: `serai operation follow ${id}`,
+  };
+}
 
 /** Returns one issue for each name of a static volume that jobs write to without saying whether to back it up. */
 function withoutBlock(state: StateReader, all: readonly Source[]): Issue[] {
@@ -135,7 +173,7 @@ function withoutTarget(state: StateReader, volumes: readonly Source[]): Issue[] 
   ];
 }
 
-function issuesOf(source: Source, settings: BackupSettingsRow): Issue[] {
+function issuesOf(state: StateReader, source: Source, settings: BackupSettingsRow): Issue[] {
   const { row } = source;
   const label = labelOf(row);
   const isState = row.Kind === 'state';
@@ -177,6 +215,7 @@ function issuesOf(source: Source, settings: BackupSettingsRow): Issue[] {
     next: 'fix the cause, then back it up',
     command: `serai backup run${argument}`,
     sinceMs,
+    ...whileBusy(state, source),
   };
   const backoff = backoffOf(source);
   if (backoff) {

@@ -16,7 +16,7 @@ export function keptDataIssues(
 ): Issue[] {
   const [label, id] = [labelOf(row), row.ID.slice(0, 8)];
   const common = { object: 'backup', namespace: row.Namespace, id: row.ID, name: row.Name } as const;
-  const dismiss = `"serai backup dismiss ${id}"`;
+  const dismiss = (item: string): string => `"serai backup dismiss -item=${item.slice(0, 8)} ${id}"`;
   const inspect = (backup: string): string =>
     `serai volume restore -backup=${backup.slice(0, 8)} -as=copy-${backup.slice(0, 8)} ${id}`;
   const issues = row.Copies.filter(
@@ -29,7 +29,7 @@ export function keptDataIssues(
       part: copy.ID,
       what: `Node ${copy.NodeName} has a diverged copy of ${label}`,
       why: 'the volume was restored or moved from other data, so the copy may have writes that the volume lacks',
-      next: `take what you need from it, then let it expire with ${dismiss}`,
+      next: `take what you need from it, then let it expire with ${dismiss(copy.ID)}`,
       command: copy.InPlace ? `serai node status -verbose ${copy.NodeID.slice(0, 8)}` : inspect(copy.ID),
       sinceMs: Date.parse(copy.Time),
     }),
@@ -42,7 +42,7 @@ export function keptDataIssues(
       part: shrink.Backup,
       what: `The backup of ${label} shrank to ${shrink.Percent}% of its size`,
       why: `data may have been deleted by mistake, so the earlier backup ${shrink.Backup} is kept`,
-      next: `if that was intended, run ${dismiss}. Otherwise take what is missing from that backup`,
+      next: `if that was intended, run ${dismiss(shrink.Backup)}. Otherwise take what is missing from that backup`,
       command: inspect(shrink.Backup),
       sinceMs: shrink.SinceMs,
     });
@@ -68,8 +68,8 @@ export function keptDataIssues(
       what: `${isSpare ? 'One copy' : 'The data'} of ${label} was lost with its node`,
       why: 'that node is no longer in the cluster, and a job that has started elsewhere runs without the data',
       next: hasSuccessor
-        ? `look at its last backup first, since "serai volume restore ${id}" replaces the volume that is in use now. Or give it up with ${dismiss}`
-        : `restore its last backup, or give it up with ${dismiss}`,
+        ? `look at its last backup first, since "serai volume restore ${id}" replaces the volume that is in use now. Or give it up with ${dismiss('lost')}`
+        : `restore its last backup, or give it up with ${dismiss('lost')}`,
       command: hasSuccessor ? inspect(row.Backups[0].ID) : `serai volume restore ${id}`,
       sinceMs: Date.parse(row.Backups[0].Time),
     });

@@ -70,6 +70,7 @@ export class IssueSources {
   /** The problems of backups. Those of a volume have a namespace. */
   readonly ofBackups = cachedByTables(
     backupIssues,
+    'operations',
     'backupSettings',
     'backupSources',
     'nodes',

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: MPL-2.0
+// Gives up data that is kept of a volume until someone decides. Pure.
+
+import { AppError } from '#base';
+import { requireSettledVolume, type Tx, updateBackupSource } from '#state';
+import type { Stamp } from '../core/stamp.ts';
+import { rescheduleUsers } from './holds.ts';
+import { shrinksOf } from './records.ts';
+import { labelOf, type Source } from './sources.ts';
+
+/** Lets one item, or `all`, expire. Nothing is deleted at once. @throws AppError unless `item` is unambiguous */
+export function dismiss(
+  tx: Tx,
+  { source: { row, isLost }, item }: { readonly source: Source; readonly item: string },
+  stamp: Stamp,
+): void {
+  requireSettledVolume(tx, row);
+  const kept = [
+    ...row.Copies.filter(({ Diverged, NodeID }) => Diverged && tx.node(NodeID)).map(({ ID }) => ID),
+    ...shrinksOf(row).map(({ Backup }) => Backup),
+    ...(isLost ? ['lost'] : []),
+  ];
+  const chosen = kept.filter((id) => item === 'all' || id.startsWith(item));
+  if (item !== 'all' && kept.length + item.length > 0 && chosen.length !== 1)
+    throw new AppError(
+      'invalid',
+      `nothing was dismissed: -item must name one kept item of ${labelOf(row)} (${kept.map((id) => id.slice(0, 8)).join(', ') || 'it has none'}). See "serai attention"`,
+    );
+  updateBackupSource(tx, row, ({ Copies, Shrinks = [] }) => ({
+    Shrinks: Shrinks.filter(({ Backup }) => !chosen.includes(Backup)),
+    Copies: Copies.map((copy) =>
+      chosen.includes(copy.ID) ? { ...copy, Diverged: false, Dismissed: stamp.nowIso } : copy,
+    ),
+    ...(chosen.includes('lost') && { NodeID: '', Generation: 0 }),
+  }));
+  if (chosen.includes('lost')) rescheduleUsers(tx, [row], stamp);
+}

@@ -4,6 +4,7 @@
 
 import type { GroupRelease, Job, PinnedImage, TaskGroup } from '@serai/api';
 import { findTaskGroup } from './alloc.ts';
+import { isComposeJob } from './healthcheck.ts';
 import { withImageVolumes } from './release/created-volumes.ts';
 import { groupRelease, groupsToPull, hasReleaseStep, isPinnable, runsOnce } from './release/release.ts';
 import { tasksUpdated } from './tasks-updated.ts';
@@ -41,7 +42,7 @@ export function withRevertedRelease(target: Job, current: Job): Job {
   if (!target.Release) return target;
   const reverted = withGroups(target, current, (group) => {
     const { Images, RunID, HasRun } = groupRelease(target, group.Name) ?? {};
-    const hasRun = !current.Stop && (target.Stable || HasRun === true);
+    const hasRun = (!current.Stop || isComposeJob(target)) && (target.Stable || HasRun === true);
     return {
       ...(Images && { Images }),
       // The nodes may have removed the images since.

@@ -44,6 +44,8 @@ export class FakeNode {
   outcome: (alloc: Allocation) => FakeOutcome;
   /** A silent node sends neither heartbeats nor updates. */
   silent = false;
+  /** While this is set, allocations keep running although they should stop. */
+  ignoresStops = false;
   heartbeats = 0;
   readonly #rpc: RpcCaller;
   readonly #clock: Clock;
@@ -191,7 +193,7 @@ export class FakeNode {
   }
 
   #outcomeOf(alloc: Allocation): FakeOutcome {
-    if (alloc.DesiredStatus !== 'run') return { status: 'complete' };
+    if (alloc.DesiredStatus !== 'run' && !this.ignoresStops) return { status: 'complete' };
     return this.#forced.get(alloc.ID) ?? this.outcome(alloc);
   }
 }

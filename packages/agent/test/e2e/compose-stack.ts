@@ -121,10 +121,16 @@ test('a code change, a broken migration, scaling, a rollback and a rotated secre
   await serves('two');
   assert.match((await machine.serai('compose scale db=2', tenant)).stderr, /db writes to a volume/);
   await machine.ok('compose scale web=3', tenant);
-  await machine.ok('compose rollback', tenant);
+  assert.match(
+    await machine.ok('compose rollback -list', tenant),
+    /^3 +release +failed .*\n2 +release +current /m,
+  );
+  await machine.ok('compose rollback -to 1', tenant);
   await serves('one');
   assert.match(await exec('-index=3 web busybox env'), /^TOKEN=token-one$/m);
-  await machine.ok('var patch nomad/jobs/shop web__TOKEN=rotated', tenant);
+  const patched = await machine.serai('var patch nomad/jobs/shop web__TOKEN=rotated web__TYPO=x', tenant);
+  assert.equal(patched.code, 0, patched.stderr);
+  assert.match(patched.stderr, /reads web__TYPO.*serai operation follow/s);
   // It waits for the edit's rollout.
   await machine.ok('compose scale web=1', tenant);
   assert.match(await exec('web busybox env'), /^TOKEN=rotated$/m);
@@ -137,11 +143,7 @@ test('a one-off command overrides a variable, and a purge deletes the volume and
   // The files no longer have the service with the volume.
   machine.file('shop/compose.yaml', checked);
   assert.match(await machine.ok('compose down -purge', tenant), /Deleted host volume a\/shop--data/);
-  await eventually('the collection of its images', waitTimeoutMs, async () => {
-    await machine.ok('system gc');
-    assert.doesNotMatch(await machine.ok('image list -namespace=a'), /shop/);
-    return true;
-  });
+  assert.doesNotMatch(await machine.ok('image list -namespace=a'), /shop/);
 });
 
 test("an image's HEALTHCHECK, merged with the file's, turns unhealthy at the same probe as in Docker", async () => {

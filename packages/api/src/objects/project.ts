@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Compose projects and their releases. A project has the ID of its job. Not in Nomad.
 
-import { bool, int, list, map, opt, type Static, str, struct, uint } from '../schema.ts';
+import { bool, int, list, map, opt, ptr, type Static, str, struct, uint } from '../schema.ts';
 
 /** One release of a project. Scaling, stopping and starting it again are not releases. */
 export const ProjectRelease = struct('ProjectRelease', {
@@ -42,6 +42,8 @@ export const ProjectService = struct('ProjectService', {
   Ready: int,
   /** The instances that have exited with 0 and are not restarted. */
   Completed: int,
+  /** The instances that have crashed, and have not become healthy in their release. */
+  Crashing: int,
   RunsOnce: bool,
   /** Why it can't have several instances, or ''. */
   ScalingProblem: str,
@@ -88,6 +90,8 @@ export const ProjectPlace = struct('ProjectPlace', {
   NodeID: str,
   /** The paths of the node, by their path in the container. */
   Paths: map(str),
+  /** The Docker volumes with generated names, likewise. */
+  AnonymousVolumes: opt(map(str)),
 });
 export interface ProjectPlace extends Static<typeof ProjectPlace> {}
 
@@ -112,6 +116,8 @@ export const Project = struct('Project', {
   /** The newest first. */
   Releases: list(ProjectRelease),
   Volumes: list(ProjectVolume),
+  /** The host volumes that it has created or adopted, without the index of a replica. A purge deletes them. */
+  OwnVolumes: list(str),
   Places: list(ProjectPlace),
   /** Whether services without `restart` are restarted after a crash, as they were in Serai 0.3.0. */
   RestartsByDefault: bool,
@@ -147,5 +153,7 @@ export const ReleaseOptions = struct('ReleaseOptions', {
   KeptImages: opt(list(str)),
   /** The project's `Basis` when the files were converted. The release fails instead of undoing a later change to it. */
   Basis: opt(map(str)),
+  /** The release fails unless the job has this modify index when it has its turn. 0 means that there is no job. */
+  JobModifyIndex: opt(ptr(uint)),
 });
 export interface ReleaseOptions extends Static<typeof ReleaseOptions> {}

@@ -27,6 +27,7 @@ export const appStrings = {
   completed: 'Completed',
   running: 'Running',
   runsOnce: 'Once per release',
+  crashing: (count: number): string => `${count} crashing`,
   ready: (ready: number, count: number): string => `${ready} of ${count} ready`,
   scale: 'Scale',
   scaleService: (service: string): string => `Scale ${service}`,
@@ -60,7 +61,7 @@ export const releaseStrings = {
   rollBackTo: (number: number): string => `Roll back to release ${number}`,
   rollBackTitle: (app: string, number: number): string => `Roll ${app} back to release ${number}?`,
   rollBackHint:
-    'The services that differ get the images, files and environment of that release. Data, replica counts and external secrets stay as they are.',
+    'The services that differ get the images, files and environment of that release. Data, replica counts and values that were set in the cluster stay as they are. No migration runs.',
   rollingBack: (number: number): string => `Rolling back to release ${number}`,
   noLogs: 'No logs of this release',
   noLogsHint: 'Its instances have not started, belong to a later release now, or were garbage-collected.',

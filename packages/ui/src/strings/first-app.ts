@@ -66,8 +66,11 @@ export const composeStrings = {
   name: 'Job name',
   nameHint: 'Default: the name in the file.',
   hostname: 'Node for volumes',
+  differing: (names: string): string => `The cluster has other values for ${names}`,
+  differingHint:
+    'Run replaces them. A value that was edited in the cluster stays, unless yours has changed since the last release.',
   hostnameHint:
-    'Leave it empty for new volumes. To use existing Docker volumes, enter the output of “hostname” on their node.',
+    'Leave it empty for new volumes, or to keep those of an existing app. To use other Docker volumes, enter the output of “hostname” on their node.',
   env: 'Contents of .env',
   envHint: 'Values for ${NAME} in the file, one NAME=value per line.',
   convert: 'Convert to a job',

@@ -4,13 +4,12 @@
 import { hostname } from 'node:os';
 import type { Job } from '@serai/api';
 import { AppError } from '#base';
-import { tasksOf } from '#model';
+import { isAnonymousVolume, tasksOf } from '#model';
 import type { ConvertedStack } from '../convert/stack.ts';
 import { canonicalSource, checkMigration } from './container-checks.ts';
 import {
   dataHosts,
   dockerVolumesOf,
-  isAnonymousVolume,
   movedFromData,
   replacedAnonymousVolume,
   replicasOnAnonymousVolume,

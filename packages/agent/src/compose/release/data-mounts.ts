@@ -4,6 +4,7 @@
 import type { Task } from '@serai/api';
 import {
   dataWriters,
+  isAnonymousVolume,
   mountSources,
   mountsOf,
   type PlacedGroup,
@@ -76,9 +77,6 @@ export const dockerVolumesOf = (tasks: readonly Pick<Task, 'Name' | 'Config'>[])
       source.includes('/') ? [] : { service: task.Name, name: source, target },
     ),
   );
-
-/** Reports whether a Docker volume has a generated name. */
-export const isAnonymousVolume = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
 
 /** Describes the anonymous volumes that only the previous job remembers, and that the next one no longer mounts. */
 export function forgottenVolumeNotes(

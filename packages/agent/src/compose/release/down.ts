@@ -13,7 +13,7 @@ import { otherJobContainers } from './other-jobs.ts';
 import { containersToRestart, rivalOfContainers } from './restart-containers.ts';
 import { type ComposeSession, checkComposeOwner, checkServersRelease, findComposeJob } from './session.ts';
 import { checkNoTaskRuns, stopComposeJob } from './stop.ts';
-import { composeHostVolumes } from './volumes.ts';
+import { purgedHostVolumes } from './volumes.ts';
 
 interface DownRequest {
   readonly project: string;
@@ -62,7 +62,7 @@ async function confirmPurge(
   { id, confirm }: DownRequest,
   job: Job | undefined,
 ): Promise<void> {
-  const volumes = await composeHostVolumes(session, { id, job });
+  const volumes = await purgedHostVolumes(session, id);
   if (!volumes) session.warn('This token may not list host volumes, so none is deleted.');
   if (!job && !volumes?.length) return;
   await confirm([

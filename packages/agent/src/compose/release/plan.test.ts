@@ -265,3 +265,9 @@ test('a note says where a new directory goes, and the record then decides on eve
   assert.deepEqual(back.job.TaskGroups, first.job.TaskGroups);
   assert.ok(!back.findings.some(({ kind }) => kind === 'risk'));
 });
+
+test('a service that was left out returns to its anonymous Docker volume', () => {
+  const name = 'a'.repeat(64);
+  const Places = [{ Service: 'db', Host: 'm1', NodeID: 'n1', AnonymousVolumes: { '/data': name } }];
+  assert.ok(plan({ db: { image: 'db' } }, { volumes: 'docker', record: { Places } }).hcl.includes(name));
+});

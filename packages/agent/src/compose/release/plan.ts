@@ -7,6 +7,7 @@ import { AppError } from '#base';
 import {
   findTaskGroup,
   hasSharedGroups,
+  isAnonymousVolume,
   isPushedImage,
   mountsOf,
   pinnedHostOf,
@@ -20,7 +21,7 @@ import { type Finding, findingsOf, rankedFindings } from '../convert/findings.ts
 import type { EarlierService, PushedContent } from '../convert/service-context.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
 import { type ComposeJob, composeJobOf } from './converted-job.ts';
-import { dockerVolumesOf, forgottenVolumeNotes, isAnonymousVolume } from './data-mounts.ts';
+import { dockerVolumesOf, forgottenVolumeNotes } from './data-mounts.ts';
 import { type ImageSources, isLatestTag } from './image-sources.ts';
 import type { Inspection } from './inspect.ts';
 import {
@@ -168,10 +169,16 @@ function optionsOf(seen: Inspection): ComposeProject {
         ? [
             ...dockerVolumesOf(tasksOf(job)).filter(({ name }) => isAnonymousVolume(name)),
             ...(local?.containers ?? []).flatMap(({ anonymousVolumes }) => anonymousVolumes),
+            ...recordedAnonymousVolumes(seen),
           ]
         : [],
   };
 }
+
+const recordedAnonymousVolumes = ({ record }: Inspection): NonNullable<ComposeProject['anonymousVolumes']> =>
+  (record?.Places ?? []).flatMap(({ Service: service, AnonymousVolumes }) =>
+    Object.entries(AnonymousVolumes ?? {}).map(([target, name]) => ({ service, name, target })),
+  );
 
 /** Adds the services and mounts that the job has left out since. */
 function withRecordedPlaces(

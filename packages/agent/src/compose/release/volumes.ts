@@ -2,7 +2,7 @@
 // The host volumes of a Compose project.
 
 import { type HostVolumeStub, type Job, routes, type Task, unlessStatus } from '@serai/api';
-import { isProjectVolume } from '#model';
+import { isProjectVolume, isPurgedVolume } from '#model';
 import type { ComposeSession } from './session.ts';
 
 /** Describes the volumes that belong to a service by its name, such as an image's `VOLUME`, if the next job lacks it. Pure. */
@@ -24,14 +24,27 @@ export function abandonedVolumeNotes(
   );
 }
 
+async function listHostVolumes({ client }: ComposeSession): Promise<readonly HostVolumeStub[] | undefined> {
+  const all = await unlessStatus([403], client.value(routes.volumes.list, { query: { type: 'host' } }));
+  return all === undefined ? undefined : ((all ?? []) as readonly HostVolumeStub[]);
+}
+
 /** Returns the host volumes of a Compose project, or undefined if the token may not list volumes. */
 export async function composeHostVolumes(
-  { client, namespace }: ComposeSession,
+  session: ComposeSession,
   { id, job }: { readonly id: string; readonly job: Job | undefined },
 ): Promise<HostVolumeStub[] | undefined> {
-  const all = await unlessStatus([403], client.value(routes.volumes.list, { query: { type: 'host' } }));
-  if (all === undefined) return undefined;
-  return ((all ?? []) as readonly HostVolumeStub[]).filter(({ Name }) =>
-    isProjectVolume(Name, { Namespace: namespace, ID: id }, job),
-  );
+  const all = await listHostVolumes(session);
+  return all?.filter(({ Name }) => isProjectVolume(Name, { Namespace: session.namespace, ID: id }, job));
+}
+
+/** Returns the host volumes that a purge deletes, or undefined if the token may not list volumes. */
+export async function purgedHostVolumes(
+  session: ComposeSession,
+  id: string,
+): Promise<HostVolumeStub[] | undefined> {
+  const project = await unlessStatus([404], session.client.value(routes.project.get, { params: { id } }));
+  const own = project && (project.OwnVolumes ?? []);
+  const all = await listHostVolumes(session);
+  return all?.filter(({ Name }) => isPurgedVolume(Name, { Namespace: session.namespace, ID: id }, own));
 }

@@ -131,7 +131,7 @@ const anonymousHostVolumes = (job: Job | undefined): string[] =>
     .flatMap(({ Volumes }) => Object.values(Volumes ?? {}))
     .flatMap(({ PerAlloc, Source }) => (PerAlloc ? Source : []));
 
-/** Whether a host volume belongs to a project, by its name. */
+/** Whether a host volume may hold a project's data, by its name. */
 export const isProjectVolume = (
   name: string,
   { Namespace, ID }: Pick<Job, 'Namespace' | 'ID'>,
@@ -139,6 +139,17 @@ export const isProjectVolume = (
 ): boolean =>
   hostVolumePrefixes(Namespace, ID).some((prefix) => name.startsWith(prefix)) ||
   anonymousHostVolumes(job).includes(withoutReplicaIndex(name));
+
+/** Reports whether a Docker volume has a generated name. */
+export const isAnonymousVolume = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
+
+/** Whether a purge deletes a host volume. Without the record of its `own`, a project has those under its created names. */
+export const isPurgedVolume = (
+  name: string,
+  { Namespace, ID }: Pick<Job, 'Namespace' | 'ID'>,
+  own: readonly string[] | undefined,
+): boolean =>
+  own?.includes(withoutReplicaIndex(name)) ?? name.startsWith(hostVolumePrefixes(Namespace, ID)[0]);
 
 type DataMount = Omit<ProjectVolume, 'VolumeIDs'>;
 

@@ -16,14 +16,12 @@ import {
   withKeys,
 } from '#model';
 import {
+  clusterKeys,
   currentRelease,
   deploymentOfVersion,
-  externalKeys,
-  fileKeys,
   findProject,
   isTerminalDeployment,
   openOperations,
-  pendingEdits,
   type StateReader,
   type Tx,
   touchProjectVariable,
@@ -39,20 +37,24 @@ export function withProjectValues(state: StateReader, job: Job): Job {
   if (!project) return job;
   const visible = visibleKeys(state, project);
   const current = state.job(job.Namespace, job.ID);
-  const [ofFiles, bound] = [fileKeys(project, current), bindingsOf(current)];
+  const [ofFiles, bound, set] = [new Map(project.FileKeys), bindingsOf(current), clusterKeys(project)];
   return withBindings(job, (given) => {
     const [name, key] = [unversionedKey(given), visible.get(given) ?? given];
-    return [ofFiles.get(name), bound.get(name)].includes(key) ? (visible.get(name) ?? key) : key;
+    return [ofFiles.get(name), bound.get(name)].includes(key) ? (set.get(name) ?? key) : key;
   });
 }
 
-/** Makes an earlier version of a project's job read today's external secrets, and what was edited while it was stopped. */
+/** Makes an earlier version of a project's job read the values that were set in the cluster. */
 export function withLiveSecrets(state: StateReader, job: Job): Job {
-  const [project, current] = [findProject(state, job.Namespace, job.ID), state.job(job.Namespace, job.ID)];
-  if (!project || !current) return job;
-  return withKeys(
-    job,
-    new Map([...externalKeys(project, current), ...(current.Stop ? pendingEdits(project, current) : [])]),
+  const project = findProject(state, job.Namespace, job.ID);
+  return project ? withKeys(job, clusterKeys(project)) : job;
+}
+
+/** Names the items that don't get the values of an earlier job version when that runs again. */
+export function keptValueNotes(state: StateReader, { Namespace, ID }: Job, version: number): string[] {
+  const set = clusterKeys(findProject(state, Namespace, ID));
+  return [...bindingsOf(state.jobVersion(Namespace, ID, version))].flatMap(([name, key]) =>
+    (set.get(name) ?? key) === key ? [] : `${name} keeps the value that was set in the cluster`,
   );
 }
 

@@ -11,6 +11,7 @@ import {
   isTerminal,
   jobSpecChanged,
   mustStopBetween,
+  projectLock,
   rollbackSuffix,
   runningMigration,
   runsOnce,
@@ -20,6 +21,7 @@ import { hasRescheduleAttempts } from '#scheduler';
 import {
   holdRolledBackJob,
   isTerminalDeployment,
+  openOperations,
   promoteDeployment,
   type StateReader,
   type Tx,
@@ -237,6 +239,7 @@ export function rollbackTarget(
   // An operation does that, with the stop.
   if (isComposeJob(job) && mustStopBetween(job, stable))
     return { text: ' - the project must stop before it can go back', mustStop: true };
+  if (isStartedByOperation(state, job)) return { text: '' };
   const errors = rerunErrors(state, { job: stable, accessorId: job.NomadTokenID, nowMs });
   if (errors.length > 0) {
     const reasons = errors.join('; ');
@@ -246,6 +249,11 @@ export function rollbackTarget(
   }
   return { to: stable, text: rollbackSuffix(stable.Version) };
 }
+
+/** Whether an operation is starting a stopped project with this version. It stops the project again if that fails. */
+const isStartedByOperation = (state: StateReader, job: Job): boolean =>
+  state.jobVersion(job.Namespace, job.ID, job.Version - 1)?.Stop === true &&
+  openOperations(state, projectLock(job)).some(({ Position }) => Position > 0);
 
 /** Returns a running deployment's earliest progress deadline in Unix milliseconds, or 0 if there is none. */
 export function progressDeadlineMs(deployment: Deployment): number {

@@ -6,7 +6,7 @@ import { AppError } from '#base';
 import { isParameterized, isPeriodic, withRevertedRelease } from '#model';
 import { type StateReader, setStable, upsertEvals, upsertJob } from '#state';
 import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
-import { checkMigrationSurvives, withLiveSecrets } from '../admission/project-jobs.ts';
+import { checkMigrationSurvives, keptValueNotes, withLiveSecrets } from '../admission/project-jobs.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
 import { rerunErrors } from '../admission/rerun.ts';
 import { lookUpVaultTokens } from '../admission/vault-token-lookup.ts';
@@ -81,6 +81,7 @@ async function revert(
     const evals = jobNeedsEvaluation(target)
       ? [jobEvaluation(target, { triggeredBy: 'job-register' }, at)]
       : [];
+    const warnings = keptValueNotes(tx, target, args.JobVersion);
     const job = upsertJob(tx, {
       job: {
         ...target,
@@ -94,7 +95,7 @@ async function revert(
       evals,
       trackedVersions: context.options.jobTrackedVersions,
     });
-    return { job, evalId: evals[0]?.ID ?? '' };
+    return { job, evalId: evals[0]?.ID ?? '', warnings };
   });
   return jobRegisterResponse({ ...result, index });
 }

@@ -6,6 +6,8 @@ import type { Job } from '@serai/api';
 import { AppError } from '#base';
 import { bindingsOf, isTerminal, projectVariablePath, unversionedKey } from '#model';
 import {
+  clusterKeys,
+  currentRelease,
   findProject,
   findVariable,
   type ProjectRow,
@@ -96,7 +98,13 @@ export class ProjectValues {
     const project = findProject(tx, this.#job.Namespace, this.#job.ID);
     if (!project) return;
     const { needed, earlier } = keysInUse(tx, project);
-    const kept = new Map([...this.stored].filter(([key]) => needed.has(key) || !this.owns(key)));
+    // A job that reads a key without a value must not cost its name the values that it has.
+    const lacking = new Set([...needed.difference(this.stored)].map(unversionedKey));
+    const kept = new Map(
+      [...this.stored].filter(
+        ([key]) => needed.has(key) || !this.owns(key) || lacking.has(unversionedKey(key)),
+      ),
+    );
     let bytes = Buffer.byteLength(JSON.stringify([...kept]));
     if (bytes > maxProjectValueBytes)
       throw new AppError(
@@ -109,7 +117,8 @@ export class ProjectValues {
       bytes += Buffer.byteLength(JSON.stringify([key, value]));
       if (bytes <= maxProjectValueBytes) kept.set(key, value);
     }
-    tx.put('projects', { ...project, Keys: [...needed.union(earlier)] });
+    const FileKeys = (project.FileKeys ?? []).filter(([, key]) => kept.has(key));
+    tx.put('projects', { ...project, FileKeys, Keys: [...needed.union(earlier)] });
     this.#write(
       tx,
       [...this.stored].filter(([key]) => kept.has(key)),
@@ -143,8 +152,9 @@ export class ProjectValues {
 /** Returns the keys that are or may soon be read, and those of all other job versions, the newest first. */
 function keysInUse(
   state: StateReader,
-  { Namespace, ID, Edits, Releases }: ProjectRow,
+  project: ProjectRow,
 ): { readonly needed: Set<string>; readonly earlier: Set<string> } {
+  const { Namespace, ID, Edits, Kept = [], Unread = [], FileKeys = [] } = project;
   const keysOf = (job: Job | null | undefined): string[] => [...bindingsOf(job ?? undefined).values()];
   const versions = state.jobVersions(Namespace, ID);
   const active = new Set([
@@ -153,7 +163,11 @@ function keysInUse(
     ...state.allocsByJob(Namespace, ID).flatMap((alloc) => (isTerminal(alloc) ? [] : alloc.Job)),
     ...state.jobsByParent(Namespace, ID).filter(({ Status }) => Status !== 'dead'),
   ]);
-  const named = [...Edits, ...Releases.flatMap(({ Inputs }) => Inputs.Overridden)].map(([, key]) => key);
+  const set = clusterKeys(project);
+  const overridden = [...FileKeys, ...(currentRelease(project)?.Files?.Keys ?? [])].filter(([name]) =>
+    set.has(name),
+  );
+  const named = [...Edits, ...Kept, ...Unread, ...overridden].map(([, key]) => key);
   return {
     needed: new Set([...named, ...[...active].flatMap(keysOf)]),
     earlier: new Set(versions.flatMap(keysOf)),

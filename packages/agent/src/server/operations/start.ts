@@ -30,6 +30,8 @@ interface OperationRequest<Args> {
   readonly args: Args;
   /** The caller, which the endpoint has authorized; the operation that this one is a part of; or null for the servers. */
   readonly by: Principal | OperationRow | null;
+  /** The name of the caller whose change makes the servers start it. */
+  readonly causedBy?: string;
   /** The names of the steps to take. All by default. */
   readonly steps?: readonly string[];
 }
@@ -37,9 +39,12 @@ interface OperationRequest<Args> {
 /** Names a caller in an operation's record. */
 export const callerName = ({ kind, name, id }: Principal): string => name || `${kind} ${id.slice(0, 8)}`;
 
-function starterOf(by: OperationRequest<unknown>['by']): Pick<OperationRow, 'Starter' | 'StartedBy'> {
+function starterOf({
+  by,
+  causedBy = '',
+}: OperationRequest<unknown>): Pick<OperationRow, 'Starter' | 'StartedBy'> {
   if (by && 'acl' in by) return { Starter: referenceTo(by), StartedBy: callerName(by) };
-  return { Starter: by?.Starter ?? null, StartedBy: by?.StartedBy ?? '' };
+  return { Starter: by?.Starter ?? null, StartedBy: by?.StartedBy ?? causedBy };
 }
 
 /** Stores a new operation. The leader begins it when it has its turn. */
@@ -57,7 +62,7 @@ export function startOperation<Context, Args, Data>(
     Kind: kind.name,
     Namespace: request.namespace,
     Description: request.description,
-    ...starterOf(request.by),
+    ...starterOf(request),
     Status: 'queued',
     Steps: (request.steps ?? Object.keys(kind.steps)).map((Name) => ({
       Name,

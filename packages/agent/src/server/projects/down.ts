@@ -15,16 +15,17 @@ import {
   isOneOffJob,
   isProjectJob,
   isProjectVolume,
+  isPurgedVolume,
   projectVariablePath,
   pushedNameOf,
   tasksOf,
-  withoutReplicaIndex,
 } from '#model';
 import {
   deleteJob,
   findProject,
   findVariable,
   imagesOf,
+  ownVolumes,
   type StateReader,
   type Tx,
   unnameImage,
@@ -77,12 +78,14 @@ async function deleteVolumes(run: Run): Promise<void> {
   const { context, args, call, log } = run;
   const state = context.store.snapshot();
   checkNotOvertaken(state, run);
-  const recorded = findProject(state, args.Namespace, args.ID)?.Services?.flatMap(
-    ({ OwnVolumes }) => OwnVolumes,
-  );
-  const job = state.job(args.Namespace, args.ID);
+  const [project, job] = [findProject(state, args.Namespace, args.ID), state.job(args.Namespace, args.ID)];
+  const own = project && ownVolumes(project, job);
   for (const { ID, Name } of state.hostVolumesOf(args.Namespace)) {
-    if (!isProjectVolume(Name, args, job) && !recorded?.includes(withoutReplicaIndex(Name))) continue;
+    if (!isPurgedVolume(Name, args, own)) {
+      if (isProjectVolume(Name, args, job))
+        await log(`Kept host volume ${Name}, which the project is not known to have created`);
+      continue;
+    }
     stoppedJob(context.store.snapshot(), args);
     await call(HostVolume_Delete, { VolumeID: ID });
     await log(`Deleted host volume ${Name}`);
@@ -117,7 +120,7 @@ async function purge(run: Run): Promise<void> {
   });
 }
 
-/** Removes the names of the images and files that `compose up` has pushed, so that they are garbage-collected. */
+/** Deletes the images and files that `compose up` has pushed, unless they have another name or user. */
 function releaseImages(
   tx: Tx,
   { Namespace, ID }: ProjectName,
@@ -126,8 +129,9 @@ function releaseImages(
   const own = new Set(
     services.flatMap((name) => [pushedNameOf(ID, name, 'image'), pushedNameOf(ID, name, 'files')]),
   );
+  const isOwn = (name: string): boolean => own.has(name.replace(/:latest$/, ''));
   for (const image of imagesOf(tx, Namespace)) {
-    const names = image.Names.filter((name) => own.has(name.replace(/:latest$/, '')));
-    if (names.length > 0) unnameImage(tx, image, { names, nowNs });
+    const names = image.Names.filter(isOwn);
+    if (names.length > 0 || isOwn(image.LastName)) unnameImage(tx, image, { names, nowNs });
   }
 }

@@ -43,7 +43,8 @@ const starts: Record<string, (project: TestProject) => Promise<unknown>> = {
   },
   'its stored job': ({ cluster }) => cluster.register({ ...cluster.job(JobID), Stop: false }),
   'a revert': ({ cluster }) => cluster.call(Job_Revert, { JobID, JobVersion: 1 }),
-  'a release that fails': (project) => project.release('bad', 'leaked'),
+  'a release after one that failed': (project) =>
+    project.release('bad', 'other').then(() => project.release('one', 'leaked')),
 };
 for (const [name, startAgain] of Object.entries(starts))
   test(`an edit of a stopped project applies when it is started by ${name}`, async (t) => {
@@ -73,7 +74,7 @@ test('a rollback and a revert keep a rotated external secret', async (t) => {
   assert.equal(await project.running(), 'two:rotated');
 });
 
-test("another job's task reads the edited value, and a conversion that of the files", async (t) => {
+test("another job's task reads the edited value, and a conversion only the files' arguments", async (t) => {
   const { cluster, project } = await start(t);
   await project.release('one');
   await cluster.run({ ...mockProjectJob('one'), ID: 'backup', Meta: null });
@@ -82,11 +83,18 @@ test("another job's task reads the edited value, and a conversion that of the fi
   assert.deepEqual(await project.items('task', 'backup'), { web__KEY: 'b' });
   assert.deepEqual(
     (await cluster.call(Variables_Read, { Path: 'nomad/jobs/shop', Unedited: true })).Data?.Items,
-    { web__KEY: 'a' },
+    { web__KEY: 'b' },
   );
+  const key = 'web__COMPOSE_SECRET';
+  await project.ends(
+    cluster.call(Project_Release, { Job: mockProjectJob('one', { key }), Items: { [key]: 'a' } }),
+  );
+  await project.patch({ [key]: 'b' });
+  const { Data } = await cluster.call(Variables_Read, { Path: 'nomad/jobs/shop', Unedited: true });
+  assert.equal(Data?.Items?.[key], 'a');
 });
 
-test('a handwritten template sees an edit', async (t) => {
+test('a handwritten template sees an edit, which the next release keeps', async (t) => {
   const { project } = await start(t);
   const [task, side] = mockProjectJob('one').TaskGroups?.[0]?.Tasks ?? [];
   const Templates = [
@@ -96,7 +104,9 @@ test('a handwritten template sees an edit', async (t) => {
     project.submit(mockProjectJob('one', { web: { Tasks: [task, { ...side, Templates }] } })),
   );
   await project.patch({ web__KEY: 'b' });
-  assert.deepEqual(await project.items('task'), { web__KEY: 'b' });
+  assert.equal((await project.items('task'))['web__KEY'], 'b');
+  assert.match(await project.release('two'), /web__KEY keeps the value/);
+  assert.equal(await project.running(), 'two:b');
 });
 
 test('a release says that it replaces an item that was added in the cluster', async (t) => {
@@ -105,4 +115,56 @@ test('a release says that it replaces an item that was added in the cluster', as
   await project.patch({ web__EXTRA: 'real' });
   const request = { Job: mockProjectJob('one', { key: 'web__EXTRA' }), Items: { web__EXTRA: 'placeholder' } };
   assert.match(await project.ends(cluster.call(Project_Release, request)), /web__EXTRA was changed both/);
+});
+
+test('an edit outlasts rollbacks and reverts, also once the files have the same value', async (t) => {
+  const { cluster, project } = await start(t);
+  const rollback = () => project.ends(cluster.call(Project_Rollback, { JobID }));
+  await project.release('one', 'older');
+  await project.release('two', 'leaked');
+  await project.patch({ web__KEY: 'rotated' });
+  assert.match(await rollback(), /to release 1\nweb__KEY keeps the value/);
+  assert.equal(await project.running(), 'one:rotated');
+  assert.match(await rollback(), /to release 2/);
+  assert.match((await cluster.call(Job_Revert, { JobID, JobVersion: 0 })).Warnings, /web__KEY keeps/);
+  await project.release('three', 'leaked');
+  assert.equal(await project.running(), 'three:rotated');
+  await project.release('three', 'rotated');
+  await project.ends(cluster.call(Project_Rollback, { JobID, Release: 2 }));
+  assert.equal(await project.running(), 'two:rotated');
+  assert.ok([...cluster.state.list('operations')].every(({ StartedBy }) => StartedBy !== ''));
+});
+
+for (const when of ['before', 'while'])
+  for (const by of ['release', 'rollback'])
+    test(`an edit made ${when} its item is left out is live when a ${by} reads it again`, async (t) => {
+      const { cluster, project } = await start(t);
+      await project.release('one', 'leaked');
+      if (when === 'before') await project.patch({ web__KEY: 'rotated' });
+      await project.ends(
+        cluster.call(Project_Release, { Job: mockProjectJob('two', { key: 'x' }), Items: { x: 'x' } }),
+      );
+      if (when === 'while') await project.patch({ web__KEY: 'rotated' });
+      await project.release('bad', 'leaked');
+      if (by === 'release') await project.release('one', 'leaked');
+      else await project.ends(cluster.call(Project_Rollback, { JobID, Release: 1 }));
+      assert.deepEqual(
+        [await project.running(), await project.items()],
+        ['one:rotated', { web__KEY: 'rotated' }],
+      );
+    });
+
+test("a user's item stays visible after a job has read it", async (t) => {
+  const { cluster, project } = await start(t);
+  await project.patch({ PW: 'only copy' });
+  await cluster.register(mockProjectJob('one', { key: 'PW' }));
+  for (const code of 'abcdefghijkl') await cluster.register(mockProjectJob(code));
+  await project.patch({ other: 'x' });
+  assert.deepEqual(await project.items(), { PW: 'only copy', other: 'x' });
+});
+
+test('a release says that its files bring back a replaced value', async (t) => {
+  const { project } = await start(t);
+  for (const value of 'ab') assert.doesNotMatch(await project.release('one', value), /returns/);
+  assert.match(await project.release('two', 'a'), /web__KEY returns to a value that release 2 /);
 });

@@ -35,7 +35,6 @@ import { type Change, isPaused, projectJob, type Rollout, type RolloutKind, roll
 
 interface EnvironmentArgs extends ProjectName {
   readonly Edits: ItemKeys;
-  readonly By: string;
 }
 
 /** The servers start it, since whoever may write the variable may change what its tasks read. */
@@ -58,16 +57,20 @@ export const takesEdits = (state: StateReader, job: Job): boolean =>
   !job.Stop && !(job.Type.endsWith('batch') && job.Status === 'dead') && !isPaused(state, job);
 
 /** Queues the rollout of edited items. */
-export function startEdits(tx: Tx, args: EnvironmentArgs, stamp: Stamp): void {
+export function startEdits(
+  tx: Tx,
+  { By, ...args }: EnvironmentArgs & { readonly By: string },
+  stamp: Stamp,
+): void {
   startOperation(
     tx,
-    { ...onProject(args, 'environment change'), kind: environmentKind, args, by: null },
+    { ...onProject(args, 'environment change'), kind: environmentKind, args, by: null, causedBy: By },
     stamp,
   );
 }
 
 function plan(state: StateReader, run: Rollout<EnvironmentArgs>): Change | undefined {
-  const { Namespace, ID, By, Edits } = run.args;
+  const { Namespace, ID, Edits } = run.args;
   const current = state.job(Namespace, ID);
   if (!current || !takesEdits(state, current)) return undefined;
   const open = new Map(pendingEdits(findProject(state, Namespace, ID), current));
@@ -81,8 +84,11 @@ function plan(state: StateReader, run: Rollout<EnvironmentArgs>): Change | undef
     updateProject(tx, stored, (project) => {
       const release = currentRelease(project);
       if (!before || release?.JobVersion !== stored.Version) return project;
-      const Inputs = { ...before.Inputs, Overridden: release.Inputs.Overridden };
-      return withCurrentRelease(project, { Kind: 'environment', By, Commit: before.Commit, Inputs });
+      return withCurrentRelease(project, {
+        Kind: 'environment',
+        Commit: before.Commit,
+        Inputs: before.Inputs,
+      });
     });
     return stored;
   };
@@ -126,21 +132,40 @@ export function editEnvironment(
   if (tooLarge) throw new AppError('invalid', tooLarge);
   for (const name of before.keys()) if (!values.owns(name) && !items.has(name)) values.stored.delete(name);
   const changed = new Map<string, string>();
+  // Until a release has succeeded, only the job says what the files have.
+  const ofFiles = new Map([...bound, ...(project.FileKeys ?? [])]);
   for (const [name, value] of [...items].filter((item) => before.get(item[0]) !== item[1])) {
     const awaited = bound.get(name);
-    if (hasHandwrittenReader(job)) values.stored.set(name, value);
+    if (hasHandwrittenReader(job)) overwrite(values, ofFiles, [name, value]);
     // The job was registered before its variable was written.
     if (awaited && !values.stored.has(awaited)) values.stored.set(awaited, value);
     else if (!values.owns(name)) values.stored.set(name, value);
     else changed.set(name, values.add(unversionedKey(name), value));
   }
-  const edits = new Map([
-    ...project.Edits.filter(([name]) => before.has(name) && items.has(name)),
-    ...changed,
-  ]);
+  const stays = ([name]: ItemKeys[number]): boolean => before.has(name) && items.has(name);
   const isOpen = ([name, key]: ItemKeys[number]): boolean => !changed.has(name) || bound.get(name) !== key;
-  tx.put('projects', { ...project, Edits: [...edits].filter(isOpen) });
+  const known = new Map(project.FileKeys);
+  tx.put('projects', {
+    ...project,
+    Edits: [...new Map([...project.Edits.filter(stays), ...changed])].filter(isOpen),
+    Kept: [
+      ...new Map([...(project.Kept ?? []).filter(stays), ...[...changed].filter((edit) => !isOpen(edit))]),
+    ],
+    Unread: (project.Unread ?? []).filter(stays),
+    FileKeys: [...ofFiles].filter(([name]) => known.has(name) || changed.has(name)),
+  });
   values.save(tx);
   const Edits = [...changed].filter((edit) => bound.has(edit[0]) && isOpen(edit));
   if (Edits.length > 0) startEdits(tx, { Namespace, ID, Edits, By: callerName(caller) }, stamp);
+}
+
+/** A handwritten template reads an item by its name, so the files' value moves from there to another key. */
+function overwrite(
+  values: ProjectValues,
+  ofFiles: Map<string, string>,
+  [name, value]: readonly [string, string],
+): void {
+  const old = values.stored.get(name);
+  values.stored.set(name, value);
+  if (old !== undefined && ofFiles.get(name) === name) ofFiles.set(name, values.add(name, old));
 }

@@ -3,7 +3,7 @@
 
 import type { Job } from '@serai/api';
 import { AppError } from '#base';
-import { runningMigration } from '#model';
+import { findTaskGroup, runningMigration, runsOnce } from '#model';
 import { findProject, jobKey, type StateReader, type Tx, upsertJob } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
@@ -59,8 +59,14 @@ export function storeVersion(
   const { job, stamp } = of;
   const { Starter } = stored();
   const triggeredBy = job.Stop ? 'job-deregister' : 'job-register';
+  // The servers act for the job's submitter, whom policies must still see in the next step.
+  const inherited = Starter ? '' : (tx.job(job.Namespace, job.ID)?.NomadTokenID ?? '');
   return upsertJob(tx, {
-    job: { ...job, SubmitTime: stamp.nowNs, NomadTokenID: Starter?.Kind === 'token' ? Starter.ID : '' },
+    job: {
+      ...job,
+      SubmitTime: stamp.nowNs,
+      NomadTokenID: Starter?.Kind === 'token' ? Starter.ID : inherited,
+    },
     submission: tx.jobSubmission(job.Namespace, job.ID, job.Version) ?? null,
     evals: jobNeedsEvaluation(job) ? [jobEvaluation(job, { triggeredBy }, stamp)] : [],
     trackedVersions: context.options.jobTrackedVersions,
@@ -78,6 +84,28 @@ export async function awaitMigration(run: Run): Promise<void> {
     `the migration "${name}"`,
     untilJob(run, (state) => running(state) === undefined),
   );
+}
+
+/** Waits until the migrations of a canceled job version have exited, which they may do long after the signal. */
+export async function awaitCanceledMigrations(
+  run: Run,
+  { version, sinceIndex }: { readonly version: number; readonly sinceIndex: number },
+): Promise<void> {
+  const ended = untilJob(run, (state) => {
+    const runs = state
+      .allocsByJob(run.args.Namespace, run.args.ID)
+      .filter(
+        ({ Job: job, TaskGroup, CreateIndex }) =>
+          CreateIndex > sinceIndex && job?.Version === version && runsOnce(findTaskGroup(job, TaskGroup)),
+      );
+    return !runs.some(isActive) && runs;
+  });
+  for (const { TaskGroup, TaskStates } of await run.waitFor('the migration to exit', ended)) {
+    const exit = TaskStates?.[TaskGroup]?.Events?.findLast(({ Type }) => Type === 'Terminated');
+    await run.log(
+      `The migration "${TaskGroup}" ${exit ? `exited with code ${exit.ExitCode}` : 'was stopped'}. Any changes that it made to the data remain`,
+    );
+  }
 }
 
 /** If the job is stopped, waits until none of its tasks runs, so that its volumes and ports are free. */

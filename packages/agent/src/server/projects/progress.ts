@@ -12,7 +12,13 @@ import {
   keepsCrashing,
   runsOnce,
 } from '#model';
-import { deploymentOfVersion, isTerminalDeployment, type StateReader } from '#state';
+import {
+  deploymentOfVersion,
+  findProject,
+  isTerminalDeployment,
+  type StateReader,
+  withReleaseNumber,
+} from '#state';
 import { withFailureCause } from '../deployments/failure-cause.ts';
 
 /** A `blocked` rollout goes on when a node has capacity. */
@@ -28,7 +34,11 @@ const isStopping = (alloc: Allocation): boolean => isServerTerminal(alloc) && !i
 /** Returns the status of a job version. A deployment that succeeded before `sinceIndex` proves nothing about it now. */
 export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): RolloutStatus {
   const deployment = deploymentOfVersion(state, job);
-  if (deployment?.Status === 'failed') return { kind: 'failed', reason: deployment.StatusDescription };
+  if (deployment?.Status === 'failed')
+    return {
+      kind: 'failed',
+      reason: withReleaseNumber(findProject(state, job.Namespace, job.ID), deployment.StatusDescription),
+    };
   if (job.Stop || (deployment?.Status === 'successful' && deployment.ModifyIndex > sinceIndex))
     return { kind: 'done' };
   const current = state.job(job.Namespace, job.ID);

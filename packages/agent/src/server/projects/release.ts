@@ -4,12 +4,10 @@
 import { type Job, Job_Plan, JobSubmission, make, Project_Release, type ReleaseOptions } from '@serai/api';
 import { AppError } from '#base';
 import {
-  bindingsOf,
   findTaskGroup,
   hasSharedGroups,
   isProjectJob,
   lostVariablesError,
-  missingSecretError,
   projectMounts,
   restartsAllServices,
   runsOnce,
@@ -20,20 +18,20 @@ import {
 } from '#model';
 import {
   currentRelease,
-  fileKeys,
   findProject,
-  type ItemKeys,
+  isGoodRelease,
   type ProjectRow,
   type StateReader,
   updateProject,
   withCurrentRelease,
+  withSettledValues,
 } from '#state';
-import { keptEditNote } from '../admission/project-jobs.ts';
 import { registerJob } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import type { ProjectName } from './context.ts';
 import { withKeptImages } from './kept-images.ts';
+import { mergeValues } from './merge-values.ts';
 import { type Change, type Rollout, type RolloutKind, rolloutKind } from './rollout.ts';
 
 /** The operation behind `compose up`. Its job and values wait in a row of their own, so that its record has no secret. */
@@ -44,7 +42,12 @@ export const releaseKind: RolloutKind<ProjectName> = {
 
 /** The cluster and the starter's permissions may have changed while the release was queued. */
 async function check(run: Rollout<ProjectName>): Promise<void> {
-  await run.warn(...(run.context.store.snapshot().get('releaseDrafts', run.id)?.Warnings ?? []));
+  const state = run.context.store.snapshot();
+  const draft = state.get('releaseDrafts', run.id);
+  const index = state.job(run.args.Namespace, run.args.ID)?.JobModifyIndex ?? 0;
+  if ((draft?.Options.JobModifyIndex ?? index) !== index)
+    throw new AppError('conflict', 'the project has changed since the plan: plan it again');
+  await run.warn(...(draft?.Warnings ?? []));
   const { FailedTGAllocs } = await run.call(Job_Plan, { Job: plan(run.context.store.snapshot(), run).job });
   const unplaced = Object.keys(FailedTGAllocs ?? {});
   if (unplaced.length === 0) return;
@@ -65,7 +68,7 @@ function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change
   const files = new Map(
     Object.entries<string>(JSON.parse(context.keyring.open(Sealed, releaseDraftPurpose))),
   );
-  const { keys, Overridden, notes } = mergeValues(given, { files, values, current, project });
+  const { keys, Files, notes } = mergeValues(state, given, { files, values });
   const job = withKeptCounts(
     withBindings(withKeptImages(given, current, Options.KeptImages ?? []), (name) => keys.get(name)),
     { current, project, Options },
@@ -74,7 +77,6 @@ function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change
   const Inputs = {
     Profiles: Options.Profiles ?? [],
     Variables: Options.Variables ?? [],
-    Overridden,
     External,
   };
   const comment = Inputs.Variables.length > 0 ? `${variablesComment}${Inputs.Variables.join(' ')}\n` : '';
@@ -95,14 +97,16 @@ function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change
   const store: Change['store'] = (tx, stamp) => {
     const stored = registerJob(tx, registration, stamp).job;
     updateProject(tx, stored, (now) => {
-      const Edits = now.Edits.filter(
-        ([name, key]) => name === unversionedKey(name) && (keys.get(name) ?? key) === key,
-      );
-      const isNew = now.Current !== project?.Current && currentRelease(now)?.JobVersion === stored.Version;
-      return withCurrentRelease(
+      const Edits = now.Edits.filter(([name]) => name === unversionedKey(name));
+      const release = currentRelease(now);
+      const isNew = now.Current !== project?.Current && release?.JobVersion === stored.Version;
+      const next = withCurrentRelease(
         { ...now, Edits, ...(restartsAllServices(current) && { RestartsByDefault: true }) },
         isNew ? { Inputs, Commit: Options.Commit ?? '' } : { Inputs },
       );
+      return release && isGoodRelease(release)
+        ? withSettledValues(next, stored, Files)
+        : withCurrentRelease(next, { Files });
     });
     // Saving also drops old values, and only a release with values has the permission to write.
     if (files.size > 0) values.save(tx);
@@ -178,44 +182,4 @@ function checkAgainst(
           ? `another release has set ${what}, which this one would undo: run "serai compose up" again`
           : `another release has set ${what}, which this one would undo: release the project with "serai compose up"`,
       );
-}
-
-/** A value that was edited in the cluster stays, unless the files' value has changed since. */
-function mergeValues(
-  job: Job,
-  of: {
-    readonly files: ReadonlyMap<string, string>;
-    readonly values: ProjectValues;
-    readonly current: Job | undefined;
-    readonly project: ProjectRow | undefined;
-  },
-): { readonly keys: ReadonlyMap<string, string>; readonly Overridden: ItemKeys; readonly notes: string[] } {
-  const { files, values } = of;
-  const ofFiles = fileKeys(of.project, of.current);
-  const [keys, overridden] = [new Map<string, string>(), new Map<string, string>()];
-  const notes: string[] = [];
-  for (const name of bindingsOf(job).keys()) {
-    const [value, live, base] = [files.get(name), values.keyOf(name), ofFiles.get(name)];
-    const key = value === undefined ? live : values.add(name, value);
-    if (key === undefined)
-      throw new AppError('invalid', missingSecretError(name, job, values.stored.size > 0));
-    keys.set(name, key);
-    if (live === undefined || live === base || live === key) continue;
-    if (base !== undefined && values.stored.get(base) === value) {
-      keys.set(name, live);
-      overridden.set(name, base);
-      notes.push(keptEditNote(name));
-    } else
-      notes.push(
-        `${name} was changed both in the cluster and in the files: the files' value replaces the other`,
-      );
-  }
-  const unused = [...values.view().keys()].filter(
-    (name) => name.includes('__') && !values.owns(name) && !keys.has(unversionedKey(name)),
-  );
-  if (unused.length > 0)
-    notes.push(
-      `No service reads ${unused.join(', ')}: to use an item, add it to the Compose file with its value`,
-    );
-  return { keys, Overridden: [...overridden], notes };
 }

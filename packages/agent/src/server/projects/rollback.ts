@@ -13,9 +13,16 @@ import {
   withCounts,
   withRevertedRelease,
 } from '#model';
-import { type CallerReference, findProject, isGoodRelease, type ReleaseRow, type StateReader } from '#state';
+import {
+  type CallerReference,
+  findProject,
+  isGoodRelease,
+  type ReleaseRow,
+  type StateReader,
+  updateProject,
+} from '#state';
 import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
-import { withLiveSecrets } from '../admission/project-jobs.ts';
+import { keptValueNotes, withLiveSecrets } from '../admission/project-jobs.ts';
 import { requireJobPermissions, submitterOf } from '../jobs/job-permissions.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import type { ProjectName } from './context.ts';
@@ -44,6 +51,11 @@ export const rollbackKind: RolloutKind<RollbackArgs> = {
     // Returning to the release that failed would start the servers' rollback again.
     if (Starter || IsCanceled || !Data.Target) await rollout.undo?.(run);
   },
+  onEnd: (tx, { Args, Starter, Data }) => {
+    // The failed job that the undo has restored must not start this again.
+    if (!Starter && Data.Back)
+      updateProject(tx, Args, (project) => ({ ...project, FollowedUp: Data.Written ?? -1 }));
+  },
 };
 
 /** Returns the releases that a project can go back to, the oldest first. */
@@ -65,11 +77,15 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
   const { context, args } = run;
   const current = projectJob(state, args);
   const targets = rollbackTargets(state, current, new ProjectValues(context, state, args));
-  const target = targets.findLast(({ release }) => [0, release.Number].includes(args.Release));
+  const target = targets.findLast(({ release, job: own }, at) => {
+    if (args.Release !== 0) return release.Number === args.Release;
+    const before = targets[at - 1];
+    return !(release.Kind === 'environment' && before && isSameRelease(before.job, own));
+  });
   if (!target)
     throw new AppError(
       'not-found',
-      `the project "${args.ID}" has no earlier release ${args.Release ? `${args.Release} ` : ''}that succeeded`,
+      `the project "${args.ID}" has no earlier release ${args.Release ? `${args.Release} ` : ''}that succeeded and differs from the current one`,
     );
   if (tasksOf(target.job).some(({ Vault }) => Vault?.Policies?.length))
     throw new AppError(
@@ -87,9 +103,23 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
     : restoredJob(state, { before: scaled, current, nowMs: context.clock.nowMs() });
   return {
     job,
-    notes: [`Rolling back to release ${target.release.Number}`],
+    notes: [
+      ...undoneNotes(state, args),
+      `Rolling back to release ${target.release.Number}`,
+      ...keptValueNotes(state, current, target.release.JobVersion),
+    ],
     store: (tx, stamp) => storeVersion(tx, run, { job, stamp }),
   };
+}
+
+/** Whoever rolls back after a failure may not know that the servers have done so. */
+function undoneNotes(state: StateReader, { Namespace, ID, Release }: RollbackArgs): string[] {
+  const project = findProject(state, Namespace, ID);
+  const last = project?.Releases.at(-1);
+  if (Release !== 0 || !project || !last || last.Number === project.Current) return [];
+  return [
+    `Release ${last.Number} was already undone, so this goes back from release ${project.Current}. A second rollback returns to it`,
+  ];
 }
 
 function admitted(

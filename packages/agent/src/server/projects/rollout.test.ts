@@ -9,10 +9,11 @@ import {
   Operation_Cancel,
   Operation_Get,
   Project_Down,
+  Project_Rollback,
   Project_Scale,
 } from '@serai/api';
 import { must } from '#base';
-import { deleteJob, jobKey, upsertJob } from '#state';
+import { deleteJob, jobKey, openOperations, upsertJob } from '#state';
 import { mockEvalOf, mockProjectJob, TestCluster, TestProject } from '#testing';
 
 const JobID = 'shop';
@@ -174,4 +175,59 @@ test("a release's options are limited, and too large a source is dropped with a 
   });
   const [operation] = cluster.state.list('operations');
   assert.match(operation?.Log?.find(({ IsWarning }) => IsWarning)?.Text ?? '', /will be discarded/);
+});
+
+test('a stopped project stays stopped after a failure, and its rollback does not migrate', async (t) => {
+  const { cluster, project } = await start(t);
+  for (const code of ['one', 'two']) await project.ends(project.submit(migrating(code)));
+  await project.ends(cluster.call(Project_Down, { JobID }));
+  assert.match(await project.release('bad'), /stopped, as it was before/);
+  assert.deepEqual([await project.running(), (await project.get()).Release], ['', 2]);
+  project.holdsMigrations = true;
+  assert.match(await project.ends(cluster.call(Project_Rollback, { JobID })), /Release 3 was already undone/);
+  assert.equal(await project.running(), 'one:a');
+  assert.match(await project.release('bad'), /rolling back to release 4$/);
+});
+
+test('a canceled release ends only when its migration has exited', async (t) => {
+  const { cluster, project } = await start(t);
+  const job = migrating('one');
+  await project.ends(project.submit(job));
+  project.holdsMigrations = true;
+  const TaskGroups = [must(migrating('two').TaskGroups?.[0], 'group'), must(job.TaskGroups?.[1], 'group')];
+  const started = project.submit({ ...job, TaskGroups });
+  await cluster.advance(3_000, 500);
+  const node = cluster.nodeOf(must(cluster.live(JobID)[0], 'allocation'));
+  node.ignoresStops = true;
+  await cluster.call(Operation_Cancel, { OperationID: (await started).Operation.ID });
+  await cluster.advance(20_000, 500);
+  assert.equal(openOperations(cluster.state)[0]?.Status, 'undoing');
+  node.ignoresStops = false;
+  assert.match(await project.ends(started, 'canceled'), /The migration "migrate" was stopped/);
+});
+
+test("the servers' rollback keeps the submitter, and does not start again once it is canceled", async (t) => {
+  const { cluster, project } = await start(t);
+  await project.ends(project.submit(oldLayout));
+  const node = cluster.nodeOf(must(cluster.live(JobID)[0], 'allocation'));
+  node.ignoresStops = true;
+  await cluster.register(mockProjectJob('bad'));
+  await cluster.server.context.writes.write('name a submitter', (tx) =>
+    tx.put('jobs', { ...must(tx.job('default', JobID), 'job'), NomadTokenID: 'ann' }),
+  );
+  await cluster.until(() => cluster.job(JobID).Stop, 60_000, 500);
+  assert.equal(cluster.job(JobID).NomadTokenID, 'ann');
+  await cluster.call(Operation_Cancel, { OperationID: openOperations(cluster.state)[0]?.ID ?? '' });
+  node.ignoresStops = false;
+  await project.idle();
+  assert.equal(cluster.state.count('operations'), 2);
+});
+
+test('a planned release fails if another has come in between', async (t) => {
+  const { project } = await start(t);
+  await project.release('one', 'a', { JobModifyIndex: 0 });
+  assert.match(
+    await project.ends(project.submit(mockProjectJob('two'), 'a', { JobModifyIndex: 0 }), 'failed'),
+    /changed since the plan/,
+  );
 });

@@ -22,6 +22,7 @@ import type { Stamp } from '../core/stamp.ts';
 import type { OperationKind, OperationRun } from '../operations/kind.ts';
 import type { ProjectContext, ProjectName } from './context.ts';
 import {
+  awaitCanceledMigrations,
   awaitMigration,
   awaitStopped,
   checkNotOvertaken,
@@ -172,7 +173,7 @@ async function store<Args extends ProjectName>(
       const release = currentRelease(findProject(tx, job.Namespace, job.ID));
       if (release?.JobVersion !== job.Version) return { Target, Notes, Written: job.Version };
       updateProject(tx, job, (project) =>
-        withCurrentRelease(project, { OperationID: run.id, By: StartedBy || release.By }),
+        withCurrentRelease(project, { OperationID: run.id, By: StartedBy }),
       );
       return { Target, Notes: [...Notes, ...((current && release.Changes) ?? [])], Written: job.Version };
     });
@@ -201,7 +202,6 @@ function markStable(tx: Tx, job: Job, isStable: boolean): void {
 
 /** Restores the job that ran before, unless its deployment has done so already, and waits until that is healthy. */
 async function goBack(run: Rollout<ProjectName>): Promise<void> {
-  const { Namespace, ID } = run.args;
   const { Data, IsCanceled } = run.stored();
   if (Data.Written === undefined || isOvertaken(run.context.store.snapshot(), run)) return;
   if (Data.Outcome === 'blocked' && !IsCanceled && !hasStoppedFirst(Data)) return;
@@ -210,8 +210,16 @@ async function goBack(run: Rollout<ProjectName>): Promise<void> {
   // Otherwise only the old release has run, and its stop may be what hangs.
   if (Data.Target) await awaitStopped(run);
   if (run.stored().Data.Back === 'begun') await run.save((tx, stamp) => restore(tx, run, stamp));
+  await followWayBack(run);
+  if (IsCanceled && Data.Target) await awaitCanceledMigrations(run, Data.Target);
+}
+
+async function followWayBack(run: Rollout<ProjectName>): Promise<void> {
+  const { Namespace, ID } = run.args;
+  const { Data } = run.stored();
   const state = run.context.store.snapshot();
   const [job, before] = [state.job(Namespace, ID), state.jobVersion(Namespace, ID, Data.From ?? -1)];
+  if (job?.Stop && before?.Stop) await run.log('The project is stopped, as it was before');
   if (!job || job.Stop || job.Version === Data.Target?.version || !before || !isSameRelease(job, before))
     return;
   const status = await followVersion(run, { version: job.Version, suffix: ' (going back)' });
@@ -235,7 +243,7 @@ function beginWayBack(tx: Tx, run: Rollout<ProjectName>, stamp: Stamp): Partial<
   const before = tx.jobVersion(job.Namespace, job.ID, Data.From ?? -1);
   const mustStop = !before || before.Stop || mustStopBetween(job, before);
   // Where no stop is needed, `auto_revert` has already decided.
-  if (!IsCanceled && !job.Stop && !(before?.Stop === false && mustStop)) return undefined;
+  if (!IsCanceled && !job.Stop && !(before && mustStop)) return undefined;
   if (job.Stop) return { Back: 'begun' };
   if (!mustStop) return restore(tx, run, stamp);
   return { Back: 'begun', Written: storeVersion(tx, run, { job: { ...job, Stop: true }, stamp }).Version };

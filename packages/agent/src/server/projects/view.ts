@@ -29,6 +29,8 @@ import {
   currentRelease,
   deploymentOfVersion,
   isTerminalDeployment,
+  knownServices,
+  ownVolumes,
   type ProjectRow,
   type StateReader,
 } from '#state';
@@ -61,6 +63,14 @@ export function projectStub(
   };
 }
 
+function isCrashing(alloc: Allocation, task: string): boolean {
+  const { DeploymentID, DeploymentStatus, NextAllocation, TaskStates } = alloc;
+  if (!DeploymentID || DeploymentStatus?.Healthy || NextAllocation) return false;
+  return (
+    TaskStates?.[task]?.Events?.some(({ Type, ExitCode }) => Type === 'Terminated' && ExitCode !== 0) === true
+  );
+}
+
 function servicesOf(state: StateReader, job: Job): ProjectService[] {
   const wanted = state.allocsByJob(job.Namespace, job.ID).filter((alloc) => !isServerTerminal(alloc));
   const isReady = ({ ID }: Allocation): boolean =>
@@ -85,6 +95,7 @@ function servicesOf(state: StateReader, job: Job): ProjectService[] {
         Running: running.length,
         Ready: running.filter(isReady).length,
         Completed: Math.min(group.Count, allocs.filter(hasFinished).length),
+        Crashing: allocs.filter((alloc) => isCrashing(alloc, Name)).length,
         RunsOnce: runsOnce(group),
         ScalingProblem: scalingProblem(job, Name, 2) ?? '',
         Addresses: ports.map(({ HostIP, Value }) => `${HostIP}:${Value}`),
@@ -110,7 +121,7 @@ export function projectView(state: StateReader, project: ProjectRow, reading: Re
   return {
     ...projectStub(state, project, reading.routes),
     Releases: project.Releases.toReversed().map(
-      ({ Inputs: _, ...release }): ProjectRelease => ({
+      ({ Inputs: _inputs, Files: _files, ...release }): ProjectRelease => ({
         ...release,
         DeploymentID: deploymentOfVersion(state, { ...job, Version: release.JobVersion })?.ID ?? '',
         CanRollBack: targets.includes(release.Number),
@@ -122,11 +133,13 @@ export function projectView(state: StateReader, project: ProjectRow, reading: Re
         mount.Kind === 'host' && withoutReplicaIndex(Name) === mount.Source ? ID : [],
       ),
     })),
-    Places: (project.Services ?? []).map(({ Service, Host, NodeID, Paths }) => ({
+    OwnVolumes: ownVolumes(project, job),
+    Places: knownServices(project, job).map(({ Service, Host, NodeID, Paths, AnonymousVolumes = null }) => ({
       Service,
       Host,
       NodeID,
       Paths,
+      AnonymousVolumes,
     })),
     RestartsByDefault: project.RestartsByDefault === true,
     VariablePath: projectVariablePath(job.ID),
@@ -140,7 +153,7 @@ export function projectView(state: StateReader, project: ProjectRow, reading: Re
 /** The job shows the names that it reads. Any others need the permission to read the variable. */
 function itemsOf(job: Job, project: ProjectRow, { values, guard }: Reading): ProjectItem[] {
   const uses = Map.groupBy(itemUses(job), ({ name }) => name);
-  const [pending, overridden] = [new Map(project.Edits), new Map(currentRelease(project)?.Inputs.Overridden)];
+  const [pending, kept, ofFiles] = [new Map(project.Edits), new Map(project.Kept), new Map(project.FileKeys)];
   const mayRead = guard.allows({
     on: 'variable',
     namespace: job.Namespace,
@@ -152,6 +165,6 @@ function itemsOf(job: Job, project: ProjectRow, { values, guard }: Reading): Pro
     Name: uses.get(Key)?.[0]?.variable ?? Key,
     Services: [...new Set(uses.get(Key)?.map(({ service }) => service))],
     State: !uses.has(Key) ? 'unused' : pending.has(Key) ? 'pending' : 'live',
-    IsEdited: uses.has(Key) && (pending.has(Key) || overridden.has(Key)),
+    IsEdited: uses.has(Key) && (pending.has(Key) || (kept.has(Key) && kept.get(Key) !== ofFiles.get(Key))),
   }));
 }

@@ -2,7 +2,7 @@
 // Converts stored variables to their API form.
 
 import { make, Variable, VariableMetadata } from '@serai/api';
-import { fileKeys, type StateReader, type VariableRow } from '#state';
+import type { StateReader, VariableRow } from '#state';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { variablePurpose } from '../keyring/sealed-fields.ts';
 import { projectOfVariable } from '../projects/environment.ts';
@@ -32,9 +32,10 @@ export function visibleVariable(
   if (!project) return decryptVariable(context, row);
   const values = new ProjectValues(context, state, project);
   const items = values.view();
-  for (const [name, key] of Unedited ? fileKeys(project, state.job(project.Namespace, project.ID)) : []) {
+  for (const [name, key] of Unedited ? (project.FileKeys ?? []) : []) {
     const value = values.stored.get(key);
-    if (value !== undefined) items.set(name, value);
+    // A conversion needs only the items that stand for arguments.
+    if (value !== undefined && items.has(name) && name.includes('__COMPOSE_')) items.set(name, value);
   }
   return make(Variable, { ...variableMetadata(row), Items: Object.fromEntries(items) });
 }

@@ -2,7 +2,7 @@
 // Pushed images: their blobs, their names, and what keeps them.
 
 import { AppError } from '#base';
-import { type PushedReference, pinnedImageIds } from '#model';
+import { isClientTerminal, type PushedReference, pinnedImageIds } from '#model';
 import type { StateReader } from '../reader.ts';
 import { type ImageBlobRow, type ImageRow, imageKey } from '../tables/image-rows.ts';
 import { jobPrefix } from '../tables/keys.ts';
@@ -37,7 +37,14 @@ export function findImage(
 export function imageUsers(state: StateReader, namespace: string): ReadonlyMap<string, ReadonlySet<string>> {
   const users = new Map<string, Set<string>>();
   const drafts = state.list('releaseDrafts').filter(({ Job }) => Job.Namespace === namespace);
-  for (const { Job: job } of [...state.list('jobVersions', { prefix: jobPrefix(namespace, '') }), ...drafts])
+  // The ended allocations of a purged job keep its versions stored, but those never run again.
+  const versions = state
+    .list('jobVersions', { prefix: jobPrefix(namespace, '') })
+    .filter(
+      ({ Job: { ID } }) =>
+        state.job(namespace, ID) || !state.allocsByJob(namespace, ID).every(isClientTerminal),
+    );
+  for (const { Job: job } of [...versions, ...drafts])
     for (const id of pinnedImageIds(job.TaskGroups ?? []))
       users.set(id, (users.get(id) ?? new Set<string>()).add(job.ParentID || job.ID));
   return users;

@@ -12,21 +12,28 @@ export interface ReleaseInputs {
   readonly Profiles: readonly string[] | null;
   /** The interpolated variables that have a value. */
   readonly Variables: readonly string[];
-  /** The files' values of the items that were edited in the cluster. */
-  readonly Overridden: ItemKeys;
   /** The items that the files have no value for, as far as they are known. */
   readonly External?: readonly string[];
+}
+
+/** The values in the files of a release. */
+export interface FileValues {
+  readonly Keys: ItemKeys;
+  /** The edits that they replace. */
+  readonly Replaced: ItemKeys;
 }
 
 /** A release in the record of its project. */
 export interface ReleaseRow extends Omit<ProjectRelease, 'DeploymentID' | 'CanRollBack'> {
   readonly Inputs: ReleaseInputs;
+  /** They move to the project when the release succeeds. */
+  readonly Files?: FileValues;
 }
 
 /** What a project remembers about a service, also while it is left out. */
 export interface ServiceRow extends ProjectPlace {
   readonly Count: number;
-  /** Its host volumes that are named after the service instead of the project. */
+  /** The host volumes that the project has created or adopted for it. */
   readonly OwnVolumes: readonly string[];
   /** The image that last ran on its data successfully. */
   readonly Image?: { readonly Name: string; readonly Pin: PinnedImage };
@@ -47,6 +54,12 @@ export interface ProjectRow {
   readonly Current: number;
   /** The values that users have written to the variable, until a successful release has them. */
   readonly Edits: ItemKeys;
+  /** The edits that have succeeded. */
+  readonly Kept?: ItemKeys;
+  /** The values that the files last had. A rollback does not change them. */
+  readonly FileKeys?: ItemKeys;
+  /** The items that stay in the variable although no service reads them any longer. */
+  readonly Unread?: ItemKeys;
   /** The stored keys of the variable that hold the project's values. Any others are the user's own. */
   readonly Keys: readonly string[];
   /** The services of the job versions before the current one, the most recent last. */

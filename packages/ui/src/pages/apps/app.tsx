@@ -30,7 +30,7 @@ export function Page({ params, query }: PageProps): JSX.Element {
   );
   const operations = work.value ?? [];
   const shown = operations.filter(
-    (each, at) => isOperationOpen(each) || (at === 0 && each.Status === 'failed'),
+    (each, at) => isOperationOpen(each) || (at === 0 && (each.Status === 'failed' || each.UndoError !== '')),
   );
   // An app exists only once its first release has stored the job.
   const isAwaited =
@@ -105,7 +105,7 @@ function OperationNotice({ operation }: { readonly operation: Operation }): JSX.
   const { tone, label } = statusBadge(operation.Status);
   return (
     <Notice
-      tone={tone}
+      tone={operation.UndoError ? 'bad' : tone}
       title={`${label}: ${operation.Description}${releaseStrings.by(operation.StartedBy || operationStrings.servers)}`}
       actions={
         <>
@@ -116,7 +116,13 @@ function OperationNotice({ operation }: { readonly operation: Operation }): JSX.
         </>
       }
     >
-      {[operation.Error, operationActivity(operation)].filter(Boolean).join('. ')}
+      {[
+        operation.Error,
+        operation.UndoError && `${operationStrings.notUndone}: ${operation.UndoError}`,
+        operationActivity(operation),
+      ]
+        .filter(Boolean)
+        .join('. ')}
     </Notice>
   );
 }

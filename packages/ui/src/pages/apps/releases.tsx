@@ -31,6 +31,10 @@ export function Releases({
   );
 }
 
+/** A release that is being rolled out has not replaced the last successful one yet. */
+const currentNumber = ({ Release, Releases: all }: AppProps['app']): number | undefined =>
+  all?.[0]?.Status === 'running' ? all.find(({ Status }) => Status === 'successful')?.Number : Release;
+
 function ReleaseLine({
   app,
   release,
@@ -46,7 +50,7 @@ function ReleaseLine({
       <div class="version-line">
         <strong>{strings.name(number)}</strong>
         <Badge plain {...statusBadge(Status)} />
-        {number === app.Release && <span class="tag">{strings.current}</span>}
+        {number === currentNumber(app) && <span class="tag">{strings.current}</span>}
         {strings.kinds[Kind] && <span class="tag">{strings.kinds[Kind]}</span>}
         <span class="muted">
           <Time at={nanosecondsToMs(release.Time)} />

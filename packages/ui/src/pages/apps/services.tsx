@@ -64,13 +64,15 @@ export function Services({ app }: AppProps): JSX.Element {
 }
 
 function healthOf(
-  { Count, Running, Ready, Completed, RunsOnce }: ProjectService,
+  { Count, Running, Ready, Completed, Crashing, RunsOnce }: ProjectService,
   status: string,
 ): { readonly tone: Tone; readonly label: string } {
   if (Running === 0 && (status === 'stopped' || Count === 0)) return { tone: 'off', label: strings.stopped };
   if (RunsOnce && Running > 0) return { tone: 'busy', label: strings.running };
   if (Running === 0 && Completed >= Count) return { tone: 'good', label: strings.completed };
   if (RunsOnce) return { tone: 'off', label: strings.runsOnce };
+  if (Crashing > 0)
+    return { tone: 'warn', label: `${strings.ready(Ready, Count)}, ${strings.crashing(Crashing)}` };
   const lacking = status === 'releasing' ? 'busy' : 'bad';
   return { tone: Ready + Completed >= Count ? 'good' : lacking, label: strings.ready(Ready, Count) };
 }

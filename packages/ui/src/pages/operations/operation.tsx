@@ -3,6 +3,7 @@
 
 import { isOperationOpen, type Operation, type OperationProgress, routes } from '@serai/api';
 import type { JSX } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
 import { type PageProps, to, useTitle } from '../../app/index.ts';
 import {
   Badge,
@@ -28,8 +29,14 @@ export function Page({ params, query }: PageProps): JSX.Element {
     params: { id: params['id'] ?? '' },
     options: { namespace: query.get('namespace') ?? 'default' },
   };
-  const result = useLive(routes.operation.get, request, { everyMs: 1_000 });
-  useTitle(capitalize(result.value?.Description ?? ''), pageTitles.operations);
+  const [last, setLast] = useState<Operation>();
+  const ended = last?.ID.startsWith(request.params.id) ? last : undefined;
+  const result = useLive(routes.operation.get, ended ? undefined : request, { everyMs: 1_000 });
+  useEffect(() => {
+    if (result.value && !isOperationOpen(result.value)) setLast(result.value);
+  }, [result.value]);
+  useTitle(capitalize((ended ?? result.value)?.Description ?? ''), pageTitles.operations);
+  if (ended) return <Details operation={ended} />;
   return <Loaded result={result}>{(operation) => <Details operation={operation} />}</Loaded>;
 }
 

@@ -22,7 +22,8 @@ export const command = defineCommand({
 Stops the job of a Compose project and waits until its tasks have stopped. Its volumes and secrets remain for the next
 "compose up", unless -purge deletes them. Docker volumes are never deleted.
 
--purge deletes all of the project's host volumes, also those of services that the files or profiles leave out.`,
+-purge deletes the host volumes that the project has created or adopted, also those for its directories and for
+services that the files or profiles leave out.`,
   flags: {
     ...composeProjectFlags,
     ...composeProfileFlag,

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { routes } from '@serai/api';
+import { type Project, routes } from '@serai/api';
 import { UsageError } from '#base';
 import { checkServersRelease } from '#compose';
 import { defineCommand } from '../../command.ts';
 import { detachFlag, verboseFlag } from '../../common-flags.ts';
+import { formatUnixNano } from '../../output/format.ts';
+import { formatList } from '../../output/ui.ts';
 import { awaitProject, detachFromProject } from './follow.ts';
 import { composeProjectFlags, selectedComposeJob } from './project.ts';
 
@@ -13,20 +15,32 @@ export const command = defineCommand({
   usage: 'compose rollback [options]',
   help: `
 Goes back to the latest other release that succeeded, with its images, files and environment. Only the services that
-differ are replaced. Replica counts and data stay as they are, and its migrations do not run again.
+differ are replaced. Data, replica counts and values that were set in the cluster stay, and no migration runs.
 
-A second rollback undoes the first. For an older release, use "serai job history" and "serai job revert".`,
-  flags: { ...composeProjectFlags, ...detachFlag, ...verboseFlag },
+A second rollback undoes the first.`,
+  flags: {
+    ...composeProjectFlags,
+    ...detachFlag,
+    ...verboseFlag,
+    list: { kind: 'bool', help: 'List the releases, and change nothing.' },
+    to: { kind: 'text', hint: 'number', help: 'Go back to this release.' },
+  },
   usesApi: true,
   finishesWithoutReader: true,
   run: async (context, flags, args) => {
     if (args.length > 0) throw new UsageError('this command takes no arguments');
+    if (flags.has('to') && !/^[1-9]\d{0,8}$/.test(flags.text('to')))
+      throw new UsageError('-to takes the number of a release: see -list');
     const { api, session, job } = await selectedComposeJob(context, flags);
     await checkServersRelease(session);
     const { ID: id } = job;
+    if (flags.bool('list')) {
+      context.ui.output(releaseTable(await api.client.value(routes.project.get, { params: { id } })));
+      return 0;
+    }
     const operation = await api.client.value(routes.project.rollback, {
       params: { id },
-      body: { Release: 0 },
+      body: { Release: Number(flags.text('to')) },
     });
     if (flags.bool('verbose')) session.step(`Started operation ${operation.ID}`);
     const change = { id, operation, verb: 'roll back' };
@@ -36,3 +50,16 @@ A second rollback undoes the first. For an older release, use "serai job history
     return code;
   },
 });
+
+function releaseTable({ Releases, Release }: Project): string {
+  const rows = (Releases ?? []).map((each) => [
+    String(each.Number),
+    each.Kind,
+    each.Number === Release && each.Status === 'successful' ? 'current' : each.Status,
+    formatUnixNano(each.Time),
+    each.By,
+    each.Commit.replace(/(?<=^\w{8})\w+/, ''),
+    (each.Changes ?? []).join('; '),
+  ]);
+  return formatList([['Release', 'Kind', 'Status', 'Started', 'By', 'Commit', 'Changes'], ...rows]);
+}

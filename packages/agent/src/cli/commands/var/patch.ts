@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
+
 import { ApiError, routes } from '@serai/api';
 import { UsageError } from '#base';
 import { defineCommand } from '../../command.ts';
@@ -6,6 +7,7 @@ import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import { variableFromArgs } from './arguments.ts';
 import { printVariable, variableOutputFlags, variableOutputFormat } from './output.ts';
+import { projectEditNotes } from './project-notes.ts';
 import { printCasConflict } from './put.ts';
 
 /** The `serai var patch` command. */
@@ -41,6 +43,8 @@ permission to read the variable, and fails if someone else changes it at the sam
     try {
       const variable = await client.value(routes.variables.put, { ...place, query: { cas }, body });
       await printVariable(context, flags, { out, variable });
+      for (const note of await projectEditNotes(client, { ...given, Namespace: before.Namespace }))
+        context.ui.warn(note);
       return 0;
     } catch (error) {
       if (!(error instanceof ApiError) || error.status !== 409)

@@ -10,6 +10,7 @@ import { confirmLoss, previewLoss } from '../../guard.ts';
 import { formatUnixNano } from '../../output/format.ts';
 import { variableFromArgs } from './arguments.ts';
 import { printVariable, variableOutputFlags, variableOutputFormat } from './output.ts';
+import { projectEditNotes } from './project-notes.ts';
 
 const http = { conflict: 409 } as const;
 
@@ -74,6 +75,7 @@ since. -force skips this check. If -namespace differs from the file's, it stores
     try {
       const variable = await client.value(routes.variables.put, { params, query, body: input, ...options });
       await printVariable(context, flags, { out, variable });
+      for (const note of await projectEditNotes(client, input)) context.ui.warn(note);
       return 0;
     } catch (error) {
       if (!(error instanceof ApiError) || error.status !== http.conflict) {

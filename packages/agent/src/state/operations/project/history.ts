@@ -3,19 +3,12 @@
 // alike, and so are the versions that a server of Serai 0.4.0 has written.
 
 import type { Deployment, Job } from '@serai/api';
-import {
-  bindingsOf,
-  isProjectJob,
-  isSameRelease,
-  itemUses,
-  releaseChanges,
-  variablesComment,
-  withKeys,
-} from '#model';
+import { bindingsOf, isProjectJob, isSameRelease, releaseChanges, variablesComment, withKeys } from '#model';
 import type { StateReader } from '../../reader.ts';
 import { jobKey } from '../../tables/keys.ts';
-import type { ItemKeys, ProjectRow, ReleaseInputs, ReleaseRow } from '../../tables/project-rows.ts';
+import type { ProjectRow, ReleaseInputs, ReleaseRow } from '../../tables/project-rows.ts';
 import { withServicesOf } from './services.ts';
+import { assumedFileValues, clusterKeys, unreadAfter, withSettledValues } from './values.ts';
 
 /** Maximum number of successful releases that a Compose project keeps, and of others that it lists. Older ones are dropped. */
 export const maxProjectReleases = 10;
@@ -49,19 +42,12 @@ export const withCurrentRelease = (project: ProjectRow, change: Partial<ReleaseR
   Releases: project.Releases.map((each) => (each.Number === project.Current ? { ...each, ...change } : each)),
 });
 
-/** Returns the stored key of the value that the files had for each item of the current release, which `job` runs. */
-export const fileKeys = (project: ProjectRow | undefined, job: Job | undefined): Map<string, string> =>
-  new Map([...bindingsOf(job), ...(currentRelease(project)?.Inputs.Overridden ?? [])]);
-
-/** Returns the keys that a job reads for the secrets that exist only in the cluster. They are no part of any release. */
-export function externalKeys(project: ProjectRow | undefined, job: Job): Map<string, string> {
-  const inputs = currentRelease(project)?.Inputs;
-  // If the files are unknown, a secret that was edited in the cluster counts as one.
-  const edited = new Map(inputs?.Profiles === null ? inputs.Overridden : []);
-  const uses = itemUses(job).filter(
-    ({ name, variable }) => inputs?.External?.includes(name) || (!variable && edited.has(name)),
-  );
-  return new Map(uses.map(({ name, key }) => [name, key]));
+/** Rewrites a deployment's status to name the release that it goes back to, instead of the job version. */
+export function withReleaseNumber(project: ProjectRow | undefined, status: string): string {
+  const good = project?.Releases.findLast(isGoodRelease);
+  return good
+    ? status.replace(/(?<=rolling back to )(stable )?job version \d+/, `release ${good.Number}`)
+    : status;
 }
 
 /** Returns the up-to-date record of a project, or undefined if there is no such Compose job. */
@@ -94,7 +80,7 @@ export function findProject(state: StateReader, Namespace: string, ID: string): 
       JobVersion: version.Version,
       ...(version.JobModifyIndex < state.index && { UnrecordedIndex: version.JobModifyIndex }),
       Services: withServicesOf(project.Services, previous, release && isGoodRelease(release)),
-      Edits: editsAfter(project, jobOfRelease(state, project, release), version),
+      Unread: unreadAfter(project, { previous, job: version, ofFiles: namesInFiles(state, project) }),
       Keys: [...new Set([...project.Keys, ...bindingsOf(version).values()])],
     });
   }
@@ -116,10 +102,9 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
   // A scaling, a start after a stop, or the way back from a failure.
   if (same && same === good.at(-1)) return { ...ended, Current: same.Number };
   if (job.Stop) return project;
-  const external = externalKeys(project, job);
   const restores = (release: ReleaseRow): boolean => {
     const other = jobOfRelease(state, project, release);
-    return other !== undefined && isSameRelease(withKeys(other, external), job);
+    return other !== undefined && isSameRelease(withKeys(other, clusterKeys(project)), job);
   };
   const restored = job.Release?.IsRollback ? good.findLast(restores) : undefined;
   const release: ReleaseRow = {
@@ -133,10 +118,8 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
     Changes: releaseChanges(jobOfRelease(state, project, good.at(-1)), job),
     JobVersion: job.Version,
     OperationID: '',
-    Inputs: {
-      ...(restored?.Inputs ?? inputsOf(state, project, job)),
-      External: [...new Set([...external.keys(), ...(restored?.Inputs.External ?? [])])],
-    },
+    Inputs: restored?.Inputs ?? inputsOf(state, project, job),
+    Files: assumedFileValues(project, jobOfRelease(state, project, good.at(-1)), job),
   };
   return trimmed({ ...ended, Releases: [...ended.Releases, release], Current: release.Number });
 }
@@ -144,35 +127,22 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
 /** Returns what can be known about the files of a job that was registered directly. */
 function inputsOf(state: StateReader, project: ProjectRow, job: Job): ReleaseInputs {
   const current = currentRelease(project);
-  const previous = jobOfRelease(state, project, current);
-  const [before, edits, ofFiles] = [
-    bindingsOf(previous),
-    new Map(project.Edits),
-    fileKeys(project, previous),
-  ];
   const [first = ''] = state.jobSubmission(job.Namespace, job.ID, job.Version)?.Source.split('\n', 1) ?? [];
   return {
     Profiles: null,
     Variables: first.startsWith(variablesComment)
       ? first.slice(variablesComment.length).split(' ')
       : (current?.Inputs.Variables ?? []),
-    Overridden: [...bindingsOf(job)].flatMap(([name, key]) => {
-      const ofFile = ofFiles.get(name) ?? key;
-      return ofFile !== key && [before.get(name), edits.get(name)].includes(key)
-        ? [[name, ofFile] as const]
-        : [];
-    }),
   };
 }
 
-/** A secret that no service reads any longer stays in the variable, since it may exist nowhere else. */
-function editsAfter({ Edits }: ProjectRow, previous: Job | undefined, job: Job): ItemKeys {
-  const [before, after] = [bindingsOf(previous), bindingsOf(job)];
-  const unread = (previous ? itemUses(previous) : []).filter(
-    ({ name, variable }) => !variable && !after.has(name),
+/** Returns the items of the current release that its files are known to have a value for. */
+function namesInFiles(state: StateReader, project: ProjectRow): Set<string> {
+  const release = currentRelease(project);
+  if (!release?.Inputs.Profiles) return new Set();
+  return new Set(bindingsOf(jobOfRelease(state, project, release)).keys()).difference(
+    new Set(release.Inputs.External),
   );
-  const open = Edits.filter(([name]) => before.has(name) || !after.has(name));
-  return [...new Map([...unread.map(({ name, key }) => [name, key] as const), ...open])];
 }
 
 /** Records the result of the running release, once there is one. */
@@ -183,27 +153,28 @@ function withOutcome(state: StateReader, project: ProjectRow): ProjectRow {
   if (!job.Stable) {
     const deployment = deploymentOfVersion(state, job);
     if (deployment?.Status !== 'failed') return project;
-    return withCurrentRelease(project, { Status: 'failed', Error: deployment.StatusDescription });
+    return withCurrentRelease(project, {
+      Status: 'failed',
+      Error: withReleaseNumber(project, deployment.StatusDescription),
+    });
   }
-  const bindings = bindingsOf(job);
-  const Edits = project.Edits.filter(([name, key]) => bindings.get(name) !== key);
+  const settled = withSettledValues(project, job, release.Files);
   const previous = project.Releases.findLast(isGoodRelease);
   const before = jobOfRelease(state, project, previous);
   // A pull that found the same image must not push a real release out of the history.
   if (previous && before && isSameRelease(before, job)) {
     const Releases = project.Releases.filter((each) => each !== release);
-    return withCurrentRelease(
-      { ...project, Edits, Releases, Current: previous.Number },
-      { Inputs: release.Inputs },
-    );
+    return withCurrentRelease({ ...settled, Releases, Current: previous.Number }, { Inputs: release.Inputs });
   }
-  return trimmed(
-    withCurrentRelease({ ...project, Edits }, { Status: 'successful', Changes: releaseChanges(before, job) }),
-  );
+  return trimmed(withCurrentRelease(settled, { Status: 'successful', Changes: releaseChanges(before, job) }));
 }
 
 function trimmed(project: ProjectRow): ProjectRow {
   const kinds = [...Map.groupBy(project.Releases, isGoodRelease).values()];
-  const kept = kinds.flatMap((releases) => releases.slice(-maxProjectReleases));
+  const kept = kinds
+    .flatMap((releases) => releases.slice(-maxProjectReleases))
+    .map(({ Files, ...release }) =>
+      Files && release.Status === 'running' ? { ...release, Files } : release,
+    );
   return { ...project, Releases: kept.sort((a, b) => a.Number - b.Number) };
 }

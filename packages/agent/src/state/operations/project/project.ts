@@ -53,8 +53,10 @@ export function releasedVersions(state: StateReader, job: Job): number[] {
 }
 
 /** Returns the stored key of each name that users see in a project's variable. */
-export const visibleKeys = (state: StateReader, { Namespace, ID, Edits }: ProjectRow): Map<string, string> =>
-  new Map([...bindingsOf(state.job(Namespace, ID)), ...Edits]);
+export const visibleKeys = (
+  state: StateReader,
+  { Namespace, ID, Edits, Kept = [], Unread = [] }: ProjectRow,
+): Map<string, string> => new Map([...Unread, ...Kept, ...bindingsOf(state.job(Namespace, ID)), ...Edits]);
 
 /** Returns the edits of the items for which a job reads another value. */
 export function pendingEdits(project: ProjectRow | undefined, job: Job): ItemKeys {

@@ -3,8 +3,18 @@
 
 import { posix } from 'node:path';
 import type { GroupRelease, Job, Task, TaskGroup } from '@serai/api';
-import { groupRelease, hasSharedGroups, mountsOf, pinnedHostOf, pinnedNodeOf, writableSources } from '#model';
-import type { ServiceRow } from '../../tables/project-rows.ts';
+import {
+  groupRelease,
+  hasSharedGroups,
+  hostVolumePrefixes,
+  isAnonymousVolume,
+  mountsOf,
+  mountTargets,
+  pinnedHostOf,
+  pinnedNodeOf,
+  writableSources,
+} from '#model';
+import type { ProjectRow, ServiceRow } from '../../tables/project-rows.ts';
 
 /** Number of services that a project remembers. Those that were left out first are forgotten. */
 const keptServices = 200;
@@ -35,19 +45,39 @@ export function withServicesOf(
   return [...rows.values()].slice(-keptServices);
 }
 
+/** Returns the services that a project's job has, or has had. */
+export const knownServices = ({ Services }: ProjectRow, job: Job | undefined): readonly ServiceRow[] =>
+  withServicesOf(Services, job);
+
+/** Returns the names of the host volumes that a project has created or adopted, without the index of a replica. */
+export const ownVolumes = (project: ProjectRow, job: Job | undefined): string[] => [
+  ...new Set(knownServices(project, job).flatMap(({ OwnVolumes }) => OwnVolumes)),
+];
+
+/** Adds a task's mounts to those that are remembered. One is forgotten when something else is mounted in its place. */
+function withMounts(
+  known: ServiceRow['Paths'] | undefined,
+  task: Task,
+  isWanted: (source: string) => boolean,
+): Record<string, string> {
+  const targets = mountTargets(task);
+  const left = Object.entries(known ?? {}).filter(([target]) => !targets.includes(target));
+  const mounted = mountsOf(task)
+    .filter(({ source }) => isWanted(source))
+    .map(({ source, target }) => [posix.resolve('/', target), source] as const);
+  return Object.fromEntries([...left, ...mounted].slice(-keptMounts));
+}
+
 function serviceRow(
   old: ServiceRow | undefined,
   { job, group, task }: { readonly job: Job; readonly group: TaskGroup; readonly task: Task },
 ): ServiceRow {
   // Serai 0.3.0 mounted a laptop's read-only files from the node, which does not have them.
-  const paths = mountsOf(task)
-    .filter(
-      ({ source }) =>
-        source.startsWith('/') && (!hasSharedGroups(job) || writableSources(task).includes(source)),
-    )
-    .map(({ source, target }) => [posix.resolve('/', target), source] as const);
-  const volumes = Object.values(group.Volumes ?? {}).flatMap(({ PerAlloc, Source }) =>
-    PerAlloc ? Source : [],
+  const isPath = (source: string): boolean =>
+    source.startsWith('/') && (!hasSharedGroups(job) || writableSources(task).includes(source));
+  const [created, older] = hostVolumePrefixes(job.Namespace, job.ID);
+  const volumes = Object.values(group.Volumes ?? {}).flatMap(({ Create, FromImage, Source }) =>
+    FromImage || Source.startsWith(Create ? created : older) ? Source : [],
   );
   const host = pinnedHostOf(group);
   return {
@@ -55,9 +85,8 @@ function serviceRow(
     Service: task.Name,
     Host: host ?? old?.Host ?? '',
     NodeID: (host ? pinnedNodeOf(group) : old?.NodeID) ?? '',
-    Paths: Object.fromEntries(
-      [...new Map([...Object.entries(old?.Paths ?? {}), ...paths])].slice(-keptMounts),
-    ),
+    Paths: withMounts(old?.Paths, task, isPath),
+    AnonymousVolumes: withMounts(old?.AnonymousVolumes, task, isAnonymousVolume),
     Count: hasSharedGroups(job) ? 1 : group.Count,
     OwnVolumes: [...new Set([...(old?.OwnVolumes ?? []), ...volumes])].slice(-keptMounts),
   };

@@ -116,13 +116,12 @@ export const usageChecks: readonly UiCheck[] = [
       await press(page, 'Back to the Compose file');
       await fill(page, 'Contents of .env', 'PW=swordfish');
       await press(page, 'Convert to a job');
+      const planned = page.waitForResponse(/\/job\/blog\/plan/);
       await press(page, 'Plan');
+      const { FailedTGAllocs } = await (await planned).json();
       await press(page, 'Run');
       // Without Docker on this machine, the job is registered and stays pending.
-      await page
-        .getByText(/Release 1|Open the app/)
-        .first()
-        .waitFor();
+      await sees(page, FailedTGAllocs?.db ? 'Open the app' : 'Release 1');
       await assertSecretOf('blog');
     },
   },

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts a Docker Compose file in the job editor.
 
-import { routes } from '@serai/api';
+import { type ResponseOf, routes, unlessStatus } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, problemMessage, useDraft } from '../../../app/index.ts';
@@ -18,6 +18,21 @@ interface Props {
 export const isComposeFile = (source: string): boolean =>
   /^services:/m.test(source) && !/^job\s+"/m.test(source);
 
+/** Without a host name, an existing app keeps the node that has its Docker volumes. */
+async function convertFile(
+  draft: JobDraft,
+  settings: { readonly Name: string; readonly Hostname: string; readonly Env: string },
+): Promise<ResponseOf<typeof routes.jobs.convertCompose>> {
+  const options = { namespace: draft.namespace };
+  const body = { ...settings, Compose: draft.source, ForRelease: true };
+  const converted = await client().value(routes.jobs.convertCompose, { options, body });
+  if (settings.Hostname !== '') return converted;
+  const params = { id: converted.SecretsPath.slice('nomad/jobs/'.length) };
+  const app = await unlessStatus([403, 404], client().value(routes.project.get, { params, options }));
+  const Hostname = app?.Volumes?.find(({ Kind }) => Kind === 'docker')?.Host;
+  return Hostname ? await convertFile(draft, { ...settings, Hostname }) : converted;
+}
+
 /** The form that replaces the Compose file in the job editor with the job file converted from it. */
 export function ComposeConverter({ draft, onChange }: Props): JSX.Element {
   const unsaved = useDraft<{ Name?: string; Hostname?: string; Env?: string }>('compose settings');
@@ -28,13 +43,7 @@ export function ComposeConverter({ draft, onChange }: Props): JSX.Element {
   const convert = async (): Promise<void> => {
     setBusy(true);
     try {
-      const { JobHCL, Notes, SecretsPath, Secrets, Options } = await client().value(
-        routes.jobs.convertCompose,
-        {
-          options: { namespace: draft.namespace },
-          body: { ...settings, Compose: draft.source, ForRelease: true },
-        },
-      );
+      const { JobHCL, Notes, SecretsPath, Secrets, Options } = await convertFile(draft, settings);
       unsaved.discard();
       const secrets = Secrets ? { path: SecretsPath, items: Secrets } : undefined;
       onChange({

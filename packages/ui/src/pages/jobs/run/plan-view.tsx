@@ -5,6 +5,7 @@ import type { JSX } from 'preact';
 import { Notice, parseTimestamp, Section, Time } from '../../../design/index.ts';
 import { AllocationTable, JobDiffView } from '../../../objects/index.ts';
 import { inNamespace } from '../../../strings/design.ts';
+import { composeStrings } from '../../../strings/first-app.ts';
 import { jobEditorStrings as strings } from '../../../strings/jobs.ts';
 import { describePlacementFailure, summarizePlan } from './messages.ts';
 import { PolicyFailures } from './policy-failures.tsx';
@@ -12,7 +13,7 @@ import type { PlannedJob } from './submit.ts';
 
 /** Shows a job plan: placement failures, warnings, scheduler actions, the diff and preemptions. */
 export function PlanView({
-  planned: { result, target },
+  planned: { result, target, differing },
   opened,
 }: {
   readonly planned: PlannedJob;
@@ -38,6 +39,11 @@ export function PlanView({
           {describePlacementFailure(metric)}
         </Notice>
       ))}
+      {differing.length > 0 && (
+        <Notice tone="warn" title={composeStrings.differing(differing.join(', '))}>
+          {composeStrings.differingHint}
+        </Notice>
+      )}
       {result.Warnings !== '' && (
         <PolicyFailures tone="warn" text={result.Warnings} title={strings.warnings} />
       )}

@@ -9,8 +9,10 @@ import {
   type JobSpec,
   type JobSubmission,
   make,
+  type Operation,
   type ReleaseOptions,
   routes,
+  unlessStatus,
   Variable,
 } from '@serai/api';
 import { client, findExisting, linkTo } from '../../../app/index.ts';
@@ -53,6 +55,8 @@ export interface PlannedJob {
   /** The job that running the plan creates or changes. */
   readonly target: { readonly ID: string; readonly Namespace: string };
   readonly result: JobPlanResult;
+  /** The items of a Compose file that are stored with other values. The job's diff does not show them. */
+  readonly differing: readonly string[];
 }
 
 /**
@@ -129,7 +133,16 @@ export async function plan(draft: JobDraft): Promise<PlannedJob> {
     options: { namespace: target.Namespace },
     body: { Job: job, Diff: true, PolicyOverride: draft.override === true },
   });
-  return { draft, job, target, result };
+  return { draft, job, target, result, differing: await differingItems(draft, target.Namespace) };
+}
+
+async function differingItems({ converted, secrets }: JobDraft, namespace: string): Promise<string[]> {
+  if (!converted || !secrets) return [];
+  const request = { params: { path: secrets.path }, options: { namespace } };
+  const stored = await unlessStatus([403, 404], client().value(routes.variables.get, request));
+  return Object.entries(secrets.items).flatMap(([key, value]) =>
+    (stored?.Items?.[key] ?? value) === value ? [] : key,
+  );
 }
 
 /** Creates the variable with a job's secrets. One that already has these values is kept, and no other is replaced. */
@@ -180,13 +193,30 @@ export async function runPlannedJob(planned: PlannedJob): Promise<string> {
     return linkTo.job(target);
   }
   // Without a `Basis`, the servers reject a release that would move an existing project's data.
-  await client().value(routes.project.release, {
+  const operation = await client().value(routes.project.release, {
     options: { namespace: target.Namespace },
     body: {
       Job: job,
       Items: draft.secrets?.items ?? null,
-      Options: { ...draft.converted.options, Source: draft.source },
+      Options: { ...draft.converted.options, Source: draft.source, JobModifyIndex: result.JobModifyIndex },
     },
   });
+  await untilStored(operation);
   return linkTo.app(target);
+}
+
+/** Milliseconds between two looks at a release that has not stored its job yet. */
+const storedEveryMs = 500;
+
+/** Waits for a release's last step. Until then it may be rejected, and the editor must keep its contents. */
+async function untilStored({ ID, Namespace }: Operation): Promise<void> {
+  for (;;) {
+    const now = await client().value(routes.operation.get, {
+      params: { id: ID },
+      options: { namespace: Namespace },
+    });
+    if (now.Position >= (now.Steps?.length ?? 0) - 1) return;
+    if (now.Error !== '') throw new Error(now.Error);
+    await new Promise((resolve) => setTimeout(resolve, storedEveryMs));
+  }
 }

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: MPL-2.0
+// Chooses a release's values between those of the files and those that were set in the cluster.
+
+import type { Job } from '@serai/api';
+import { AppError } from '#base';
+import { bindingsOf, missingSecretError, unversionedKey } from '#model';
+import {
+  clusterKeys,
+  currentRelease,
+  type FileValues,
+  findProject,
+  isGoodRelease,
+  jobOfRelease,
+  type ProjectRow,
+  type StateReader,
+} from '#state';
+import { keptEditNote } from '../admission/project-jobs.ts';
+import type { ProjectValues } from '../jobs/project-values.ts';
+
+/** Returns the key that a release reads for each name, and adds the files' values to `values`. */
+export function mergeValues(
+  state: StateReader,
+  job: Job,
+  { files, values }: { readonly files: ReadonlyMap<string, string>; readonly values: ProjectValues },
+): { readonly keys: ReadonlyMap<string, string>; readonly Files: FileValues; readonly notes: string[] } {
+  const project = findProject(state, job.Namespace, job.ID);
+  const [set, before] = [clusterKeys(project), new Map(project?.FileKeys)];
+  const external = new Set(currentRelease(project)?.Inputs.External);
+  const [keys, ofFiles] = [new Map<string, string>(), new Map<string, string>()];
+  const notes: string[] = [];
+  for (const name of bindingsOf(job).keys()) {
+    const [value, live, base] = [
+      files.get(name),
+      set.get(name) ?? values.keyOf(name),
+      before.get(name) ?? '',
+    ];
+    const key = value === undefined ? live : values.add(name, value);
+    if (key === undefined)
+      throw new AppError('invalid', missingSecretError(name, job, values.stored.size > 0));
+    keys.set(name, key);
+    if (value !== undefined) ofFiles.set(name, key);
+    if (live === undefined || live === key) continue;
+    if (set.has(name) && values.stored.get(base) === value) {
+      keys.set(name, live);
+      notes.push(keptEditNote(name));
+    } else if (live !== base && (set.has(name) || external.has(name) || !values.owns(name)))
+      notes.push(
+        `${name} was changed both in the cluster and in the files: the files' value replaces the other`,
+      );
+    else notes.push(...returnNotes(state, project, [name, key]));
+  }
+  const Replaced = (project?.Edits ?? []).filter(([name, key]) => (keys.get(name) ?? key) !== key);
+  return { keys, Files: { Keys: [...ofFiles], Replaced }, notes: [...notes, ...unusedNotes(values, keys)] };
+}
+
+/** Outdated files look like any other change, except that the project has had their value before. */
+function returnNotes(
+  state: StateReader,
+  project: ProjectRow | undefined,
+  [name, key]: readonly [string, string],
+): string[] {
+  if (!project) return [];
+  const good = project.Releases.filter(isGoodRelease);
+  const last = good.findLastIndex((each) => bindingsOf(jobOfRelease(state, project, each)).get(name) === key);
+  const next = last < 0 ? undefined : good[last + 1];
+  return next
+    ? [
+        `${name} returns to a value that release ${next.Number}${next.By && ` by ${next.By}`} replaced: check that your files are up to date`,
+      ]
+    : [];
+}
+
+function unusedNotes(values: ProjectValues, read: ReadonlyMap<string, string>): string[] {
+  const unused = [...values.view().keys()].filter(
+    (name) => name.includes('__') && !values.owns(name) && !read.has(unversionedKey(name)),
+  );
+  return unused.length > 0
+    ? [`No service reads ${unused.join(', ')}: to use an item, add it to the Compose file with its value`]
+    : [];
+}

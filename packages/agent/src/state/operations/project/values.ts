@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: MPL-2.0
+// Which value of an item is live. One that was set in the cluster belongs to the project and not to a release: it stays
+// until it is set again, or a release with a changed value in the files succeeds. Only its own failure undoes it. Pure.
+
+import type { Job } from '@serai/api';
+import { bindingsOf, itemUses } from '#model';
+import type { FileValues, ItemKeys, ProjectRow } from '../../tables/project-rows.ts';
+
+/** Returns the stored key of each value that was set in the cluster, whether or not a service reads it now. */
+export const clusterKeys = (project: ProjectRow | undefined): Map<string, string> =>
+  new Map([...(project?.Kept ?? []), ...(project?.Edits ?? [])]);
+
+/** Records the values of a job that has succeeded. */
+export function withSettledValues(project: ProjectRow, job: Job, files: FileValues | undefined): ProjectRow {
+  const [bound, replaced] = [bindingsOf(job), new Map(files?.Replaced)];
+  const applied = project.Edits.filter(([name, key]) => bound.get(name) === key);
+  const kept = (project.Kept ?? []).filter(([name, key]) => (bound.get(name) ?? key) === key);
+  return {
+    ...project,
+    Edits: project.Edits.filter(([name, key]) => bound.get(name) !== key && replaced.get(name) !== key),
+    Kept: [...new Map([...kept, ...applied])],
+    FileKeys: [...new Map([...(project.FileKeys ?? []), ...(files?.Keys ?? [])])],
+  };
+}
+
+/** The files of a job that was registered directly are unknown, so its new values count as theirs. */
+export function assumedFileValues(project: ProjectRow, previous: Job | undefined, job: Job): FileValues {
+  const [before, set, known] = [bindingsOf(previous), clusterKeys(project), new Map(project.FileKeys)];
+  const Keys = [...bindingsOf(job)].filter(
+    ([name, key]) =>
+      set.get(name) !== key && (!known.has(name) || (!job.Release?.IsRollback && before.get(name) !== key)),
+  );
+  return { Keys, Replaced: [] };
+}
+
+/** An item that no service reads any longer may exist nowhere else, unless it is an environment variable of the files. */
+export function unreadAfter(
+  { Unread = [] }: ProjectRow,
+  of: { readonly previous: Job | undefined; readonly job: Job; readonly ofFiles: ReadonlySet<string> },
+): ItemKeys {
+  const [unread, bound] = [new Map(Unread), bindingsOf(of.job)];
+  for (const { name, key, variable } of of.previous ? itemUses(of.previous) : [])
+    if (!variable || !of.ofFiles.has(name)) unread.set(name, key);
+  return [...unread].filter(([name]) => !bound.has(name));
+}

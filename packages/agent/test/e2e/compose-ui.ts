@@ -101,7 +101,7 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
     await review(page, 'logs');
   });
 
-  await t.test('a hidden value is edited and rolled back, and a service is scaled', async () => {
+  await t.test('a hidden value is edited and outlasts a rollback, and a service is scaled', async () => {
     await visit(page, 'apps/shop@dev/environment');
     await sees('TOKEN');
     assert.doesNotMatch(await page.content(), /swordfish/);
@@ -115,17 +115,20 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
     assert.equal(await token(), 'rotated');
     await follow('Releases');
     await sees('web: TOKEN changed');
-    assert.equal(await main.getByRole('button', { name: 'Roll back' }).count(), 1);
+    assert.equal(await main.getByRole('button', { name: 'Roll back' }).count(), 0);
+    machine.file('shop/compose.yaml', compose('echo again'));
+    await machine.ok('compose up', tenant);
+    await sees(/Release 4\s*Successful/);
     await press('Roll back to release 1');
     await confirm('Roll back');
-    await sees(/Release 4\s*Successful/);
+    await sees(/Release 5\s*Successful/);
     await review(page, 'releases');
     await follow('Overview');
     await press('Scale web');
     await page.getByLabel('Replicas').fill('2');
     await confirm('Scale');
     await sees('2 of 2 ready');
-    assert.equal(await token(), 'swordfish');
+    assert.equal(await token(), 'rotated');
   });
 
   await t.test('a migration outlasts a stop, and its operation is followed and canceled', async () => {

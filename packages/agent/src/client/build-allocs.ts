@@ -4,7 +4,7 @@
 import type { Node } from '@serai/api';
 import { KeyedSemaphore } from '#base';
 import { restartsPublishedGroup } from '#ingress';
-import { countAcceptedConnections } from '#network';
+import { countAcceptedConnections, type Guests } from '#network';
 import type { RpcCaller } from '#rpc';
 import type { ClientVaultConfig } from '#vault';
 import { allocHooks } from './alloc-runner/hooks/list.ts';
@@ -53,6 +53,7 @@ export interface AllocsParts
   /** Resolves once the servers' list of this node's allocations has been applied. */
   readonly untilListed: (signal: AbortSignal) => Promise<void>;
   readonly networks: ClientNetworks['networks'];
+  readonly guests: Guests | undefined;
   readonly mesh: NodeMesh;
   readonly images: NodeImages;
   readonly taskApi: TaskApi | undefined;

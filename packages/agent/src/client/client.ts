@@ -152,6 +152,9 @@ export class Client {
     await parts.allocs.restore();
     await this.#lifecycle.start('task logs', parts.logs);
     this.#lifecycle.onStop('allocations', () => this.#stopAllocs(parts));
+    const guests = this.#network.cluster?.guests;
+    await guests?.retain((allocId) => parts.allocs.isAlive(allocId)).catch(() => {});
+    this.#lifecycle.onStop('guests', async () => guests?.close());
     await this.#lifecycle.start('alloc sync', parts.sync);
     await this.#lifecycle.start('service sync', parts.services);
     await this.#lifecycle.start('node events', parts.events);
@@ -404,6 +407,7 @@ export class Client {
       taskStateDir: this.#taskStateDir,
       driverAllowed: this.#driverAllowed,
       host: this.#host,
+      guests: this.#network.cluster?.guests,
       networks: this.#network.networks,
       mesh: this.#mesh,
       images: this.images,

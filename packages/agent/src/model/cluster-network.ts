@@ -15,6 +15,10 @@ import { parseCidr, splitHostPort } from '#base';
 export const usesClusterNetwork = (group: Pick<TaskGroup, 'Networks'> | undefined): boolean =>
   group?.Networks?.[0]?.Mode === 'cluster';
 
+/** Whether a node's release gives its tasks in other network modes their namespace's access to the cluster network. */
+export const filtersGuests = ({ Attributes }: Pick<Node, 'Attributes'>): boolean =>
+  !/^0\.[1-4]\./.test(Attributes?.['serai.version'] ?? '0.1.0');
+
 /** Returns the named networks of a group in cluster mode. */
 export function namedNetworksOf(group: Pick<TaskGroup, 'Networks'>): readonly string[] {
   const listed = group.Networks?.[0]?.Networks ?? [];

@@ -63,6 +63,8 @@ export interface LaunchSpec extends ProcessSpec {
   readonly logs?: LogFiles | undefined;
   /** Name of a cgroup to create for this task, if any. */
   readonly cgroup?: string | undefined;
+  /** Awaited before the process starts, with the path of its v2 cgroup, which exists by then, if it gets one. */
+  readonly beforeProcess?: ((cgroup: string | undefined) => Promise<void>) | undefined;
   /** The weight of that cgroup on a busy CPU, in cgroup v1's shares. A container's runtime sets its own. */
   readonly cpuShares?: number | undefined;
   /** How the supervisor stops the task if the machine shuts down while no agent runs. */

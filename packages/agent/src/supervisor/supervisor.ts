@@ -98,6 +98,10 @@ export class Supervisor {
       runtimeCgroup?.path ??
       (spec.cgroup === undefined ? undefined : await deps.cgroups.create(spec.cgroup, spec.cpuShares));
     try {
+      // A container's runtime uses the cgroup that it finds.
+      await spec.beforeProcess?.(
+        spec.cgroup === undefined ? undefined : await deps.cgroups.create(spec.cgroup),
+      );
       const input = encodeSpec(spec, { bootId, cgroupPath, runtimeCgroup });
       const answer = await this.#run(spec.label, input, () => startTimeoutError(spec, startTimeoutMs));
       const record: ProcessRecord = { ...parseStartReply(answer, spec), bootId };

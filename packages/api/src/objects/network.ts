@@ -94,6 +94,11 @@ export const NetworkDelta = struct('NetworkDelta', {
   InUse: bool,
   /** Counts the key rotations that operators have requested. */
   KeyGeneration: int,
+  /**
+   * For the node's allocations in other network modes: the topics that only they need, and whether there is an address that
+   * they may call. Servers of 0.4.0 send neither this nor those topics.
+   */
+  Guests: opt(struct('NetworkGuests', { Topics: list(str), HasCallees: bool })),
   /** The topics that are sent whole. */
   Reset: list(str),
   Entries: list(NetworkEntry),

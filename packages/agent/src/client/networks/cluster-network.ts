@@ -33,6 +33,7 @@ import {
   type ClusterRequest,
   clusterHostProblems,
   createTunnelKey,
+  type Guests,
   loadTunnelKey,
   type NetworkHost,
   publicKeyOf,
@@ -153,6 +154,11 @@ export class NodeClusterNetwork implements ClusterLink {
     await (isLeaving ? this.#member.sync() : this.#member.save()).catch(() => {});
   }
 
+  /** The node's allocations in other network modes. Undefined without root, since the node can't join then. */
+  get guests(): Guests | undefined {
+    return this.#deps.machine.isRoot ? this.#member.guests : undefined;
+  }
+
   conditions(): NodeCondition[] {
     if (this.#joinProblem === '') return this.#member.conditions();
     return [
@@ -238,6 +244,7 @@ export class NodeClusterNetwork implements ClusterLink {
   }
   /** Whether the node connects to allocations of the cluster network, or relays for them, without running one. */
   get #isHub(): boolean {
+    if (this.#member.view.head.Guests?.HasCallees) return true;
     return this.#deps.isServer || this.#options.ingress !== undefined || this.#deps.usesMesh();
   }
 
@@ -304,8 +311,10 @@ export class NodeClusterNetwork implements ClusterLink {
       if (isDue) [checkedMs, this.#isUnsettled] = [clock.monotonicMs(), false];
       try {
         const isUsed = this.#isHub || member.isActive;
-        if (isUsed && !this.#isStarted && (await clusterHostProblems(machine)).local === '')
-          this.#startFollowing();
+        if (!this.#isStarted && (isUsed || !member.guests.isEmpty)) {
+          const { local, tunnel } = await clusterHostProblems(machine);
+          if (local === '' && (isUsed || tunnel === '')) this.#startFollowing();
+        }
         if (member.isFailing) this.#repairGate.open();
         if (isDue) await this.#repairGate.run(() => member.repair());
         await member.probe(this.#options.clusterNetwork.serverHosts.filter((host) => isIPv4(host)));

@@ -85,8 +85,12 @@ export class TaskLaunch {
     signal.throwIfAborted();
     const report: StartContext['report'] = (text, details) => emit(taskEvents.driver(text, details));
     if (context.first) reportUnsetVariables(context, setup);
+    const runHooks = async (cgroup: string | undefined): Promise<void> => {
+      for (const hook of this.#deps.hooks) await hook.beforeConfinedProcess?.(context, setup, cgroup);
+    };
+    const beforeProcess = context.job.ConfinedAs ? runHooks : undefined;
     const start = (): Promise<void> =>
-      process.start(context.driver, { request, setup, context: { signal, report } });
+      process.start(context.driver, { request, setup, context: { signal, report, beforeProcess } });
     // A new task is better placed elsewhere. One that ran here must not use up its restarts while its daemon is away.
     if (context.first) return await start();
     const onWait = (message: string): void => report(`Waiting to restart the task: ${message}`);

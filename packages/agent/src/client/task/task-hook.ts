@@ -55,6 +55,8 @@ export interface TaskRun {
     exec(options: Pick<TaskExec, 'command' | 'terminal'>): Promise<ExecSession>;
     /** Returns its address in the driver's network, or why it has none. */
     network?(): Promise<DriverNetwork | string>;
+    /** Returns the cgroup file that freezes it, if it has one. */
+    freezer?(): Promise<string | undefined>;
     /** Stops the task permanently and marks it as failed. */
     fail(reason: string): void;
   };
@@ -69,6 +71,8 @@ export interface TaskHook {
    * @throws AppError; the codes `unavailable`, `timeout` and `limit` are retried
    */
   prestart?(context: TaskContext, setup: TaskSetup): Promise<Partial<TaskSetup>>;
+  /** Runs just before the supervisor starts a confined job's task, with its v2 cgroup if it has one. @throws AppError */
+  beforeConfinedProcess?(context: TaskContext, setup: TaskSetup, cgroup: string | undefined): Promise<void>;
   /** Repeats the permission checks of `prestart` for a running task, and changes nothing. @throws AppError */
   checkAllowed?(context: TaskContext, setup: TaskSetup): void;
   /** Runs once the process has started or been recovered. The context's signal is aborted when it exits. */

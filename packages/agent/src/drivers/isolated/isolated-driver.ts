@@ -113,7 +113,9 @@ export abstract class IsolatedDriver extends SupervisedDriver {
       context?.report(
         `A mount at ${hidden.slice(0, 10).join(', ')} hides the task's own files there: put them in local/`,
       );
-    return await super.start(task).catch((error: unknown) => explainStartFailure(error, task.paths.stateDir));
+    return await super
+      .start(task, context)
+      .catch((error: unknown) => explainStartFailure(error, task.paths.stateDir));
   }
 
   protected override async processOf(task: TaskStart, cgroup: string): Promise<TaskProcess> {

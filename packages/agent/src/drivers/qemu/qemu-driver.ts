@@ -14,7 +14,7 @@ import {
   userPolicy,
 } from '#model';
 import { lookUpIdentity, type UserIdentity } from '#supervisor';
-import type { DriverCapabilities, StartedTask, TaskStart } from '../contract.ts';
+import type { DriverCapabilities, StartContext, StartedTask, TaskStart } from '../contract.ts';
 import type { DriverDependencies, DriverFactory } from '../driver-factory.ts';
 import { containerNamespaces } from '../isolated/container-runtime.ts';
 import { defaultPidsLimit } from '../isolated/isolation-config.ts';
@@ -73,9 +73,9 @@ class QemuDriver extends SupervisedDriver {
       throw new AppError('denied', 'QEMU was started without a sandbox; restart the task to isolate it');
   }
 
-  override async start(task: TaskStart): Promise<StartedTask> {
+  override async start(task: TaskStart, context?: StartContext): Promise<StartedTask> {
     const started = await super
-      .start(task)
+      .start(task, context)
       .catch((error: unknown) => explainStartFailure(error, task.paths.stateDir));
     this.#directories.set(task.id, task.paths.taskDir);
     return started;

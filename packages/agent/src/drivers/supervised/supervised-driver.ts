@@ -11,6 +11,7 @@ import type {
   DriverFingerprint,
   ExecSession,
   ExitResult,
+  StartContext,
   StartedTask,
   TaskDriver,
   TaskExec,
@@ -166,7 +167,7 @@ export abstract class SupervisedDriver implements TaskDriver {
     this.#checkEnabled();
   }
 
-  async start(task: TaskStart): Promise<StartedTask> {
+  async start(task: TaskStart, context?: StartContext): Promise<StartedTask> {
     this.#checkEnabled();
     if (this.#tasks.has(task.id)) throw new AppError('conflict', `task ${task.id} was already started`);
     const name = cgroupName(task.id);
@@ -187,6 +188,7 @@ export abstract class SupervisedDriver implements TaskDriver {
             maxFileBytes: task.logs.MaxFileSizeMB * megabyte,
           },
       cgroup: this.#options.noCgroups ? undefined : name,
+      beforeProcess: context?.beforeProcess,
       cpuShares: task.resources.Cpu.CpuShares,
       stop: task.stop && supervisorStop(task.stop),
     });

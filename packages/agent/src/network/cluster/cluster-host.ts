@@ -17,7 +17,7 @@ import { clusterMtu, type TunnelPlan } from './paths.ts';
 import { allocInterface, clusterTable, filteredMark, interfacePrefixes } from './rules.ts';
 
 /** Marks the cluster network's routes, so that they can be told from the host's. */
-const routeProtocol = '213';
+export const routeProtocol = '213';
 /** The priorities of the cluster network's routing rules, which come before those of VPN clients. */
 const rulePriorities = [96, 97, 98, 99] as const;
 /** Interval in seconds of the packets that keep a NAT's mapping for the tunnel. */

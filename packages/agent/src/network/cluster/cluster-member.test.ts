@@ -16,16 +16,17 @@ const ports = [{ hostAddress: '', hostPort: 8088, port: 80, protocol: 'tcp' }];
 const addresses = '20010db8000000000000000000000007 02 40 00 00     eth0\n';
 
 /** Returns a member with one allocation, on a host that only records commands and settings. */
-async function memberOn(t: TestContext, { servers = [] as string[], hasIpv6 = false }) {
+async function memberOn(t: TestContext, { servers = [] as string[], hasIpv6 = false, isOldKernel = false }) {
   const directory = await mkdtemp(join(tmpdir(), 'serai-member-'));
   t.after(() => rm(directory, { recursive: true, force: true }));
   const done: string[] = [];
   const machine = {
     run: async ({ file, args = [], input = '' }) => {
       done.push(`${file} ${args.join(' ')}\n${input}`);
-      return { exitCode: 0, stdout: '', stderr: '' };
+      return { exitCode: isOldKernel && input.includes('cgroupv2') ? 1 : 0, stdout: '', stderr: '' };
     },
     read: async (path) => (path.endsWith('if_inet6') ? addresses : '1'),
+    exists: async (path) => path.endsWith('/alive'),
     set: async (path, value) => void done.push(`${path}=${value}`),
   } satisfies Partial<NetworkHost>;
   const cluster = { address: '10.98.0.3', namespace: 'red', isInternal: false, hasIpv6 };
@@ -48,7 +49,7 @@ async function memberOn(t: TestContext, { servers = [] as string[], hasIpv6 = fa
   const follow = async (Range: string, isMember = true): Promise<string> => {
     const Peer = make(NetworkPeer, { NodeID: 'n1', Blocks: ['10.98.0.0/26'] });
     const Entries = isMember ? [{ Topic: '', Key: 'n1', Peer }] : [];
-    const Cursor = make(NetworkCursor, { Topics: [''] });
+    const Cursor = make(NetworkCursor, { Topics: ['', 'red'] });
     member.view.apply(make(NetworkDelta, { Range, InUse: true, Cursor, Reset: [''], Entries }));
     await member.sync();
     return done.splice(0).join('\n');
@@ -90,4 +91,45 @@ test('a static port is published over IPv6 on a host that has an address, which 
   assert.match(applied, /ip6 serai_cluster forward iifname "sra-\*" reject/);
   assert.match(applied, /eth0\/accept_ra=2\n\S+\/all\/forwarding=1/);
   assert.doesNotMatch(await (await memberOn(t, {})).follow('10.98.0.0/24'), /all\/forwarding/);
+});
+
+const guest = { allocId: 'g', namespace: 'red', services: [], isConfined: true };
+
+test('a confined task is matched by its cgroup, or by its account on a kernel that cannot', async (t) => {
+  for (const isOldKernel of [false, true]) {
+    const { member, follow } = await memberOn(t, { isOldKernel });
+    await member.guests.put(guest);
+    await member.guests.setSource('g', 'a', { cgroup: '/sys/fs/cgroup/alive', uid: 7 });
+    await member.guests.setSource('g', 'b', { cgroup: '/sys/fs/cgroup/gone', uid: 8 });
+    const done = await follow('10.98.0.0/24');
+    assert.deepEqual([/"alive" : jump/.test(done), /skuid 7 jump/.test(done)], [!isOldKernel, isOldKernel]);
+    assert.doesNotMatch(done, /gone|skuid 8/);
+  }
+});
+
+test('a task that an update confines in place gets rules, and keeps them when the agent stops', async (t) => {
+  const { member, follow, done } = await memberOn(t, {});
+  await member.guests.put({ ...guest, isConfined: false });
+  await member.guests.setSource('g', 'a', { uid: 7 });
+  assert.doesNotMatch(await follow('10.98.0.0/24'), /skuid|uidrange/);
+  await member.guests.put(guest);
+  assert.match(done.splice(0).join(), /skuid 7.*uidrange 7-7/s);
+  member.guests.close();
+  await member.guests.setSource('g', 'a');
+  assert.deepEqual(done, []);
+  member.guests.restore([{ ...guest, sources: [] }]);
+  await member.load();
+  assert.equal(member.guests.source('g', 'a')?.uid, 7);
+});
+
+test("a reused address loses its former owner's access", async (t) => {
+  const { guests } = (await memberOn(t, {})).member;
+  for (const namespace of ['red', 'blue']) {
+    await guests.put({ ...guest, allocId: namespace, namespace });
+    await guests.setSource(namespace, 'a', { address: '172.17.0.2' });
+  }
+  assert.deepEqual(
+    guests.filtered().map(({ namespace }) => namespace),
+    ['blue'],
+  );
 });

@@ -3,6 +3,7 @@
 
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import {
   bool,
   decode,
@@ -17,7 +18,7 @@ import {
   struct,
 } from '@serai/api';
 import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';
-import { overlappingNetwork } from '#model';
+import { nodeAddressesOf, overlappingNetwork } from '#model';
 import { KeyedMutex } from '../concurrency.ts';
 import { HostFlows } from '../firewall/flows.ts';
 import type { ClusterUse } from '../firewall/task-access.ts';
@@ -25,6 +26,9 @@ import type { NetworkHost } from '../network-host.ts';
 import type { NetworkRecord } from '../network-record.ts';
 import { ClusterHost } from './cluster-host.ts';
 import { FlowSweeper } from './flow-sweeper.ts';
+import { GuestHost } from './guest-host.ts';
+import { planGuestRules } from './guest-rules.ts';
+import { Guest, Guests } from './guests.ts';
 import { Ipv6Ports } from './ipv6-ports.ts';
 import { PathMonitor } from './path-monitor.ts';
 import { describePath, neededPeers, planTunnel } from './paths.ts';
@@ -40,6 +44,7 @@ const StoredMember = struct('cluster network', {
     struct('path', { id: str, isDirect: bool, failures: int, isRelayed: bool, mtu: int, endpoint: str }),
   ),
   silent: opt(list(str)),
+  guests: opt(list(Guest)),
 });
 
 /** A node's settings for the cluster network. */
@@ -75,6 +80,8 @@ export class ClusterMember {
   readonly view = new NetworkView();
   readonly host: ClusterHost;
   readonly ipv6: Ipv6Ports;
+  readonly guests = new Guests(() => this.#guestsChanged());
+  readonly #guestHost: GuestHost;
   readonly #options: ClusterMemberOptions;
   readonly #deps: ClusterMemberDependencies;
   readonly #monitor: PathMonitor;
@@ -87,7 +94,7 @@ export class ClusterMember {
   #peers: readonly NetworkPeer[] = [];
   #saved = '';
   #problems = { rules: '', tunnel: '', interfaces: '' };
-  /** Whether the node takes part without allocations in the network, as a relay, an ingress or a mesh client. */
+  /** Whether the node takes part without allocations in the network, as a relay, an ingress, a mesh client or for guests. */
   isNeeded = false;
   /** Whether the view follows the servers, rather than being stored or cut off. */
   isCurrent = false;
@@ -96,6 +103,7 @@ export class ClusterMember {
     this.#options = options;
     this.#deps = dependencies;
     this.host = new ClusterHost(dependencies.machine);
+    this.#guestHost = new GuestHost(dependencies.machine);
     this.ipv6 = new Ipv6Ports(dependencies.machine);
     this.#sweeper = new FlowSweeper(new HostFlows({ run: dependencies.machine.run, log: dependencies.log }));
     this.#monitor = new PathMonitor((probe) => probePeer(probe, dependencies.clock));
@@ -108,6 +116,7 @@ export class ClusterMember {
       .catch(() => undefined);
     if (!stored) return;
     this.view.apply(stored.view);
+    this.guests.restore(stored.guests ?? []);
     this.#vouching.restore(this.view.all('Endpoint'), this.#deps.nodeId());
     this.#range = stored.view.Range;
     this.isNeeded = true;
@@ -194,6 +203,7 @@ export class ClusterMember {
       if (!this.isActive || !self) return;
       const { parts, detached } = await this.host.check(this.#range, self, [...this.#namespaces().keys()]);
       if (!(await this.ipv6.isIntact())) parts.push('IPv6 rules');
+      if (!(await this.#guestHost.check())) parts.push('routes of confined tasks');
       if (parts.length > 0) {
         this.ipv6.forget();
         this.#deps.log.warn('restoring rules of the cluster network that another program removed', {
@@ -233,7 +243,7 @@ export class ClusterMember {
     });
   }
 
-  /** Stores the view and the paths, if they have changed. */
+  /** Stores the view, the paths and the guests, if they have changed. */
   async save(): Promise<void> {
     await this.#mutex.take('', async () => {
       const paths = [...this.#monitor.paths].map(([id, path]) => ({
@@ -242,9 +252,10 @@ export class ClusterMember {
         failures: Math.min(path.failures, 1),
       }));
       const silent = [...this.#monitor.silent];
-      const stamp = JSON.stringify([this.view.head, paths, silent]);
+      const guests = this.guests.filtered();
+      const stamp = JSON.stringify([this.view.head, paths, silent, guests]);
       if (!this.isActive || stamp === this.#saved) return;
-      await writeFileAtomic(this.#path, JSON.stringify({ view: this.view.whole(), paths, silent }), {
+      await writeFileAtomic(this.#path, JSON.stringify({ view: this.view.whole(), paths, silent, guests }), {
         durable: false,
         directoryMode: 0o700,
       });
@@ -287,7 +298,8 @@ export class ClusterMember {
       vouched: new Set(vouched.map((pair) => pair.join(' '))),
     };
     this.#range = Range;
-    await this.host.applyRules(planRules({ ...this.#options, view, self, local, services, dead, vouched }));
+    const guests = await this.#applyRules({ ...this.#options, view, self, local, services, dead, vouched });
+    await this.#guestHost.apply(guests, { range: Range, node: nodeAddressesOf(self.Blocks).node });
     await this.host.applyRouting(Range, self);
     this.#peers = neededPeers(view, self);
     this.#monitor.track(self, this.#peers);
@@ -296,6 +308,29 @@ export class ClusterMember {
     await this.#deps.admit({ range: Range, port: this.#peers.length > 0 ? this.#options.port : 0, hasIpv6 });
     await this.#applyTunnel(self);
     await this.#sweeper.sweep(flows);
+  }
+
+  /** Applies the table, and returns the guests that it covers. */
+  async #applyRules(input: Omit<Parameters<typeof planRules>[0], 'guests'>): Promise<Guest[]> {
+    const all = this.guests.filtered();
+    for (;;) {
+      const guests = await this.#guestHost.resolve(all);
+      try {
+        await this.host.applyRules(planRules({ ...input, guests: planGuestRules(this.view, guests) }));
+        return guests;
+      } catch (error) {
+        // nft fails if a task's cgroup has just been removed. Each further attempt has fewer of them.
+        if (isDeepStrictEqual(guests, await this.#guestHost.resolve(all))) throw error;
+      }
+    }
+  }
+
+  async #guestsChanged(): Promise<void> {
+    if (!this.isActive) return;
+    await this.sync();
+    await this.save();
+    if (this.isActive && !this.self)
+      throw new AppError('unavailable', 'the node was removed from the cluster network');
   }
 
   /** Returns the node's allocations that are in the view, with the network namespace of those that are set up. */
@@ -335,6 +370,7 @@ export class ClusterMember {
     for (const { cluster } of [...this.#deps.networks()])
       if (cluster) await this.host.disconnect(cluster.address);
     await this.ipv6.apply([]);
+    await this.#guestHost.apply([], { range: this.#range, node: '' });
     await this.host.remove(this.#range);
     [this.#range, this.#peers, this.#saved] = ['', [], ''];
     this.#monitor.paths.clear();

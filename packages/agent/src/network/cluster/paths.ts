@@ -30,7 +30,11 @@ export function neededPeers(view: NetworkView, self: NetworkPeer): NetworkPeer[]
   if (self.PublicKey === '') return [];
   const all = view.all('Peer').filter(({ PublicKey }) => PublicKey !== '');
   const needsAll = self.Relay || self.Ingress || !all.some(({ Relay }) => Relay);
-  const hosts = new Set(view.all('Endpoint').map(({ NodeID }) => NodeID));
+  // The nodes that only guests call don't know of them.
+  const mutual = view
+    .all('Endpoint')
+    .filter(({ Namespace }) => !view.head.Guests?.Topics?.includes(Namespace));
+  const hosts = new Set(mutual.map(({ NodeID }) => NodeID));
   return all.filter(
     ({ NodeID, Relay, Ingress }) =>
       NodeID !== self.NodeID && (needsAll || Relay || Ingress || hosts.has(NodeID)),

@@ -5,10 +5,14 @@ import type { NetworkEndpoint } from '@serai/api';
 import { allowsSource } from '#mesh';
 import type { NetworkView } from './view.ts';
 
+/** An allocation that connects. One in another network mode has no `Networks`, and reaches all of its namespace's. */
+export type NetworkCaller = Pick<NetworkEndpoint, 'Namespace' | 'Services'> &
+  Partial<Pick<NetworkEndpoint, 'Networks'>>;
+
 /** Whether one allocation may connect to another: they share a named network, or an intention admits its namespace. */
-export function mayConnect(from: NetworkEndpoint, to: NetworkEndpoint): boolean {
+export function mayConnect(from: NetworkCaller, to: NetworkEndpoint): boolean {
   if (from.Namespace === to.Namespace)
-    return (from.Networks ?? []).some((name) => to.Networks?.includes(name));
+    return from.Networks === undefined || (from.Networks ?? []).some((name) => to.Networks?.includes(name));
   const names = from.Services?.length ? from.Services : ['*'];
   return (to.Callers ?? []).some((callers) =>
     names.some((name) => allowsSource(callers, { namespace: from.Namespace, name })),

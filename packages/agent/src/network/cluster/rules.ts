@@ -4,7 +4,7 @@
 //   to an allocation       from its named networks, callers that intentions admit, nodes, and its static ports
 //   from an allocation     its own source address only; outside, not to link-local addresses, container bridges, or
 //                          the dynamic ports of other namespaces
-//   into the range         only through the tunnel or an allocation's interface
+//   into the range         only through the tunnel or an allocation's interface, or from a guest (guest-rules.ts)
 //
 // The node of the destination decides, for every packet that is not a reply, so revoked access ends open connections.
 // The caller's node does the same for the connections that it vouches for.
@@ -31,7 +31,8 @@ export const portProbeBytes = 9;
 export const interfacePrefixes = { alloc: 'sra-', tunnel: 'srw-' } as const;
 
 const hex = (address: string): string => ipv4Number(address).toString(16).padStart(8, '0');
-const digest = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 16);
+/** Returns a short hash for the name of a set or chain. */
+export const digest = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 16);
 const [allocs, tunnel] = [`"${interfacePrefixes.alloc}*"`, `"${interfacePrefixes.tunnel}*"`];
 
 /** Returns the name of the host's end of an allocation's interface. */
@@ -63,6 +64,8 @@ interface RuleInput extends RuleSettings {
   readonly dead: ReadonlySet<string>;
   /** The callers and destinations whose new connections come from the node's address. */
   readonly vouched: readonly (readonly [string, string])[];
+  /** The part of the table for guests, with the map `guests` and the set `guest_sources`. */
+  readonly guests: NftTable;
 }
 
 type Entries<Field extends keyof NftTable> =
@@ -122,7 +125,10 @@ export function planRules(input: RuleInput): NftTable {
     ]);
   }
   const policy = namespaceRules(input);
-  return { sets: new Map([...sets, ...policy.sets]), chains: new Map([...chains, ...policy.chains]) };
+  return {
+    sets: new Map([...sets, ...policy.sets, ...input.guests.sets]),
+    chains: new Map([...chains, ...policy.chains, ...input.guests.chains]),
+  };
 }
 
 /** Returns who may connect to each allocation of the node, and where the tasks of each namespace may connect. */
@@ -192,6 +198,7 @@ function filterChains({ view, self, bridge, port }: RuleInput): Entries<'chains'
   const range = view.head.Range;
   const replies = ['ct direction reply accept', 'ct state related accept'];
   const mark = `meta mark set meta mark | ${filteredMark}`;
+  const bridges = [bridge, 'docker0', 'br-*', 'podman*', 'cni-*'];
   const guard = [
     `iifname ${allocs} iifname . ip saddr != @sources drop`,
     `iifname ${allocs} ip daddr 127.0.0.0/8 drop`,
@@ -199,7 +206,9 @@ function filterChains({ view, self, bridge, port }: RuleInput): Entries<'chains'
     `iifname ${tunnel} ip daddr != ${range} drop`,
     ...[allocs, tunnel, '"lo"'].map((name) => `iifname ${name} accept`),
     `ip saddr ${range} drop`,
-    `ip daddr ${range} drop`,
+    `ip daddr != ${range} accept`,
+    ...bridges.map((name) => `iifname "${name}" ip saddr @guest_sources fib saddr . iif oif exists accept`),
+    'drop',
   ];
   const leaving = [
     `iifname != ${allocs} accept`,
@@ -213,6 +222,8 @@ function filterChains({ view, self, bridge, port }: RuleInput): Entries<'chains'
     'tcp flags & (syn | rst) == syn tcp option maxseg size set rt mtu',
     `iifname ${tunnel} oifname ${tunnel} ${self.Relay ? 'accept' : 'drop'}`,
     ...replies,
+    'ct status & dnat == 0 ip saddr vmap @guests',
+    'ct status & dnat == 0 ip saddr @guest_sources accept',
     `oifname ${allocs} goto arriving`,
     `iifname != ${allocs} drop`,
     'ip daddr @dead goto refuse',
@@ -227,9 +238,7 @@ function filterChains({ view, self, bridge, port }: RuleInput): Entries<'chains'
     `udp dport ${probePort} reject`,
     'drop',
   ];
-  const containers = [bridge, 'docker0', 'br-*', 'podman*', 'cni-*'].map(
-    (name) => `oifname "${name}" ct status & dnat == 0 reject`,
-  );
+  const containers = bridges.map((name) => `oifname "${name}" ct status & dnat == 0 reject`);
   return [
     nftChain('guard', 'filter hook prerouting priority -300', guard),
     nftChain('leaving', 'filter hook prerouting priority -140', leaving),
@@ -275,6 +284,7 @@ function natChains({ view, self, local }: RuleInput): Entries<'chains'> {
   const unserved = `iifname ${allocs} ip daddr ${ipv4Text(first)}-${ipv4Text(end - 1)} dnat to ${node}`;
   const masquerade = [
     `ip saddr . ip daddr @vouched snat to ${node}`,
+    `ip saddr @guest_sources ip daddr ${range} ct status & dnat == 0 snat to ${node}`,
     `ip saddr ${range} ip daddr != ${range} masquerade`,
     `oifname ${allocs} ip saddr 127.0.0.0/8 masquerade`,
     'ip saddr . ip daddr @itself masquerade',

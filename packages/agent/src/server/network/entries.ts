@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Derives the items of a node's view of the cluster network from the cluster state. Pure.
 
-import type { NetworkEndpoint, NetworkEntry, NetworkPeer } from '@serai/api';
+import type { Allocation, NetworkEndpoint, NetworkEntry, NetworkPeer } from '@serai/api';
 import { compileSources } from '#mesh';
-import { allocIndex } from '#model';
+import { allocIndex, filtersGuests, findTaskGroup, isClientTerminal, usesClusterNetwork } from '#model';
 import {
   ingressNodeAttribute,
   isAddressInUse,
@@ -131,4 +131,18 @@ export function topicsOf(state: StateReader, nodeId: string): string[] {
   if (!peerOf(state, nodeId)) return [];
   const own = state.byIndex('networkAddresses', 'node', nodeId).filter((row) => isAddressInUse(state, row));
   return [peersTopic, ...withLinkedNamespaces(state, new Set(own.map(({ Namespace }) => Namespace)))];
+}
+
+/** Whether an allocation may be running in another network mode than `cluster`. */
+export function isGuest(alloc: Allocation | undefined): boolean {
+  if (!alloc || isClientTerminal(alloc)) return false;
+  return !usesClusterNetwork(findTaskGroup(alloc.Job, alloc.TaskGroup));
+}
+
+/** Returns the namespaces whose addresses a node must know for its allocations in other network modes. */
+export function guestTopicsOf(state: StateReader, nodeId: string): string[] {
+  const node = state.node(nodeId);
+  if (!node || !filtersGuests(node)) return [];
+  const guests = state.allocsByNode(nodeId).filter(isGuest);
+  return withLinkedNamespaces(state, new Set(guests.map(({ Namespace }) => Namespace)));
 }

@@ -5,10 +5,11 @@ import { isIP } from 'node:net';
 import type { Allocation, NetworkEndpoint, NetworkExplanation } from '@serai/api';
 import { splitHostPort } from '#base';
 import { clusterNameKey } from '#consul';
-import { nodeAddressesOf, overlappingNetwork } from '#model';
-import { mayConnect, NetworkView, planNames, zonesOf } from '#network';
+import { clusterNamesOf, findTaskGroup, nodeAddressesOf, overlappingNetwork } from '#model';
+import { mayConnect, type NetworkCaller, NetworkView, planNames, zonesOf } from '#network';
 import { networkSettings, type StateReader } from '#state';
 import { endpointOf, entriesOf, peerOf, withLinkedNamespaces } from './entries.ts';
+import { guestAccess } from './explain-guest.ts';
 import { judgeOutside, type OutsideTarget } from './explain-outside.ts';
 import { linkBetween } from './status.ts';
 
@@ -49,17 +50,44 @@ export function expectConnection(state: StateReader, alloc: Allocation, question
   };
   const source = endpointOf(state, state.byIndex('networkAddresses', 'alloc', alloc.ID)[0]);
   if (source) return { target, ...expectFrom(state, source, { ...question, ...target }) };
-  const steps = [
-    step(
-      false,
-      `allocation ${alloc.ID.slice(0, 8)} has no address in the cluster network: it must be running, with network { mode = "cluster" }`,
-    ),
-  ];
-  // A task on the host's network reaches instances by their addresses.
-  const found = endpointOf(state, state.get('networkAddresses', target.host));
-  return found && question.mayRead(found.Namespace)
-    ? { target, steps, destination: { address: found.Address, instances: [found] } }
-    : { target, steps };
+  return { target, ...expectFromGuest(state, alloc, { ...question, ...target }) };
+}
+
+/** An allocation in another network mode reaches instances by their addresses, which the catalog's names lead to. */
+function expectFromGuest(
+  state: StateReader,
+  alloc: Allocation,
+  { host, mayRead }: Question & OutsideTarget,
+): Omit<Expectation, 'target'> {
+  const [access, text] = guestAccess(state, alloc);
+  const first = step(access !== 'nothing', `allocation ${alloc.ID.slice(0, 8)} ${text}`);
+  const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
+  if (!first.OK || !group) return { steps: [first] };
+  const source = {
+    Namespace: alloc.Namespace,
+    NodeID: alloc.NodeID,
+    Services: clusterNamesOf(group).services,
+  };
+  const [, name, namespace = alloc.Namespace] =
+    /^([^.]+)\.service(?:\.([^.]+)\.ns)?\.consul$/.exec(host) ?? [];
+  const rows = name
+    ? state
+        .byIndex('networkAddresses', 'namespace', namespace)
+        .filter(({ Services }) => Services.includes(name))
+    : [state.get('networkAddresses', host)];
+  const found = rows
+    .flatMap((row) => endpointOf(state, row) ?? [])
+    .filter((each) => mayRead(each.Namespace) || mayConnect(source, each))
+    .slice(0, maxExplainedInstances);
+  if (!found[0]) {
+    const why = `${host} is not the address or <name>.service.consul of an allocation in the cluster network that this token may read`;
+    return { steps: [first, step(false, why)] };
+  }
+  const destination = { address: found[0].Address, instances: found };
+  if (access === 'everything') return { steps: [first], destination };
+  const steps = [first, ...found.flatMap((each) => stepsTo(state, source, each))];
+  // On the host's network, a trial has the node's access instead of the task's.
+  return found.every((each) => mayConnect(source, each)) ? { steps, destination } : { steps };
 }
 
 function expectFrom(
@@ -127,7 +155,11 @@ function expectFrom(
   };
 }
 
-function stepsTo(state: StateReader, source: NetworkEndpoint, target: NetworkEndpoint): Step[] {
+function stepsTo(
+  state: StateReader,
+  source: NetworkCaller & Pick<NetworkEndpoint, 'NodeID'>,
+  target: NetworkEndpoint,
+): Step[] {
   const who = `${shortId(target)} (${target.Address})`;
   if (!mayConnect(source, target))
     return [
@@ -157,7 +189,7 @@ function stepsTo(state: StateReader, source: NetworkEndpoint, target: NetworkEnd
 }
 
 function whyDenied(
-  source: NetworkEndpoint,
+  source: NetworkCaller,
   target: Pick<NetworkEndpoint, 'Namespace' | 'Networks'> & { readonly name: string },
 ): string {
   if (source.Namespace === target.Namespace)

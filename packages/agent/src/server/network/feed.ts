@@ -15,7 +15,7 @@ import {
   type StateStore,
   type TableName,
 } from '#state';
-import { entriesOf, entryOf, peersTopic, topicsOf } from './entries.ts';
+import { entriesOf, entryOf, guestTopicsOf, isGuest, peersTopic, topicsOf } from './entries.ts';
 import { Followers } from './followers.ts';
 import { dependsOnOthers, namesOf } from './name-backends.ts';
 
@@ -90,7 +90,10 @@ export class NetworkFeed {
   /** Wakes one node, whose topics may have changed. */
   readonly #nodes = new Map<string, Notifier>();
   readonly #everyone = new Notifier();
-  readonly #used = new Set<string>();
+  /** The namespace of each address in use. */
+  readonly #used = new Map<string, string>();
+  /** The number of those addresses in each namespace that has some. */
+  readonly #usedIn = new Map<string, number>();
   /** The addresses whose endpoints depend on the other instances of their names, on their job, or on a revocation. */
   readonly #dependent = new Map<string, NetworkAddressRow>();
   readonly #followers: Followers;
@@ -143,9 +146,16 @@ export class NetworkFeed {
     const state = this.#store.snapshot();
     const { Range, KeyGeneration } = networkSettings(state);
     const InUse = this.#used.size > 0;
+    const ofGuests = InUse ? guestTopicsOf(state, nodeId) : [];
+    const HasCallees = ofGuests.some((topic) => this.#usedIn.has(topic));
     // What all nodes see is part of the epoch, so a node can't miss a change of it between two queries.
-    const Epoch = [this.#epoch, Range, InUse, KeyGeneration].join(' ');
-    const Topics = topicsOf(state, nodeId);
+    const Epoch = [this.#epoch, Range, InUse, KeyGeneration, HasCallees].join(' ');
+    const own = topicsOf(state, nodeId);
+    const Guests = {
+      Topics: own.length > 0 ? ofGuests.filter((topic) => !own.includes(topic)) : [],
+      HasCallees,
+    };
+    const Topics = [...own, ...Guests.Topics];
     const isKnown = (topic: string): boolean =>
       cursor.Epoch === Epoch &&
       cursor.Topics?.includes(topic) === true &&
@@ -157,7 +167,15 @@ export class NetworkFeed {
       const news = changes.slice(changes.findLastIndex(({ index }) => index <= cursor.Index) + 1);
       return [...new Set(news.map(({ key }) => key))].map((key) => entryOf(state, topic, key));
     });
-    return { Cursor: { Epoch, Index: state.index, Topics }, Range, InUse, KeyGeneration, Reset, Entries };
+    return {
+      Cursor: { Epoch, Index: state.index, Topics },
+      Range,
+      InUse,
+      KeyGeneration,
+      Guests,
+      Reset,
+      Entries,
+    };
   }
 
   #log(topic: string): TopicLog {
@@ -171,6 +189,7 @@ export class NetworkFeed {
     this.#logs.clear();
     this.#nodes.clear();
     this.#used.clear();
+    this.#usedIn.clear();
     this.#dependent.clear();
     for (const { Address } of state.list('networkAddresses')) this.#classify(state, Address);
     this.#everyone.notify();
@@ -178,7 +197,6 @@ export class NetworkFeed {
 
   #record(state: StateReader, changes: readonly RowChange[]): void {
     if (state.count('networkSettings') === 0) return;
-    const wasInUse = this.#used.size > 0;
     const affected: Item[] = [];
     for (const change of changes) {
       // Intentions rarely change, and can affect any address and any node's topics.
@@ -191,11 +209,12 @@ export class NetworkFeed {
         if (before?.Range !== after?.Range || before?.KeyGeneration !== after?.KeyGeneration)
           this.#everyone.notify();
       }
+      if (isOf(change, 'allocs') && this.#used.size > 0 && isGuest(change.before) !== isGuest(change.after))
+        this.#nodes.get((change.after ?? change.before)?.NodeID ?? '')?.notify();
       affected.push(...affectedItems(state, change));
     }
     for (const [topic, key] of [...affected, ...this.#dependentItems(state, changes, affected)])
       this.#touch(state, topic, key);
-    if (wasInUse !== this.#used.size > 0) this.#everyone.notify();
   }
 
   /** Returns the endpoints that a commit affects through other rows than their own. */
@@ -221,11 +240,23 @@ export class NetworkFeed {
 
   #classify(state: StateReader, address: string): void {
     const row = state.get('networkAddresses', address);
+    const before = this.#used.get(address);
     this.#used.delete(address);
     this.#dependent.delete(address);
-    if (!row || !isAddressInUse(state, row)) return;
-    this.#used.add(address);
-    if (dependsOnOthers(state, row)) this.#dependent.set(address, row);
+    if (row && isAddressInUse(state, row)) {
+      this.#used.set(address, row.Namespace);
+      this.#count(row.Namespace, 1);
+      if (dependsOnOthers(state, row)) this.#dependent.set(address, row);
+    }
+    if (before !== undefined) this.#count(before, -1);
+  }
+
+  /** A namespace's first and last address decide whether nodes without any take part. */
+  #count(namespace: string, change: 1 | -1): void {
+    const before = this.#usedIn.get(namespace) ?? 0;
+    if (before + change === 0) this.#usedIn.delete(namespace);
+    else this.#usedIn.set(namespace, before + change);
+    if (before === 0 || before + change === 0) this.#everyone.notify();
   }
 
   #touch(state: StateReader, topic: string, key: string): void {

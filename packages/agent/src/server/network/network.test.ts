@@ -17,7 +17,7 @@ import {
   upsertJob,
   upsertPlanResults,
 } from '#state';
-import { mockNode, NetworkState, VirtualClock } from '#testing';
+import { mockAlloc, mockNode, NetworkState, VirtualClock } from '#testing';
 import { expectConnection } from './explain.ts';
 import { NetworkFeed } from './feed.ts';
 import { networkStatus } from './status.ts';
@@ -280,4 +280,21 @@ test('aliases change in place, unless a node must interpolate one', async () => 
   };
   assert.deepEqual(await backendsWith(['db', 'database']), [address]);
   assert.equal(await backendsWith(['db']), undefined);
+});
+
+test("a node learns its guests' namespace, and is needed once that has an address, unless it runs 0.4.0", async () => {
+  for (const version of ['0.5.0', '0.4.0']) {
+    const state = new NetworkState();
+    for (const id of ['n1', 'n2']) state.join(id);
+    state.run('n1', 'blue', 'db');
+    state.write((tx) => {
+      tx.put('nodes', { ...(tx.node('n2') ?? assert.fail()), Attributes: { 'serai.version': version } });
+      tx.put('allocs', mockAlloc({ NodeID: 'n2', Namespace: 'red' }));
+    });
+    const { next } = follower(state, 'n2');
+    const Topics = version === '0.5.0' ? ['red'] : [];
+    assert.deepEqual((await next()).Guests, { Topics, HasCallees: false });
+    state.run('n1', 'red', 'db');
+    assert.deepEqual((await next()).Guests, { Topics, HasCallees: version === '0.5.0' });
+  }
 });

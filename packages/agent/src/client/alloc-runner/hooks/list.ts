@@ -5,6 +5,7 @@ import type { AllocHook } from '../alloc-hook.ts';
 import { allocDirHook } from './alloc-dir.ts';
 import { createdVolumesHook } from './created-volumes.ts';
 import { type CsiHookDependencies, csiVolumesHook } from './csi-volumes.ts';
+import { type GuestHookDependencies, guestHook } from './guest.ts';
 import { healthHook } from './health.ts';
 import { type MeshHookDependencies, meshHook } from './mesh.ts';
 import { type NetworkHookDependencies, networkHook } from './network.ts';
@@ -17,6 +18,7 @@ import { previousAllocHook } from './previous-alloc.ts';
 export interface AllocHookDependencies
   extends NetworkHookDependencies,
     CsiHookDependencies,
+    GuestHookDependencies,
     MeshHookDependencies {}
 
 /** Creates the setup and teardown steps (hooks) that a client runs around an allocation's tasks, in execution order. */
@@ -26,6 +28,7 @@ export const allocHooks = (deps: AllocHookDependencies): readonly AllocHook[] =>
   createdVolumesHook(deps),
   csiVolumesHook(deps),
   networkHook(deps),
+  guestHook(deps),
   meshHook(deps),
   healthHook,
 ];

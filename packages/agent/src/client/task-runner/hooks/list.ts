@@ -3,7 +3,7 @@
 
 import type { Random } from '#base';
 import type { DeviceSource } from '#drivers';
-import type { AllocNetworks } from '#network';
+import type { AllocNetworks, Guests } from '#network';
 import type { HostReader } from '../../host/host-reader.ts';
 import type { CredentialNotices } from '../../identity/credential-notices.ts';
 import type { IdentitySigner } from '../../identity/identity-signer.ts';
@@ -20,6 +20,7 @@ import { type JobDependencyHookDependencies, jobDependenciesHook } from './depen
 import { devicesHook } from './devices.ts';
 import { dispatchPayloadHook } from './dispatch-payload.ts';
 import { envReferencesHook } from './env-references.ts';
+import { guestSourceHook } from './guest-source.ts';
 import { identityHooks } from './identity.ts';
 import { networkHook } from './network.ts';
 import { type ResolverHookDependencies, resolverHook } from './resolver.ts';
@@ -59,6 +60,7 @@ export interface TaskHookDependencies
   readonly taskApi: TaskApi | undefined;
   /** Undefined if all tasks use the host network. */
   readonly networks: AllocNetworks | undefined;
+  readonly guests?: Guests | undefined;
   /** Undefined if this client offers no devices. */
   readonly devices: DeviceSource | undefined;
 }
@@ -73,6 +75,7 @@ export const taskHooks = (
   jobDependenciesHook(deps),
   resolverHook(deps),
   networkHook(deps),
+  guestSourceHook(deps),
   volumeGateHook(deps),
   volumeMountsHook(deps),
   csiPluginHook(deps),

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: MPL-2.0
+// Finds how an allocation in another network mode enters the cluster network, as its node's rules do. Pure.
+
+import type { Allocation } from '@serai/api';
+import { filtersGuests, findTaskGroup } from '#model';
+import type { StateReader } from '#state';
+import { isGuest, peerOf } from './entries.ts';
+
+/** Returns what an allocation without a cluster address reaches there, and a sentence about it that lacks its subject. */
+export function guestAccess(
+  state: StateReader,
+  alloc: Allocation,
+): readonly ['nothing' | 'namespace' | 'everything', string] {
+  const [group, node] = [findTaskGroup(alloc.Job, alloc.TaskGroup), state.node(alloc.NodeID)];
+  if (!group || !node || !isGuest(alloc))
+    return ['nothing', 'has no address in the cluster network: it must be running'];
+  const mode = group.Networks?.[0]?.Mode || 'host';
+  if (mode !== 'host' && mode !== 'bridge')
+    return [
+      'nothing',
+      `is in the network mode "${mode}", which does not reach the cluster network: use network { mode = "cluster" }`,
+    ];
+  if (!peerOf(state, node.ID))
+    return [
+      'nothing',
+      `runs on ${node.Name}, which is not in the cluster network: a node joins once its tasks may call an address there, and needs root, nftables and wireguard-tools`,
+    ];
+  const task = group.Tasks?.find(({ Lifecycle }) => !Lifecycle?.Hook);
+  const isOnHost =
+    mode === 'host' &&
+    (!['docker', 'podman'].includes(task?.Driver ?? '') || task?.Config?.['network_mode'] === 'host');
+  if (isOnHost && !alloc.Job?.ConfinedAs)
+    return ['everything', "is on the host's network and not confined, so it reaches every namespace"];
+  if (filtersGuests(node))
+    return ['namespace', `connects through its node, as a member of namespace "${alloc.Namespace}"`];
+  return isOnHost
+    ? ['everything', `reaches every namespace until ${node.Name} is upgraded to Serai 0.5.0`]
+    : ['nothing', `does not reach the cluster network until ${node.Name} is upgraded to Serai 0.5.0`];
+}

@@ -34,6 +34,13 @@ export async function confirmLoss(
     throw new Error('Canceled: nothing was changed');
 }
 
+/** The same for a question that Serai 0.4.0 did not ask, and that must not stop what may be a script. */
+export const confirmNewLoss = (
+  context: Pick<CommandContext, 'ui' | 'ask' | 'mayBeScript'>,
+  lines: readonly string[],
+  isConfirmed: boolean,
+): Promise<void> => confirmLoss(context, lines, isConfirmed || context.mayBeScript === true);
+
 /** Asks a person about a loss that the command line already states. A script prints nothing. */
 export async function confirmEvidentLoss(
   context: Pick<CommandContext, 'ui' | 'ask' | 'mayBeScript'>,
@@ -53,7 +60,7 @@ export function withGuard(command: Command, { effect, flag, isEvident }: Loss): 
       if (flag === undefined || flags.bool(flag))
         await (isEvident
           ? confirmEvidentLoss(context, line, flags.bool('yes'))
-          : confirmLoss(context, [line], flags.bool('yes') || context.mayBeScript === true));
+          : confirmNewLoss(context, [line], flags.bool('yes')));
       return await command.run(context, flags, args);
     },
   };
@@ -76,7 +83,7 @@ export async function previewLoss<T>(
     const line = `Could not determine what this deletes or changes: ${message}`;
     await (error instanceof ApiError && error.status < 500
       ? confirmEvidentLoss(context, line, isConfirmed)
-      : confirmLoss(context, [line], isConfirmed));
+      : confirmNewLoss(context, [line], isConfirmed));
     return undefined;
   }
 }

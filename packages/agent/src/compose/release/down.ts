@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `compose down`: stops a project's job, and deletes it or hands the project back to Docker Compose.
 
-import { type Job, routes } from '@serai/api';
+import { type HostVolumeStub, type Job, routes } from '@serai/api';
 import { AppError } from '#base';
 import { projectVariablePath, tasksOf } from '#model';
 import { type ComposeProject, convertCompose } from '../convert/convert.ts';
@@ -42,7 +42,7 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
   if (!request.isNamed) checkComposeOwner(job, project);
   if (local) await checkRollback(session, { id, job, local });
   await checkServersRelease(session);
-  if (purge) await confirmPurge(session, request, job);
+  const volumes = purge ? await confirmPurge(session, request, job) : [];
   // The containers to start are chosen by the job's allocations, so a purge then comes last.
   if (job || purge) await stopComposeJob(session, id, purge && !local);
   if (job && local) await checkNoTaskRuns(session, local, id);
@@ -52,6 +52,11 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
   if (local) await startContainers(session, request, { job, local });
   if (!purge) return;
   if (local) await stopComposeJob(session, id, purge);
+  // The servers delete only those of a project that they know.
+  for (const { ID, Name } of job ? [] : volumes) {
+    await session.client.value(routes.volumes.deleteHost, { params: { id: ID } });
+    session.step(`Deleted host volume ${Name}`);
+  }
   const path = projectVariablePath(id);
   if (job) session.step(`Deleted job "${id}" and variable ${path}`);
   else session.note(`if the project had secrets, delete them with "serai var purge ${path}"`);
@@ -59,16 +64,22 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
 
 async function confirmPurge(
   session: ComposeSession,
-  { id, confirm }: DownRequest,
+  request: DownRequest,
   job: Job | undefined,
-): Promise<void> {
-  const volumes = await purgedHostVolumes(session, id);
+): Promise<readonly HostVolumeStub[]> {
+  const { id, confirm } = request;
+  const volumes = await purgedHostVolumes(
+    session,
+    id,
+    async () => (await stackOf(session, request))?.hostVolumes,
+  );
   if (!volumes) session.warn('This token may not list host volumes, so none is deleted.');
-  if (!job && !volumes?.length) return;
+  if (!job && !volumes?.length) return [];
   await confirm([
-    `This permanently deletes project "${id}" in namespace "${session.namespace}" with its releases, images and secrets${volumes ? ', and the data of all its host volumes' : ''}.`,
+    `This permanently deletes project "${id}" in namespace "${session.namespace}" with its releases, images and secrets${volumes?.length ? ', and the data of these volumes' : ''}.`,
     ...(volumes ?? []).map(({ Name }) => `  host volume ${Name}`),
   ]);
+  return volumes ?? [];
 }
 
 async function stackOf(

@@ -42,9 +42,15 @@ export async function composeHostVolumes(
 export async function purgedHostVolumes(
   session: ComposeSession,
   id: string,
+  namesInFiles: () => Promise<readonly string[] | undefined>,
 ): Promise<HostVolumeStub[] | undefined> {
   const project = await unlessStatus([404], session.client.value(routes.project.get, { params: { id } }));
-  const own = project && (project.OwnVolumes ?? []);
-  const all = await listHostVolumes(session);
-  return all?.filter(({ Name }) => isPurgedVolume(Name, { Namespace: session.namespace, ID: id }, own));
+  if (project)
+    return (await listHostVolumes(session))?.filter(({ Name }) =>
+      isPurgedVolume(Name, project.OwnVolumes ?? []),
+    );
+  const left = await composeHostVolumes(session, { id, job: undefined });
+  // Without a record, the files say which they are. Serai 0.3.0 had "--" after the namespace.
+  const own = left?.length ? (await namesInFiles())?.flatMap((name) => [name, name.replace('/', '--')]) : [];
+  return left?.filter(({ Name }) => !own || isPurgedVolume(Name, own));
 }

@@ -143,13 +143,9 @@ export const isProjectVolume = (
 /** Reports whether a Docker volume has a generated name. */
 export const isAnonymousVolume = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
 
-/** Whether a purge deletes a host volume. Without the record of its `own`, a project has those under its created names. */
-export const isPurgedVolume = (
-  name: string,
-  { Namespace, ID }: Pick<Job, 'Namespace' | 'ID'>,
-  own: readonly string[] | undefined,
-): boolean =>
-  own?.includes(withoutReplicaIndex(name)) ?? name.startsWith(hostVolumePrefixes(Namespace, ID)[0]);
+/** Whether a host volume is one of a project's `own`, or a replica of one. */
+export const isPurgedVolume = (name: string, own: readonly string[]): boolean =>
+  own.includes(withoutReplicaIndex(name));
 
 type DataMount = Omit<ProjectVolume, 'VolumeIDs'>;
 

@@ -114,8 +114,12 @@ export function exposureOfPerson(
     (namespace) =>
       !isKnown || withIdentities.has(namespace) || state.get('exposures', `namespace/${namespace}`),
   );
-  // Nothing tells which variables a deleted policy allowed.
-  const readsAll = hadAll || Policies.some((policy) => !state.get('aclPolicies', policy));
+  // Nothing tells which variables a deleted or changed policy allowed.
+  const readsAll =
+    hadAll ||
+    Policies.some(
+      (policy) => (state.get('aclPolicies', policy)?.ModifyIndex ?? Infinity) >= (record?.CreateIndex ?? 0),
+    );
   const acls = readsAll ? everything : [...live, ...Policies.map((policy) => aclOfPolicy(state, policy))];
   return {
     namespaces: [...new Set([...earlier, ...current])].sort(),

@@ -79,9 +79,10 @@ async function deleteVolumes(run: Run): Promise<void> {
   const state = context.store.snapshot();
   checkNotOvertaken(state, run);
   const [project, job] = [findProject(state, args.Namespace, args.ID), state.job(args.Namespace, args.ID)];
-  const own = project && ownVolumes(project, job);
+  if (!project) return;
+  const own = ownVolumes(project, job);
   for (const { ID, Name } of state.hostVolumesOf(args.Namespace)) {
-    if (!isPurgedVolume(Name, args, own)) {
+    if (!isPurgedVolume(Name, own)) {
       if (isProjectVolume(Name, args, job))
         await log(`Kept host volume ${Name}, which the project is not known to have created`);
       continue;

@@ -9,6 +9,7 @@ import {
   Operation_Cancel,
   Operation_Get,
   Project_Down,
+  Project_Release,
   Project_Rollback,
   Project_Scale,
 } from '@serai/api';
@@ -230,4 +231,34 @@ test('a planned release fails if another has come in between', async (t) => {
     await project.ends(project.submit(mockProjectJob('two'), 'a', { JobModifyIndex: 0 }), 'failed'),
     /changed since the plan/,
   );
+});
+
+test('an edit stays if a second one follows during its rollout and is canceled', async (t) => {
+  const { cluster, project } = await start(t);
+  await project.release('one');
+  await project.patch({ web__KEY: 'b' });
+  while (cluster.job(JobID).Version === 0) await new Promise(setImmediate);
+  await project.patch({ web__KEY: 'c' });
+  await cluster.call(Operation_Cancel, { OperationID: openOperations(cluster.state).at(-1)?.ID ?? '' });
+  await project.idle();
+  await project.release('two');
+  assert.equal(await project.running(), 'two:b');
+});
+
+test('a rollback keeps a value that has become external', async (t) => {
+  const { cluster, project } = await start(t);
+  await project.release('one', 'a');
+  await project.release('two', 'b');
+  await project.ends(cluster.call(Project_Release, { Job: mockProjectJob('three'), Items: {} }));
+  await project.ends(cluster.call(Project_Rollback, { JobID, Release: 1 }));
+  assert.equal(await project.running(), 'one:b');
+});
+
+test('an unchanged project is not stopped again if a service fails at its start', async (t) => {
+  const { cluster, project } = await start(t);
+  await project.release('one');
+  await project.ends(cluster.call(Project_Down, { JobID }));
+  for (const node of cluster.nodes) node.outcome = () => ({ status: 'running', healthy: false });
+  await project.ends(project.submit(mockProjectJob('one')), 'failed');
+  assert.equal(cluster.job(JobID).Stop, false);
 });

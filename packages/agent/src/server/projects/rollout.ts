@@ -242,6 +242,8 @@ function beginWayBack(tx: Tx, run: Rollout<ProjectName>, stamp: Stamp): Partial<
   );
   const before = tx.jobVersion(job.Namespace, job.ID, Data.From ?? -1);
   const mustStop = !before || before.Stop || mustStopBetween(job, before);
+  // One sick service of an unchanged project is no reason to stop the others again.
+  if (!IsCanceled && before?.Stop && isSameRelease(before, job)) return undefined;
   // Where no stop is needed, `auto_revert` has already decided.
   if (!IsCanceled && !job.Stop && !(before && mustStop)) return undefined;
   if (job.Stop) return { Back: 'begun' };

@@ -28,6 +28,8 @@ export interface ReleaseRow extends Omit<ProjectRelease, 'DeploymentID' | 'CanRo
   readonly Inputs: ReleaseInputs;
   /** They move to the project when the release succeeds. */
   readonly Files?: FileValues;
+  /** The items whose edits it rolls out. A later edit may replace one in the project meanwhile. */
+  readonly Edited?: readonly string[];
 }
 
 /** What a project remembers about a service, also while it is left out. */

@@ -137,9 +137,14 @@ test('limit: a record that is too large or was dropped counts as missing', async
 for (const change of ['narrowed', 'deleted'])
   test(`a person's exposure outlives a policy that was ${change} first`, async (t) => {
     const scene = await lockoutScene(t);
+    await scene.call(api.Variables_Apply, {
+      Op: 'set',
+      Var: api.make(api.Variable, { Path: 'secrets/db', Items: { a: 'b' } }),
+    });
     const Policies = [api.make(api.ACLPolicy, { Name: 'acme', Rules: 'node { policy = "read" }' })];
     if (change === 'narrowed') await scene.call(api.ACL_UpsertPolicies, { Policies });
     else await scene.call(api.ACL_DeletePolicies, { Names: ['acme'] });
+    assert.match(String((await ofPerson(scene, 'bob')).Exposed), /secrets\/db/);
     assert.deepEqual((await ofPerson(scene, 'bob')).ExposedNamespaces, ['acme']);
   });
 

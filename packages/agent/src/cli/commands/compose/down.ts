@@ -4,7 +4,7 @@ import { UsageError } from '#base';
 import { composeDown } from '#compose';
 import { defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
-import { confirmLoss, guardFlags } from '../../guard.ts';
+import { confirmNewLoss, guardFlags } from '../../guard.ts';
 import {
   composeProfileFlag,
   composeProjectFlags,
@@ -54,7 +54,7 @@ services that the files or profiles leave out.`,
       isNamed: flags.has('project-name'),
       purge: flags.bool('purge'),
       rollback: flags.bool('rollback'),
-      confirm: (lines) => confirmLoss(context, lines, flags.bool('yes')),
+      confirm: (lines) => confirmNewLoss(context, lines, flags.bool('yes')),
       read: async () =>
         (await hasComposeFile(context, flags))
           ? {

@@ -8,7 +8,7 @@ import type { StateReader } from '../../reader.ts';
 import { jobKey } from '../../tables/keys.ts';
 import type { ProjectRow, ReleaseInputs, ReleaseRow } from '../../tables/project-rows.ts';
 import { withServicesOf } from './services.ts';
-import { assumedFileValues, clusterKeys, unreadAfter, withSettledValues } from './values.ts';
+import { assumedFileValues, clusterKeys, editedIn, unreadAfter, withSettledValues } from './values.ts';
 
 /** Maximum number of successful releases that a Compose project keeps, and of others that it lists. Older ones are dropped. */
 export const maxProjectReleases = 10;
@@ -119,6 +119,7 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
     JobVersion: job.Version,
     OperationID: '',
     Inputs: restored?.Inputs ?? inputsOf(state, project, job),
+    Edited: editedIn(project, job),
     Files: assumedFileValues(project, jobOfRelease(state, project, good.at(-1)), job),
   };
   return trimmed({ ...ended, Releases: [...ended.Releases, release], Current: release.Number });
@@ -158,7 +159,7 @@ function withOutcome(state: StateReader, project: ProjectRow): ProjectRow {
       Error: withReleaseNumber(project, deployment.StatusDescription),
     });
   }
-  const settled = withSettledValues(project, job, release.Files);
+  const settled = withSettledValues(project, job, release);
   const previous = project.Releases.findLast(isGoodRelease);
   const before = jobOfRelease(state, project, previous);
   // A pull that found the same image must not push a real release out of the history.

@@ -45,7 +45,7 @@ test('a purge takes the volumes that the project has created or adopted, and no 
     adopted: { Source: 'default--shop--old' },
     mounted: { Source: 'shared', PerAlloc: true },
   };
-  const own = withServicesOf([], mockProjectJob('one', { web: { Volumes } }))[0]?.OwnVolumes;
+  const own = withServicesOf([], mockProjectJob('one', { web: { Volumes } }))[0]?.OwnVolumes ?? [];
   const names = [
     'default/shop--data[1]',
     'default--shop--old',
@@ -54,7 +54,7 @@ test('a purge takes the volumes that the project has created or adopted, and no 
     'default/shop--archive',
   ];
   assert.deepEqual(
-    names.filter((name) => isPurgedVolume(name, { Namespace: 'default', ID: 'shop' }, own)),
+    names.filter((name) => isPurgedVolume(name, own)),
     names.slice(0, 2),
   );
 });
@@ -64,4 +64,14 @@ test('a path is forgotten when an anonymous volume takes its place, which is rem
   const Tasks = [{ Name: 'db', Config: { mount: [{ source, target: '/data' }] } }];
   const [row] = withServicesOf(withServicesOf([], database('')), mockProjectJob('two', { web: { Tasks } }));
   assert.deepEqual([row?.Paths, row?.AnonymousVolumes], [{}, { '/data': source }]);
+});
+
+test("a path is remembered while only the image's own volume is in its place", () => {
+  const Volumes = { own: { Type: 'host', Source: 'own', PerAlloc: true, FromImage: true } };
+  const Tasks = [{ Name: 'db', VolumeMounts: [{ Volume: 'own', Destination: '/data' }] }];
+  const [row] = withServicesOf(
+    withServicesOf([], database('')),
+    mockProjectJob('two', { web: { Volumes, Tasks } }),
+  );
+  assert.deepEqual(row?.Paths, { '/data': '/shop/rows' });
 });

@@ -80,13 +80,18 @@ function serviceRow(
     FromImage || Source.startsWith(Create ? created : older) ? Source : [],
   );
   const host = pinnedHostOf(group);
+  // The image's own volume only fills the place of a mount that the files have left out.
+  const declared = {
+    ...task,
+    VolumeMounts: (task.VolumeMounts ?? []).filter(({ Volume }) => !group.Volumes?.[Volume]?.FromImage),
+  };
   return {
     ...old,
     Service: task.Name,
     Host: host ?? old?.Host ?? '',
     NodeID: (host ? pinnedNodeOf(group) : old?.NodeID) ?? '',
-    Paths: withMounts(old?.Paths, task, isPath),
-    AnonymousVolumes: withMounts(old?.AnonymousVolumes, task, isAnonymousVolume),
+    Paths: withMounts(old?.Paths, declared, isPath),
+    AnonymousVolumes: withMounts(old?.AnonymousVolumes, declared, isAnonymousVolume),
     Count: hasSharedGroups(job) ? 1 : group.Count,
     OwnVolumes: [...new Set([...(old?.OwnVolumes ?? []), ...volumes])].slice(-keptMounts),
   };

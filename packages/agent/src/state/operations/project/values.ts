@@ -4,16 +4,27 @@
 
 import type { Job } from '@serai/api';
 import { bindingsOf, itemUses } from '#model';
-import type { FileValues, ItemKeys, ProjectRow } from '../../tables/project-rows.ts';
+import type { FileValues, ItemKeys, ProjectRow, ReleaseRow } from '../../tables/project-rows.ts';
 
 /** Returns the stored key of each value that was set in the cluster, whether or not a service reads it now. */
 export const clusterKeys = (project: ProjectRow | undefined): Map<string, string> =>
   new Map([...(project?.Kept ?? []), ...(project?.Edits ?? [])]);
 
+/** Returns the names of the pending edits that a job reads. */
+export function editedIn({ Edits }: ProjectRow, job: Job): string[] {
+  const bound = bindingsOf(job);
+  return Edits.flatMap(([name, key]) => (bound.get(name) === key ? name : []));
+}
+
 /** Records the values of a job that has succeeded. */
-export function withSettledValues(project: ProjectRow, job: Job, files: FileValues | undefined): ProjectRow {
+export function withSettledValues(
+  project: ProjectRow,
+  job: Job,
+  { Files: files, Edited, Inputs }: Pick<ReleaseRow, 'Files' | 'Edited' | 'Inputs'>,
+): ProjectRow {
   const [bound, replaced] = [bindingsOf(job), new Map(files?.Replaced)];
-  const applied = project.Edits.filter(([name, key]) => bound.get(name) === key);
+  const setInCluster = new Set([...editedIn(project, job), ...(Edited ?? []), ...(Inputs.External ?? [])]);
+  const applied = [...bound].filter(([name]) => setInCluster.has(name));
   const kept = (project.Kept ?? []).filter(([name, key]) => (bound.get(name) ?? key) === key);
   return {
     ...project,

@@ -3,12 +3,13 @@
 
 import type { Job } from '@serai/api';
 import { AppError } from '#base';
-import { bindingsOf, missingSecretError, unversionedKey } from '#model';
+import { bindingsOf, missingSecretError, projectVariablePath, unversionedKey } from '#model';
 import {
   clusterKeys,
   currentRelease,
   type FileValues,
   findProject,
+  findVariable,
   isGoodRelease,
   jobOfRelease,
   type ProjectRow,
@@ -47,11 +48,30 @@ export function mergeValues(
       notes.push(
         `${name} was changed both in the cluster and in the files: the files' value replaces the other`,
       );
+    else if (!set.has(name) && mayHaveEarlierEdits(state, project)) throw unknownOrigin(job, name);
     else notes.push(...returnNotes(state, project, [name, key]));
   }
   const Replaced = (project?.Edits ?? []).filter(([name, key]) => (keys.get(name) ?? key) !== key);
   return { keys, Files: { Keys: [...ofFiles], Replaced }, notes: [...notes, ...unusedNotes(values, keys)] };
 }
+
+/** Serai 0.4.0 overwrote the files' value with an edit. Its releases wrote the variable first, so a later write may be one. */
+function mayHaveEarlierEdits(state: StateReader, project: ProjectRow | undefined): boolean {
+  const hasKnownFiles = project?.Releases.some(({ Inputs }) => Inputs.Profiles !== null);
+  if (!project?.IsAdopted || hasKnownFiles) return false;
+  const last = project.Releases.findLast(({ Kind, OperationID }) => Kind === 'release' && OperationID === '');
+  const variable = findVariable(state, {
+    namespace: project.Namespace,
+    path: projectVariablePath(project.ID),
+  });
+  return (variable?.ModifyIndex ?? 0) > (jobOfRelease(state, project, last)?.JobModifyIndex ?? 0);
+}
+
+const unknownOrigin = ({ Namespace, ID }: Job, name: string): AppError =>
+  new AppError(
+    'conflict',
+    `${name} differs from the files, and may have been edited in the cluster before the upgrade. To keep it, copy it to the files. To replace it, run "serai var patch -namespace ${Namespace} ${projectVariablePath(ID)} ${name}=…" with their value`,
+  );
 
 /** Outdated files look like any other change, except that the project has had their value before. */
 function returnNotes(
@@ -63,7 +83,7 @@ function returnNotes(
   const good = project.Releases.filter(isGoodRelease);
   const last = good.findLastIndex((each) => bindingsOf(jobOfRelease(state, project, each)).get(name) === key);
   const next = last < 0 ? undefined : good[last + 1];
-  return next
+  return next && next.Kind !== 'rollback'
     ? [
         `${name} returns to a value that release ${next.Number}${next.By && ` by ${next.By}`} replaced: check that your files are up to date`,
       ]

@@ -284,3 +284,25 @@ test('values, volumes and a purge each need their own permission', async (t) => 
   assert.doesNotMatch(JSON.stringify(await value(submitter, 'GET /v1/project/shop')), /hunter2|hidden/);
   assert.match((await ask(root, 'GET /v1/project/shop')).text, /hidden/);
 });
+
+for (const isEdited of [true, false])
+  test(`the first release of an adopted project ${isEdited ? 'stops at a value that may be an edit' : 'takes a changed value'}`, async (t) => {
+    const { cluster, project } = await start(t);
+    await project.patch({ web__KEY: 'live' });
+    await cluster.run(mockProjectJob('one')).then(() => project.idle());
+    await cluster.server.context.writes.write('as 0.4.0 left it', (tx) => {
+      tx.delete('projects', jobKey('default', JobID));
+      for (const row of isEdited ? [...tx.list('variables')] : [])
+        tx.put('variables', { ...row, ModifyIndex: tx.index });
+    });
+    if (isEdited) {
+      assert.match(
+        await project.ends(project.submit(mockProjectJob('two'), 'files'), 'failed'),
+        /may have been edited/,
+      );
+      assert.equal(await project.running(), 'one:live');
+      await project.patch({ web__KEY: 'files' });
+    }
+    await project.release('two', 'files');
+    assert.equal(await project.running(), 'two:files');
+  });

@@ -85,7 +85,7 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
   if (!target)
     throw new AppError(
       'not-found',
-      `the project "${args.ID}" has no earlier release ${args.Release ? `${args.Release} ` : ''}that succeeded and differs from the current one`,
+      `the project "${args.ID}" has no earlier release ${args.Release ? `${args.Release} ` : ''}that succeeded and differs from the current one: see "serai compose rollback -list"`,
     );
   if (tasksOf(target.job).some(({ Vault }) => Vault?.Policies?.length))
     throw new AppError(
@@ -112,11 +112,15 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
   };
 }
 
-/** Whoever rolls back after a failure may not know that the servers have done so. */
+/** Whoever rolls back after a failure may not know that the servers have done so, or after an edit that it stays. */
 function undoneNotes(state: StateReader, { Namespace, ID, Release }: RollbackArgs): string[] {
   const project = findProject(state, Namespace, ID);
   const last = project?.Releases.at(-1);
-  if (Release !== 0 || !project || !last || last.Number === project.Current) return [];
+  if (Release !== 0 || !project || !last) return [];
+  if (last.Number === project.Current)
+    return last.Kind === 'environment'
+      ? ['The last change was an edit of the environment, which stays. To undo it, edit the value again']
+      : [];
   return [
     `Release ${last.Number} was already undone, so this goes back from release ${project.Current}. A second rollback returns to it`,
   ];

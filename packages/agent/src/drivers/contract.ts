@@ -205,6 +205,8 @@ export interface StartContext {
   readonly report: (message: string, details?: Readonly<Record<string, string>>) => void;
   /** A driver of host processes awaits this before it starts one, with its v2 cgroup if it has one. */
   readonly beforeProcess?: ((cgroup: string | undefined) => Promise<void>) | undefined;
+  /** Whether the task's job is confined. */
+  readonly isConfined?: boolean;
 }
 
 /** A request to pull a task's image before the task has an allocation. */

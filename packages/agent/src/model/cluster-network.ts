@@ -19,6 +19,9 @@ export const usesClusterNetwork = (group: Pick<TaskGroup, 'Networks'> | undefine
 export const filtersGuests = ({ Attributes }: Pick<Node, 'Attributes'>): boolean =>
   !/^0\.[1-4]\./.test(Attributes?.['serai.version'] ?? '0.1.0');
 
+/** The ID of the condition of a node that can't tell its confined tasks from others with the same account. */
+export const sharedAccountCondition = 'cluster-accounts';
+
 /** Returns the named networks of a group in cluster mode. */
 export function namedNetworksOf(group: Pick<TaskGroup, 'Networks'>): readonly string[] {
   const listed = group.Networks?.[0]?.Networks ?? [];

@@ -31,11 +31,15 @@ export const confinesTasks = ({ Attributes }: Pick<Node, 'Attributes'>): boolean
 export const predatesConfinement = ({ Attributes }: Pick<Node, 'Attributes'>): boolean =>
   /^0\.[1-3]\./.test(Attributes?.['serai.version'] ?? '');
 
+/** Whether a node runs a release of Serai that ignores a namespace's allowed users. */
+export const predatesAllowedUsers = ({ Attributes }: Pick<Node, 'Attributes'>): boolean =>
+  /^0\.[1-4]\./.test(Attributes?.['serai.version'] ?? '');
+
 /** Whether a job has a `raw_exec` task. */
 export const usesRawExec = ({ TaskGroups }: Pick<Job, 'TaskGroups'>): boolean =>
   (TaskGroups ?? []).some(({ Tasks }) => (Tasks ?? []).some(({ Driver }) => Driver === 'raw_exec'));
 
-/** Whether a job has something that confinement affects: `raw_exec` tasks or artifacts. */
+/** Whether a job has something that acts as the agent unless it is confined: `raw_exec` tasks or artifacts. */
 export const usesNodeAccess = (job: Pick<Job, 'TaskGroups'>): boolean =>
   usesRawExec(job) ||
   (job.TaskGroups ?? []).some(({ Tasks }) => Tasks?.some(({ Artifacts }) => Artifacts?.length));

@@ -24,6 +24,7 @@ export {
   confinesTasks,
   isAllowableUser,
   keepsUser,
+  predatesAllowedUsers,
   predatesConfinement,
   usesNodeAccess,
   usesRawExec,

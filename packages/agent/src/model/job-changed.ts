@@ -2,7 +2,6 @@
 // Decides whether a submitted job is a new version of the stored one.
 
 import type { Constraint, Job, TaskGroup } from '@serai/api';
-import { usesNodeAccess } from './confinement.ts';
 import { equalObjects } from './equality.ts';
 
 /** Fields that the servers set, which are not part of the desired state. */
@@ -30,7 +29,7 @@ const withoutGroups: ReadonlySet<string> = new Set([...bookkeeping, 'TaskGroups'
 /** Whether two canonicalized jobs differ in their desired state, so that a new version is needed. */
 export function jobSpecChanged(a: Job, b: Job): boolean {
   if (!equalObjects(a, b, withoutGroups)) return true;
-  if ((a.ConfinedAs ?? 0) !== (b.ConfinedAs ?? 0) && usesNodeAccess(b)) return true;
+  if ((a.ConfinedAs ?? 0) !== (b.ConfinedAs ?? 0)) return true;
   return (
     a.TaskGroups !== b.TaskGroups && !equalObjects(a.TaskGroups?.map(userPart), b.TaskGroups?.map(userPart))
   );

@@ -54,12 +54,13 @@ export function nftChanges(table: string, before: NftTable | undefined, after: N
     );
     rules.push(...wanted.map((rule) => `add rule ${table} ${name} ${rule}`));
   }
+  // Before the chains, to which a map may jump.
+  for (const name of old.sets.keys()) if (!after.sets.has(name)) remove.push(`delete set ${table} ${name}`);
   for (const name of old.chains.keys()) {
     if (after.chains.has(name)) continue;
     flush.push(`flush chain ${table} ${name}`);
     remove.push(`delete chain ${table} ${name}`);
   }
-  for (const name of old.sets.keys()) if (!after.sets.has(name)) remove.push(`delete set ${table} ${name}`);
   const script = [declare, rules, elements, flush, remove]
     .flat()
     .map((line) => `${line}\n`)

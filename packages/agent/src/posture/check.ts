@@ -126,7 +126,7 @@ export interface RawExecExposure {
   readonly submitters: readonly string[];
   /** Names of the nodes with raw_exec that its jobs can be placed on. */
   readonly nodes: readonly string[];
-  /** If the namespace denies new raw_exec jobs: the IDs of those that were submitted before and are not stopped. */
+  /** If the namespace denies or confines new raw_exec jobs: the IDs of those with an unconfined version that can still run. */
   readonly remainingJobs?: readonly string[];
 }
 

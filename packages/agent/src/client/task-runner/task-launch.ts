@@ -88,9 +88,14 @@ export class TaskLaunch {
     const runHooks = async (cgroup: string | undefined): Promise<void> => {
       for (const hook of this.#deps.hooks) await hook.beforeConfinedProcess?.(context, setup, cgroup);
     };
-    const beforeProcess = context.job.ConfinedAs ? runHooks : undefined;
+    const isConfined = Boolean(context.job.ConfinedAs);
+    const beforeProcess = isConfined ? runHooks : undefined;
     const start = (): Promise<void> =>
-      process.start(context.driver, { request, setup, context: { signal, report, beforeProcess } });
+      process.start(context.driver, {
+        request,
+        setup,
+        context: { signal, report, beforeProcess, isConfined },
+      });
     // A new task is better placed elsewhere. One that ran here must not use up its restarts while its daemon is away.
     if (context.first) return await start();
     const onWait = (message: string): void => report(`Waiting to restart the task: ${message}`);

@@ -31,7 +31,7 @@ import {
   podmanSockets,
 } from './plugin-config.ts';
 import { type PodmanHost, PodmanService } from './podman-service.ts';
-import { translatePodmanImage, translatePodmanTask } from './podman-task.ts';
+import { translatePodmanImage, translatePodmanTask, withoutUserModeNetwork } from './podman-task.ts';
 
 /** The task driver for Podman containers. */
 class PodmanDriver implements TaskDriver {
@@ -114,13 +114,16 @@ class PodmanDriver implements TaskDriver {
 
   async start(task: TaskStart, context?: StartContext): Promise<StartedTask> {
     const { socket, service, translated } = this.#prepare(task);
-    const { hasLimits, cgroupVersion } = await service.usableHost();
+    const { hasLimits, cgroupVersion, isRootless } = await service.usableHost();
+    const allowed = context?.isConfined && !isRootless ? withoutUserModeNetwork(translated) : translated;
+    if (allowed !== translated)
+      context?.report("A confined task gets Podman's bridge instead of a user-mode network");
     if (!hasLimits)
       context?.report('Memory, CPU and process limits are not enforced: rootless Podman has no cgroups');
     else if (cgroupVersion === 'v2' && (task.config as PodmanTaskConfig).memory_swappiness >= 0)
       context?.report('memory_swappiness has no effect with cgroups v2');
     try {
-      const { handle } = await service.driver.start(translated, context);
+      const { handle } = await service.driver.start(allowed, context);
       return { handle: { ...(handle as object), socket } };
     } finally {
       await service.mounts.release(task.id);

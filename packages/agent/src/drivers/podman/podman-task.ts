@@ -52,6 +52,16 @@ export function translatePodmanTask(
   return { ...task, config: { ...docker, skipsTlsVerification: !podman.auth.tls_verify, podman } };
 }
 
+/**
+ * Returns a confined task for a rootful Podman, with the bridge instead of a user-mode network. That one's helper connects
+ * from the host, outside the container's cgroup, so the cluster network would take it for the node.
+ */
+export function withoutUserModeNetwork(task: TaskStart): TaskStart {
+  const config = task.config as TranslatedConfig;
+  if (!['slirp4netns', 'pasta'].includes(config.podman.network_mode)) return task;
+  return { ...task, config: { ...config, podman: { ...config.podman, network_mode: 'bridge' } } };
+}
+
 /** Returns the options that say how to pull a Podman task's image, in Docker's terms. @throws AppError `denied` */
 export function translatePodmanImage(podman: PodmanTaskConfig, client: PodmanClient): TranslatedConfig {
   checkRequests(podman, client, 0);

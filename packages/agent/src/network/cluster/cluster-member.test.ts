@@ -16,7 +16,10 @@ const ports = [{ hostAddress: '', hostPort: 8088, port: 80, protocol: 'tcp' }];
 const addresses = '20010db8000000000000000000000007 02 40 00 00     eth0\n';
 
 /** Returns a member with one allocation, on a host that only records commands and settings. */
-async function memberOn(t: TestContext, { servers = [] as string[], hasIpv6 = false, isOldKernel = false }) {
+async function memberOn(
+  t: TestContext,
+  { servers = [] as string[], hasIpv6 = false, isOldKernel = false, isOldServer = false },
+) {
   const directory = await mkdtemp(join(tmpdir(), 'serai-member-'));
   t.after(() => rm(directory, { recursive: true, force: true }));
   const done: string[] = [];
@@ -50,7 +53,8 @@ async function memberOn(t: TestContext, { servers = [] as string[], hasIpv6 = fa
     const Peer = make(NetworkPeer, { NodeID: 'n1', Blocks: ['10.98.0.0/26'] });
     const Entries = isMember ? [{ Topic: '', Key: 'n1', Peer }] : [];
     const Cursor = make(NetworkCursor, { Topics: ['', 'red'] });
-    member.view.apply(make(NetworkDelta, { Range, InUse: true, Cursor, Reset: [''], Entries }));
+    const delta = make(NetworkDelta, { Range, InUse: true, Cursor, Reset: [''], Entries });
+    member.view.apply(isOldServer ? delta : { ...delta, Guests: { Topics: [], HasCallees: true } });
     await member.sync();
     return done.splice(0).join('\n');
   };
@@ -132,4 +136,36 @@ test("a reused address loses its former owner's access", async (t) => {
     guests.filtered().map(({ namespace }) => namespace),
     ['blue'],
   );
+});
+
+test('tenants that only an account identifies are a condition while they share it', async (t) => {
+  for (const isOldKernel of [false, true]) {
+    const { member, follow } = await memberOn(t, { isOldKernel });
+    await follow('10.98.0.0/24');
+    for (const namespace of ['red', 'blue']) {
+      assert.deepEqual(member.conditions(), []);
+      await member.guests.put({ ...guest, allocId: namespace, namespace });
+      await member.guests.setSource(namespace, 'a', { cgroup: `/sys/fs/cgroup/${namespace}/alive`, uid: 7 });
+    }
+    assert.deepEqual(
+      member.conditions().map(({ id }) => id),
+      isOldKernel ? ['cluster-accounts'] : [],
+    );
+  }
+});
+
+test("a 0.4.0 server's incomplete view filters no task", async (t) => {
+  const { member, follow } = await memberOn(t, { isOldServer: true });
+  await member.guests.put(guest);
+  await member.guests.setSource('g', 'a', { uid: 7 });
+  assert.doesNotMatch(await follow('10.98.0.0/24'), /skuid/);
+});
+
+test("the last task's map is deleted before the chain that it jumps to", async (t) => {
+  const { member, follow, done } = await memberOn(t, {});
+  await member.guests.put(guest);
+  await member.guests.setSource('g', 'a', { cgroup: '/sys/fs/cgroup/alive', uid: 7 });
+  await follow('10.98.0.0/24');
+  await member.guests.setSource('g', 'a');
+  assert.match(done.join(), /delete set [\w ]+ cgroups_.*delete chain [\w ]+ guest_/s);
 });

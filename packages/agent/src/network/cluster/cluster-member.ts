@@ -177,7 +177,7 @@ export class ClusterMember {
         ? [{ id, ...describePath(path, { from: self, to, relays, paths }) }]
         : [];
     });
-    return Array.from(Map.groupBy(faults, ({ id }) => id).values()).flatMap((same) =>
+    const links = Array.from(Map.groupBy(faults, ({ id }) => id).values()).flatMap((same) =>
       same.slice(0, 1).map(({ id, what, fix }) => ({
         kind: 'operation' as const,
         id,
@@ -185,6 +185,7 @@ export class ClusterMember {
         what: `cluster network: ${what}${same.length > 1 ? ` (and ${same.length - 1} more; see "serai network status")` : ''}`,
       })),
     );
+    return [...links, ...this.#guestHost.conditions(this.guests)];
   }
 
   /** Applies the view. Concurrent calls are coalesced. @throws AppError if the rules or routes can't be applied */
@@ -252,9 +253,9 @@ export class ClusterMember {
         failures: Math.min(path.failures, 1),
       }));
       const silent = [...this.#monitor.silent];
-      const guests = this.guests.filtered();
-      const stamp = JSON.stringify([this.view.head, paths, silent, guests]);
+      const stamp = JSON.stringify([this.view.head, paths, silent, this.guests.revision]);
       if (!this.isActive || stamp === this.#saved) return;
+      const guests = this.guests.filtered();
       await writeFileAtomic(this.#path, JSON.stringify({ view: this.view.whole(), paths, silent, guests }), {
         durable: false,
         directoryMode: 0o700,

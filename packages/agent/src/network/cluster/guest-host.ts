@@ -6,11 +6,13 @@
 // accounts' packets are routed to a dead end, and routed again once the table has marked them.
 
 import { relative } from 'node:path';
+import type { NodeCondition } from '@serai/api';
+import { sharedAccountCondition } from '#model';
 import { mustRun } from '../host-command.ts';
 import type { NetworkHost } from '../network-host.ts';
 import { routeProtocol } from './cluster-host.ts';
 import { heldInterface } from './guest-rules.ts';
-import type { Guest, GuestSource } from './guests.ts';
+import type { Guest, GuestSource, Guests } from './guests.ts';
 import { filteredMark } from './rules.ts';
 
 const heldTable = 21_395;
@@ -29,6 +31,8 @@ add rule ip serai_probe c socket cgroupv2 level 1 vmap @m
 export class GuestHost {
   readonly #machine: NetworkHost;
   #matchesCgroups = false;
+  /** The accounts of the confined tasks that have no cgroup to match. */
+  #unmatched: readonly number[] = [];
   #applied: { readonly node: string; readonly uids: ReadonlySet<number> } | undefined;
 
   constructor(machine: NetworkHost) {
@@ -52,7 +56,19 @@ export class GuestHost {
       }
       resolved.push({ ...guest, sources });
     }
+    const all = resolved.flatMap(({ sources }) => sources ?? []);
+    this.#unmatched = [...new Set(all.flatMap(({ cgroup, uid }) => (cgroup ? [] : uid || [])))];
     return resolved;
+  }
+
+  /** Reports the accounts that stand in for cgroups although tasks with different access use them. */
+  conditions(guests: Guests): NodeCondition[] {
+    const shared = this.#unmatched.filter((uid) => guests.isShared(uid));
+    if (shared.length === 0) return [];
+    const what = `cluster network: tasks on the host's network with user ID ${shared.join(', ')} can't be told apart, so each reaches only what all confined ones may`;
+    const fix =
+      'use network { mode = "bridge" } in the confined jobs, or give the node cgroup v2, Linux 5.14 and an nft that knows "socket cgroupv2"';
+    return [{ kind: 'operation', id: sharedAccountCondition, what, fix }];
   }
 
   /** Holds the unmarked packets of these guests' accounts. `node` is the node's address in the range. */

@@ -19,10 +19,9 @@ export function planGuestRules(view: NetworkView, guests: readonly Guest[]): Nft
   const chains = new Map<string, NftChain[1]>();
   const [byAddress, byCgroup, byAccount] = [new Map<string, string>(), new Set<string>(), new Set<string>()];
   const endpoints = guests.length > 0 ? view.all('Endpoint') : [];
-  for (const { namespace: Namespace, services: Services, sources } of guests) {
+  // Servers of 0.4.0 don't send all that a guest may call, so it keeps the access that it had until they are upgraded.
+  for (const { namespace: Namespace, services: Services, sources } of view.head.Guests ? guests : []) {
     const isKnown = view.head.Cursor.Topics?.includes(Namespace);
-    // Servers of 0.4.0 never send its addresses, so it keeps the access that it had until they are upgraded.
-    if (!isKnown && !view.head.Guests) continue;
     const name = `guest_${digest(JSON.stringify([Namespace, Services ?? []]))}`;
     if (!sets.has(name)) {
       const callees = endpoints.filter((to) => mayConnect({ Namespace, Services }, to));

@@ -23,6 +23,8 @@ export class Guests {
   readonly #all = new Map<string, Guest>();
   readonly #apply: () => Promise<void>;
   #isClosed = false;
+  /** Counts the changes of `filtered`. */
+  revision = 0;
 
   constructor(apply: () => Promise<void>) {
     this.#apply = apply;
@@ -38,6 +40,14 @@ export class Guests {
       const sources = (guest.sources ?? []).filter(({ address }) => address || guest.isConfined);
       return sources.length > 0 ? { ...guest, sources } : [];
     });
+  }
+
+  /** Whether an account is used on the host's network by several namespaces or by an unconfined task. */
+  isShared(account: number): boolean {
+    const users = [...this.#all.values()].filter(({ sources }) =>
+      sources?.some(({ uid }) => uid === account),
+    );
+    return users.some(({ isConfined, namespace }) => !isConfined || namespace !== users[0]?.namespace);
   }
 
   /** Takes the guests from before an agent restart, so that the rules have no gap until their tasks are recovered. */
@@ -83,6 +93,8 @@ export class Guests {
     if (this.#isClosed) return;
     const before = JSON.stringify(this.filtered());
     change();
-    if (JSON.stringify(this.filtered()) !== before) await this.#apply();
+    if (JSON.stringify(this.filtered()) === before) return;
+    this.revision++;
+    await this.#apply();
   }
 }

@@ -43,7 +43,7 @@ function rawExecFinding(
   return {
     where,
     what: `${who} can still control raw_exec tasks through earlier jobs: ${jobs}`,
-    fix: `change their driver, or stop each one: serai job stop -namespace=${namespace} <job>`,
+    fix: `purge each one with its earlier versions, and let a deployer submit it again: serai job stop -purge -namespace=${namespace} <job>`,
   };
 }
 

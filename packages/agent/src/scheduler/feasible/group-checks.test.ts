@@ -178,3 +178,14 @@ test("a confined job's raw_exec tasks stay off clients that would run them as ro
     [undefined, undefined, undefined],
   );
 });
+
+test('a task with an allowed user stays off clients that would run it as another', () => {
+  const on = (version: string): string | undefined =>
+    refusal(
+      mockNode({ Attributes: { ...mockNode().Attributes, 'serai.version': version } }),
+      mockTaskGroup({ Tasks: [mockTask({ Driver: 'raw_exec', User: 'app' })] }),
+      mockJob({ ConfinedAs: 7, ConfinedUsers: ['app'] }),
+    );
+  assert.match(on('0.4.0') ?? '', /upgrade it to Serai 0.5.0/);
+  assert.equal(on('0.5.0'), undefined);
+});

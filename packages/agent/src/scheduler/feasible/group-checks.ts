@@ -13,7 +13,9 @@ import {
 import {
   deniedPrivilegeRequest,
   isDriverUsable,
+  keepsUser,
   mayFinish,
+  predatesAllowedUsers,
   predatesConfinement,
   privilegeRequests,
   releasesAttribute,
@@ -105,8 +107,10 @@ function privilegeChecks(group: TaskGroup): readonly NodeCheck[] {
 
 function confinementChecks(job: Job, group: TaskGroup): readonly NodeCheck[] {
   if (!job.ConfinedAs || !usesNodeAccess({ TaskGroups: [group] })) return [];
-  const reason = "client can't confine the job: upgrade it to Serai 0.4.0";
-  return [{ unique: false, refuse: (node) => (predatesConfinement(node) ? reason : undefined) }];
+  const hasUser = group.Tasks?.some((task) => task.Driver === 'raw_exec' && keepsUser(job, task));
+  const [isTooOld, version] = hasUser ? [predatesAllowedUsers, '0.5.0'] : [predatesConfinement, '0.4.0'];
+  const reason = `client can't confine the job: upgrade it to Serai ${version}`;
+  return [{ unique: false, refuse: (node) => (isTooOld(node) ? reason : undefined) }];
 }
 
 function volumeChecks(group: TaskGroup): readonly NodeCheck[] {

@@ -215,3 +215,8 @@ test('a one-time token can be exchanged for its ACL token once, before it expire
   assert.equal((await exchange('')).status, 403);
   assert.equal((await ask('', 'PUT /v1/acl/token/onetime')).status, 403);
 });
+
+test('a token with an unknown policy is created with a warning', async (t) => {
+  const { token } = await aclCluster(t);
+  assert.match((await token('nosuch')).Warnings?.join() ?? '', /^Policy "nosuch" does not exist/);
+});

@@ -20,10 +20,11 @@ interface CallerGrants {
 /** Looks up the token, roles and policies of an RPC's caller. */
 export function callerGrants(state: StateReader, { guard }: ServerCall): CallerGrants {
   const management = guard.allows({ on: 'management' });
-  const { kind, id } = guard.caller;
+  const { kind, id, policies: attached } = guard.caller;
   const token = kind === 'token' ? aclToken(state, id) : undefined;
-  // Callers without a token get the anonymous policy.
-  if (!token) return { management, token, roles: new Set(), policies: new Set([anonymousId]) };
+  // Callers without a token get the anonymous policy, and a task also those of its job.
+  const own = [anonymousId, ...((kind === 'workload' && attached) || [])];
+  if (!token) return { management, token, roles: new Set(), policies: new Set(own) };
   const roles = rolesOf(state, token);
   const ofRoles = roles.flatMap(({ Policies }) => (Policies ?? []).map(({ Name }) => Name));
   return {

@@ -57,12 +57,22 @@ function namespacesWithRemainingJobs(state: StateReader, reaching: readonly Reac
   const isExposed = (job: Job): boolean => usesRawExec(job) && !(job.ConfinedAs && allConfine);
   const remaining = state
     .jobs()
-    .filter((job) => !reported.has(job.Namespace) && versionsInUse(state, job).some(isExposed));
+    .filter((job) => !reported.has(job.Namespace) && runnableVersions(state, job).some(isExposed));
   return [...Map.groupBy(remaining, ({ Namespace }) => Namespace)].map(([namespace, jobs]) => ({
     namespace,
     nodes,
     remainingJobs: jobs.map(({ ID }) => ID),
   }));
+}
+
+/** Returns the versions of a job that are in use, or that its namespace lets a deployer start again or revert to. */
+function runnableVersions(state: StateReader, job: Job): readonly Job[] {
+  const namespace = state.namespace(job.Namespace);
+  const revivable =
+    namespace && allowsDriver(namespace, 'raw_exec')
+      ? state.jobVersions(job.Namespace, job.ID).filter(({ NodePool }) => allowsPool(namespace, NodePool))
+      : [];
+  return [...versionsInUse(state, job), ...revivable];
 }
 
 const maySubmit = (acl: Acl, namespace: string): boolean =>

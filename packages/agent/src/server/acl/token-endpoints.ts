@@ -14,6 +14,7 @@ import { overriddenDenials } from '#acl';
 import { accessorToken, paginate } from '#model';
 import {
   type AclTokenRow,
+  aclPolicy,
   aclToken,
   aclTokenBySecretHash,
   deleteAclTokens,
@@ -37,6 +38,11 @@ import { admitToken, currentRoles, readableTokenSecret, secretForCreator, toApiT
 
 /** Returns the risks of a token's policies, including those of its roles. */
 const tokenWarnings = (state: StateReader, policies: readonly string[]): string[] => [
+  ...[...new Set(policies)]
+    .filter((name) => !aclPolicy(state, name))
+    .map(
+      (name) => `Policy ${JSON.stringify(name)} does not exist, so it grants nothing until it is created.`,
+    ),
   ...rawExecWarnings(state, 'This token', policies),
   ...overriddenDenials(new AclCache().parsedPolicies(state, policies)),
 ];

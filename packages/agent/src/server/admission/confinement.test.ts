@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Job, make, Namespace, NamespaceCapabilities, type Task, TaskArtifact } from '@serai/api';
-import { validateNamespace } from '#model';
+import { validateNamespace, withCounts } from '#model';
 import { mockJob, mockNode, mockTask, mockTaskGroup, TestState } from '#testing';
 import { withConfinement } from './confinement.ts';
 import type { AdmissionInput, AdmissionResult } from './rule.ts';
@@ -30,6 +30,13 @@ test("a tenant's submission confines an operator's job only if it changes the te
   const job = jobOf({});
   assert.equal(submitAsTenant(job, job).job.ConfinedAs, undefined);
   assert.equal(submitAsTenant(job, { ...job, Stop: true }).job.ConfinedAs, undefined);
+  assert.equal(
+    submitAsTenant(
+      job,
+      withCounts(job, () => 17),
+    ).job.ConfinedAs,
+    undefined,
+  );
   assert.ok(submitAsTenant({ ...job, Meta: { a: 'b' } }, job).job.ConfinedAs);
   assert.ok(submitAsTenant(job, { ...job, ConfinedAs: 7 }).job.ConfinedAs);
 });

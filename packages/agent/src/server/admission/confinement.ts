@@ -3,7 +3,7 @@
 // as a rollback or a dispatch, leaves that as it is.
 
 import type { Job } from '@serai/api';
-import { confinedUid, jobSpecChanged, tasksOf } from '#model';
+import { confinedUid, findTaskGroup, jobSpecChanged, tasksOf, withCounts } from '#model';
 import type { StateReader } from '#state';
 import { withServerFields } from './requests.ts';
 import type { Submitter } from './rule.ts';
@@ -29,5 +29,7 @@ export function withConfinement(
 function repeatsUnconfined(state: StateReader, job: Job): boolean {
   const stored = state.job(job.Namespace, job.ID);
   if (!stored || stored.ConfinedAs) return false;
-  return !jobSpecChanged(stored, withServerFields({ ...job, Stop: stored.Stop }, stored));
+  // Scaling confines nothing, and the counts may still be replaced by the stored ones.
+  const scaled = withCounts(job, ({ Name }) => findTaskGroup(stored, Name)?.Count);
+  return !jobSpecChanged(stored, withServerFields({ ...scaled, Stop: stored.Stop }, stored));
 }

@@ -73,14 +73,9 @@ async function compareJob(
   if (!stored && ranDigest !== '' && record?.RanDigest === ranDigest) return undefined;
   const context = afterEarlierSteps(planning);
   await runCooperatively(checkJobSize(job));
-  const wanted = withScaledCounts(job, stored);
-  // An unchanged file leaves the job as it is, whoever applies it.
-  const defaulted = await withJobDefaults(context, { ...wanted, ConfinedAs: stored?.ConfinedAs ?? 0 });
-  const isSame =
-    stored !== undefined &&
-    !jobSpecChanged(stored, withServerFields({ ...defaulted, ConfinedAs: stored.ConfinedAs ?? 0 }, stored));
+  const { wanted, isSame } = await compareText(context, withScaledCounts(job, stored), stored);
   // A Git source would retry at every sync.
-  const isRetry = isSame && commit === '' && deploymentOfCurrentVersion(state, stored)?.Status === 'failed';
+  const isRetry = stored !== undefined && isSame && commit === '' && deploymentOfCurrentVersion(state, stored)?.Status === 'failed';
   if (isSame && !isRetry) return undefined;
   if (record?.RolledBack.includes(commit))
     return {
@@ -123,6 +118,21 @@ async function compareJob(
       return { EvalID, JobModifyIndex };
     },
   };
+}
+
+/** Returns the job to submit. An unchanged file keeps its confinement, whoever applies it, with the users that are allowed now. */
+async function compareText(
+  context: Parameters<typeof withJobDefaults>[0],
+  job: Job,
+  stored: Job | undefined,
+): Promise<{ wanted: Job; isSame: boolean }> {
+  if (!stored) return { wanted: job, isSame: false };
+  const ConfinedAs = stored.ConfinedAs ?? 0;
+  const kept = { ...job, ConfinedAs };
+  const next = withServerFields({ ...(await withJobDefaults(context, kept)), ConfinedAs }, stored);
+  if (!jobSpecChanged(stored, next)) return { wanted: kept, isSame: true };
+  const isEdited = jobSpecChanged({ ...stored, ConfinedUsers: null }, { ...next, ConfinedUsers: null });
+  return { wanted: isEdited ? job : kept, isSame: false };
 }
 
 /** The count of a group with an enabled scaling policy belongs to whoever scales it, within the policy's bounds. */

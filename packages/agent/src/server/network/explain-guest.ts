@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds how an allocation in another network mode enters the cluster network, as its node's rules do. Pure.
 
-import type { Allocation } from '@serai/api';
-import { filtersGuests, findTaskGroup } from '#model';
+import { type Allocation, nodeConditions } from '@serai/api';
+import { filtersGuests, findTaskGroup, sharedAccountCondition } from '#model';
 import type { StateReader } from '#state';
 import { isGuest, peerOf } from './entries.ts';
 
@@ -29,10 +29,15 @@ export function guestAccess(
   const isOnHost =
     mode === 'host' &&
     (!['docker', 'podman'].includes(task?.Driver ?? '') || task?.Config?.['network_mode'] === 'host');
+  const shared = isOnHost && nodeConditions(node.Attributes).find(({ id }) => id === sharedAccountCondition);
+  const caveat = shared ? `, unless this problem of ${node.Name} affects it: ${shared.what}` : '';
   if (isOnHost && !alloc.Job?.ConfinedAs)
-    return ['everything', "is on the host's network and not confined, so it reaches every namespace"];
+    return [
+      'everything',
+      `is on the host's network and not confined, so it reaches every namespace${caveat}`,
+    ];
   if (filtersGuests(node))
-    return ['namespace', `connects through its node, as a member of namespace "${alloc.Namespace}"`];
+    return ['namespace', `connects through its node, as a member of namespace "${alloc.Namespace}"${caveat}`];
   return isOnHost
     ? ['everything', `reaches every namespace until ${node.Name} is upgraded to Serai 0.5.0`]
     : ['nothing', `does not reach the cluster network until ${node.Name} is upgraded to Serai 0.5.0`];

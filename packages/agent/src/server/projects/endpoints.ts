@@ -164,6 +164,7 @@ async function release(
       OperationID: operation.ID,
       Job,
       Options: kept ? Options : settings,
+      ConfinesChanges: !given.ConfinedAs && submitter.controlsNodes?.(namespace) === false,
       Warnings,
       Sealed,
     });

@@ -26,6 +26,7 @@ import {
   withCurrentRelease,
   withSettledValues,
 } from '#state';
+import { withConfinement } from '../admission/confinement.ts';
 import { registerJob } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
@@ -69,10 +70,13 @@ function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change
     Object.entries<string>(JSON.parse(context.keyring.open(Sealed, releaseDraftPurpose))),
   );
   const { keys, Files, notes } = mergeValues(state, given, { files, values });
-  const job = withKeptCounts(
+  const merged = withKeptCounts(
     withBindings(withKeptImages(given, current, Options.KeptImages ?? []), (name) => keys.get(name)),
     { current, project, Options },
   );
+  const job = draft.ConfinesChanges
+    ? withConfinement(state, { ...merged, ConfinedAs: 0 }, { controlsNodes: () => false })
+    : merged;
   const External = [...keys.keys()].filter((name) => !files.has(name));
   const Inputs = {
     Profiles: Options.Profiles ?? [],

@@ -80,6 +80,8 @@ export interface ReleaseDraftRow {
   /** It has passed admission, and reads its items by their names. */
   readonly Job: Job;
   readonly Options: ReleaseOptions;
+  /** Whether it is confined exactly if it changes the job, which is known only when it has its turn. */
+  readonly ConfinesChanges?: boolean;
   readonly Warnings?: readonly string[];
   /** The files' values by name, as encrypted JSON. */
   readonly Sealed: string;

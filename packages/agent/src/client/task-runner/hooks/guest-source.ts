@@ -4,12 +4,15 @@
 import { existsSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
 import { dirname, join } from 'node:path';
-import { AppError } from '#base';
+import { AppError, type Clock, retry } from '#base';
 import type { TaskSetup } from '#drivers';
 import type { GuestSource, Guests } from '#network';
 import type { TaskContext, TaskHook, TaskRun } from '../../task/task-hook.ts';
 
 type Source = Omit<GuestSource, 'task'>;
+
+/** A container's engine may be away for a while. The task's end stops the attempts. */
+const untilKnown = { everyMs: 2_000, when: () => true };
 
 const onHost = ({ user }: TaskSetup, cgroup = ''): Source => ({ cgroup, uid: user?.uid ?? 0 });
 
@@ -23,7 +26,13 @@ async function sourceOf({ process, setup }: TaskRun): Promise<Source> {
 }
 
 /** Creates the task hook that registers a task with the node's guests. A confined process starts only once its rules are in place. */
-export function guestSourceHook({ guests }: { readonly guests?: Guests | undefined }): TaskHook {
+export function guestSourceHook({
+  guests,
+  clock,
+}: {
+  readonly guests?: Guests | undefined;
+  readonly clock: Clock;
+}): TaskHook {
   const name = 'guest_source';
   if (!guests) return { name };
   const forget = async ({ alloc, task }: TaskContext): Promise<void> => {
@@ -45,7 +54,9 @@ export function guestSourceHook({ guests }: { readonly guests?: Guests | undefin
     async whileRunning(context, run) {
       const { alloc, task, signal } = context;
       if (run.setup.network) return;
-      const source = guests.source(alloc.ID, task.Name) ?? (await sourceOf(run));
+      const source =
+        guests.source(alloc.ID, task.Name) ??
+        (await retry({ clock, signal }, untilKnown, () => sourceOf(run)));
       if (signal.aborted) return;
       // Another task may get its address next. A cgroup's rules stay for as long as it can have processes.
       if (!source.cgroup) signal.addEventListener('abort', () => void forget(context), { once: true });

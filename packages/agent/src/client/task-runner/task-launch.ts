@@ -86,10 +86,10 @@ export class TaskLaunch {
     const report: StartContext['report'] = (text, details) => emit(taskEvents.driver(text, details));
     if (context.first) reportUnsetVariables(context, setup);
     const runHooks = async (cgroup: string | undefined): Promise<void> => {
-      for (const hook of this.#deps.hooks) await hook.beforeConfinedProcess?.(context, setup, cgroup);
+      for (const hook of this.#deps.hooks) await hook.beforeProcess?.(context, setup, cgroup);
     };
     const isConfined = Boolean(context.job.ConfinedAs);
-    const beforeProcess = isConfined ? runHooks : undefined;
+    const beforeProcess = isConfined || setup.user?.uid ? runHooks : undefined;
     const start = (): Promise<void> =>
       process.start(context.driver, {
         request,

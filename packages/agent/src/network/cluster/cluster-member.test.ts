@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -29,7 +29,7 @@ async function memberOn(
       return { exitCode: isOldKernel && input.includes('cgroupv2') ? 1 : 0, stdout: '', stderr: '' };
     },
     read: async (path) => (path.endsWith('if_inet6') ? addresses : '1'),
-    exists: async (path) => path.endsWith('/alive'),
+    exists: async (path) => path.endsWith('alive'),
     set: async (path, value) => void done.push(`${path}=${value}`),
   } satisfies Partial<NetworkHost>;
   const cluster = { address: '10.98.0.3', namespace: 'red', isInternal: false, hasIpv6 };
@@ -58,7 +58,7 @@ async function memberOn(
     await member.sync();
     return done.splice(0).join('\n');
   };
-  return { member, follow, done };
+  return { directory, member, follow, done };
 }
 
 test('a node never claims a range that contains a server, and releases one that comes to', async (t) => {
@@ -106,7 +106,7 @@ test('a confined task is matched by its cgroup, or by its account on a kernel th
     await member.guests.setSource('g', 'a', { cgroup: '/sys/fs/cgroup/alive', uid: 7 });
     await member.guests.setSource('g', 'b', { cgroup: '/sys/fs/cgroup/gone', uid: 8 });
     const done = await follow('10.98.0.0/24');
-    assert.deepEqual([/"alive" : jump/.test(done), /skuid 7 jump/.test(done)], [!isOldKernel, isOldKernel]);
+    assert.deepEqual([/"alive" : goto/.test(done), /skuid 7 jump/.test(done)], [!isOldKernel, isOldKernel]);
     assert.doesNotMatch(done, /gone|skuid 8/);
   }
 });
@@ -168,4 +168,30 @@ test("the last task's map is deleted before the chain that it jumps to", async (
   await follow('10.98.0.0/24');
   await member.guests.setSource('g', 'a');
   assert.match(done.join(), /delete set [\w ]+ cgroups_.*delete chain [\w ]+ guest_/s);
+});
+
+test("an ended confined task's account connects only from known tasks, also after an agent restart", async (t) => {
+  const { member, follow, done, directory } = await memberOn(t, {});
+  await follow('10.98.0.0/24');
+  for (const [allocId, isConfined] of [
+    ['own', false],
+    ['g', true],
+  ] as const) {
+    assert.equal(done.length, 0);
+    await member.guests.put({ ...guest, allocId, isConfined });
+    await member.guests.setSource(allocId, 'a', {
+      cgroup: `/sys/fs/cgroup/alive/task-${allocId}-alive`,
+      uid: 7,
+    });
+  }
+  await member.guests.retain((id) => id === 'own');
+  const next = await memberOn(t, {});
+  await cp(directory, next.directory, { recursive: true });
+  await next.member.load();
+  const rules = await next.follow('10.98.0.0/24');
+  assert.match(
+    rules,
+    /skuid \{ 7 \} drop.*\{ "alive\/task-own-alive" : accept, "alive" : jump unknown_task \}/s,
+  );
+  assert.doesNotMatch(rules, /uidrange/);
 });

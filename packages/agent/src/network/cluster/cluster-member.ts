@@ -28,7 +28,7 @@ import { ClusterHost } from './cluster-host.ts';
 import { FlowSweeper } from './flow-sweeper.ts';
 import { GuestHost } from './guest-host.ts';
 import { planGuestRules } from './guest-rules.ts';
-import { Guest, Guests } from './guests.ts';
+import { Guest, GuestAccount, Guests } from './guests.ts';
 import { Ipv6Ports } from './ipv6-ports.ts';
 import { PathMonitor } from './path-monitor.ts';
 import { describePath, neededPeers, planTunnel } from './paths.ts';
@@ -45,6 +45,7 @@ const StoredMember = struct('cluster network', {
   ),
   silent: opt(list(str)),
   guests: opt(list(Guest)),
+  accounts: opt(list(GuestAccount)),
 });
 
 /** A node's settings for the cluster network. */
@@ -116,7 +117,7 @@ export class ClusterMember {
       .catch(() => undefined);
     if (!stored) return;
     this.view.apply(stored.view);
-    this.guests.restore(stored.guests ?? []);
+    this.guests.restore(stored.guests ?? [], stored.accounts ?? []);
     this.#vouching.restore(this.view.all('Endpoint'), this.#deps.nodeId());
     this.#range = stored.view.Range;
     this.isNeeded = true;
@@ -255,8 +256,9 @@ export class ClusterMember {
       const silent = [...this.#monitor.silent];
       const stamp = JSON.stringify([this.view.head, paths, silent, this.guests.revision]);
       if (!this.isActive || stamp === this.#saved) return;
-      const guests = this.guests.filtered();
-      await writeFileAtomic(this.#path, JSON.stringify({ view: this.view.whole(), paths, silent, guests }), {
+      const [guests, accounts] = [this.guests.filtered(), this.guests.accounts()];
+      const stored = { view: this.view.whole(), paths, silent, guests, accounts };
+      await writeFileAtomic(this.#path, JSON.stringify(stored), {
         durable: false,
         directoryMode: 0o700,
       });
@@ -313,15 +315,15 @@ export class ClusterMember {
 
   /** Applies the table, and returns the guests that it covers. */
   async #applyRules(input: Omit<Parameters<typeof planRules>[0], 'guests'>): Promise<Guest[]> {
-    const all = this.guests.filtered();
+    const [all, accounts] = [this.guests.filtered(), this.guests.accounts()];
     for (;;) {
-      const guests = await this.#guestHost.resolve(all);
+      const resolved = await this.#guestHost.resolve(all, accounts);
       try {
-        await this.host.applyRules(planRules({ ...input, guests: planGuestRules(this.view, guests) }));
-        return guests;
+        await this.host.applyRules(planRules({ ...input, guests: planGuestRules(this.view, resolved) }));
+        return resolved.guests;
       } catch (error) {
         // nft fails if a task's cgroup has just been removed. Each further attempt has fewer of them.
-        if (isDeepStrictEqual(guests, await this.#guestHost.resolve(all))) throw error;
+        if (isDeepStrictEqual(resolved, await this.#guestHost.resolve(all, accounts))) throw error;
       }
     }
   }

@@ -12,7 +12,7 @@ import { mustRun } from '../host-command.ts';
 import type { NetworkHost } from '../network-host.ts';
 import { routeProtocol } from './cluster-host.ts';
 import { heldInterface } from './guest-rules.ts';
-import type { Guest, GuestSource, Guests } from './guests.ts';
+import type { Guest, GuestAccount, GuestSource, Guests } from './guests.ts';
 import { filteredMark } from './rules.ts';
 
 const heldTable = 21_395;
@@ -40,9 +40,14 @@ export class GuestHost {
   }
 
   /** Returns the guests with their cgroups as nft takes them, or without if it can't. A task whose cgroup is gone has ended. */
-  async resolve(guests: readonly Guest[]): Promise<Guest[]> {
+  async resolve(
+    guests: readonly Guest[],
+    accounts: readonly GuestAccount[],
+  ): Promise<{ guests: Guest[]; accounts: GuestAccount[] }> {
     const { run, exists } = this.#machine;
-    if (!this.#matchesCgroups && guests.some(({ sources }) => sources?.some(({ cgroup }) => cgroup)))
+    const hasCgroups =
+      accounts.length > 0 || guests.some(({ sources }) => sources?.some(({ cgroup }) => cgroup));
+    if (!this.#matchesCgroups && hasCgroups)
       this.#matchesCgroups =
         (await run({ file: 'nft', args: ['--check', '-f', '-'], input: cgroupProbe })).exitCode === 0;
     const resolved: Guest[] = [];
@@ -56,9 +61,13 @@ export class GuestHost {
       }
       resolved.push({ ...guest, sources });
     }
-    const all = resolved.flatMap(({ sources }) => sources ?? []);
+    const all = confinedSources(resolved);
     this.#unmatched = [...new Set(all.flatMap(({ cgroup, uid }) => (cgroup ? [] : uid || [])))];
-    return resolved;
+    const matched: GuestAccount[] = [];
+    for (const [parent, same] of Map.groupBy(accounts, (account) => account.parent))
+      if (this.#matchesCgroups && (await exists(parent)))
+        matched.push(...same.map(({ uid }) => ({ uid, parent: relative('/sys/fs/cgroup', parent) })));
+    return { guests: resolved, accounts: matched };
   }
 
   /** Reports the accounts that stand in for cgroups although tasks with different access use them. */
@@ -77,7 +86,7 @@ export class GuestHost {
     { range, node }: { readonly range: string; readonly node: string },
   ): Promise<void> {
     const { exists, set } = this.#machine;
-    const uids = new Set(guests.flatMap(({ sources }) => sources ?? []).flatMap(({ uid }) => uid || []));
+    const uids = new Set(confinedSources(guests).flatMap(({ uid }) => uid || []));
     if (this.#applied?.node === node && this.#applied.uids.symmetricDifference(uids).size === 0) return;
     this.#applied = undefined;
     const settings = `/proc/sys/net/ipv4/conf/${heldInterface}`;
@@ -128,6 +137,9 @@ export class GuestHost {
     });
   }
 }
+
+const confinedSources = (guests: readonly Guest[]): GuestSource[] =>
+  guests.flatMap(({ isConfined, sources }) => (isConfined && sources) || []);
 
 const heldUids = (listing: string): Set<number> =>
   new Set(Array.from(listing.matchAll(heldRule), ([, uid]) => Number(uid)));

@@ -3,24 +3,29 @@
 // decides for each packet that is not a reply. Pure.
 
 import { type NftChain, type NftTable, nftChain } from '../nft-table.ts';
-import type { Guest } from './guests.ts';
+import type { Guest, GuestAccount } from './guests.ts';
 import { mayConnect } from './policy.ts';
 import { digest, filteredMark, interfacePrefixes } from './rules.ts';
 import type { NetworkView } from './view.ts';
 
 /** The dead end to which confined tasks' packets are routed until the table has marked them. */
 export const heldInterface = `${interfacePrefixes.alloc}held`;
-/** The depths at which a task's cgroup is looked for. In a container, the agent can't see how deep its own root is. */
-const cgroupLevels = Array.from({ length: 16 }, (_, i) => i + 1);
+/** The depths at which a task's cgroup is looked for, before its parent. In a container, the agent can't see how deep its own root is. */
+const cgroupLevels = Array.from({ length: 16 }, (_, i) => 16 - i);
 
 /** Returns the part of a node's table for its guests, whose cgroups are relative to /sys/fs/cgroup. */
-export function planGuestRules(view: NetworkView, guests: readonly Guest[]): NftTable {
+export function planGuestRules(
+  view: NetworkView,
+  { guests, accounts }: { readonly guests: readonly Guest[]; readonly accounts: readonly GuestAccount[] },
+): NftTable {
   const sets = new Map<string, { type: string; elements: string[] }>();
   const chains = new Map<string, NftChain[1]>();
   const [byAddress, byCgroup, byAccount] = [new Map<string, string>(), new Set<string>(), new Set<string>()];
   const endpoints = guests.length > 0 ? view.all('Endpoint') : [];
   // Servers of 0.4.0 don't send all that a guest may call, so it keeps the access that it had until they are upgraded.
-  for (const { namespace: Namespace, services: Services, sources } of view.head.Guests ? guests : []) {
+  for (const { namespace: Namespace, services: Services, isConfined, sources } of view.head.Guests
+    ? guests
+    : []) {
     const isKnown = view.head.Cursor.Topics?.includes(Namespace);
     const name = `guest_${digest(JSON.stringify([Namespace, Services ?? []]))}`;
     if (!sets.has(name)) {
@@ -31,10 +36,17 @@ export function planGuestRules(view: NetworkView, guests: readonly Guest[]): Nft
     }
     for (const { address, cgroup, uid } of sources ?? []) {
       if (address) byAddress.set(address, `${address} : jump ${name}`);
-      else if (cgroup) byCgroup.add(`"${cgroup}" : jump ${name}`);
+      else if (cgroup) byCgroup.add(`"${cgroup}" : ${isConfined ? `goto ${name}` : 'accept'}`);
       // Guests that share an account reach only what all of them may.
-      else if (uid) byAccount.add(`meta skuid ${uid} jump ${name}`);
+      else if (uid && isConfined) byAccount.add(`meta skuid ${uid} jump ${name}`);
     }
+  }
+  if (view.head.Guests && accounts.length > 0) {
+    for (const { parent } of accounts) byCgroup.add(`"${parent}" : jump unknown_task`);
+    // Not refused, since an upgraded agent may still be recovering the task.
+    chains.set('unknown_task', {
+      rules: [`meta skuid { ${accounts.map(({ uid }) => uid).join(', ')} } drop`],
+    });
   }
   sets.set('guests', { type: 'ipv4_addr : verdict', elements: [...byAddress.values()] });
   sets.set('guest_sources', { type: 'ipv4_addr', elements: [...byAddress.keys()] });

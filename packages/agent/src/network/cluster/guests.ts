@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The guests of the cluster network: a node's allocations in other network modes, and how their packets are recognized.
 
+import { basename, dirname } from 'node:path';
 import { bool, int, list, opt, type Static, str, struct } from '@serai/api';
 
 /** A task or a group with an `address` on a bridge of the node, or else a task on the host's network. */
@@ -18,9 +19,20 @@ export const Guest = struct('guest', {
 });
 export interface Guest extends Static<typeof Guest> {}
 
+/**
+ * An account that a confined task has had, and the parent of that task's cgroup. A socket keeps both when it is passed on
+ * and outlives its task, so there the account reaches the network only from the cgroups of known tasks.
+ */
+export const GuestAccount = struct('account', { uid: int, parent: str });
+export interface GuestAccount extends Static<typeof GuestAccount> {}
+
+/** Number of confined tasks' accounts that a node remembers. */
+const keptAccounts = 4_096;
+
 /** The guests of a node. Each change resolves once the kernel has it. */
 export class Guests {
   readonly #all = new Map<string, Guest>();
+  readonly #accounts = new Map<number, string>();
   readonly #apply: () => Promise<void>;
   #isClosed = false;
   /** Counts the changes of `filtered`. */
@@ -34,10 +46,16 @@ export class Guests {
     return this.#all.size === 0;
   }
 
-  /** Returns the guests that need rules, with those sources. An unconfined task on the host's network counts as the node. */
+  accounts(): GuestAccount[] {
+    return Array.from(this.#accounts, ([uid, parent]) => ({ uid, parent })).slice(-keptAccounts);
+  }
+
+  /** Returns the guests that need rules, with those sources. An unconfined task on the host's network needs one only in `accounts`. */
   filtered(): Guest[] {
     return [...this.#all.values()].flatMap((guest) => {
-      const sources = (guest.sources ?? []).filter(({ address }) => address || guest.isConfined);
+      const sources = (guest.sources ?? []).filter(
+        ({ address, uid = 0 }) => address || guest.isConfined || this.#accounts.has(uid),
+      );
       return sources.length > 0 ? { ...guest, sources } : [];
     });
   }
@@ -51,7 +69,8 @@ export class Guests {
   }
 
   /** Takes the guests from before an agent restart, so that the rules have no gap until their tasks are recovered. */
-  restore(guests: readonly Guest[]): void {
+  restore(guests: readonly Guest[], accounts: readonly GuestAccount[] = []): void {
+    for (const { uid, parent } of accounts) this.#accounts.set(uid, parent);
     for (const guest of guests) this.#all.set(guest.allocId, guest);
   }
 
@@ -93,6 +112,10 @@ export class Guests {
     if (this.#isClosed) return;
     const before = JSON.stringify(this.filtered());
     change();
+    // A container engine's parent also holds what is not a task.
+    for (const { isConfined, sources } of this.#all.values())
+      for (const { uid, cgroup = '' } of (isConfined && sources) || [])
+        if (uid && basename(cgroup).startsWith('task-')) this.#accounts.set(uid, dirname(cgroup));
     if (JSON.stringify(this.filtered()) === before) return;
     this.revision++;
     await this.#apply();

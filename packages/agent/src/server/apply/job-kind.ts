@@ -75,7 +75,11 @@ async function compareJob(
   await runCooperatively(checkJobSize(job));
   const { wanted, isSame } = await compareText(context, withScaledCounts(job, stored), stored);
   // A Git source would retry at every sync.
-  const isRetry = stored !== undefined && isSame && commit === '' && deploymentOfCurrentVersion(state, stored)?.Status === 'failed';
+  const isRetry =
+    stored !== undefined &&
+    isSame &&
+    commit === '' &&
+    deploymentOfCurrentVersion(state, stored)?.Status === 'failed';
   if (isSame && !isRetry) return undefined;
   if (record?.RolledBack.includes(commit))
     return {

@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 import { makeRoot, removeCgroups } from '../../integration/docker/docker-box.ts';
 import { clusterGroup, pageScript, shellOn } from './stage/cluster-network.ts';
 import { curlOn, startOn } from './stage/ingress.ts';
-import { skipWithoutMachines } from './stage/machine.ts';
+import { makeCgroup, skipWithoutMachines } from './stage/machine.ts';
 import { holds, meshNetwork, meshTenant, onNode, shellTask } from './stage/mesh.ts';
 import type { Newcomer } from './stage/newcomer.ts';
 
@@ -124,6 +124,24 @@ async function expectPages(
   );
 }
 
+/** A socket that has outlived its task is in a cgroup that the node doesn't know, like this test's. */
+async function checkSharedAccount(node: Newcomer, targets: readonly string[]): Promise<void> {
+  const caller = { name: 'operator', tenant: 'default', node, driver: 'exec', mode: 'default' };
+  const file = join(node.home, 'operator.hcl');
+  writeFileSync(file, `job "operator" {\n${callerGroup(caller, targets)}\n}`);
+  await node.ok(['job', 'run', '-detach', file]);
+  await expectPages([caller], { default: 'red,blue' });
+  const unknown = makeCgroup(`serai.slice/unknown-${process.pid}`) ?? assert.fail('needs cgroup v2');
+  const call = (seconds: number): string =>
+    `setpriv --reuid 65534 curl -qs --noproxy '*' -m ${seconds} ${targets[0]} || echo failed`;
+  try {
+    const script = `${call(30)}; echo $$ >${unknown.path}/cgroup.procs; ${call(2)}`;
+    assert.match(await shellOn(node.machine, script), /^red\nfailed/);
+  } finally {
+    unknown.remove();
+  }
+}
+
 test('a confined task belongs to its namespace in every network mode', {
   skip,
   timeout: 900_000,
@@ -139,6 +157,10 @@ test('a confined task belongs to its namespace in every network mode', {
     await expectPages([published], { blue: 'red,red' });
     assert.equal(await curlOn(far, targets), 'red\nblue\n');
   });
+  await t.test(
+    "with the tenants' account, an operator's task reaches everything and an unknown one nothing",
+    () => checkSharedAccount(near, targets),
+  );
   await t.test('explain agrees', async () => {
     const explain = ['network', 'explain', '-namespace=red', '-job', '-group=red-far-exec-default', 'app'];
     assert.match(await red.ok(...explain, 'db.service.consul'), /:8080 succeeded/);

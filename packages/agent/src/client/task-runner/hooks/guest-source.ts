@@ -44,9 +44,10 @@ export function guestSourceHook({
       await forget(context);
       return {};
     },
-    async beforeConfinedProcess({ alloc, task }, setup, cgroup) {
+    async beforeProcess({ alloc, job, task }, setup, cgroup) {
       if (setup.network) return;
       await guests.setSource(alloc.ID, task.Name, onHost(setup, cgroup)).catch((error: unknown) => {
+        if (!job.ConfinedAs) return;
         const { message } = AppError.from(error);
         throw new AppError('unavailable', `can't limit the task's access to the cluster network: ${message}`);
       });

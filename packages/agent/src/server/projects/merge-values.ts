@@ -29,6 +29,7 @@ export function mergeValues(
   const external = new Set(currentRelease(project)?.Inputs.External);
   const [keys, ofFiles] = [new Map<string, string>(), new Map<string, string>()];
   const notes: string[] = [];
+  const doubtful: string[] = [];
   for (const name of bindingsOf(job).keys()) {
     const [value, live, base] = [
       files.get(name),
@@ -48,9 +49,10 @@ export function mergeValues(
       notes.push(
         `${name} was changed both in the cluster and in the files: the files' value replaces the other`,
       );
-    else if (!set.has(name) && mayHaveEarlierEdits(state, project)) throw unknownOrigin(job, name);
+    else if (!set.has(name) && mayHaveEarlierEdits(state, project)) doubtful.push(name);
     else notes.push(...returnNotes(state, project, [name, key]));
   }
+  if (doubtful.length > 0) throw unknownOrigin(job, doubtful);
   const Replaced = (project?.Edits ?? []).filter(([name, key]) => (keys.get(name) ?? key) !== key);
   return { keys, Files: { Keys: [...ofFiles], Replaced }, notes: [...notes, ...unusedNotes(values, keys)] };
 }
@@ -67,10 +69,10 @@ function mayHaveEarlierEdits(state: StateReader, project: ProjectRow | undefined
   return (variable?.ModifyIndex ?? 0) > (jobOfRelease(state, project, last)?.JobModifyIndex ?? 0);
 }
 
-const unknownOrigin = ({ Namespace, ID }: Job, name: string): AppError =>
+const unknownOrigin = ({ Namespace, ID }: Job, names: readonly string[]): AppError =>
   new AppError(
     'conflict',
-    `${name} differs from the files, and may have been edited in the cluster before the upgrade. To keep it, copy it to the files. To replace it, run "serai var patch -namespace ${Namespace} ${projectVariablePath(ID)} ${name}=…" with their value`,
+    `the files differ from values that may have been edited in the cluster before the upgrade: ${names.join(', ')}. Put the right value of each in both places, with "serai var patch -namespace ${Namespace} ${projectVariablePath(ID)} NAME=…"`,
   );
 
 /** Outdated files look like any other change, except that the project has had their value before. */

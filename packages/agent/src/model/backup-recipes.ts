@@ -27,7 +27,10 @@ export PGUSER="$user"
 case $PGHOST in /* | localhost | 127.*) ;; *) unset PGHOST ;; esac
 addresses=$(psql -XwAt -d template1 -c 'SHOW listen_addresses')
 [ -n "$addresses" ] || fail 'PostgreSQL does not listen on TCP yet'`,
-  dump: 'exec pg_dumpall -w --clean --if-exists',
+  // A session that waits for a lock notices the end of its client only with this setting, which is new in PostgreSQL 14.
+  dump: `check=$(psql -XwAt -d template1 -c "SELECT name FROM pg_settings WHERE name = 'client_connection_check_interval'")
+[ -z "$check" ] || export PGOPTIONS="-c $check=1s $PGOPTIONS"
+exec pg_dumpall -w --clean --if-exists`,
   // The new server already has roles. Its superuser keeps its password, which may have been rotated since the backup.
   // The trap makes the shell wait for psql, whose orphan PostgreSQL as PID 1 could take for a crashed backend.
   restore: `trap 'exit 1' TERM

@@ -121,6 +121,8 @@ export const BackupSource = struct('BackupSource', {
   Overdue: opt(bool),
   /** The backup from before a sharp shrink, which does not expire. */
   BeforeShrink: opt(str),
+  /** The same for the shrinks before the latest one. */
+  BeforeEarlierShrinks: opt(list(str)),
   /** Whether its node is down or disconnected, so that its tasks may still run. */
   CutOff: opt(bool),
   /** The allocations that use it, or used it last. */

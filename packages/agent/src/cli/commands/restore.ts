@@ -52,8 +52,8 @@ ${targetHelp}
 The region comes from the backup. -datacenter, -node-pool, -ingress and -raw-exec default to what the old nodes had.
 Repeat any other settings in the directory serai.hcl.d of the data directory, before you run the command.
 
-With its first backup, this cluster takes over the target, and the old one can no longer write to it. To rehearse a
-restore while the cluster is running, use -trial. If the command is interrupted, run it again with the same
+Once the volumes are restored, this cluster takes over the target, and the old one can no longer write to it. To
+rehearse a restore while the cluster is running, use -trial. If the command is interrupted, run it again with the same
 arguments.`,
   usesApi: false,
   flagsAnywhere: true,
@@ -134,6 +134,7 @@ type RestoreFlags = FlagsOf<typeof command>;
 const nextSteps = `==> The cluster is restored, and its jobs are starting: see "serai attention".
     Keep the old machines off: if they return, they run the same jobs on their own data.
     Point your DNS names at this machine. "serai join-token create" lets other machines join.
+    If the address is new, change it in the context.json of each CLI on another machine ("address", "join_address").
     Tokens and certificates are as they were at the backup: repeat any later deletions and revocations.`;
 
 const trialSteps = `==> The trial cluster is restored, and its jobs are starting: see "serai attention".

@@ -273,3 +273,14 @@ test('the waits for the task and for its database have a time limit', async () =
   assert.match((await load(() => 0, { isRunning: false })).outcome, /did not start/);
   assert.match((await load(() => 2)).outcome, /exited with code 2/);
 });
+
+test('a backup waits for a task that the agent is recovering, but not forever', async () => {
+  const { clock, task, steps, backUp } = scene('dump');
+  task.isRunning = false;
+  await Promise.all([assert.rejects(backUp(), /no known process/), clock.advance(61_000)]);
+  clock.after(20_000, () => {
+    task.isRunning = true;
+  });
+  await Promise.all([backUp(), clock.advance(31_000)]);
+  assert.deepEqual(steps, ['dump of rows']);
+});

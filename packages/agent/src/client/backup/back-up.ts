@@ -5,7 +5,7 @@ import { BackupOrderResult, make, type OrderedVolume } from '@serai/api';
 import { hasResticFault, incompleteTag, type Restic, type ResticHold } from '#backup';
 import { AppError, unlessAborted } from '#base';
 import { dumpingTask, withDump } from './dump.ts';
-import { type PauseDependencies, whilePaused, writersOf } from './pause.ts';
+import { awaitRecovery, type PauseDependencies, whilePaused, writersOf } from './pause.ts';
 import { type RunningOrder, repositoryOf } from './session.ts';
 
 /** A volume of an order, with its directory. */
@@ -58,11 +58,12 @@ class VolumeBackup {
   async run(): Promise<BackupOrderResult[]> {
     const { order, signal } = this.#run;
     const volumes = this.#volumes;
-    const running = writersOf(this.#deps, volumes).filter(({ task }) => task.isRunning);
     if (order.Mode === 'live') {
       for (const volume of volumes) await this.#store({ volume }, { text: 'copying', signal });
       return this.#results('live', 0);
     }
+    await awaitRecovery({ volumes, signal }, this.#deps);
+    const running = writersOf(this.#deps, volumes).filter(({ task }) => task.isRunning);
     // Without a running writer, the files are consistent as they are.
     if (order.Mode === 'dump' && running.length > 0) {
       const task = dumpingTask(running);

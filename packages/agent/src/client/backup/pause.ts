@@ -28,6 +28,10 @@ interface Pause {
 
 /** Interval in milliseconds at which the paused tasks are checked. */
 const pollMs = 100;
+/** Milliseconds for which a backup waits for tasks that the agent is still recovering. */
+const recoveryWaitMs = 60_000;
+/** Milliseconds that recovered tasks then get to start up, since a database accepts no dump at first. */
+const startUpMs = 10_000;
 
 /** Returns the tasks that may write to some volumes, whether they run or not. */
 export const writersOf = (
@@ -37,6 +41,21 @@ export const writersOf = (
 
 const startOf = ({ runner, task }: VolumeTask): string => `${runner.id}/${task.name}/${task.state.StartedAt}`;
 const hasStarted = ({ task }: VolumeTask): boolean => task.isRunning || task.state.StartedAt !== zeroTime;
+const isUnattached = ({ task }: VolumeTask): boolean => task.state.State === 'running' && !task.isRunning;
+
+/** Waits for the writers that the agent has yet to find or start again, as after a reboot. */
+export async function awaitRecovery(
+  { volumes, signal }: Pick<Pause, 'volumes' | 'signal'>,
+  deps: PauseDependencies,
+): Promise<void> {
+  const { clock } = deps;
+  const awaited = writersOf(deps, volumes).filter(isUnattached);
+  if (awaited.length === 0) return;
+  const untilMs = clock.monotonicMs() + recoveryWaitMs;
+  const isDown = ({ task }: VolumeTask): boolean => !task.isRunning && task.state.State !== 'dead';
+  while (awaited.some(isDown) && clock.monotonicMs() < untilMs) await clock.sleep(pollMs, signal);
+  if (awaited.some(({ task }) => task.isRunning)) await clock.sleep(startUpMs, signal);
+}
 
 /**
  * Runs `read` while no task writes to the volumes, and returns for how many milliseconds tasks were kept waiting.
@@ -62,7 +81,7 @@ export async function whilePaused(
   signal.addEventListener('abort', () => closed[Symbol.dispose](), { once: true });
   const writers = writersOf(deps, volumes);
   const running = writers.filter(({ task }) => task.isRunning);
-  const unattached = writers.find(({ task }) => task.state.State === 'running' && !task.isRunning);
+  const unattached = writers.find(isUnattached);
   if (unattached) throw changed(unattached, 'has no known process right now');
   const starts = new Set(writers.filter(hasStarted).map(startOf));
   const check = (): void => {

@@ -4,9 +4,18 @@
 import { type ClusterRestore, formatDuration, isOperationOpen, type Operation, second } from '@serai/api';
 import { normalTargetUrl } from '#backup';
 import { AppError, poll } from '#base';
-import { type OperationRow, operationsOf, type StateReader, type Tx } from '#state';
+import {
+  backupSettings,
+  isTrialCluster,
+  type OperationRow,
+  operationsOf,
+  type StateReader,
+  type Tx,
+  updateBackupSettings,
+} from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { operationView, startOperation } from '../operations/start.ts';
+import { startBackup } from './back-up.ts';
 import type { BackupKind, BackupRun } from './operation.ts';
 import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
 import { startRelocation } from './relocate.ts';
@@ -20,6 +29,7 @@ import {
   lastUserOf,
   type Source,
   sourceOf,
+  stateSourceRow,
   volumeSources,
 } from './sources.ts';
 
@@ -29,6 +39,8 @@ const dockerWaitMs = 45_000;
 const restoredAtOnce = 8;
 /** Milliseconds after its success for which a repeated command still gets the outcome of a restore. */
 const outcomeMs = 3_600_000;
+/** Milliseconds that the jobs get to start on their restored volumes before scheduled backups resume. */
+const jobStartMs = 60_000;
 
 type Run = BackupRun<ClusterRestore, Parts>;
 
@@ -70,7 +82,7 @@ export function resumeClusterRestore(tx: Tx, given: ClusterRestore, stamp: Stamp
   if (difference)
     throw new AppError(
       'conflict',
-      `this machine was already restored ${difference}, and nothing was changed. Repeat the command as it was, or run "serai reset" to start over${given.Trial && !last.Args.Trial && !isLongOver ? '. Do that now: this cluster takes over the target with its first backup' : ''}`,
+      `this machine was already restored ${difference}, and nothing was changed. Repeat the command as it was, or run "serai reset" to start over${given.Trial && !last.Args.Trial && !isLongOver ? '. Do that now: this cluster takes over the target, and may have done so. If the original reports that, run "serai backup setup -take-over" with the target there' : ''}`,
     );
   if (isLongOver) throw finished;
   return isOperationOpen(last) || last.Status === 'succeeded'
@@ -184,4 +196,15 @@ async function restoreVolumes(run: Run): Promise<void> {
     restorable.sort((a, b) => isDump(a) - isDump(b) || bytesOf(a) - bytesOf(b)).map(partOf),
   );
   requireNoErrors(run);
+  await run.save((tx, stamp) => void takeOverTarget(tx, stamp));
+}
+
+/** A backup of the state is what tells the old cluster, if it returns, that it has a successor. */
+function takeOverTarget(tx: Tx, stamp: Stamp): void {
+  const settings = backupSettings(tx);
+  if (!settings || isTrialCluster(tx)) return;
+  startBackup(tx, { sources: [sourceOf(tx, stateSourceRow(tx))], cause: 'interim' }, stamp);
+  const resumeMs = stamp.nowMs + jobStartMs;
+  if (resumeMs < (settings.QuietUntilMs ?? 0))
+    updateBackupSettings(tx, { QuietUntilMs: resumeMs, NextRun: new Date(resumeMs).toISOString() });
 }

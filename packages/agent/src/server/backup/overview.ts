@@ -97,6 +97,9 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
       !isTrialCluster(state) &&
       lateness(source, settings).overdueMs <= nowMs,
     BeforeShrink: shrinksOf(source.row)[0]?.Backup ?? '',
+    BeforeEarlierShrinks: shrinksOf(source.row)
+      .slice(1)
+      .map(({ Backup }) => Backup),
     CutOff: state.node(source.nodeId) !== undefined && isCutOff(state, source.nodeId),
     AllocIDs: source.users.map((alloc) => alloc.ID),
   };

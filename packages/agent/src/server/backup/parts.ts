@@ -113,6 +113,7 @@ async function collectEnded(run: Run, state: StateReader): Promise<void> {
     const { Errors, Pause } = row
       ? asBackupOperation(row)
       : { Errors: ['the record of a part is gone'], Pause: 0 };
+    await adoptCancellation(run, row);
     const { Data, IsCanceled } = run.stored();
     const isAsWanted = IsCanceled && row?.Status === 'canceled' && !row.UndoError;
     await run.save(() => ({
@@ -125,6 +126,13 @@ async function collectEnded(run: Run, state: StateReader): Promise<void> {
       PauseMs: Math.max(Data.PauseMs ?? 0, Pause / 1e6),
     }));
   }
+}
+
+/** A part that has the description of the whole stands for it, so canceling either has the same outcome. */
+async function adoptCancellation(run: Run, part: OperationRow | undefined): Promise<void> {
+  const { ID, Description, Cancelable } = run.stored();
+  if (Cancelable && part?.Status === 'canceled' && part.Description === Description)
+    await run.save((tx) => void cancelOperation(tx, ID, part.Error));
 }
 
 function linesOf(row: OperationRow): string[] {

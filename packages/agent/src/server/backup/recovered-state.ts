@@ -42,7 +42,7 @@ export interface Recovery extends TargetSecrets {
   readonly sealer: Sealer;
 }
 
-/** Milliseconds after a restore at which the first backup is due. The volumes are restored before it. */
+/** Milliseconds after a restore at which backups resume even if some volumes are not restored yet. */
 const firstBackupMs = 600_000;
 
 /** Changes a restored state so that its jobs start on the new machine at once. Returns the lost nodes. */

@@ -62,7 +62,7 @@ export function interimDueMs(ofState: Source, volumes: readonly Source[]): numbe
   return Math.max(earliestMs, Math.min(...unknown.map(({ Time }) => Date.parse(Time))));
 }
 
-/** Returns since when a source lacks a backup, and from when that is two intervals and a minute. */
+/** Returns since when a source lacks a backup, and from when that is two intervals and a minute of a running schedule. */
 export function lateness(
   source: Source,
   settings: BackupSettingsRow,
@@ -75,5 +75,6 @@ export function lateness(
   const sinceMs = last
     ? Date.parse(last.Time)
     : FailingSinceMs || attemptedMs(source) || Date.parse(settings.NextRun);
-  return { sinceMs, overdueMs: sinceMs + 2 * (intervalMsOf(source, settings) || Infinity) + 60_000 };
+  const fromMs = Math.max(sinceMs, settings.QuietUntilMs ?? 0);
+  return { sinceMs, overdueMs: fromMs + 2 * (intervalMsOf(source, settings) || Infinity) + 60_000 };
 }

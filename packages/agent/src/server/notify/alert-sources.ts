@@ -171,12 +171,18 @@ export function leadingIssue(same: readonly Issue[], nowMs: number): Issue | und
   return lasting.find(({ severity }) => severity === 'high') ?? lasting[0] ?? same[0];
 }
 
+/** The kinds of issues that are a stage of another kind's problem. */
+const sameProblemAs: Readonly<Record<string, string>> = {
+  'node-silent': 'node-down',
+  'backup-pause-too-long': 'backup-late',
+};
+
 /** Returns the key under which an issue is announced. It stays the same for as long as the problem lasts. */
 export function alertKey({ kind, object, namespace = '', id, part = '', what, cause }: Issue): string {
   if (cause !== undefined) return cause;
   // Each failed deployment is news, and so is each unhealthy driver of a node.
   const detail = ['deployment-failed', 'deployment-rolled-back', 'node-driver'].includes(kind) ? what : part;
-  const problem = failingKinds.includes(kind) ? 'failing' : kind === 'node-silent' ? 'node-down' : kind;
+  const problem = failingKinds.includes(kind) ? 'failing' : (sameProblemAs[kind] ?? kind);
   return JSON.stringify([problem, object, namespace, id, detail]);
 }
 

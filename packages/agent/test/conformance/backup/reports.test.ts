@@ -4,9 +4,14 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import * as api from '@serai/api';
+import { backupError } from '#backup';
 import { must } from '#base';
-import { cancelOperation, openOperations, volumeLock } from '#state';
+import { cancelOperation, openOperations, updateBackupSettings, volumeLock } from '#state';
+import { startClusterRestore } from '../../../src/server/backup/cluster-restore.ts';
 import { addCopy } from '../../../src/server/backup/transfer.ts';
+import { stampNow } from '../../../src/server/core/stamp.ts';
+import { alertKey } from '../../../src/server/notify/alert-sources.ts';
+import { backupIssues } from '../../../src/server/overview/attention/backups.ts';
 import { database, Scene, target } from './scene.ts';
 
 async function dumped(t: TestContext) {
@@ -122,4 +127,55 @@ test('the leader removes the snapshots that a node discards, but no recorded bac
     stored.snapshots.map(({ contents }) => contents),
     ['rows', 'rows'],
   );
+});
+
+test('canceling the only part of a requested backup cancels the request', async (t) => {
+  const { scene, cluster, VolumeID, read, machine } = await dumped(t);
+  machine.hangs = () => ({});
+  const { ID } = (await scene.startBackup(VolumeID)).Operation;
+  await scene.pass(5_000);
+  const part = must(openOperations(cluster.state, volumeLock(VolumeID))[0], 'part');
+  await cluster.server.context.writes.write('test', (tx) => cancelOperation(tx, part.ID, 'ann canceled it'));
+  await scene.pass(5_000);
+  assert.partialDeepStrictEqual(await read(ID), { Canceled: true, Errors: ['ann canceled it'] });
+});
+
+test('a failing backup stays the same alert when its pause gets too long', async (t) => {
+  const { scene, cluster, machine } = await dumped(t);
+  const keys: string[] = [];
+  for (const error of [new Error('unreadable'), backupError('pause-too-long', 'set a recipe')]) {
+    machine.before = () => Promise.reject(error);
+    await scene.errorsOf(scene.startBackup());
+    keys.push(
+      ...backupIssues(cluster.state)
+        .filter(({ name }) => name === 'data')
+        .map(alertKey),
+    );
+  }
+  assert.deepEqual([new Set(keys).size, await scene.attention()], [1, ['high backup-pause-too-long data']]);
+});
+
+test('a restored cluster is not overdue while it waits, and then takes over at once, unless it is a trial', async (t) => {
+  const { scene, cluster } = await dumped(t);
+  const { context } = cluster.server;
+  const QuietUntilMs = cluster.clock.nowMs() + 600_000;
+  await context.writes.write('test', (tx) =>
+    updateBackupSettings(tx, { Interval: 60 * api.second, QuietUntilMs }),
+  );
+  await scene.pass(200_000);
+  assert.deepEqual(await scene.attention(), []);
+  for (const [Epoch, count] of [
+    [0, 1],
+    [2, 2],
+  ] as const) {
+    await context.writes.write('test', (tx) => {
+      updateBackupSettings(tx, { Epoch });
+      startClusterRestore(tx, api.make(api.ClusterRestore, {}), stampNow(context));
+    });
+    await scene.pass(5_000);
+    assert.equal(scene.restic.repositories.get('state')?.snapshots.length, count);
+  }
+  assert.equal(scene.orders('backup').length, 1);
+  await scene.pass(70_000);
+  assert.equal(scene.orders('backup').length, 2);
 });

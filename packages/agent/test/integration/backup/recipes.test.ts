@@ -154,6 +154,13 @@ test(
       assert.equal(sh('psql -At', 'SELECT 1'), '1');
       assert.doesNotMatch(sh('cat log'), /terminating any other/, name);
     }
+    await eventually(
+      "the dump's session has ended",
+      waitTimeoutMs,
+      () =>
+        sh('psql -At', "SELECT 1 FROM pg_stat_activity WHERE application_name = 'dump'") === '' ||
+        assert.fail(),
+    );
     assert.ok(readStat(holder));
   },
 );

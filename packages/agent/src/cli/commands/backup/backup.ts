@@ -230,7 +230,7 @@ shrink, and its backups if it is a Docker or static volume that was lost with it
     const api = connect(context, flags);
     const source = findSource(await readOverview(api), args[0] ?? '', { mayBeLost: true });
     const Item = flags.text('item');
-    const chosen = keptItems(source, Item).filter(({ id }) => Item === 'all' || id.startsWith(Item));
+    const chosen = keptItems(source).filter(({ id }) => Item === 'all' || id.startsWith(Item));
     if (chosen.length === 0)
       throw new Error(`Volume ${sourceName(source)} has ${Item ? `no item ${Item}` : 'nothing'} to dismiss`);
     if (chosen.length > 1 && Item !== 'all')
@@ -250,22 +250,22 @@ shrink, and its backups if it is a Docker or static volume that was lost with it
   },
 });
 
-/** The servers list only the latest shrink, so a backup that `item` names may be from before an earlier one. */
-function keptItems(
-  { Kind, NodeID, NodeName, Copies, Backups, BeforeShrink }: BackupSource,
-  item: string,
-): { id: string; effect: string }[] {
+function keptItems({
+  Kind,
+  NodeID,
+  NodeName,
+  Copies,
+  BeforeShrink,
+  BeforeEarlierShrinks,
+}: BackupSource): { id: string; effect: string }[] {
   const items = (Copies ?? [])
     .filter(({ Diverged }) => Diverged)
     .map((copy) => ({
       id: copy.ID,
       effect: `The diverged copy on node ${copy.NodeName} ${copy.InPlace ? 'stays, but is no longer reported' : 'is deleted in 7 days'}.`,
     }));
-  if (BeforeShrink) {
-    const id = Backups?.find(({ ID }) => ID === item)?.ID ?? BeforeShrink;
-    const others = item === 'all' ? ', as do those from before earlier ones' : '';
-    items.push({ id, effect: `Backup ${id}, from before the shrink, expires like any other${others}.` });
-  }
+  for (const id of [BeforeShrink, ...(BeforeEarlierShrinks ?? [])])
+    if (id) items.push({ id, effect: `Backup ${id}, from before a shrink, expires like any other.` });
   if (Kind !== 'host' && NodeID !== '' && NodeName === '')
     items.push({
       id: 'lost',

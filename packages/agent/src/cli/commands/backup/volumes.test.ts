@@ -7,8 +7,8 @@ import { dispatch } from '../../run.ts';
 
 const source = { ID: 'v', Kind: 'docker', Namespace: 'default', Name: 'db', NodeID: 'm1', NodeName: 'm1' };
 
-/** Starts a restore of `db`. Returns its exit code, its warnings and its last request. */
-async function restore(sources: readonly object[], ...flags: readonly string[]) {
+/** Runs a command on `db`. Returns its exit code, its warnings and its last request. */
+async function run(sources: readonly object[], ...words: readonly string[]) {
   const Sources = sources.map((each) => ({ ...source, Backups: [{ ID: 'b' }], ...each }));
   const [ui, transport] = [
     new FakeTerminal(),
@@ -16,7 +16,7 @@ async function restore(sources: readonly object[], ...flags: readonly string[]) 
   ];
   for (const path of ['restore', 'clone'])
     transport.on(`PUT /v1/backup/${path}`, { body: { Kind: 'restore' } });
-  const code = await dispatch(['volume', 'restore', '-detach', ...flags, 'db'], {
+  const code = await dispatch([...words, 'db'], {
     ui,
     env: {},
     cwd: '/',
@@ -29,6 +29,9 @@ async function restore(sources: readonly object[], ...flags: readonly string[]) 
   });
   return { code, warnings: ui.err, path: transport.requests.at(-1)?.path.split('?')[0] };
 }
+
+const restore = (sources: readonly object[], ...flags: readonly string[]) =>
+  run(sources, 'volume', 'restore', '-detach', ...flags);
 
 test('a restore warns that the tasks of a node that is cut off may still serve', async () => {
   assert.match((await restore([{ CutOff: true }])).warnings, /m1, whose tasks may still serve/);
@@ -47,4 +50,14 @@ test('a restore of the newest backup names the one from before a shrink', async 
   const shrunk = [{ Backups: [{ ID: 'b' }, { ID: 'a' }], BeforeShrink: 'a' }];
   assert.match((await restore(shrunk)).warnings, /shrank.*-backup=a/);
   assert.doesNotMatch((await restore(shrunk, '-backup=a')).warnings, /shrank/);
+});
+
+test('a dismissal with two shrinks only asks to choose', async () => {
+  const { warnings, path } = await run(
+    [{ BeforeShrink: 'b', BeforeEarlierShrinks: ['a'] }],
+    'backup',
+    'dismiss',
+  );
+  assert.match(warnings, /^.*Nothing was dismissed.*\n.*-item=b.*\n.*-item=a/);
+  assert.equal(path, '/v1/backups');
 });

@@ -202,7 +202,7 @@ function issuesOf(state: StateReader, source: Source, settings: BackupSettingsRo
   const last = row.Backups[0];
   const intervalMs = intervalMsOf(source, settings);
   const { sinceMs, overdueMs } = lateness(source, settings);
-  const lateMs = intervalMs === 0 ? Infinity : sinceMs + 2 * intervalMs + hourMs;
+  const lateMs = overdueMs - 60_000 + hourMs;
   const issue = {
     ...common,
     kind: 'backup-late',

@@ -17,3 +17,12 @@ test("a job is unchanged if its imported version has the implied constraints in 
   const Constraints = [{ ...secret, Operand: 'is_not_set' }, serviceDiscoveryConstraint];
   assert.equal(jobSpecChanged(imported, { ...job, TaskGroups: [{ ...group, Constraints }] }), true);
 });
+
+test("an operator's resubmission changes a confined service, but runs no batch job again", () => {
+  const TaskGroups = [mockTaskGroup({ Tasks: [mockTask({ Driver: 'docker', Artifacts: null })] })];
+  const changed = ['service', 'batch'].map((Type) => {
+    const job = mockJob({ Type, TaskGroups });
+    return jobSpecChanged({ ...job, ConfinedAs: 2_000_000_000 }, job);
+  });
+  assert.deepEqual(changed, [true, false]);
+});

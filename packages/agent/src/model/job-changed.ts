@@ -2,6 +2,7 @@
 // Decides whether a submitted job is a new version of the stored one.
 
 import type { Constraint, Job, TaskGroup } from '@serai/api';
+import { usesNodeAccess } from './confinement.ts';
 import { equalObjects } from './equality.ts';
 
 /** Fields that the servers set, which are not part of the desired state. */
@@ -26,10 +27,14 @@ const bookkeeping: ReadonlySet<string> = new Set([
 
 const withoutGroups: ReadonlySet<string> = new Set([...bookkeeping, 'TaskGroups']);
 
+/** For the network alone, a batch job is not run again, and a Compose project gets no release. */
+const isConfinementAChange = (job: Job): boolean =>
+  usesNodeAccess(job) || !(job.Type.endsWith('batch') || job.Meta?.['compose_project']);
+
 /** Whether two canonicalized jobs differ in their desired state, so that a new version is needed. */
 export function jobSpecChanged(a: Job, b: Job): boolean {
   if (!equalObjects(a, b, withoutGroups)) return true;
-  if ((a.ConfinedAs ?? 0) !== (b.ConfinedAs ?? 0)) return true;
+  if ((a.ConfinedAs ?? 0) !== (b.ConfinedAs ?? 0) && isConfinementAChange(b)) return true;
   return (
     a.TaskGroups !== b.TaskGroups && !equalObjects(a.TaskGroups?.map(userPart), b.TaskGroups?.map(userPart))
   );

@@ -52,9 +52,15 @@ export class Guests {
 
   /** Returns the guests that need rules, with those sources. An unconfined task on the host's network needs one only in `accounts`. */
   filtered(): Guest[] {
+    // A task of root can change to any of them, as nginx does for its workers.
+    const parents = new Set(this.#accounts.values());
     return [...this.#all.values()].flatMap((guest) => {
       const sources = (guest.sources ?? []).filter(
-        ({ address, uid = 0 }) => address || guest.isConfined || this.#accounts.has(uid),
+        ({ address, cgroup = '', uid = 0 }) =>
+          address ||
+          guest.isConfined ||
+          this.#accounts.has(uid) ||
+          (uid === 0 && parents.has(dirname(cgroup))),
       );
       return sources.length > 0 ? { ...guest, sources } : [];
     });

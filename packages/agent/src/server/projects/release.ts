@@ -109,7 +109,7 @@ function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change
         isNew ? { Inputs, Commit: Options.Commit ?? '' } : { Inputs },
       );
       return release && isGoodRelease(release)
-        ? withSettledValues(next, stored, { Files, Inputs })
+        ? withSettledValues(next, stored, { Kind: 'release', Files, Inputs })
         : withCurrentRelease(next, { Files });
     });
     // Saving also drops old values, and only a release with values has the permission to write.

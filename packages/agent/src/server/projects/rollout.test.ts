@@ -262,3 +262,13 @@ test('an unchanged project is not stopped again if a service fails at its start'
   await project.ends(project.submit(mockProjectJob('one')), 'failed');
   assert.equal(cluster.job(JobID).Stop, false);
 });
+
+test("a rollback to an external value does not keep the files' value out", async (t) => {
+  const { cluster, project } = await start(t);
+  await project.patch({ web__KEY: 'a' });
+  await project.ends(cluster.call(Project_Release, { Job: mockProjectJob('one'), Items: {} }));
+  await project.release('two', 'b');
+  await project.ends(cluster.call(Project_Rollback, { JobID }));
+  await project.release('three', 'b');
+  assert.equal(await project.running(), 'three:b');
+});

@@ -7,7 +7,7 @@ import { type Secret, systemRandom, UsageError } from '#base';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
-import { confirmLoss } from '../../guard.ts';
+import { confirmLoss, confirmNewLoss } from '../../guard.ts';
 import { scheduleText, trialText } from './list.ts';
 import { detachFlag, findSource, followBackup, readOverview, sourceName } from './operations.ts';
 import {
@@ -69,7 +69,8 @@ Without a target, the command changes only the schedule, the retention and -node
     const NodeTarget = await readNodeTarget(context, flags);
     // They would ignore it, and give nodes the target's credentials.
     if (NodeTarget && !CanDrain) throw new Error('-node-target needs servers that are newer than 0.4.0');
-    if (flags.bool('take-over')) await confirmLoss(context, takeOverLines(Target, Trial), flags.bool('yes'));
+    if (flags.bool('take-over'))
+      await confirmNewLoss(context, takeOverLines(Target, Trial), flags.bool('yes'));
     const settings = await save(api, flags, { Target, NodeTarget, key });
     const isTrial = Trial && !flags.bool('take-over');
     context.ui.output(isTrial ? trialText : `Backups go to ${settings.URL}: ${scheduleText(settings)}.`);

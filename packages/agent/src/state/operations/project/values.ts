@@ -20,10 +20,12 @@ export function editedIn({ Edits }: ProjectRow, job: Job): string[] {
 export function withSettledValues(
   project: ProjectRow,
   job: Job,
-  { Files: files, Edited, Inputs }: Pick<ReleaseRow, 'Files' | 'Edited' | 'Inputs'>,
+  { Files: files, Edited, Inputs, Kind }: Pick<ReleaseRow, 'Kind' | 'Files' | 'Edited' | 'Inputs'>,
 ): ProjectRow {
   const [bound, replaced] = [bindingsOf(job), new Map(files?.Replaced)];
-  const setInCluster = new Set([...editedIn(project, job), ...(Edited ?? []), ...(Inputs.External ?? [])]);
+  // The other kinds inherit their inputs, which may not be those of today's files.
+  const external = Kind === 'release' ? (Inputs.External ?? []) : [];
+  const setInCluster = new Set([...editedIn(project, job), ...(Edited ?? []), ...external]);
   const applied = [...bound].filter(([name]) => setInCluster.has(name));
   const kept = (project.Kept ?? []).filter(([name, key]) => (bound.get(name) ?? key) === key);
   return {

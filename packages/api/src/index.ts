@@ -8,6 +8,7 @@ export * from './decode.ts';
 export * from './diff-values.ts';
 export * from './duration.ts';
 export * from './exact-json.ts';
+export * from './invitations.ts';
 export * from './objects/acl.ts';
 export * from './objects/acl-session.ts';
 export * from './objects/agent-tls.ts';

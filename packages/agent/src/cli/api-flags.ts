@@ -18,7 +18,7 @@ export const apiFlags = {
   namespace: {
     kind: 'text',
     hint: 'namespace',
-    help: 'Target namespace. Default: NOMAD_NAMESPACE, then "default".',
+    help: 'Target namespace. Default: NOMAD_NAMESPACE, then that of the context, then "default".',
   },
   token: {
     kind: 'text',

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tests the pages of apps and operations with a token that has the Compose guide's policy. Runs inside the test sandbox.
+// Tests the pages of apps and operations as an invited deployer and viewer. Runs inside the test sandbox.
 // With UI_PICTURES=DIRECTORY, it saves screenshots.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Page } from 'playwright-core';
@@ -47,13 +47,58 @@ async function review(page: Page, name: string): Promise<void> {
   await assertAccessible(page, name);
 }
 
+const tokenOf = (context: string): string => readFileSync(join(context, 'token'), 'utf8').trim();
+
+/** Runs the command of an invitation, and returns the environment that selects the new context. */
+async function accept(
+  machine: ComposeMachine,
+  name: string,
+  printed: string,
+): Promise<{ SERAI_CONTEXT: string }> {
+  const env = { SERAI_CONTEXT: join(machine.directory, name) };
+  await machine.ok(/context join .*/.exec(printed)?.[0] ?? assert.fail(printed), { env });
+  return env;
+}
+
+async function assertMenu(page: Page, shown: readonly string[], hidden: readonly string[]): Promise<void> {
+  const entry = (path: string) => page.locator(`nav.menu a[href="/ui/${path}"]`);
+  await entry('apps').waitFor();
+  for (const path of hidden) await entry(path).waitFor({ state: 'detached' });
+  for (const path of shown) await entry(path).waitFor();
+}
+
+const operatorPages = ['clients', 'servers', 'kv', 'access-control', 'audit'];
+
+async function inviteViewer(machine: ComposeMachine, browser: TestBrowser): Promise<void> {
+  const pageOf = async (context: string) => (await signedInContext({ browser }, tokenOf(context))).newPage();
+  const admin = await pageOf(join(machine.directory, '.config/serai'));
+  await admin.goto('/ui/access-control');
+  await admin.getByRole('button', { name: 'Invite', exact: true }).click();
+  const dialog = admin.getByRole('dialog');
+  await dialog.getByRole('textbox').fill('vera');
+  await dialog.getByLabel('Namespace').selectOption('dev');
+  await dialog.getByRole('button', { name: 'Create' }).click();
+  const printed = await dialog.getByText('serai context join').textContent();
+  const env = await accept(machine, 'vera', printed ?? '');
+  await assertMenu(admin, operatorPages, []);
+  assert.doesNotMatch(await machine.ok('job inspect shop', { env }), /swordfish|rotated/);
+  for (const line of ['var get nomad/jobs/shop', 'job stop -detach shop', 'job status -namespace=default'])
+    assert.match((await machine.serai(line, { env })).stderr, /Permission\s+denied/, line);
+  const viewer = await pageOf(env.SERAI_CONTEXT);
+  await viewer.goto('/ui/apps/shop@dev');
+  await viewer.getByText('http://shop.test/').first().waitFor();
+  await assertMenu(viewer, ['apps', 'jobs'], [...operatorPages, 'variables']);
+}
+
 test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missing' }, async (t) => {
   const machine = await ComposeMachine.start({ isDefault: true });
   t.after(() => machine.stop());
-  const tenant = { cwd: join(machine.directory, 'shop'), env: await machine.tenant('dev', 'shop') };
+  await machine.ok('namespace apply dev');
+  const env = await accept(machine, 'dev', await machine.ok('context invite -deployer=dev dev'));
+  const tenant = { cwd: join(machine.directory, 'shop'), env };
   mkdirSync(tenant.cwd);
   await using browser = await TestBrowser.start('https://127.0.0.1:4649');
-  const page = await (await signedInContext({ browser }, tenant.env['NOMAD_TOKEN'] ?? '')).newPage();
+  const page = await (await signedInContext({ browser }, tokenOf(env.SERAI_CONTEXT))).newPage();
   page.setDefaultTimeout(waitTimeoutMs);
   const main = page.getByRole('main');
   const sees = (text: string | RegExp) =>
@@ -80,6 +125,18 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
     await visit(page, 'apps');
     await sees('migrate, db, web');
     await review(page, 'apps');
+    await assertMenu(page, ['apps', 'jobs', 'variables', 'storage', 'backups'], operatorPages);
+  });
+
+  await t.test('a viewer from the dialog sees the app, but no secret', () => inviteViewer(machine, browser));
+
+  await t.test("a job file's namespace overrides that of the context", async () => {
+    const task = 'task "t" {\ndriver = "docker"\nconfig { image = "serai/test:1" }\n}';
+    const file = machine.file(
+      'other.hcl',
+      `job "other" {\nnamespace = "default"\ngroup "g" {\n${task}\n}\n}`,
+    );
+    assert.match((await machine.serai(`job run -detach ${file}`, tenant)).stderr, /Permission\s+denied/);
   });
 
   await t.test('a failed release has its commit and its own logs, and is not offered', async () => {
@@ -93,7 +150,7 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
     await failed.getByText('migrate: new command').waitFor();
     assert.equal(await failed.getByRole('button', { name: 'Roll back' }).count(), 0);
     await follow('Open the app');
-    await sees(new RegExp(`Release 2\\s*Failed.* by dev\\s*${commit.slice(0, 8)}`));
+    await sees(new RegExp(`Release 2\\s*Failed.* by dev \\(invitation \\w+\\)\\s*${commit.slice(0, 8)}`));
     await review(page, 'app');
     await failed.getByRole('link', { name: 'Logs' }).click();
     await sees(/no such column\s*$/);

@@ -11,6 +11,7 @@ import { EnvironmentLabel } from './environment-label.tsx';
 import { focusAdjacentRow, type Shortcuts, useFocusAfterNavigation, useShortcuts } from './keyboard.ts';
 import { navigate, region, to, useLocation } from './location.ts';
 import type { PageEntry } from './page.ts';
+import { usePermissions } from './permissions.ts';
 import { SearchPalette } from './search/palette.tsx';
 import { type CurrentUser, hasSessionEnded } from './session/session.ts';
 import { SettingsDialog } from './settings.tsx';
@@ -127,10 +128,12 @@ function Regions(): JSX.Element | null {
 const groups = ['top', 'run', 'cluster', 'access'] as const;
 
 function Navigation({ pages, current }: Pick<FrameProps, 'pages' | 'current'>): JSX.Element {
+  const { deniedReason } = usePermissions([...new Set(pages.flatMap(({ menu }) => menu?.needs ?? []))]);
+  const usable = pages.filter(({ menu }) => menu?.needs?.some((action) => !deniedReason(action)) ?? true);
   return (
     <nav class="menu" aria-label={strings.navigation}>
       {groups.map((group) => {
-        const entries = pages.filter(({ menu }) => menu?.group === group);
+        const entries = usable.filter(({ menu }) => menu?.group === group);
         if (entries.length === 0) return null;
         return (
           <section key={group}>

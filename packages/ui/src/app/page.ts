@@ -22,6 +22,8 @@ export interface MenuItem {
   readonly group: 'top' | 'run' | 'cluster' | 'access' | 'search';
   readonly icon: IconName;
   readonly key?: string;
+  /** Actions in the syntax of `acl explain`. The menu omits the entry if the token is denied all of them. */
+  readonly needs?: readonly string[];
 }
 
 /** One page in the web UI's route table: its URL path pattern, title, code loader and menu entry. */

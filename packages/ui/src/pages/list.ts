@@ -5,6 +5,8 @@ import type { PageEntry } from '../app/index.ts';
 import { pageTitles } from '../strings/pages.ts';
 import * as home from './home/home.tsx';
 
+const readJob = 'read-job on any namespace';
+
 /** Every page of the UI. If several patterns match a path, the first wins. */
 export const pages: readonly PageEntry[] = [
   {
@@ -18,7 +20,7 @@ export const pages: readonly PageEntry[] = [
     path: 'apps',
     title: pageTitles.apps,
     load: () => import('./apps/apps.tsx'),
-    menu: { group: 'run', icon: 'play' },
+    menu: { group: 'run', icon: 'play', needs: [readJob] },
   },
   { path: 'apps/:id*@:namespace/:view', title: pageTitles.apps, load: () => import('./apps/app.tsx') },
   { path: 'apps/:id*@:namespace', title: pageTitles.apps, load: () => import('./apps/app.tsx') },
@@ -26,7 +28,7 @@ export const pages: readonly PageEntry[] = [
     path: 'jobs',
     title: pageTitles.jobs,
     load: () => import('./jobs/list/jobs.tsx'),
-    menu: { group: 'run', icon: 'jobs', key: 'j' },
+    menu: { group: 'run', icon: 'jobs', key: 'j', needs: ['list-jobs on any namespace'] },
   },
   { path: 'jobs/run', title: pageTitles.run, load: () => import('./jobs/run/run.tsx') },
   {
@@ -54,19 +56,19 @@ export const pages: readonly PageEntry[] = [
     path: 'allocations',
     title: pageTitles.allocations,
     load: () => import('./allocations/list.tsx'),
-    menu: { group: 'run', icon: 'allocations', key: 'l' },
+    menu: { group: 'run', icon: 'allocations', key: 'l', needs: [readJob] },
   },
   {
     path: 'usage',
     title: pageTitles.usage,
     load: () => import('./usage/usage.tsx'),
-    menu: { group: 'run', icon: 'usage' },
+    menu: { group: 'run', icon: 'usage', needs: [readJob] },
   },
   {
     path: 'services',
     title: pageTitles.services,
     load: () => import('./services/services.tsx'),
-    menu: { group: 'run', icon: 'services', key: 'o' },
+    menu: { group: 'run', icon: 'services', key: 'o', needs: [readJob, 'kv.list'] },
   },
   {
     path: 'services/ingress',
@@ -90,7 +92,11 @@ export const pages: readonly PageEntry[] = [
     path: 'storage',
     title: pageTitles.storage,
     load: () => import('./storage/storage.tsx'),
-    menu: { group: 'run', icon: 'volumes' },
+    menu: {
+      group: 'run',
+      icon: 'volumes',
+      needs: ['host-volume-read on any namespace', 'csi-list-volume on any namespace', 'list on plugin'],
+    },
   },
   {
     path: 'storage/volumes/:type/:id*@:namespace',
@@ -102,20 +108,20 @@ export const pages: readonly PageEntry[] = [
     path: 'kv',
     title: pageTitles.kv,
     load: () => import('./kv/keys.tsx'),
-    menu: { group: 'run', icon: 'files', key: 'k' },
+    menu: { group: 'run', icon: 'files', key: 'k', needs: ['kv.list'] },
   },
   { path: 'kv/edit', title: pageTitles.kv, load: () => import('./kv/key.tsx') },
   {
     path: 'deployments',
     title: pageTitles.deployments,
     load: () => import('./deployments/deployments.tsx'),
-    menu: { group: 'run', icon: 'deploy', key: 'd' },
+    menu: { group: 'run', icon: 'deploy', key: 'd', needs: [readJob] },
   },
   {
     path: 'evaluations',
     title: pageTitles.evaluations,
     load: () => import('./evaluations/evaluations.tsx'),
-    menu: { group: 'run', icon: 'events', key: 'e' },
+    menu: { group: 'run', icon: 'events', key: 'e', needs: [readJob] },
   },
   {
     path: 'logs/search',
@@ -154,7 +160,7 @@ export const pages: readonly PageEntry[] = [
     path: 'clients',
     title: pageTitles.nodes,
     load: () => import('./nodes/list/nodes.tsx'),
-    menu: { group: 'cluster', icon: 'nodes', key: 'n' },
+    menu: { group: 'cluster', icon: 'nodes', key: 'n', needs: ['read on node'] },
   },
   { path: 'clients/:node/:view', title: pageTitles.nodes, load: () => import('./nodes/node/node.tsx') },
   { path: 'clients/:node', title: pageTitles.nodes, load: () => import('./nodes/node/node.tsx') },
@@ -162,7 +168,7 @@ export const pages: readonly PageEntry[] = [
     path: 'servers',
     title: pageTitles.servers,
     load: () => import('./servers/servers.tsx'),
-    menu: { group: 'cluster', icon: 'servers', key: 's' },
+    menu: { group: 'cluster', icon: 'servers', key: 's', needs: ['read on operator'] },
   },
   {
     path: 'servers/logs',
@@ -192,7 +198,7 @@ export const pages: readonly PageEntry[] = [
     path: 'certificates',
     title: pageTitles.certificates,
     load: () => import('./machines/certificates.tsx'),
-    menu: { group: 'cluster', icon: 'certificate', key: 'c' },
+    menu: { group: 'cluster', icon: 'certificate', key: 'c', needs: ['read on operator'] },
   },
   { path: 'machines/join', title: pageTitles.join, load: () => import('./machines/join.tsx') },
   {
@@ -212,31 +218,31 @@ export const pages: readonly PageEntry[] = [
     path: 'backups',
     title: pageTitles.backups,
     load: () => import('./storage/backups.tsx'),
-    menu: { group: 'cluster', icon: 'revert' },
+    menu: { group: 'cluster', icon: 'revert', needs: ['backup.list on namespace *'] },
   },
   {
     path: 'git-sources',
     title: pageTitles.gitSources,
     load: () => import('./jobs/git-sources.tsx'),
-    menu: { group: 'cluster', icon: 'deploy' },
+    menu: { group: 'cluster', icon: 'deploy', needs: [readJob] },
   },
   {
     path: 'notifications',
     title: pageTitles.notifications,
     load: () => import('./audit/notifications.tsx'),
-    menu: { group: 'cluster', icon: 'events' },
+    menu: { group: 'cluster', icon: 'events', needs: ['read on operator'] },
   },
   {
     path: 'security',
     title: pageTitles.security,
     load: () => import('./security/posture.tsx'),
-    menu: { group: 'access', icon: 'security', key: 'x' },
+    menu: { group: 'access', icon: 'security', key: 'x', needs: ['management'] },
   },
   {
     path: 'access-control',
     title: pageTitles.access,
     load: () => import('./access/access.tsx'),
-    menu: { group: 'access', icon: 'access', key: 'a' },
+    menu: { group: 'access', icon: 'access', key: 'a', needs: ['management'] },
   },
   {
     path: 'access-control/policies/:name',
@@ -251,7 +257,7 @@ export const pages: readonly PageEntry[] = [
     path: 'variables',
     title: pageTitles.variables,
     load: () => import('./variables/variables.tsx'),
-    menu: { group: 'access', icon: 'variables', key: 'v' },
+    menu: { group: 'access', icon: 'variables', key: 'v', needs: ['list on any variable of any namespace'] },
   },
   { path: 'variables/new', title: pageTitles.variables, load: () => import('./variables/variable.tsx') },
   {
@@ -263,7 +269,7 @@ export const pages: readonly PageEntry[] = [
     path: 'sentinel',
     title: pageTitles.sentinel,
     load: () => import('./sentinel/policies.tsx'),
-    menu: { group: 'access', icon: 'check' },
+    menu: { group: 'access', icon: 'check', needs: ['read on sentinel'] },
   },
   { path: 'sentinel/new', title: pageTitles.sentinel, load: () => import('./sentinel/policy.tsx') },
   { path: 'sentinel/policy/:name', title: pageTitles.sentinel, load: () => import('./sentinel/policy.tsx') },
@@ -271,7 +277,7 @@ export const pages: readonly PageEntry[] = [
     path: 'audit',
     title: pageTitles.audit,
     load: () => import('./audit/audit.tsx'),
-    menu: { group: 'access', icon: 'logs', key: 'u' },
+    menu: { group: 'access', icon: 'logs', key: 'u', needs: ['management'] },
   },
   { path: 'design', title: pageTitles.design, load: () => import('./design/design.tsx') },
 ];

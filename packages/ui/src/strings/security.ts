@@ -303,3 +303,16 @@ export const changeStrings = {
   anyKind: 'All kinds',
   none: 'No changes',
 } as const;
+
+/** Text of the dialog that invites a user. */
+export const inviteStrings = {
+  open: 'Invite',
+  title: 'Invite a colleague or a CI system',
+  role: 'Role',
+  roles: { viewer: 'Viewer: sees jobs and apps', deployer: 'Deployer: runs them, with their secrets' },
+  expires: 'Access expires',
+  run: 'Run this on the other machine within 15 minutes. It works once.',
+  webUi: 'Then open the web UI there with',
+  needsCa: 'Invitations require the built-in CA',
+  tokenHint: 'If the API requires a client certificate, a token alone is not enough. Invite provides both.',
+} as const;

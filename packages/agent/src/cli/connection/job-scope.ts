@@ -4,6 +4,7 @@
 import type { Input, JobSpec } from '@serai/api';
 import type { ApiFlag } from '../api-flags.ts';
 import type { CommandContext } from '../command.ts';
+import { readContextIfValid } from '../context/saved-context.ts';
 import type { Flags } from '../flags.ts';
 import { type Api, connect } from './api.ts';
 
@@ -27,6 +28,9 @@ export function jobEnvironment(
     const selected = flags.has(name) ? flags.text(name) : env[variable];
     // The evaluation exists only in the job's region.
     if (name === 'region' && inFile && !selected) env[variable] = inFile;
+    // The file also overrides the default namespace of the saved context.
+    if (name === 'namespace' && inFile && !selected && readContextIfValid(env)?.namespace)
+      env[variable] = inFile;
     if (!inFile || !selected || selected === inFile) continue;
     if (flags.has(name)) {
       context.ui.warn(`-${name}=${selected} overrides the job file's ${name} "${inFile}".`);

@@ -68,7 +68,7 @@ export function apiSettings(
       explicitAddress === undefined ? (saved?.address ?? 'http://127.0.0.1:4646') : url(explicitAddress),
     anyServer: explicitAddress === undefined,
     region: pick('region', 'NOMAD_REGION'),
-    namespace: pick('namespace', 'NOMAD_NAMESPACE'),
+    namespace: lookup('namespace', 'NOMAD_NAMESPACE') ?? saved?.namespace ?? '',
     token: lookup('token', 'NOMAD_TOKEN') ?? saved?.token?.reveal() ?? '',
     httpAuth: env['NOMAD_HTTP_AUTH'] ?? '',
     tls: saved ? withSavedTls(tls, saved) : tls,

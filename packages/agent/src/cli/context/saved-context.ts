@@ -28,6 +28,8 @@ export interface SavedContext {
   /** URL of the HTTP API */
   readonly address: string;
   readonly region: string;
+  /** The namespace of commands that select none. */
+  readonly namespace?: string;
   /** Server name to verify in the agent's certificate. */
   readonly serverName: string;
   /** absolute paths of PEM files */
@@ -159,6 +161,7 @@ export function parseContext(text: string, directory: string): SavedContext {
     ...(token === undefined || tokenFile === undefined ? {} : { token: new Secret(token.trim()), tokenFile }),
     address: word('address'),
     region: word('region'),
+    ...(fields['namespace'] === undefined ? {} : { namespace: word('namespace') }),
     serverName: word('server_name'),
     caCert: resolve(directory, word('ca_cert')),
     clientCert: resolve(directory, word('client_cert')),
@@ -188,6 +191,7 @@ export async function writeContext(
   const stored = {
     address: context.address,
     region: context.region,
+    namespace: context.namespace || undefined,
     server_name: context.serverName,
     ca_cert: names.ca,
     client_cert: names.certificate,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { routes } from '@serai/api';
-import { UsageError } from '#base';
+import { contextJoinCommand, ensureRolePolicy, namespaceRoles, routes } from '@serai/api';
+import { AppError, UsageError } from '#base';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
@@ -16,9 +16,22 @@ Creates an invitation with which a user or machine gets its own CLI context: a c
 given policies and roles. It prints the "serai context join" command to run there. The name identifies the context in
 the audit log, "serai acl token list" and "serai cert list".
 
+-viewer and -deployer grant a ready-made role for a namespace, which becomes the context's default. The role is the
+ACL policy serai-<role>-<namespace>, created on first use. If a different policy has that name, the command fails.
+
 An invitation is a join token. It works once and expires. Until then, "serai join-token list" shows it and "serai
 join-token delete" withdraws it. To end a context's access later, delete its ACL token.`,
   flags: {
+    viewer: {
+      kind: 'list',
+      hint: 'namespace',
+      help: 'Allow seeing its jobs and apps, without variables, logs or files.',
+    },
+    deployer: {
+      kind: 'list',
+      hint: 'namespace',
+      help: 'Allow running its jobs and apps, with their variables, logs and volumes.',
+    },
     policy: { kind: 'list', hint: 'name', help: 'ACL policy of the new token.' },
     role: { kind: 'list', hint: 'name', help: 'ACL role of the new token.' },
     management: { kind: 'bool', help: 'Give the context a management token, which can do everything.' },
@@ -34,12 +47,26 @@ join-token delete" withdraws it. To end a context's access later, delete its ACL
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the name of the user or machine');
     const [Policies, Roles, Management] = [
-      flags.list('policy'),
+      [...flags.list('policy')],
       flags.list('role'),
       flags.bool('management'),
     ];
-    if (Management === Policies.length + Roles.length > 0)
-      throw new UsageError('choose what the context may do: either -policy and -role, or -management');
+    const readyMade = namespaceRoles.flatMap((role) =>
+      flags.list(role).map((namespace) => ({ role, namespace })),
+    );
+    if (Management === readyMade.length + Policies.length + Roles.length > 0)
+      throw new UsageError(
+        'choose what the context may do: either -viewer, -deployer, -policy and -role, or -management',
+      );
+    const { client } = connect(context, flags);
+    for (const { role, namespace } of readyMade) {
+      const outcome = await attempting(
+        `Error creating the ${role} role`,
+        ensureRolePolicy(client, role, namespace),
+      );
+      if ('problem' in outcome) throw new AppError('invalid', outcome.problem);
+      Policies.push(outcome.policy);
+    }
     const Grant = {
       Name: args[0] ?? '',
       Management,
@@ -55,18 +82,17 @@ join-token delete" withdraws it. To end a context's access later, delete its ACL
       TTL: flags.durationMs('ttl') * 1e6,
       Uses: 1,
     };
-    const { client } = connect(context, flags);
     const leader = await client.value(routes.status.leader, {});
     const { Token, Stub, Warnings } = await attempting(
       'Error creating the invitation',
       client.value(routes.pki.createJoinToken, { body }),
     );
-    const region = Stub?.Region === 'global' ? '' : ` -region=${Stub?.Region}`;
+    const namespace = flags.list('deployer')[0] ?? flags.list('viewer')[0];
     const expires = formatUntil(Date.parse(Stub?.Expires ?? ''), context.clock.nowMs());
     for (const warning of Warnings ?? []) context.ui.warn(`==> WARNING: ${warning}`);
     context.ui.warn(`Invitation ${Stub?.ID} works once and expires ${expires}. On the other machine, run:`);
     // Only the command goes to standard output, for scripts.
-    context.ui.output(`serai context join${region} ${Token}@${leader}`);
+    context.ui.output(contextJoinCommand(Token, leader, { region: Stub?.Region, namespace }));
     return 0;
   },
 });

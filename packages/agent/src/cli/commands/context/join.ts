@@ -46,6 +46,7 @@ gets a certificate and an ACL token. They are saved in ~/.config/serai, or in SE
 certificate for as long as the token is valid. Pass "-" to read the argument from standard input.`,
   flags: {
     region: { kind: 'text', default: 'global', hint: 'region', help: 'Region of the cluster.' },
+    namespace: { kind: 'text', hint: 'namespace', help: 'Default namespace of later commands.' },
     ui: { kind: 'bool', help: 'Then open the web UI, signed in, as "serai ui -authenticate" does.' },
   },
   usesApi: false,
@@ -56,7 +57,7 @@ certificate for as long as the token is valid. Pass "-" to read the argument fro
     const target = parseInvitation(
       input === '-' ? (await context.readInput('-', maxInvitationBytes)).trim() : input,
     );
-    const { address, directory } = await join(context, target, flags.text('region'));
+    const { address, directory } = await join(context, target, flags.text('region'), flags.text('namespace'));
     // The new context is what is reported, whatever address and token the environment names.
     const own = { ...context, env: { ...withoutNomad(context.env), SERAI_CONTEXT: directory } };
     const uiFlags = parseFlags({ ...uiCommand.flags, ...apiFlags }, ['-authenticate']).flags;
@@ -152,6 +153,7 @@ async function join(
   { env, clock, ui }: CommandContext,
   { token: invitation, host, port }: Invitation,
   region: string,
+  namespace: string,
 ): Promise<{ readonly address: string; readonly directory: string }> {
   const directory = contextDirectory(env);
   if (directory === undefined)
@@ -176,6 +178,7 @@ async function join(
       directory,
       address,
       region,
+      namespace,
       serverName,
       dataDir: '',
       ...issued,

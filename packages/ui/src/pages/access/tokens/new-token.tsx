@@ -7,7 +7,7 @@ import { useState } from 'preact/hooks';
 import { client, useClusterActions } from '../../../app/index.ts';
 import { Button, Checkbox, CopyButton, Dialog, Field, Notice, Select } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { accessStrings as strings } from '../../../strings/security.ts';
+import { inviteStrings, accessStrings as strings } from '../../../strings/security.ts';
 
 interface NewTokenProps {
   readonly onClose: () => void;
@@ -44,6 +44,7 @@ function Secret({ secret }: { readonly secret: string }): JSX.Element {
       <p class="muted">
         {strings.usageHint} <code>NOMAD_TOKEN</code>
       </p>
+      <p class="muted">{inviteStrings.tokenHint}</p>
     </>
   );
 }

@@ -23,7 +23,8 @@ import {
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { ChangeImpact, shortId } from '../../../objects/index.ts';
-import { accessStrings as strings } from '../../../strings/security.ts';
+import { inviteStrings, accessStrings as strings } from '../../../strings/security.ts';
+import { Invite } from './invite.tsx';
 import { NewToken } from './new-token.tsx';
 
 /** Lists ACL tokens with their permissions and expiration. */
@@ -31,6 +32,8 @@ export function Tokens(): JSX.Element {
   const { value, error, retry } = useLive(routes.aclTokens.list, {});
   const disabledReason = usePermissions(['management']).deniedReason('management');
   const [open, setOpen] = useState(false);
+  const [inviting, setInviting] = useState(false);
+  const lacksCa = useLive(routes.pki.status, value ? {} : undefined).value?.Enabled === false;
   const [pending, setPending] = useState<ACLTokenListStub | undefined>();
   return (
     <>
@@ -38,11 +41,19 @@ export function Tokens(): JSX.Element {
         <Button kind="main" icon="plus" disabledReason={disabledReason} onClick={() => setOpen(true)}>
           {strings.newToken}
         </Button>
+        <Button
+          icon="user"
+          disabledReason={lacksCa ? inviteStrings.needsCa : disabledReason}
+          onClick={() => setInviting(true)}
+        >
+          {inviteStrings.open}
+        </Button>
       </div>
       {value === undefined &&
         (error === undefined ? <Loading lines={6} /> : <ProblemNotice error={error} retry={retry} whole />)}
       {value !== undefined && <List tokens={value ?? []} onDelete={setPending} />}
       {open && <NewToken onClose={() => setOpen(false)} onCreated={retry} />}
+      {inviting && <Invite onClose={() => setInviting(false)} />}
       {pending && <DeleteToken token={pending} onClose={() => setPending(undefined)} onDone={retry} />}
     </>
   );

@@ -79,7 +79,7 @@ export const frameChecks: readonly UiCheck[] = [
       const questions: string[] = [];
       page.on('request', (request) => {
         const { pathname, search } = new URL(request.url());
-        if (pathname.startsWith('/v1/')) questions.push(pathname + search);
+        if (pathname.startsWith('/v1/')) questions.push(pathname + search + (request.postData() ?? ''));
       });
       page.on('requestfinished', (request) => {
         if (request.resourceType() === 'script')

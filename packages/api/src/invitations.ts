@@ -39,7 +39,9 @@ export async function ensureRolePolicy(
   const namespaces = await client.value(routes.namespaces.list, {});
   if (!namespaces?.some(({ Name }) => Name === namespace))
     return { problem: `there is no namespace ${JSON.stringify(namespace)}: see "serai namespace list"` };
-  const Rules = `# The ${role} role of "serai context invite".\nnamespace "${namespace}" {\n${grants[role]}\n}\n`;
+  // Mounting a CSI volume needs this.
+  const plugins = role === 'deployer' ? '\nplugin {\n  policy = "read"\n}\n' : '';
+  const Rules = `# The ${role} role of "serai context invite".\nnamespace "${namespace}" {\n${grants[role]}\n}\n${plugins}`;
   if (!stored) {
     const body = make(ACLPolicy, { Name: name, Description: `The ${role} role of ${namespace}`, Rules });
     await client.value(routes.aclPolicies.put, { params, body });

@@ -29,7 +29,9 @@ const withoutGroups: ReadonlySet<string> = new Set([...bookkeeping, 'TaskGroups'
 
 /** For the network alone, a batch job is not run again, and a Compose project gets no release. */
 const isConfinementAChange = (job: Job): boolean =>
-  usesNodeAccess(job) || !(job.Type.endsWith('batch') || job.Meta?.['compose_project']);
+  usesNodeAccess(job) ||
+  Boolean(job.Periodic || job.ParameterizedJob) ||
+  !(job.Type.endsWith('batch') || job.Meta?.['compose_project']);
 
 /** Whether two canonicalized jobs differ in their desired state, so that a new version is needed. */
 export function jobSpecChanged(a: Job, b: Job): boolean {

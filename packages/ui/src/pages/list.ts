@@ -62,7 +62,7 @@ export const pages: readonly PageEntry[] = [
     path: 'usage',
     title: pageTitles.usage,
     load: () => import('./usage/usage.tsx'),
-    menu: { group: 'run', icon: 'usage', needs: [readJob] },
+    menu: { group: 'run', icon: 'usage', needs: [readJob, 'read on node'] },
   },
   {
     path: 'services',
@@ -168,7 +168,7 @@ export const pages: readonly PageEntry[] = [
     path: 'servers',
     title: pageTitles.servers,
     load: () => import('./servers/servers.tsx'),
-    menu: { group: 'cluster', icon: 'servers', key: 's', needs: ['read on operator'] },
+    menu: { group: 'cluster', icon: 'servers', key: 's', needs: ['read on operator', 'read on agent'] },
   },
   {
     path: 'servers/logs',

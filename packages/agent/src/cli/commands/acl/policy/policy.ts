@@ -4,6 +4,7 @@
 import { basename } from 'node:path';
 import { ACLPolicy, ApiError, JobACL, make, routes } from '@serai/api';
 import { UsageError } from '#base';
+import type { ApiFlag } from '../../../api-flags.ts';
 import { type CommandContext, defineCommand } from '../../../command.ts';
 import { exactArgs, readDocument } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
@@ -27,8 +28,8 @@ const policyFlags = {
  * `attach` is false.
  */
 function policyWorkload(
-  context: Pick<CommandContext, 'ui' | 'env'>,
-  flags: Flags<'job' | 'group' | 'task' | 'namespace'>,
+  context: CommandContext,
+  flags: Flags<'job' | 'group' | 'task' | ApiFlag>,
   options: { readonly attach: boolean },
 ): JobACL | null {
   const [JobID, Group, Task] = [flags.text('job'), flags.text('group'), flags.text('task')];
@@ -41,7 +42,7 @@ function policyWorkload(
     return null;
   }
   if (!options.attach) return null;
-  const Namespace = flags.text('namespace') || context.env['NOMAD_NAMESPACE'] || 'default';
+  const Namespace = connect(context, flags).namespace;
   return make(JobACL, { Namespace, JobID, Group, Task });
 }
 

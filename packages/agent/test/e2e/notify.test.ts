@@ -75,7 +75,8 @@ test('a rollback is notified once to its namespace, despite a restart and a rece
   const smtp = spawn('/usr/bin/aiosmtpd', ['-n', '-l', `${host}:8025`], { env: { PYTHONUNBUFFERED: '1' } });
   let mails = '';
   smtp.stdout.on('data', (chunk) => {
-    mails += chunk;
+    // Quoted-printable breaks long lines anywhere.
+    mails = `${mails}${chunk}`.replace(/=\r?\n/g, '');
   });
   t.after(async () => {
     receiver.close();

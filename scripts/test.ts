@@ -13,6 +13,7 @@ import { lcov, spec, type TestEvent } from 'node:test/reporters';
 import { parseArgs } from 'node:util';
 import { coverageTable } from './test/coverage.ts';
 import { writeEntry } from './test/entries.ts';
+import { trackLeftovers } from './test/leftovers.ts';
 import { batches, filesByPhase, longFiles, type Phase, phaseNames, selects } from './test/phases.ts';
 import { type Job, runJobs } from './test/pool.ts';
 import { Progress } from './test/progress.ts';
@@ -184,6 +185,7 @@ if (options.system && options.install) await installPrograms();
 if (selected.some(({ phase }) => phase.runsBundle) && !(await runScript('scripts/bundle.mjs')))
   process.exit(1);
 
+const removeLeftovers = trackLeftovers();
 const { totals } = progress;
 const passedBefore = totals.passed;
 mkdirSync('.cache', { recursive: true });
@@ -221,6 +223,7 @@ await runJobs(jobs);
 report.end();
 await reported;
 rmSync(entryDirectory, { recursive: true });
+await removeLeftovers();
 if (totals.passed === passedBefore && totals.failed + totals.skipped === 0)
   fail('no test has a matching name');
 

@@ -3,7 +3,7 @@
 // any failure before the switch leaves the volume as it was.
 
 import { backupOperationText, type Operation } from '@serai/api';
-import { AppError, must } from '#base';
+import { AppError, must, retry } from '#base';
 import {
   type OperationRow,
   requireSettledVolume,
@@ -40,16 +40,12 @@ const reconnectMs = 1_000;
 /** Returns a step that is repeated if the connection to a node breaks. */
 const onNodes =
   (work: (run: RelocationRun) => Promise<void>) =>
-  async (run: RelocationRun): Promise<void> => {
-    for (let count = 0; ; count++) {
-      try {
-        return await awaitWork(run, work(run));
-      } catch (error) {
-        if (!isConnectionLost(error) || count >= maxReconnections) throw error;
-      }
-      await run.context.clock.sleep(reconnectMs, run.signal);
-    }
-  };
+  (run: RelocationRun): Promise<void> =>
+    retry(
+      { clock: run.context.clock, signal: run.signal },
+      { everyMs: reconnectMs, retries: maxReconnections, when: isConnectionLost },
+      () => awaitWork(run, work(run)),
+    );
 
 /** The move of the volumes that some allocations use. */
 export const volumeMove: BackupKind<RelocationArgs, Relocation> = {

@@ -2,7 +2,7 @@
 // The step of a restore or move that stops the tasks and puts the new contents in place, and its undoing. It is one step
 // with stored phases, because a downloaded dump and the data on a node of 0.4.0 last only as long as their streams.
 
-import { AppError, must } from '#base';
+import { AppError, must, poll } from '#base';
 import { volumeGeneration } from '#model';
 import {
   type BackupSourceRow,
@@ -162,8 +162,9 @@ async function commit(run: RelocationRun, all: readonly TransferOrders[]): Promi
   }
   const isOffered = ({ Spec, NodeID }: Transfer): boolean =>
     !Spec || store.snapshot().node(NodeID)?.HostVolumes?.[Spec.Name]?.ID === Spec.ID;
-  for (let waitedMs = 0; waitedMs < offerWaitMs && !transfersOf(run).every(isOffered); waitedMs += pollMs)
-    await clock.sleep(pollMs, run.signal);
+  await poll({ clock, signal: run.signal }, { everyMs: pollMs, retries: offerWaitMs / pollMs }, async () =>
+    transfersOf(run).every(isOffered),
+  );
   const { Results } = run.stored().Data;
   await run.save((tx, stamp) => {
     for (const transfer of transfersOf(run))

@@ -14,7 +14,7 @@ import { openOperations } from './operation-queue.ts';
 export const backupSettings = (state: StateReader): BackupSettingsRow | undefined =>
   state.get('backupSettings', backupSettingsKey);
 
-/** Whether the cluster is a trial restore. It has the original's credentials, and must not act in its name. */
+/** Whether the cluster is a trial restore. It has the source cluster's credentials, and must not act in its name. */
 export const isTrialCluster = (state: StateReader): boolean => backupSettings(state)?.Epoch === 0;
 
 /** Whether a cluster that was restored from this one's backups has taken over their target. */

@@ -86,7 +86,7 @@ const takeOverLines = ({ URL }: BackupTargetSpec, isTrial: boolean): string[] =>
   `Any other cluster that backs up to ${URL} can no longer do so, and "serai restore" will restore this one.`,
   ...(isTrial
     ? [
-        "This ends the trial: this cluster sends alerts and logs, orders certificates, revokes the original's Vault tokens and takes its CSI volumes.",
+        "This ends the trial: this cluster sends alerts and logs, orders certificates, revokes the source cluster's Vault tokens and takes its CSI volumes.",
       ]
     : []),
 ];

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The one definition of whether an allocation does its work now, from its tasks and the readiness of its services.
 
-import { type Allocation, crashRestarts, type ServiceCheckState, type Task } from '@serai/api';
+import { type Allocation, crashRestarts, type Service, type ServiceCheckState, type Task } from '@serai/api';
 import { findTaskGroup } from './alloc.ts';
 import { checkReadiness, isServing, readinessOf } from './readiness.ts';
 
@@ -57,6 +57,10 @@ export const hasCrashed = ({ ClientStatus, TaskStates }: Allocation): boolean =>
   (ClientStatus === 'pending' || ClientStatus === 'failed') &&
   Object.values(TaskStates ?? {}).some((state) => crashRestarts(state) > 0);
 
+/** Whether a service has a check that decides about its allocation's health. */
+export const hasHealthCheck = ({ Checks }: Service): boolean =>
+  (Checks ?? []).some(({ OnUpdate }) => OnUpdate !== 'ignore');
+
 /** Whether the main tasks run, and the services whose checks decide about health are registered. */
 function hasStarted(alloc: Allocation, reported: ReportedChecks | undefined): boolean {
   if (alloc.ClientStatus !== 'running') return false;
@@ -66,8 +70,6 @@ function hasStarted(alloc: Allocation, reported: ReportedChecks | undefined): bo
   if (tasks.some((task) => !task.Lifecycle && stateOf(task) === 'pending')) return false;
   if (!reported?.isComplete) return true;
   const lasting = tasks.filter((task) => (task.Lifecycle?.Sidecar ?? true) && stateOf(task) !== 'dead');
-  const declared = [group, ...lasting]
-    .flatMap((owner) => owner?.Services ?? [])
-    .filter(({ Checks }) => Checks?.some(({ OnUpdate }) => OnUpdate !== 'ignore'));
+  const declared = [group, ...lasting].flatMap((owner) => owner?.Services ?? []).filter(hasHealthCheck);
   return reported.byService.filter((checks) => checks.length > 0).length >= declared.length;
 }

@@ -122,6 +122,7 @@ export {
   writerOf,
 } from './release/volume-writers.ts';
 export * from './release-record.ts';
+export { isHealthyReplica, replicatedVolume, spareReplicas } from './replicas.ts';
 export * from './resources.ts';
 export * from './rollback.ts';
 export * from './rollout.ts';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The generic scheduler, for service and batch jobs.
 
-import type { Allocation, Deployment, DesiredUpdates, Job, TaskGroup } from '@serai/api';
+import type { Allocation, AllocMetric, Deployment, DesiredUpdates, Job, TaskGroup } from '@serai/api';
 import { matchesAnyGlob } from '#base';
 import {
   findTaskGroup,
@@ -9,6 +9,7 @@ import {
   isServerTerminal,
   isSinceStart,
   isTerminal,
+  replicatedVolume,
   tasksUpdated,
 } from '#model';
 import { newCanary, preemptedAllocation, stoppedAllocation } from './alloc-rows.ts';
@@ -198,13 +199,17 @@ class GenericAttempt {
     const job = placement.job ?? this.#job;
     if (!job) return 0;
     this.#queued.set(group.Name, (this.#queued.get(group.Name) ?? 0) + 1);
-    if (this.#failures.has(group)) {
+    const hasFailed = this.#failures.has(group);
+    // Each member of a replicated volume has its own node, so one's failure says nothing about the next.
+    if (hasFailed && !replicatedVolume(group)) {
       this.#failures.coalesce(group);
       return 0;
     }
+    const fail = (metric: AllocMetric): void =>
+      hasFailed ? this.#failures.coalesce(group) : this.#failures.add(group, metric);
     const waiting = this.#placing.dependencyFailure(job, group);
     if (waiting) {
-      this.#failures.add(group, waiting);
+      fail(waiting);
       return 0;
     }
     const replaced = placement.stopPrevious === undefined ? undefined : previous;
@@ -223,7 +228,7 @@ class GenericAttempt {
     });
     if (outcome.kind === 'failed') {
       if (replaced) this.#placing.proposal.keep(replaced);
-      this.#failures.add(group, placement.surge ? { ...outcome.metric, Surge: true } : outcome.metric);
+      fail(placement.surge ? { ...outcome.metric, Surge: true } : outcome.metric);
       return 0;
     }
     if (replaced) {

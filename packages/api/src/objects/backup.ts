@@ -127,6 +127,10 @@ export const BackupSource = struct('BackupSource', {
   CutOff: opt(bool),
   /** The allocations that use it, or used it last. */
   AllocIDs: opt(list(str)),
+  /** Whether it is a member of a replicated volume. All members show the same backups. */
+  Replicated: opt(bool),
+  /** Whether it is to start empty, and copy the data of the other members. */
+  AwaitsRebuild: opt(bool),
 });
 export interface BackupSource extends Static<typeof BackupSource> {}
 

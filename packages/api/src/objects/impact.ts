@@ -18,6 +18,8 @@ export const ImpactAllocation = struct('ImpactAllocation', {
   Why: str,
   /** The number of failing instances of its group, if a drain waits for them before it stops this one. */
   WaitsForFailing: opt(int),
+  /** Whether it has a member of a replicated volume, which stays on its node. */
+  Replicated: opt(bool),
 });
 /** An allocation that a drain, stop or restart would affect, and what would happen to it. */
 export interface ImpactAllocation extends Static<typeof ImpactAllocation> {}

@@ -452,6 +452,8 @@ export const VolumeRequest = struct('VolumeRequest', {
   PerAlloc: bool,
   /** Serai extension: the host volume is created when it is first needed. The servers put its namespace before `Source`. */
   Create: opt(bool),
+  /** Serai extension: the group's tasks keep the volumes of its instances as copies of each other. */
+  Replicated: opt(bool),
   /** Whether the servers added it for a `VOLUME` of a task's image. */
   FromImage: opt(bool),
 });

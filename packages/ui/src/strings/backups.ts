@@ -27,6 +27,7 @@ export const backupStrings = {
     diverged: 'Diverged copy',
     off: 'Off',
     deleted: 'Deleted',
+    awaitsRebuild: 'To be rebuilt',
     lost: 'Not restored',
     awaitsDump: 'Dump not loaded',
   },
@@ -41,6 +42,8 @@ export const backupStrings = {
   restore: 'Restore',
   restoreTitle: (name: string): string => `Restore volume ${name}?`,
   restoreHint: 'Its tasks restart on the restored data. The present data is kept on its node for 7 days.',
+  replicatedHint:
+    "All members of this replicated volume go back together, and their job's own catalog keys are deleted.",
   cutOff: 'The old tasks may still be serving',
   cutOffHint: 'The servers cannot reach its node. Turn that machine off first, or keep clients from it.',
   restoreAs: 'Restore as',

@@ -288,7 +288,11 @@ async function followVolumes(
   if (hasFailed) ui.error(`==> ${outcomeOf(ended)}`);
   const { Sources } = await readOverview({ ...api, namespaceGiven: false });
   for (const source of (Sources ?? []).filter(({ NodeID, NodeName }) => NodeID !== '' && NodeName === ''))
-    if (!source.Backups?.length)
+    if (source.AwaitsRebuild)
+      ui.warn(
+        `==> Volume ${sourceName(source)} is rebuilt from the other members once a machine has joined for it`,
+      );
+    else if (!source.Backups?.length)
       ui.warn(
         `==> Volume ${sourceName(source)} has no backup, so its job waits. To start it without data: serai volume restore -backup=empty ${source.ID}`,
       );

@@ -29,10 +29,11 @@ const drainImpact = (
 
 /** Describes the groups whose failing instances keep a drain from stopping their healthy ones. */
 export function failingGroups(impact: Impact | undefined): string[] {
-  const lines = (impact?.Allocations ?? []).flatMap(({ Namespace, JobID, Group, WaitsForFailing: count }) =>
-    count
-      ? `job ${JobID} (${Namespace}), group ${Group}: ${count} other ${count === 1 ? 'instance is' : 'instances are'} failing`
-      : [],
+  const lines = (impact?.Allocations ?? []).flatMap(
+    ({ Namespace, JobID, Group, Replicated, WaitsForFailing: count }) =>
+      count
+        ? `job ${JobID} (${Namespace}), group ${Group}: ${count} other ${count === 1 ? 'instance is' : 'instances are'} failing${Replicated ? '. It has a replicated volume, so only -force stops it, and no deadline' : ''}`
+        : [],
   );
   return [...new Set(lines)];
 }

@@ -20,6 +20,7 @@ export const volumeSpec: BlockSpec = blockSpec(VolumeRequest, {
     attachment_mode: 'AttachmentMode',
     per_alloc: 'PerAlloc',
     create: 'Create',
+    replicated: 'Replicated',
   },
   blocks: { mount_options: one('MountOptions', () => mountOptionsSpec) },
 });

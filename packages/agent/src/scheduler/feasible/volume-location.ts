@@ -2,11 +2,19 @@
 // Keeps a group with its data: away from a volume that is being moved or restored, and from the copy that this left behind.
 
 import type { Job, Node, TaskGroup } from '@serai/api';
-import { isSystemLike, isUseOf, type VolumeUse, volumeGeneration, volumeUses } from '#model';
+import {
+  allocIndex,
+  isSystemLike,
+  isUseOf,
+  replicatedVolume,
+  type VolumeUse,
+  volumeGeneration,
+  volumeUses,
+} from '#model';
 import type { StateView } from '../fleet/state-view.ts';
 import type { VolumeUser } from './host-volumes.ts';
 
-type LocationState = Pick<StateView, 'hostVolume' | 'volumeRecords'>;
+type LocationState = Pick<StateView, 'node' | 'hostVolume' | 'volumeRecords'>;
 
 const held = 'is being moved or restored';
 
@@ -25,11 +33,30 @@ export function volumeLocationRule(
   state: LocationState,
   user: VolumeUser,
 ): ((node: Node) => string | undefined) | undefined {
+  const waits = replicaWait(state, user);
+  if (waits !== undefined) return () => waits;
   const checks = volumeUses(user.job, user.group, user.name).flatMap(
     (use) => locationCheck(state, user, use) ?? [],
   );
   if (checks.length === 0) return undefined;
   return (node) => checks.map((check) => check(node)).find((reason) => reason !== undefined);
+}
+
+/** A member with outdated data, or with none, could take the lead before the one that has the right data. */
+function replicaWait(state: LocationState, { job, group, name }: VolumeUser): string | undefined {
+  const source = replicatedVolume(group)?.Source;
+  if (source === undefined) return undefined;
+  const nodeOf = (id: string): string | undefined => state.hostVolume?.(id)?.NodeID;
+  const members = Array.from({ length: group.Count }, (_, index) =>
+    state.volumeRecords?.(job.Namespace, `${source}[${index}]`).find(({ ID }) => nodeOf(ID)),
+  );
+  const [own] = members.splice(allocIndex(name), 1);
+  const others = members.filter((member) => member !== undefined);
+  const hasOrigin = others.some(({ ID, HeldBy }) => HeldBy === '' && state.node(nodeOf(ID) ?? ''));
+  const isFirst = !own && others.length > 0 && !hasOrigin;
+  return isFirst || own?.IsOutdated || others.some(({ IsSeed }) => IsSeed)
+    ? `volume ${source}[${allocIndex(name)}] waits for the data of another member`
+    : undefined;
 }
 
 function locationCheck(

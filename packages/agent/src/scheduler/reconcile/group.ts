@@ -3,7 +3,7 @@
 // sort and stop (group-allocs.ts) → in-place updates → canaries → placements → destructive updates → migrations → deployment.
 
 import type { Allocation, Job, TaskGroup } from '@serai/api';
-import { availabilityOf, groupSurge, isFailing, updateSurge } from '#model';
+import { availabilityOf, groupSurge, isFailing, isHealthyReplica, spareReplicas, updateSurge } from '#model';
 import { delayedRescheduling } from '../evaluations.ts';
 import { byIndex, type DelayedAlloc, without } from './alloc-lists.ts';
 import { AllocNames } from './alloc-names.ts';
@@ -188,9 +188,11 @@ function placeAndReplace(context: GroupContext, sets: Updated, missing: readonly
   const surge = updateSurge(group);
   const healthyLimit = outdated.length > 0 ? limit - relapsedCount(of, checks) : 0;
   const replaced: Allocation[] = [];
+  let spare = spareReplicas(checks, group, sets.untainted);
   for (const alloc of outdated) {
     if (replaced.length >= limit) break;
     if (replaced.length >= healthyLimit && !isFailing(availabilityOf(checks, alloc, group.Update))) continue;
+    if (spare < Infinity && isHealthyReplica(checks, alloc) && spare-- <= 0) continue;
     if (surge === 0 || sets.surge?.isExpendable(alloc))
       collected.place({ name: alloc.Name, group, previous: alloc, stopPrevious: stopReason.updating });
     else if (sets.surge?.take(surge)) placeBeside(context, alloc, undefined);

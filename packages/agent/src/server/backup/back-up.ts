@@ -27,6 +27,8 @@ import {
 } from './operation.ts';
 import { requireNoErrors } from './parts.ts';
 import { failureOf, retained, withBackup } from './records.ts';
+import { backupReader } from './replica-health.ts';
+import { siblingsOf } from './replica-set.ts';
 import type { Placed } from './schedule.ts';
 import {
   backupSets,
@@ -80,7 +82,7 @@ export function startBackup(
     kind: sourceBackup,
     namespace: coverage.Namespace,
     description: `backup of ${coverage.Subject}`,
-    locks: IDs.map(volumeLock),
+    locks: rows.flatMap((row) => [row, ...siblingsOf(tx, row)]).map(({ ID }) => volumeLock(ID)),
     args: {
       IDs,
       Cause: cause,
@@ -171,7 +173,7 @@ async function copyState(run: Run): Promise<void> {
 async function recordBackup(run: Run, row: BackupSourceRow, backup: RecordedBackup): Promise<void> {
   const { settings } = openTarget(run.context);
   await run.save((tx, { nowMs, nowNs }) => {
-    endDumpWait(tx, row.ID, nowNs);
+    endDumpWait(tx, backup.ReadFrom ?? row.ID, nowNs);
     updateBackupSource(tx, row, (stored) => {
       const source = sourceOf(tx, stored);
       const next = withBackup(stored, { Index: tx.index, ...backup });
@@ -192,33 +194,41 @@ async function recordBackup(run: Run, row: BackupSourceRow, backup: RecordedBack
 }
 
 async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> {
-  const [first] = sources;
+  const state = run.context.store.snapshot();
+  const pairs = sources.map((source) => ({ source, reader: backupReader(state, source) }));
+  const readers = pairs.map(({ reader }) => reader);
+  const [first] = readers;
   if (!first) return;
-  for (const { row } of sources) requireComplete(row);
-  if (sources.some(({ row }) => row.AwaitsDump) && run.args.Cause !== 'named')
+  for (const { row } of readers) requireComplete(row);
+  if (readers.some(({ row }) => row.AwaitsDump) && run.args.Cause !== 'named')
     throw new AppError(
       'conflict',
       'its dump was not loaded after its restore. Restore it again, or back it up by name to accept its present contents',
     );
   const open = openTarget(run.context);
   const rows: BackupSourceRow[] = [];
-  for (const { row } of sources)
-    rows.push(row.Repository === '' ? await createRepository(run, open, row) : row);
+  for (const {
+    source: { row },
+    reader,
+  } of pairs) {
+    const { Repository } = row.Repository === '' ? await createRepository(run, open, row) : row;
+    rows.push({ ...reader.row, Repository });
+  }
   const order = {
     NodeID: first.nodeId,
     Action: 'backup',
     Volumes: rows.map((row) => orderedVolume(row, open)),
     Target: targetForNodes(open),
-    Mode: sources.some(({ mode }) => mode === 'stop') ? 'stop' : first.mode,
-    MaxPause: Math.min(...sources.map(({ policy }) => policy.MaxPause)),
+    Mode: readers.some(({ mode }) => mode === 'stop') ? 'stop' : first.mode,
+    MaxPause: Math.min(...readers.map(({ policy }) => policy.MaxPause)),
   };
   const Time = run.context.clock.nowIso();
   const results = await NodeOrder.carryOut(order, {
     ...orderCall(run, rows.map(labelOf).join(', ')),
-    onDiscarded: (discarded) => expire(run, rows, discarded),
+    onDiscarded: (discarded) => expire(run, pairs, discarded),
   });
-  for (const source of sources) {
-    const result = results.find(({ VolumeID, Missing }) => VolumeID === source.row.ID && !Missing);
+  for (const { source, reader } of pairs) {
+    const result = results.find(({ VolumeID, Missing }) => VolumeID === reader.row.ID && !Missing);
     if (result)
       await recordBackup(run, source.row, {
         ID: result.Backup,
@@ -226,6 +236,7 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
         Bytes: result.Bytes,
         Mode: result.Mode,
         Pause: result.Pause,
+        ...(source.row.ReplicaOf && { ReadFrom: reader.row.ID }),
       });
     else await recordMissing(run, source);
   }
@@ -234,11 +245,14 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
 /** Leaves snapshots to the next cleanup, which never removes a recorded backup. */
 async function expire(
   run: Run,
-  rows: readonly BackupSourceRow[],
+  pairs: readonly { readonly source: Source; readonly reader: Source }[],
   discarded: readonly BackupOrderResult[],
 ): Promise<void> {
-  for (const row of rows) {
-    const id = discarded.find(({ VolumeID }) => VolumeID === row.ID)?.Backup.slice(0, 8);
+  for (const {
+    source: { row },
+    reader,
+  } of pairs) {
+    const id = discarded.find(({ VolumeID }) => VolumeID === reader.row.ID)?.Backup.slice(0, 8);
     if (id)
       await run.save(
         (tx) =>

@@ -19,6 +19,7 @@ import { startBackup } from './back-up.ts';
 import type { BackupKind, BackupRun } from './operation.ts';
 import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
 import { startRelocation } from './relocate.ts';
+import { hasIntactSibling, holderOf, keeperOf } from './replica-set.ts';
 import { chooseBackup } from './requests.ts';
 import {
   areRivals,
@@ -103,8 +104,12 @@ function differenceOf(
     : undefined;
 }
 
+/** Of a replicated volume, one member is restored, and only if none has survived. */
 const lacksData = (state: StateReader, { row, nodeId }: Source): boolean =>
-  nodeId !== '' && (!state.node(nodeId) || row.AwaitsDump);
+  nodeId !== '' &&
+  (!state.node(nodeId) || row.AwaitsDump) &&
+  !hasIntactSibling(state, row) &&
+  holderOf(state, keeperOf(state, row), '').ID === row.ID;
 
 /**
  * Returns the volumes whose node has left the cluster, or whose dump is not loaded. A node has one static or Docker volume

@@ -7,6 +7,7 @@ import { allocatedResourcesTotal, allocIndex, allowsPool, isNomadNode, isTermina
 import { chooseVolumeNode, groupRefusals, volumeMoveRefusal } from '#scheduler';
 import { type BackupSourceRow, openOperations, type StateReader } from '#state';
 import type { BackupContext } from './context.ts';
+import { siblingsOf } from './replica-set.ts';
 import {
   areRivals,
   groupsUsing,
@@ -50,6 +51,8 @@ export function arrivalOn(node: Node, source: Source, all: readonly Source[]): A
 interface DestinationRequest {
   readonly sources: readonly Source[];
   readonly isMove: boolean;
+  /** Whether the other members of a replicated volume stop, and wait for this one. */
+  readonly seeds?: boolean | undefined;
   /** A node's name or ID prefix, or '' for the best one. */
   readonly wanted: string;
   readonly context: Pick<BackupContext, 'options' | 'random' | 'clock'>;
@@ -63,7 +66,7 @@ interface DestinationRequest {
 export function chooseDestination(state: StateReader, request: DestinationRequest): Node {
   const { sources, isMove, wanted } = request;
   const own = state.node(sources[0]?.nodeId ?? '');
-  if (!isMove && wanted === '' && own?.Status === 'ready') return own;
+  if (!isMove && wanted === '' && own?.Status === 'ready' && !request.seeds) return own;
   const successor = !isMove && wanted === '' ? successorNode(state, sources[0]) : undefined;
   if (successor) return successor;
   const groups = sources.flatMap(({ row }) => groupsUsing(state, row));
@@ -77,6 +80,7 @@ export function chooseDestination(state: StateReader, request: DestinationReques
     .sort(
       (a, b) =>
         a.doubts.length - b.doubts.length ||
+        Number(b.node.ID === own?.ID) - Number(a.node.ID === own?.ID) ||
         Number(b.node.NodePool === own?.NodePool) - Number(a.node.NodePool === own?.NodePool) ||
         b.freeMb - a.freeMb,
     );
@@ -88,6 +92,28 @@ export function chooseDestination(state: StateReader, request: DestinationReques
     'invalid',
     `${wanted === '' ? 'no node can' : `node ${wanted} cannot`} take ${sources.map(({ row }) => labelOf(row)).join(', ')}: ${reasons.join('; ') || 'there are no nodes'}`,
   );
+}
+
+/** Returns a node on which a member of a replicated volume can run without its data: its own, or else the emptiest. */
+export function rebuildDestination(
+  state: StateReader,
+  source: Source,
+  context: DestinationRequest['context'],
+): Node | undefined {
+  const request = {
+    sources: [source],
+    isMove: false,
+    wanted: '',
+    context,
+    groups: groupsUsing(state, source.row),
+  };
+  const taken = siblingsOf(state, source.row).map((row) => sourceOf(state, row).nodeId);
+  const rank = ({ ID }: Node): number => (ID === source.nodeId ? 0 : taken.includes(ID) ? 2 : 1);
+  return [...state.nodes()]
+    .filter((node) => refusalsOf(state, node, request).length === 0)
+    .map((node) => ({ node, freeMb: freeMemoryMb(state, node) }))
+    .sort((a, b) => rank(a.node) - rank(b.node) || b.freeMb - a.freeMb)
+    .find(({ node }) => doubtsAbout(state, node, request).length === 0)?.node;
 }
 
 /** A job that has started on an empty static or Docker volume elsewhere gets its data only if that one is replaced. */
@@ -162,7 +188,7 @@ function refusalsOf(
 function doubtsAbout(
   state: StateReader,
   node: Node,
-  { sources, groups, context }: DestinationRequest & { readonly groups: readonly UsingGroup[] },
+  { sources, groups, seeds, context }: DestinationRequest & { readonly groups: readonly UsingGroup[] },
 ): string[] {
   const {
     random,
@@ -189,7 +215,10 @@ function doubtsAbout(
   ];
   if (doubts.length > 0) return doubts;
   const deps = { random, region, nowNs: () => clock.nowNs() };
-  const refusal = volumeMoveRefusal(state, { deps, node, arriving, ...followersOf(state, sources, groups) });
+  const { stopped, users } = followersOf(state, sources, groups);
+  for (const row of seeds ? sources.flatMap((source) => siblingsOf(state, source.row)) : [])
+    stopped.push(...sourceOf(state, row).users.filter((alloc) => !isTerminal(alloc)));
+  const refusal = volumeMoveRefusal(state, { deps, node, arriving, stopped, users });
   return refusal === undefined ? [] : [refusal];
 }
 

@@ -41,12 +41,14 @@ import { drainArgs, volumeDrain } from './drain.ts';
 import { asBackupOperation, coverageOf } from './operation.ts';
 import { findOperation, mayRead, overviewOf } from './overview.ts';
 import { startRelocation } from './relocate.ts';
+import { keeperOf, siblingsOf } from './replica-set.ts';
 import { startRequested } from './requested.ts';
 import {
   chooseBackup,
   cloneOf,
   drainedVolumes,
   findBackup,
+  findHolder,
   findSource,
   movedWith,
   requireMovable,
@@ -94,7 +96,7 @@ function volumeEndpoints(context: BackupContext): readonly Endpoint[] {
   return [
     endpoint(Backup_RestoreVolume, ({ Restore }, { guard }) => {
       const state = store.snapshot();
-      const source = findSource(guard, volumeSources(state), Restore.VolumeID);
+      const source = findHolder(state, guard, Restore);
       requireReplaceable(guard, [source]);
       const backup = chooseBackup(state, source, Restore.Backup);
       if (!source.volume) requireRoom(state, source, context.options.region);
@@ -168,8 +170,12 @@ async function startOnSelection(
   { Kind, ids }: { readonly Kind: string; readonly ids: readonly string[] },
 ): Promise<Started> {
   if (ids.length === 0) guard.require(backupPermissions.runCluster);
-  const all = volumeSources(context.store.snapshot());
-  const sources = [...new Set(ids)].map((id) => findSource(guard, all, id));
+  const state = context.store.snapshot();
+  const all = volumeSources(state);
+  const covering = ids
+    .map((id) => findSource(guard, all, id).row)
+    .flatMap((row) => (Kind === 'backup' ? keeperOf(state, row) : [row, ...siblingsOf(state, row)]));
+  const sources = [...new Set(covering.map(({ ID }) => ID))].map((id) => findSource(guard, all, id));
   if (new Set(sources.map(({ row }) => row.Namespace)).size > 1)
     throw new AppError('invalid', 'the volumes must be of one namespace');
   // The CLI of 0.4.0 selects lost volumes along with the others.
@@ -191,7 +197,7 @@ async function startClone(
   guard: AccessGuard,
   { Clone }: Args<typeof Backup_Clone>,
 ): Promise<Started> {
-  const source = findSource(guard, volumeSources(context.store.snapshot()), Clone.VolumeID);
+  const source = findHolder(context.store.snapshot(), guard, Clone);
   const { ID, Kind, Name, Namespace } = source.row;
   requireReplaceable(guard, [source]);
   // Any job of the namespace can mount the new volume, so it must not be a way around the policies for the old one.

@@ -89,17 +89,23 @@ export function holdVolumes(
 export function requireComplete(row: BackupSourceRow): void {
   if (row.IsIncomplete)
     throw new AppError('conflict', `${labelOf(row)} is half replaced: restore it again first`);
+  if (row.IsOutdated)
+    throw new AppError('conflict', `${labelOf(row)} is outdated, since another member was restored`);
 }
+
+/** Whether no task may start on a volume until a restore has replaced its files. */
+export const staysHeld = ({ IsIncomplete, IsOutdated }: BackupSourceRow): boolean =>
+  Boolean(IsIncomplete || IsOutdated);
 
 /** Returns the operations that hold volumes but are gone, as after a snapshot restore. */
 export const vanishedHolders = (state: StateReader): string[] =>
   [...state.list('backupSources')]
-    .filter(({ HeldBy, IsIncomplete }) => HeldBy !== '' && !IsIncomplete && !state.get('operations', HeldBy))
+    .filter((row) => row.HeldBy !== '' && !staysHeld(row) && !state.get('operations', row.HeldBy))
     .map(({ HeldBy }) => HeldBy);
 
 /** Ends an operation's holds on complete volumes, and has the jobs that waited scheduled again. */
 export function releaseVolumes(tx: Tx, operationId: string, stamp: Stamp): void {
-  const rows = [...tx.list('backupSources')].filter((row) => row.HeldBy === operationId && !row.IsIncomplete);
+  const rows = [...tx.list('backupSources')].filter((row) => row.HeldBy === operationId && !staysHeld(row));
   for (const row of rows) updateBackupSource(tx, row, () => ({ HeldBy: '' }));
   rescheduleUsers(tx, rows, stamp);
 }

@@ -16,6 +16,7 @@ import { operationView } from '../operations/start.ts';
 import type { BackupContext } from './context.ts';
 import { asBackupOperation, isListed } from './operation.ts';
 import { shrinksOf } from './records.ts';
+import { awaitsRebuild, backupsOf, hasIntactSibling, keeperOf } from './replica-set.ts';
 import { lateness } from './schedule.ts';
 import {
   isBackedUp,
@@ -70,15 +71,17 @@ export function overviewOf(
 
 function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource {
   const settings = backupSettings(state);
-  const isWanted = source.row.Kind === 'state' || isBackedUp(source);
-  const { ID, Kind, Namespace, Name, Repository, Backups, Copies, RepositoryError, VerifiedMs } = source.row;
+  const keeper = source.isCovered ? sourceOf(state, keeperOf(state, source.row)) : source;
+  const isWanted = source.row.Kind === 'state' || isBackedUp(keeper);
+  const { ID, Kind, Namespace, Name, Copies, ReplicaOf } = source.row;
+  const { Repository, RepositoryError, VerifiedMs } = keeper.row;
   return {
     ID,
     Kind,
     Namespace,
     Name,
     Repository,
-    Backups,
+    Backups: backupsOf(state, source.row),
     RepositoryError,
     // The others are remembered only in case their machine returns.
     Copies: Copies.filter(({ NodeID }) => state.node(NodeID)),
@@ -87,7 +90,7 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
     Mode: source.mode,
     PerNode: isPerNode(source),
     AwaitsDump: source.row.AwaitsDump,
-    Error: isWanted ? source.row.Error : '',
+    Error: isWanted ? keeper.row.Error : '',
     Verified: VerifiedMs > 0 ? new Date(VerifiedMs).toISOString() : zeroTime,
     Generation: volumeGeneration(source.row),
     Interval: source.policy.Interval ?? 0,
@@ -95,13 +98,15 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
       isWanted &&
       settings !== undefined &&
       !isTrialCluster(state) &&
-      lateness(source, settings).overdueMs <= nowMs,
+      lateness(keeper, settings).overdueMs <= nowMs,
     BeforeShrink: shrinksOf(source.row)[0]?.Backup ?? '',
     BeforeEarlierShrinks: shrinksOf(source.row)
       .slice(1)
       .map(({ Backup }) => Backup),
     CutOff: state.node(source.nodeId) !== undefined && isCutOff(state, source.nodeId),
     AllocIDs: source.users.map((alloc) => alloc.ID),
+    Replicated: Boolean(ReplicaOf),
+    AwaitsRebuild: awaitsRebuild(state, source.row) && hasIntactSibling(state, source.row),
   };
 }
 

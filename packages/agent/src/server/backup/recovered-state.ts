@@ -23,7 +23,7 @@ import {
 import type { Stamp } from '../core/stamp.ts';
 import { nodeEvaluations } from '../nodes/node-evaluations.ts';
 import { missingVolumes, startClusterRestore } from './cluster-restore.ts';
-import { giveUpAllocs } from './holds.ts';
+import { giveUpAllocs, staysHeld } from './holds.ts';
 import { stateSourceRow } from './sources.ts';
 import { sealTarget, type TargetSecrets, unsealTarget } from './target.ts';
 
@@ -90,7 +90,7 @@ export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): N
   for (const { OperationID } of [...tx.list('releaseDrafts')]) tx.delete('releaseDrafts', OperationID);
   for (const row of [...tx.list('backupSources')])
     updateBackupSource(tx, row, () => ({
-      HeldBy: row.IsIncomplete ? row.HeldBy : '',
+      HeldBy: staysHeld(row) ? row.HeldBy : '',
       Error: '',
       FailingSinceMs: 0,
     }));

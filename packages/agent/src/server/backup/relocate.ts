@@ -21,6 +21,8 @@ import { arrivalOn, chooseDestination } from './destination.ts';
 import { requireComplete } from './holds.ts';
 import { isConnectionLost } from './node-order.ts';
 import { attend, awaitWork, type BackupKind, coverageOf, replacePermissions } from './operation.ts';
+import { requireSpareMember } from './replica-health.ts';
+import { hasIntactSibling, siblingsOf } from './replica-set.ts';
 import { repositoryCheck } from './repositories.ts';
 import { isCutOff, type Source, sourceOf, volumeSources } from './sources.ts';
 import { removeStages, switchOver, undoSwitch } from './switch.ts';
@@ -74,7 +76,7 @@ interface RelocationRequest {
   /** The ID of a backup or kept copy, or `empty`. A move has none. */
   readonly backup?: string;
   readonly cloneOf?: string;
-  readonly by: Principal | OperationRow;
+  readonly by: Principal | OperationRow | null;
 }
 
 /** Starts a restore or move. @throws AppError if no node suits, or another one is under way */
@@ -84,10 +86,14 @@ export function startRelocation(
   stamp: Stamp,
 ): Operation {
   const isMove = backup === '';
-  const node = chooseDestination(tx, { sources, wanted, isMove, context });
   const rows = sources.map(({ row }) => row);
+  const seeds =
+    !isMove && rows.some((row) => row.ReplicaOf && (backup !== 'empty' || !hasIntactSibling(tx, row)));
+  if (!seeds) for (const source of sources) requireSpareMember(tx, source);
+  const node = chooseDestination(tx, { sources, wanted, isMove, seeds, context });
   const all = volumeSources(tx);
   const locked = [...rows, ...sources.flatMap((source) => arrivalOn(node, source, all).replaces ?? [])];
+  if (seeds) locked.push(...rows.flatMap((row) => siblingsOf(tx, row)));
   for (const row of locked) requireSettledVolume(tx, row);
   if (isMove) for (const row of rows) requireComplete(row);
   for (const row of rows) updateBackupSource(tx, row, () => ({}));
@@ -103,7 +109,7 @@ export function startRelocation(
     namespace: Listing.Namespace,
     description: backupOperationText(Listing),
     locks: locked.map(({ ID }) => volumeLock(ID)),
-    args: { Listing, IsAnyNode: wanted === '', CloneOf: cloneOf },
+    args: { Listing, IsAnyNode: wanted === '', CloneOf: cloneOf, Seeds: seeds },
     by,
   };
   return startOperation(tx, request, stamp);
@@ -131,7 +137,13 @@ async function plan({ context, args, id, save }: RelocationRun, nodeId: string):
     const sources = (args.Listing.VolumeIDs ?? []).map((each) => sourceOf(tx, volumeRow(tx, each)));
     const node =
       tx.node(nodeId) ??
-      chooseDestination(tx, { sources, wanted: nodeId, isMove: args.Listing.Kind === 'move', context });
+      chooseDestination(tx, {
+        sources,
+        wanted: nodeId,
+        isMove: args.Listing.Kind === 'move',
+        seeds: args.Seeds,
+        context,
+      });
     const Node = { NodeID: node.ID, NodeName: node.Name };
     updateOperation(tx, id, { Description: backupOperationText({ ...args.Listing, ...Node }) });
     return { Node, Transfers: sources.map((source) => planTransfer(tx, { source, node, args }, stamp)) };
@@ -153,6 +165,8 @@ async function stageAhead(run: RelocationRun): Promise<void> {
 async function finish(run: RelocationRun): Promise<void> {
   await removeStages(run);
   const { Node, Results = {} } = run.stored().Data;
+  if (run.args.Seeds)
+    await run.log('The other members start empty, one at a time, once the restored one is healthy');
   if (run.args.CloneOf !== '')
     for (const [id, { HostPath }] of Object.entries(Results))
       await run.log(

@@ -11,6 +11,7 @@ import type { BackupContext } from './context.ts';
 import { chooseDestination } from './destination.ts';
 import { operationOn } from './operation.ts';
 import { mayRead } from './overview.ts';
+import { holderOf } from './replica-set.ts';
 import {
   groupsUsing,
   isPerNode,
@@ -27,6 +28,15 @@ export function findSource(guard: AccessGuard, all: readonly Source[], id: strin
   const source = all.find(({ row }) => row.ID === id);
   if (guard.ifVisible(source?.row) && source) return source;
   throw new AppError('not-found', 'volume not found');
+}
+
+/** Like `findSource`, but of a replicated volume it returns the member that has the wanted backup. */
+export function findHolder(
+  state: StateReader,
+  guard: AccessGuard,
+  { VolumeID, Backup }: { readonly VolumeID: string; readonly Backup: string },
+): Source {
+  return sourceOf(state, holderOf(state, findSource(guard, volumeSources(state), VolumeID).row, Backup));
 }
 
 /** A directory that an operator has provided may serve more than this namespace. */
@@ -69,6 +79,14 @@ export function findBackup({ row }: Source, wanted: string): string {
 export function chooseBackup(state: StateReader, source: Source, wanted: string): string {
   const { row } = source;
   const id = findBackup(source, wanted);
+  const surplus = groupsUsing(state, row).find(
+    ({ job, group, index }) => job.ID === row.ReplicaOf?.JobID && index >= Math.max(1, group.Count),
+  );
+  if (surplus && id !== 'empty')
+    throw new AppError(
+      'invalid',
+      `the other members would wait for ${labelOf(row)}, which no instance uses: first scale group ${surplus.group.Name} to ${surplus.index + 1}`,
+    );
   const canLoad = (): boolean =>
     groupsUsing(state, row).some(({ uses }) => uses.some((use) => backupBlockOf(use)?.Mode === 'dump'));
   if (row.Backups.find(({ ID }) => ID === id)?.Mode === 'dump' && !canLoad())

@@ -34,6 +34,7 @@ import {
   stateSourceId,
   volumeNodeId,
 } from '#state';
+import { keeperOf } from './replica-set.ts';
 
 /** Something that is backed up, as it is now. */
 export interface Source {
@@ -50,6 +51,8 @@ export interface Source {
   readonly policy: BackupPolicy;
   /** Whether it is a static or Docker volume whose node has left the cluster. */
   readonly isLost: boolean;
+  /** Whether it is a member of a replicated volume whose backups are recorded with another member. */
+  readonly isCovered: boolean;
 }
 
 /** Returns the row of the cluster state's backups. */
@@ -94,7 +97,17 @@ export function sourceOf(state: StateReader, known: BackupSourceRow): Source {
   const mode = row.Kind === 'state' ? '' : isUnwanted ? 'off' : policy.Mode;
   const lacksBlock = isUnwanted && uses.some(({ readOnly }) => !readOnly);
   const isLost = row.Kind !== 'host' && nodeId !== '' && !state.node(nodeId);
-  return { row, nodeId, volume, users, mode, lacksBlock, policy, isLost };
+  return {
+    row,
+    nodeId,
+    volume,
+    users,
+    mode,
+    lacksBlock,
+    policy,
+    isLost,
+    isCovered: keeperOf(state, row).ID !== row.ID,
+  };
 }
 
 /** Lists all volumes that are backed up or could be, including deleted ones that still have backups. */
@@ -187,12 +200,12 @@ export const isPerNode = ({ row, users }: Source): boolean =>
   });
 
 /** Whether a volume exists and is meant to be backed up. */
-export const isBackedUp = ({ nodeId, mode, isLost }: Source): boolean =>
-  nodeId !== '' && !isLost && mode !== 'off';
+export const isBackedUp = ({ nodeId, mode, isLost, isCovered }: Source): boolean =>
+  nodeId !== '' && !isLost && !isCovered && mode !== 'off';
 
 /** Splits volumes into the sets that are read together, so that a group's volumes are of the same moment. */
 export function backupSets(sources: readonly Source[]): Source[][] {
-  const pauses = ({ mode }: Source): boolean => mode === 'freeze' || mode === 'stop';
+  const pauses = ({ row, mode }: Source): boolean => !row.ReplicaOf && (mode === 'freeze' || mode === 'stop');
   const wanted = sources.filter(isBackedUp);
   return [
     ...linkedSets(wanted.filter(pauses)),
@@ -243,5 +256,5 @@ export const createdMs = ({ volume, users }: Source): number =>
 /** Returns the volumes that must move before a node is drained. */
 export const leavingVolumes = (state: StateReader, nodeId: string): Source[] =>
   volumeSources(state).filter(
-    (each) => each.nodeId === nodeId && each.row.Kind !== 'static' && !isPerNode(each),
+    (each) => each.nodeId === nodeId && each.row.Kind !== 'static' && !each.row.ReplicaOf && !isPerNode(each),
   );

@@ -16,7 +16,9 @@ import {
 import { chooseDestination } from './destination.ts';
 import { holdVolumes, liveUsers, needsStopping, releaseVolumes } from './holds.ts';
 import { attend, requireAttended } from './operation.ts';
-import { isCutOff, labelOf, storedSources } from './sources.ts';
+import { requireSpareMember } from './replica-health.ts';
+import { siblingsOf } from './replica-set.ts';
+import { isCutOff, labelOf, sourceOf, storedSources } from './sources.ts';
 import {
   addCopy,
   type RelocationRun,
@@ -109,6 +111,7 @@ async function stopUsers(run: RelocationRun): Promise<void> {
   const { clock, store } = run.context;
   const ids = transfersOf(run).flatMap(({ ID, Replaces }) => [ID, Replaces || ID]);
   const rows = [...new Set(ids)].map((id) => volumeRow(store.snapshot(), id));
+  if (run.args.Seeds) rows.push(...rows.flatMap((row) => siblingsOf(store.snapshot(), row)));
   if (!run.stored().Data.Phase) await hold(run, rows);
   run.report('tasks', { Step: 'stopping', DoneBytes: 0, TotalBytes: 0 });
   for (const beganMs = clock.monotonicMs(); ; await clock.sleep(pollMs, run.signal)) {
@@ -147,6 +150,7 @@ async function hold(run: RelocationRun, rows: readonly BackupSourceRow[]): Promi
       if (volumeNodeId(tx, row) !== NodeID || openOperations(tx).some(({ ID }) => ID === row.HeldBy))
         throw new AppError('conflict', `${labelOf(row)} was moved, restored or deleted in the meantime`);
     }
+    if (!args.Seeds) for (const row of rows) requireSpareMember(tx, sourceOf(tx, row));
     const StoppedMs = liveUsers(tx, rows).length > 0 ? stamp.nowMs : 0;
     holdVolumes(tx, rows, run.id, stamp);
     return { Phase: 'held', StoppedMs };

@@ -4,10 +4,19 @@
 import type { BackupOperation, BackupOrderResult, HostVolume, KeptCopy, Node } from '@serai/api';
 import { AppError } from '#base';
 import { volumeGeneration } from '#model';
-import { type BackupSourceRow, putHostVolume, type StateReader, type Tx, updateBackupSource } from '#state';
+import {
+  type BackupSourceRow,
+  deleteTree,
+  putHostVolume,
+  type StateReader,
+  type Tx,
+  updateBackupSource,
+} from '#state';
+import { jobKeyPrefix } from '../consul/acl/attached-rules.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { arrivalOn } from './destination.ts';
 import type { BackupRun, Outcome } from './operation.ts';
+import { siblingsOf } from './replica-set.ts';
 import { isCutOff, type Source, volumeSources } from './sources.ts';
 
 /** The arguments of a restore or move. */
@@ -17,6 +26,8 @@ export interface RelocationArgs {
   readonly IsAnyNode: boolean;
   /** The volume whose backup becomes a new volume, or ''. */
   readonly CloneOf: string;
+  /** Whether the other members of a replicated volume stop too, and are then rebuilt from this one. */
+  readonly Seeds?: boolean;
 }
 
 /** A volume on its way to the destination. */
@@ -171,9 +182,11 @@ export function recordSwitch(
     Kind,
     NodeID: Kind === 'host' ? '' : NodeID,
     IsIncomplete: false,
+    IsOutdated: false,
     Spec,
     Copies: Copies.filter((copy) => !(copy.Pending || copy.InPlace) || copy.NodeID !== NodeID),
   }));
+  if (args.Seeds) recordSeed(tx, row, nowMs);
   const { Kind: kind, Backup } = args.Listing;
   if (OldNodeID !== '' && OldNodeID !== NodeID) {
     const Diverged = kind === 'restore' && (transfer.WasCutOff || isCutOff(tx, OldNodeID));
@@ -191,4 +204,12 @@ export function recordSwitch(
         copy.ID === Backup && copy.Diverged ? { ...copy, Diverged: false, Dismissed: nowIso } : copy,
       ),
     }));
+}
+
+/** The job's keys in the catalog go too: they name a leader and a history that the restored data doesn't have. */
+function recordSeed(tx: Tx, row: BackupSourceRow, nowMs: number): void {
+  updateBackupSource(tx, row, () => ({ IsSeed: true }));
+  for (const other of siblingsOf(tx, row))
+    updateBackupSource(tx, other, () => ({ IsSeed: false, IsOutdated: true, AwaitsDump: false }));
+  if (row.ReplicaOf) deleteTree(tx, jobKeyPrefix(row.Namespace, row.ReplicaOf.JobID), nowMs);
 }

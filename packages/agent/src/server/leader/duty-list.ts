@@ -5,6 +5,7 @@
 import type { TaskSet } from '#base';
 import { recordSilentNodes, silentNodes } from '#state';
 import type { GitSourceSync } from '../apply/git-sync.ts';
+import { ReplicaRebuilder } from '../backup/rebuilder.ts';
 import { BackupScheduler } from '../backup/scheduler.ts';
 import { LeadershipTransfer } from '../cluster/leadership/transfer.ts';
 import { publishServerHealth } from '../cluster/server-health.ts';
@@ -46,6 +47,7 @@ const restUnless = (hasWork: boolean): number => (hasWork ? 0 : Number.POSITIVE_
 export function leaderDuties(context: LeaderContext, services: DutyServices): Duty[] {
   const { tasks, machines, notifications, gitSources } = services;
   const backups = new BackupScheduler(context);
+  const replicas = new ReplicaRebuilder(context);
   const housekeeping = new Housekeeping(context);
   return [
     { name: 'machines', intervalMs: promptMs, run: () => machines.tick() },
@@ -53,6 +55,7 @@ export function leaderDuties(context: LeaderContext, services: DutyServices): Du
     { name: 'housekeeping', intervalMs: promptMs, run: () => housekeeping.run().then(restUnless) },
     { name: 'Git sources', intervalMs: promptMs, run: () => gitSources.tick(tasks) },
     { name: 'backups', intervalMs: backupsMs, run: () => backups.tick() },
+    { name: 'replicated volumes', intervalMs: backupsMs, run: () => replicas.tick() },
     ...serverDuties(context, services),
     // No event announces a heartbeat that fails to arrive, so this duty never rests.
     { name: 'silent nodes', intervalMs: silenceMs, run: () => recordSilence(context).then(() => 0) },

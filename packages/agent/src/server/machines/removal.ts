@@ -14,6 +14,7 @@ import {
   type StateReader,
   type Tx,
 } from '#state';
+import { backupsOf, hasIntactSibling } from '../backup/replica-set.ts';
 import type { Args, Reply } from '../core/endpoint.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { purgeNodes } from '../nodes/node-status.ts';
@@ -82,9 +83,15 @@ function abandonedVolumes(state: StateReader, nodeId: string | undefined): HostV
   return volumes.filter(({ ID, Name }) => !others.some(({ HostVolumes }) => HostVolumes?.[Name]?.ID === ID));
 }
 
-/** Whether a volume can be restored on another node. */
-const hasBackup = (state: StateReader, id: string): boolean =>
-  Boolean(state.get('backupSources', id)?.Backups.length);
+function effectOnVolume(state: StateReader, { ID, Namespace, Name }: HostVolume): string {
+  const row = state.get('backupSources', ID);
+  const volume = `host volume ${Namespace}/${unqualifiedVolumeName(Name, Namespace)}`;
+  if (row && hasIntactSibling(state, row))
+    return `rebuilds replicated ${volume} on another node, once one can run it and the other members are healthy`;
+  return row && backupsOf(state, row).length > 0
+    ? `keeps ${volume}, whose jobs wait until the machine joins again, or for "serai volume restore ${ID.slice(0, 8)}"`
+    : `keeps ${volume}, so its jobs wait until the machine joins again. To give up its data: serai volume delete -type host -force -namespace ${Namespace} ${ID}`;
+}
 
 function effectsOf({ store, servers }: MachineContext, { serverId, nodeId }: Machine): string[] {
   const state = store.snapshot();
@@ -100,11 +107,7 @@ function effectsOf({ store, servers }: MachineContext, { serverId, nodeId }: Mac
     ...(isMember ? [`removes its server, which leaves ${servers.members.length}`] : []),
     ...(hasCertificate ? ['revokes its certificates: it can return only after "serai reset"'] : []),
     ...(aclToken(state, serverId ?? '') ? ['deletes the management token of its CLI'] : []),
-    ...abandonedVolumes(state, nodeId).map(({ ID, Namespace, Name }) =>
-      hasBackup(state, ID)
-        ? `keeps host volume ${Namespace}/${unqualifiedVolumeName(Name, Namespace)}, whose jobs wait until the machine joins again, or for "serai volume restore ${ID.slice(0, 8)}"`
-        : `keeps host volume ${Namespace}/${unqualifiedVolumeName(Name, Namespace)}, so its jobs wait until the machine joins again. To give up its data: serai volume delete -type host -force -namespace ${Namespace} ${ID}`,
-    ),
+    ...abandonedVolumes(state, nodeId).map((volume) => effectOnVolume(state, volume)),
   ];
 }
 

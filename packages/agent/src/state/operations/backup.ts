@@ -9,6 +9,7 @@ import { type BackupSettingsRow, type BackupSourceRow, backupSettingsKey } from 
 import type { Tx } from '../tx.ts';
 import { AllocWriter } from './alloc/alloc-writer.ts';
 import { openOperations } from './operation-queue.ts';
+import { updateBackupSource } from './volumes/volume-record.ts';
 
 /** Returns the backup settings, or undefined if the cluster has no backup target. */
 export const backupSettings = (state: StateReader): BackupSettingsRow | undefined =>
@@ -25,40 +26,6 @@ export const isSupersededCluster = (state: StateReader): boolean =>
 export function updateBackupSettings(tx: Tx, change: Partial<BackupSettingsRow>): void {
   const settings = backupSettings(tx);
   if (settings) tx.put('backupSettings', { ...settings, ...change, ModifyIndex: tx.index });
-}
-
-/** Returns the row of something that has never been backed up. */
-export function newBackupSource(
-  identity: Pick<BackupSourceRow, 'ID' | 'Kind' | 'Namespace' | 'Name' | 'NodeID'>,
-): BackupSourceRow {
-  return {
-    ...identity,
-    Spec: null,
-    Repository: '',
-    Backups: [],
-    Expired: [],
-    Copies: [],
-    Error: '',
-    RepositoryError: '',
-    FailingSinceMs: 0,
-    VerifiedMs: 0,
-    CleanedMs: 0,
-    HeldBy: '',
-    Pinned: false,
-    AwaitsDump: false,
-    ModifyIndex: 0,
-  };
-}
-
-/** Changes the stored row of a backup source. If there is none, the change applies to `source`. */
-export function updateBackupSource(
-  tx: Tx,
-  source: BackupSourceRow,
-  change: (row: BackupSourceRow) => Partial<Omit<BackupSourceRow, 'Pinned'>>,
-): void {
-  const row = tx.get('backupSources', source.ID) ?? source;
-  const next = { ...row, Generation: volumeGeneration(row), ...change(row) };
-  tx.put('backupSources', { ...next, Pinned: next.Generation > 0, ModifyIndex: tx.index });
 }
 
 /** Returns the node that has a volume, or '' if it was deleted, or lost without a backup or a job that waits for it. */

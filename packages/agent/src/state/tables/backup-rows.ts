@@ -34,6 +34,8 @@ export interface RecordedBackup extends BackupEntry {
   readonly Index?: number;
   /** Whether the state was backed up only to record volumes' backups. Its next backup replaces this one. */
   readonly IsInterim?: boolean;
+  /** Of a replicated volume, the ID of the member that was read. */
+  readonly ReadFrom?: string;
 }
 
 /** How a volume is backed up. */
@@ -91,6 +93,12 @@ export interface BackupSourceRow {
   }[];
   /** Whether a restore has replaced only part of its files. It stays held until another succeeds. */
   readonly IsIncomplete?: boolean;
+  /** The group that replicates it, as its latest allocation declared. It outlives the job. */
+  readonly ReplicaOf?: { readonly JobID: string; readonly TaskGroup: string } | null;
+  /** Whether this member was restored, and has not been healthy since. No other member is placed meanwhile. */
+  readonly IsSeed?: boolean;
+  /** Whether another member was restored. This one stays held until it is emptied. */
+  readonly IsOutdated?: boolean;
   /** Its newest allocation as of its last backup. It outlives that allocation. */
   readonly LastUser?: {
     readonly JobID: string;

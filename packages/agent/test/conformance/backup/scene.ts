@@ -273,6 +273,24 @@ export function database(Backup?: Partial<api.TaskBackup>): api.Job {
 
 type Started = Promise<{ readonly Operation: api.BackupOperation }>;
 
+/** Joins a machine. */
+export async function addMachine(
+  t: TestContext,
+  { cluster, restic }: Pick<Scene, 'cluster' | 'restic'>,
+): Promise<Machine> {
+  const Attributes = {
+    ...mockNode().Attributes,
+    'serai.version': '0.4.0',
+    'driver.docker': '1',
+    'driver.docker.volumes.enabled': 'true',
+    [releasesAttribute]: '1',
+    'plugins.host_volume.mkdir.version': '1',
+  };
+  const machine = new Machine(await cluster.addNode({ Attributes }), cluster, restic);
+  await machine.connect(t);
+  return machine;
+}
+
 /** A cluster with three machines. */
 export class Scene {
   readonly cluster: TestCluster;
@@ -294,19 +312,7 @@ export class Scene {
       dependencies: { ...dependencies, backupTools: { restic, directory } },
     });
     t.after(() => rmSync(directory, { recursive: true, force: true }));
-    const add = async (): Promise<Machine> => {
-      const Attributes = {
-        ...mockNode().Attributes,
-        'serai.version': '0.4.0',
-        'driver.docker': '1',
-        'driver.docker.volumes.enabled': 'true',
-        [releasesAttribute]: '1',
-        'plugins.host_volume.mkdir.version': '1',
-      };
-      const machine = new Machine(await cluster.addNode({ Attributes }), cluster, restic);
-      await machine.connect(t);
-      return machine;
-    };
+    const add = (): Promise<Machine> => addMachine(t, { cluster, restic });
     return new Scene(cluster, restic, [await add(), await add(), await add()]);
   }
 

@@ -11,6 +11,7 @@ import { startCopyCleanup } from '../../../src/server/backup/kept-copies.ts';
 import { startRepositoryCheck } from '../../../src/server/backup/repositories.ts';
 import { sourceOf } from '../../../src/server/backup/sources.ts';
 import { type Stamp, stampNow } from '../../../src/server/core/stamp.ts';
+import { replicatedScene } from '../backup/replicated-scene.ts';
 import { database, Scene } from '../backup/scene.ts';
 import type { OperationCase } from './case.ts';
 
@@ -82,6 +83,24 @@ function isVerified({ row }: Given, isDone: boolean): void {
 }
 
 export const backupCases: readonly OperationCase[] = [
+  {
+    name: 'volume-restore of a replicated volume',
+    kind: 'volume-restore',
+    prepare: async (t, dependencies) => {
+      const db = await replicatedScene(t, { dependencies });
+      await db.scene.backUp();
+      await db.write('later rows');
+      return {
+        cluster: db.cluster,
+        start: async () => (await db.startRestore(2)).Operation.ID,
+        restart: () => db.scene.restart(t),
+        check: async (expected) => {
+          await db.pass(60);
+          assert.deepEqual(db.served(), Array(3).fill(expected === 'after' ? 'rows' : 'later rows'));
+        },
+      };
+    },
+  },
   backupCase(
     'backup',
     ({ write, row }) =>

@@ -21,7 +21,12 @@ export const notCompared: ReadonlySet<string> = new Set([
   ...['Job.ConfinedAs', 'NetworkResource.Networks', 'NetworkResource.Aliases', 'NetworkResource.Internal'],
   ...['TaskLifecycleConfig.After', 'TaskLifecycleConfig.IgnoreFailure', 'Task.Healthcheck'],
   ...['Job.Release', 'TaskGroup.DependsOn', 'TaskGroup.Run', 'TaskGroup.KeepImageVolumes'],
-  ...['UpdateStrategy.PinImages', 'VolumeRequest.Create', 'VolumeRequest.FromImage'],
+  ...[
+    'UpdateStrategy.PinImages',
+    'VolumeRequest.Create',
+    'VolumeRequest.FromImage',
+    'VolumeRequest.Replicated',
+  ],
 ]);
 
 /** Paths of the blocks that are only added and removed, because one of the products rejects or ignores them as a whole. */

@@ -260,6 +260,7 @@ job "everything" {
       attachment_mode = "file-system"
       per_alloc       = true
       create          = true
+      replicated = true
       mount_options {
         fs_type     = "ext4"
         mount_flags = ["noatime"]

@@ -54,7 +54,7 @@ export function Start({
 }
 
 function Restore({
-  source: { ID: VolumeID, Name, Namespace: namespace, Backups, Copies, CutOff },
+  source: { ID: VolumeID, Name, Namespace: namespace, Backups, Copies, CutOff, Replicated },
 }: SourceProps): JSX.Element | null {
   // The choice is fixed when the dialog opens, so that a backup that arrives meanwhile does not replace it.
   const [Backup, setBackup] = useState<string>();
@@ -99,6 +99,7 @@ function Restore({
           onClose={() => setBackup(undefined)}
         >
           <p>{As === '' ? strings.restoreHint : strings.cloneHint}</p>
+          {Replicated && As === '' && <p>{strings.replicatedHint}</p>}
           {CutOff && As === '' && (
             <Notice tone="warn" title={strings.cutOff}>
               {strings.cutOffHint}

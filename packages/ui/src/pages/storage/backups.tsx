@@ -134,6 +134,7 @@ function Status({
     NodeName,
     Mode,
     AwaitsDump,
+    AwaitsRebuild,
     Error: error,
     RepositoryError,
     Backups,
@@ -144,6 +145,7 @@ function Status({
 }: SourceProps): JSX.Element {
   const { states } = strings;
   if (Kind !== 'state' && NodeID === '') return <Badge tone="off" label={states.deleted} />;
+  if (AwaitsRebuild) return <Badge tone="warn" label={states.awaitsRebuild} />;
   if (Kind !== 'state' && NodeName === '') return <Badge tone="bad" label={states.lost} />;
   if (AwaitsDump) return <Badge tone="bad" label={states.awaitsDump} />;
   if (Mode === 'off') return <Badge tone="off" label={states.off} />;

@@ -19,7 +19,8 @@ export async function volumesToDrain(
   for (;;) {
     const { Sources, CanDrain } = await readOverview({ ...api, namespaceGiven: false });
     const leaving = (Sources ?? []).filter(
-      ({ NodeID, Kind, PerNode }) => NodeID === nodeId && Kind !== 'static' && !PerNode,
+      ({ NodeID, Kind, PerNode, Replicated }) =>
+        NodeID === nodeId && Kind !== 'static' && !PerNode && !Replicated,
     );
     const [next] = leaving;
     if (CanDrain || !next) return leaving;

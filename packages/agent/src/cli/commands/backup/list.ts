@@ -58,6 +58,7 @@ export function scheduleText({ Interval, KeepLast, KeepDaily, KeepWeekly }: Back
 function statusOf(source: BackupSource): string {
   const { Kind, NodeID, NodeName, Mode, AwaitsDump, Error: error, RepositoryError, Backups } = source;
   if (Kind !== 'state' && NodeID === '') return 'deleted';
+  if (source.AwaitsRebuild) return 'to be rebuilt';
   if (Kind !== 'state' && NodeName === '') return 'not restored';
   if (AwaitsDump) return 'dump not loaded';
   if (Mode === 'off') return 'off';

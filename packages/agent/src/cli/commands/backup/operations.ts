@@ -41,11 +41,15 @@ export function findSource(
   { mayBeLost = false } = {},
 ): BackupSource {
   const volumes = (Sources ?? []).filter(({ Kind }) => Kind !== 'state');
-  const named = volumes.filter(({ Name, Namespace }) => {
+  const isNamed = ({ Name, Namespace }: BackupSource, name: string): boolean => {
     const short = unqualifiedVolumeName(Name, Namespace);
-    return input === short || input === `${Namespace}/${short}`;
-  });
-  const matches = named.length > 0 ? named : volumes.filter(({ ID }) => input !== '' && ID.startsWith(input));
+    return name === short || name === `${Namespace}/${short}`;
+  };
+  const matches =
+    [
+      volumes.filter((each) => isNamed(each, input)),
+      volumes.filter((each) => each.Replicated && isNamed(each, `${input}[0]`)),
+    ].find(({ length }) => length > 0) ?? volumes.filter(({ ID }) => input !== '' && ID.startsWith(input));
   const existing = matches.filter(({ NodeID }) => NodeID !== '');
   const present = existing.filter(({ NodeName }) => mayBeLost || NodeName !== '');
   const [found, other] = [present, existing].find(({ length }) => length > 0) ?? matches;

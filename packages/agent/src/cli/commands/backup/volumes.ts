@@ -20,6 +20,8 @@ downloaded first. Then the volume's allocations are stopped, and start again on 
 What the restore replaces is kept on its node for 7 days. "serai backup list <volume>" shows it, and -backup with its
 ID undoes the restore. If a lost node returns, its copy is set aside, reported and kept until you dismiss it.
 
+All members of a replicated volume go back together. Only -backup=empty applies to one member.
+
 To get single files back, use -as. It leaves the volume and its tasks alone, and prints where the files are.`,
   flags: {
     as: { kind: 'text', hint: 'name', help: 'Restore into a new host volume with this name.' },
@@ -57,6 +59,7 @@ To get single files back, use -as. It leaves the volume and its tasks alone, and
         context,
         [
           ...lossLines(source, age),
+          ...replicaLines(source, wanted),
           ...(wanted === '' ? shrinkLines(source) : []),
           ...namesakeLines(source, overview.Sources ?? []),
         ],
@@ -88,6 +91,15 @@ function lossLines(source: BackupSource, contents: string | undefined): string[]
   return [
     ...lines,
     'If that disk still exists, join the machine again with its data directory instead: the volume then returns.',
+  ];
+}
+
+function replicaLines({ Replicated }: BackupSource, wanted: string): string[] {
+  if (!Replicated) return [];
+  if (wanted === 'empty')
+    return ['It is replicated, so its task can copy the data again if another member has it.'];
+  return [
+    "It is replicated, so all members stop and go back together, and their job's own catalog keys are deleted.",
   ];
 }
 

@@ -104,7 +104,7 @@ function check(flags: FlagsOf<typeof command>, args: readonly string[]): void {
 /** Names the allocations that a drain would stop although no other node has capacity for them. */
 function stranded(impact: Impact | undefined, followingVolumes: readonly string[]): string[] {
   const waiting = (impact?.Allocations ?? []).filter(
-    ({ ID, Fate }) => Fate === 'waits' && !followingVolumes.includes(ID),
+    ({ ID, Fate, Replicated }) => Fate === 'waits' && !Replicated && !followingVolumes.includes(ID),
   );
   const lines = waiting.map(
     ({ Namespace, JobID, Group, Why }) => `  job ${JobID} (${Namespace}), group ${Group}: ${Why}`,

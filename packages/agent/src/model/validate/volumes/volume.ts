@@ -2,8 +2,10 @@
 // Validates a group's volumes, their mounts in tasks, and tasks that are volume plugins.
 
 import type { Job, Static, Task, TaskCSIPluginConfig, TaskGroup, VolumeRequest } from '@serai/api';
+import { hasHealthCheck } from '../../availability.ts';
 import { isSystemLike } from '../../job-status.ts';
 import { unqualifiedVolumeName } from '../../release/created-volumes.ts';
+import { replicatedVolume } from '../../replicas.ts';
 import { type ErrorList, quote } from '../error-list.ts';
 
 /** The valid values of a CSI volume's `access_mode`, which says how many nodes may read and write it. */
@@ -26,6 +28,7 @@ export function validateVolumes(errors: ErrorList, group: TaskGroup, job: Job): 
     errors.nest(`Task group volume validation for ${name} failed`, (inner) => {
       validateVolume(inner, volume);
       if (volume.Create) validateCreatedVolume(inner, volume, job);
+      if (volume.Replicated && !job.OneOff) validateReplicatedVolume(inner, volume, { group, job });
       inner.addIf(
         volume.PerAlloc && isSystemLike(job.Type),
         'volume cannot be per_alloc for system or sysbatch jobs',
@@ -50,6 +53,28 @@ function validateCreatedVolume(errors: ErrorList, volume: VolumeRequest, job: Jo
   errors.addIf(
     !['', ...hostAccessModes].includes(volume.AccessMode),
     `the access mode of a created volume must be ${hostAccessModes.join(' or ')}`,
+  );
+}
+
+function validateReplicatedVolume(
+  errors: ErrorList,
+  volume: VolumeRequest,
+  { group, job }: { readonly group: TaskGroup; readonly job: Job },
+): void {
+  errors.addIf(
+    !volume.Create || !volume.PerAlloc,
+    'a replicated volume needs create = true and per_alloc = true',
+  );
+  errors.addIf(volume.ReadOnly, 'a replicated volume cannot be read-only');
+  errors.addIf(job.Type !== 'service', 'only service jobs can have a replicated volume');
+  errors.addIf(replicatedVolume(group) !== volume, 'a group can have only one replicated volume');
+  errors.addIf(
+    !(group.Update?.MaxParallel && group.Update.HealthCheck === 'checks'),
+    'a group with a replicated volume needs rolling updates: keep max_parallel above 0, and health_check = "checks"',
+  );
+  errors.addIf(
+    ![group, ...(group.Tasks ?? [])].some(({ Services }) => Services?.some(hasHealthCheck)),
+    'a group with a replicated volume needs a service whose check passes on every member that has the data',
   );
 }
 

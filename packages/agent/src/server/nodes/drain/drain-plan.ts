@@ -6,6 +6,7 @@
 //   batch, sysbatch, groups that run once   left to end by themselves until the deadline
 //   system         when everything else is gone; IgnoreSystemJobs leaves these and sysbatch alone
 //   deadline passed (or forced)   everything that is left, at once
+//   replicated volume   its last healthy members stay even after the deadline, unless the drain is forced
 
 import type { Allocation, DrainStrategy, Job, TaskGroup } from '@serai/api';
 import {
@@ -16,11 +17,14 @@ import {
   isAllocRestarting,
   isClientTerminal,
   isFailing,
+  isHealthyReplica,
   isServerTerminal,
   isSystemLike,
   isTerminal,
   migrateSurge,
+  replicatedVolume,
   runsOnce,
+  spareReplicas,
 } from '#model';
 import type { StateReader } from '#state';
 
@@ -85,7 +89,11 @@ class Planner {
       return;
     }
     if (deadlineReached) {
-      this.#move([...others, ...system]);
+      const { kept = [], rest = [] } = Object.groupBy(others, (alloc) =>
+        drain.Deadline >= 0 && hasReplica(alloc) ? 'kept' : 'rest',
+      );
+      for (const alloc of kept) this.#addService(alloc);
+      this.#move(kept.length > 0 ? rest : [...rest, ...system]);
       // Those that wait for a surge replacement are marked again, without surge.
       for (const alloc of others) if (isSurging(alloc)) this.#migrate.set(alloc.ID, alloc);
       return;
@@ -127,6 +135,18 @@ class Planner {
     // The allocations of a stopped or removed job or group are stopped anyway.
     if (!job || job.Stop || !group) return;
     const movable = onNodes.filter(isMovable);
+    if (replicatedVolume(group)) this.#moveReplicas(movable, job, group);
+    else this.#moveInstances(movable, job, group);
+  }
+
+  #moveReplicas(movable: readonly Allocation[], job: Job, group: TaskGroup): void {
+    for (const alloc of movable) {
+      const staying = this.#state.allocsByJob(job.Namespace, job.ID).filter((each) => !this.#isMoving(each));
+      if (!isNeededReplica(this.#state, alloc, { group, staying })) this.#move([alloc]);
+    }
+  }
+
+  #moveInstances(movable: readonly Allocation[], job: Job, group: TaskGroup): void {
     // Moving an unhealthy allocation doesn't reduce availability.
     this.#move(movable.filter((alloc) => isDown(this.#state, alloc, group)));
     const availability = (alloc: Allocation): Availability =>
@@ -182,6 +202,20 @@ function typeOf(alloc: Allocation): string {
   return alloc.Job?.Type ?? '';
 }
 
+/** Whether an allocation has a member of a replicated volume. */
+export const hasReplica = ({ Job: job, TaskGroup: name }: Allocation): boolean =>
+  job?.Type === 'service' && replicatedVolume(findTaskGroup(job, name)) !== undefined;
+
+/** A member that is starting or serves in part may be the one that its group is about to need. */
+function isNeededReplica(
+  state: StateReader,
+  alloc: Allocation,
+  { group, staying }: { readonly group: TaskGroup; readonly staying: readonly Allocation[] },
+): boolean {
+  const spare = spareReplicas(state, group, staying);
+  return isHealthyReplica(state, alloc) ? spare < 1 : spare < 0 && availabilityOf(state, alloc) !== 'down';
+}
+
 function isSurging(alloc: Allocation): boolean {
   return alloc.DesiredTransition.Surge === true && !isTerminal(alloc);
 }
@@ -206,6 +240,14 @@ function obstaclesInGroup(state: StateReader, onNode: readonly Allocation[]): [s
   const job = first && state.job(first.Namespace, first.JobID);
   const group = first && findTaskGroup(job, first.TaskGroup);
   if (job?.Type !== 'service' || !group || runsOnce(group) || migrateSurge(group) > 0) return [];
+  if (replicatedVolume(group)) {
+    const staying = state.allocsByJob(job.Namespace, job.ID).filter((each) => each.TaskGroup === group.Name);
+    const failing = ({ ID }: Allocation): number =>
+      group.Count - 1 - staying.filter((each) => each.ID !== ID && isHealthyReplica(state, each)).length;
+    return onNode
+      .filter((alloc) => isNeededReplica(state, alloc, { group, staying }))
+      .map((alloc) => [alloc.ID, failing(alloc)]);
+  }
   const failing = state
     .allocsByJob(job.Namespace, job.ID)
     .filter((each) => each.TaskGroup === group.Name && each.NodeID !== first.NodeID && !isTerminal(each))

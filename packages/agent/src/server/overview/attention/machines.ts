@@ -2,6 +2,7 @@
 // A machine is one thing: what its node and its server report about one failure becomes one issue.
 
 import type { StateReader } from '#state';
+import { hasIntactSibling } from '../../backup/replica-set.ts';
 import { labelOf, type Source, volumeSources } from '../../backup/sources.ts';
 import { etcdCondition } from '../../cluster/leadership/self-check.ts';
 import { nodeOfServer, serverIdOf } from '../../nodes/node-server.ts';
@@ -74,11 +75,12 @@ export function heldVolumes(
     all ??= volumeSources(state);
     const held = all.filter(({ nodeId, row }) => nodeId === id && showsNamespace(row.Namespace));
     const named = held.slice(0, maxNamedVolumes).map(({ row }) => {
+      if (hasIntactSibling(state, row)) return `${labelOf(row)} (replicated)`;
       const [last] = row.Backups;
       return `${labelOf(row)} (${last ? `last backup ${last.Time.replace(/\.\d+/, '')}` : 'no backup'})`;
     });
     const more = held.length - named.length;
-    const hint = held.some(({ row }) => row.Backups.length > 0)
+    const hint = held.some(({ row }) => row.Backups.length > 0 && !hasIntactSibling(state, row))
       ? '. "serai volume restore" puts a backup on another node'
       : '';
     return `${named.join(', ')}${more > 0 ? ` and ${more} more` : ''}${hint}`;

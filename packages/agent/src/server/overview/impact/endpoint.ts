@@ -9,7 +9,7 @@ import {
   type ServiceRegistration,
 } from '@serai/api';
 import { AppError, runCooperatively } from '#base';
-import { isServing, isSystemLike, isTerminal, readinessOf } from '#model';
+import { findTaskGroup, isServing, isSystemLike, isTerminal, readinessOf } from '#model';
 import { type Move, simulateMoves } from '#scheduler';
 import type { StateSnapshot } from '#state';
 import { describeRoute, routesClosedBy } from '../../admission/ingress-previews.ts';
@@ -17,7 +17,7 @@ import type { AccessGuard } from '../../authz/guard.ts';
 import type { CoreContext } from '../../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { namespaceOf, queryMetaAt } from '../../core/query.ts';
-import { drainObstacles } from '../../nodes/drain/drain-plan.ts';
+import { drainObstacles, hasReplica } from '../../nodes/drain/drain-plan.ts';
 import { explainPlacementFailure } from '../placement/messages.ts';
 
 const actions = ['drain', 'stop', 'restart'] as const;
@@ -122,7 +122,18 @@ type ImpactRow = Omit<ImpactAllocation, 'Fate'>;
 
 function rowOf(alloc: Allocation, obstacles: ReadonlyMap<string, number>): ImpactRow {
   const { ID, Namespace, JobID, TaskGroup: Group, NodeID, NodeName } = alloc;
-  const row = { ID, Namespace, JobID, Group, NodeID, NodeName, To: '', Why: '' };
+  const isOneOfSeveral = hasReplica(alloc) && findTaskGroup(alloc.Job, Group)?.Count !== 1;
+  const row = {
+    ID,
+    Namespace,
+    JobID,
+    Group,
+    NodeID,
+    NodeName,
+    To: '',
+    Why: '',
+    ...(isOneOfSeveral && { Replicated: true }),
+  };
   const WaitsForFailing = obstacles.get(ID);
   return WaitsForFailing ? { ...row, WaitsForFailing } : row;
 }

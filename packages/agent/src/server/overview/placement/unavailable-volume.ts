@@ -2,8 +2,12 @@
 // Explains a group that can't be placed because its volume was deleted, or is on a node that is drained or lost.
 
 import type { Job, TaskGroup } from '@serai/api';
+import { shellQuote } from '#base';
+import { replicatedVolume } from '#model';
 import { type CapacityReport, isVolumeElsewhere, missingVolumes } from '#scheduler';
 import { isHolderRevoked, type StateReader } from '#state';
+import { isWantedMember, rebuildObstacle } from '../../backup/replica-health.ts';
+import { awaitsRebuild, backupsOf, hasIntactSibling } from '../../backup/replica-set.ts';
 import { groupsUsing, isPerNode, labelOf, type Source, volumeSources } from '../../backup/sources.ts';
 
 interface Advice {
@@ -20,7 +24,7 @@ export function unavailableVolume(
 ): Advice | undefined {
   const isOfVolume = ({ text }: { readonly text: string }): boolean =>
     text === missingVolumes || isVolumeElsewhere(text);
-  if (room.free > 0 || !room.obstacles.some(isOfVolume)) return undefined;
+  if (!replicatedVolume(group) && (room.free > 0 || !room.obstacles.some(isOfVolume))) return undefined;
   const own = volumeSources(state).filter(
     (source) =>
       source.row.Namespace === job.Namespace &&
@@ -30,7 +34,11 @@ export function unavailableVolume(
   for (const source of own) {
     const { row, nodeId } = source;
     const node = state.node(nodeId);
-    if (node?.Status !== 'ready') {
+    if (row.ReplicaOf && (nodeId === '' || !isWantedMember(state, row))) continue;
+    if (hasIntactSibling(state, row)) {
+      const advice = missingMember(state, source, { job, showsNodes });
+      if (advice) return advice;
+    } else if (node?.Status !== 'ready') {
       const hasSuccessor = own.some(
         (other) => other.row.Name === row.Name && state.node(other.nodeId)?.Status === 'ready',
       );
@@ -48,6 +56,37 @@ export function unavailableVolume(
   return undefined;
 }
 
+/** A restore would take the other members back, so it is never the advice while one of them has the data. */
+function missingMember(
+  state: StateReader,
+  { row, nodeId }: Source,
+  { job, showsNodes }: { readonly job: Job; readonly showsNodes: boolean },
+): Advice | undefined {
+  const node = state.node(nodeId);
+  if (!node || awaitsRebuild(state, row)) {
+    const obstacle = rebuildObstacle(state, row);
+    const why = `${labelOf(row)} is to be rebuilt from the other members`;
+    if (obstacle === undefined)
+      return {
+        why,
+        next: 'that starts as soon as a node can run it, so join a machine if there is none',
+        command: 'serai join-token create',
+      };
+    return {
+      why: `${why}, but ${obstacle}`,
+      next: 'that starts as soon as they are healthy, so check them',
+      command: `serai job status -namespace=${shellQuote(job.Namespace)} ${shellQuote(job.ID)}`,
+    };
+  }
+  const status = node.Status === 'ready' ? node.SchedulingEligibility : node.Status;
+  if (status === 'eligible' || status === 'initializing') return undefined;
+  return {
+    why: `${labelOf(row)} is on ${showsNodes ? `node ${node.Name}, which is` : 'a node that is'} ${status}`,
+    next: `${node.Status === 'ready' ? 'make that node eligible again' : 'start that machine'}. If it is gone for good, remove it with "serai node remove", and the member is rebuilt on another`,
+    command: `serai node status${showsNodes ? ` ${node.ID.slice(0, 8)}` : ''}`,
+  };
+}
+
 function lostVolume(state: StateReader, { row, nodeId }: Source, showsNodes: boolean): Advice | undefined {
   const node = state.node(nodeId);
   if (node?.Status === 'initializing') return undefined;
@@ -55,7 +94,7 @@ function lostVolume(state: StateReader, { row, nodeId }: Source, showsNodes: boo
   const where = node
     ? `is on ${showsNodes ? `node ${node.Name}, which is` : 'a node that is'} ${node.Status}`
     : gone;
-  const [last] = row.Backups;
+  const [last] = backupsOf(state, row);
   const why = `${labelOf(row)} ${where}${last ? '' : ', and has no backup'}`;
   const restore = last ? `restore its backup of ${last.Time.replace(/\.\d+/, '')}` : 'start without its data';
   const command = `serai volume restore ${last ? '' : '-backup=empty '}${row.ID.slice(0, 8)}`;

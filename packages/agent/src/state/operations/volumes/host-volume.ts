@@ -6,6 +6,7 @@ import { type Allocation, HostVolume, hostVolumeStates, make } from '@serai/api'
 import { AppError } from '#base';
 import { allocIndex, findTaskGroup, isTerminal } from '#model';
 import type { Tx } from '../../tx.ts';
+import { newBackupSource, updateBackupSource } from './volume-record.ts';
 
 /**
  * Creates or updates a dynamic host volume.
@@ -46,12 +47,16 @@ export function recordCreatedVolumes(tx: Tx, alloc: Allocation): void {
   for (const request of Object.values(findTaskGroup(alloc.Job, alloc.TaskGroup)?.Volumes ?? {})) {
     if (!request.Create) continue;
     const Name = request.PerAlloc ? `${request.Source}[${allocIndex(alloc.Name)}]` : request.Source;
-    if (tx.byIndex('hostVolumes', 'node', alloc.NodeID).some((volume) => volume.Name === Name)) continue;
     const { Namespace, NodeID, CreateTime } = alloc;
+    const existing = tx.byIndex('hostVolumes', 'node', NodeID).find((volume) => volume.Name === Name);
+    const ID = existing?.ID ?? derivedId(alloc.ID, Name);
+    if (request.PerAlloc && !request.ReadOnly && alloc.Job?.Type === 'service')
+      recordReplication(tx, { ID, Name }, { alloc, isReplicated: request.Replicated === true });
+    if (existing) continue;
     putHostVolume(
       tx,
       make(HostVolume, {
-        ID: derivedId(alloc.ID, Name),
+        ID,
         Name,
         Namespace,
         NodeID,
@@ -65,6 +70,21 @@ export function recordCreatedVolumes(tx: Tx, alloc: Allocation): void {
       }),
     );
   }
+}
+
+function recordReplication(
+  tx: Tx,
+  { ID, Name }: Pick<HostVolume, 'ID' | 'Name'>,
+  { alloc, isReplicated }: { readonly alloc: Allocation; readonly isReplicated: boolean },
+): void {
+  const { Namespace, JobID, TaskGroup } = alloc;
+  const row =
+    tx.get('backupSources', ID) ?? newBackupSource({ ID, Kind: 'host', Namespace, Name, NodeID: '' });
+  const isOwn = row.ReplicaOf?.JobID === JobID && row.ReplicaOf.TaskGroup === TaskGroup;
+  if (isReplicated !== isOwn)
+    updateBackupSource(tx, row, () =>
+      isReplicated ? { ReplicaOf: { JobID, TaskGroup } } : { ReplicaOf: null, IsSeed: false },
+    );
 }
 
 /** Records a new allocation's `sticky` host volumes as claims of its task group. */

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: MPL-2.0
+// What the health of a replicated volume's members allows: which one is backed up, moved or rebuilt. Pure.
+
+import type { Allocation } from '@serai/api';
+import { AppError } from '#base';
+import { findTaskGroup, isAgentSilent, isClientTerminal, isHealthyReplica, spareReplicas } from '#model';
+import { failingFirst } from '#scheduler';
+import type { BackupSourceRow, StateReader } from '#state';
+import { awaitsRebuild, membersOf, siblingsOf } from './replica-set.ts';
+import { groupsUsing, labelOf, type Source, sourceOf } from './sources.ts';
+
+/** Returns the allocation that runs on a member, if its node reports it as healthy. */
+export function healthyUser(state: StateReader, { row, nodeId, users }: Source): Allocation | undefined {
+  if (isAgentSilent(state.node(nodeId))) return undefined;
+  return users.find(
+    (alloc) =>
+      alloc.JobID === row.ReplicaOf?.JobID &&
+      alloc.TaskGroup === row.ReplicaOf.TaskGroup &&
+      isHealthyReplica(state, alloc),
+  );
+}
+
+/** Whether a member's instance should be running. */
+export const isWantedMember = (state: StateReader, row: BackupSourceRow): boolean =>
+  groupsUsing(state, row).some(
+    ({ job, group, index }) => job.ID === row.ReplicaOf?.JobID && index < group.Count,
+  );
+
+/**
+ * Returns the volume that a backup reads: of a replicated one, a healthy member, and the primary only as the last choice.
+ * @throws AppError `unavailable` if no member is known to have good data
+ */
+export function backupReader(state: StateReader, source: Source): Source {
+  if (!source.row.ReplicaOf) return source;
+  const members = membersOf(state, source.row)
+    .filter((row) => !awaitsRebuild(state, row))
+    .map((row) => sourceOf(state, row));
+  const healthy = members.flatMap((member) => healthyUser(state, member) ?? []);
+  const [best] = healthy.toSorted(failingFirst(state, healthy));
+  const isStopped = members.every(
+    ({ row, users }) => users.every(isClientTerminal) && !isWantedMember(state, row),
+  );
+  const lastRead = members.find(({ row }) => row.ID === source.row.Backups[0]?.ReadFrom) ?? members[0];
+  const reader =
+    members.find(({ row, users }) => row.AwaitsDump || users.some(({ ID }) => ID === best?.ID)) ??
+    (isStopped ? lastRead : undefined);
+  if (reader) return reader;
+  throw new AppError('unavailable', 'none of its members is healthy');
+}
+
+/** Throws if a member's group can't do without it now. @throws AppError `conflict` */
+export function requireSpareMember(state: StateReader, source: Source): void {
+  const alloc = healthyUser(state, source);
+  const group = alloc && findTaskGroup(state.job(alloc.Namespace, alloc.JobID), alloc.TaskGroup);
+  if (group && spareReplicas(state, group, state.allocsByJob(alloc.Namespace, alloc.JobID)) < 1)
+    throw new AppError(
+      'conflict',
+      `${labelOf(source.row)} is one of the last healthy members of job ${alloc.JobID}: repair the others first`,
+    );
+}
+
+/** Returns why a member can't start empty and copy the data of the others now, if it can't. */
+export function rebuildObstacle(state: StateReader, row: BackupSourceRow): string | undefined {
+  const others = siblingsOf(state, row).filter(
+    (other) => !awaitsRebuild(state, other) && isWantedMember(state, other),
+  );
+  if (others.length === 0) return 'no other member has the data';
+  const weak = others.find((other) => other.IsSeed || !healthyUser(state, sourceOf(state, other)));
+  return weak && `the instance with ${labelOf(weak)} is not healthy`;
+}

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: MPL-2.0
+// Creates and changes the record of a volume, or of the cluster state's backups.
+
+import { volumeGeneration } from '#model';
+import type { BackupSourceRow } from '../../tables/backup-rows.ts';
+import type { Tx } from '../../tx.ts';
+
+/** Returns the row of something that has never been backed up. */
+export function newBackupSource(
+  identity: Pick<BackupSourceRow, 'ID' | 'Kind' | 'Namespace' | 'Name' | 'NodeID'>,
+): BackupSourceRow {
+  return {
+    ...identity,
+    Spec: null,
+    Repository: '',
+    Backups: [],
+    Expired: [],
+    Copies: [],
+    Error: '',
+    RepositoryError: '',
+    FailingSinceMs: 0,
+    VerifiedMs: 0,
+    CleanedMs: 0,
+    HeldBy: '',
+    Pinned: false,
+    AwaitsDump: false,
+    ModifyIndex: 0,
+  };
+}
+
+/** Changes the stored row of a backup source. If there is none, the change applies to `source`. */
+export function updateBackupSource(
+  tx: Tx,
+  source: BackupSourceRow,
+  change: (row: BackupSourceRow) => Partial<Omit<BackupSourceRow, 'Pinned'>>,
+): void {
+  const row = tx.get('backupSources', source.ID) ?? source;
+  const next = { ...row, Generation: volumeGeneration(row), ...change(row) };
+  tx.put('backupSources', { ...next, Pinned: next.Generation > 0, ModifyIndex: tx.index });
+}

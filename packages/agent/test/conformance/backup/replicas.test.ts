@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: MPL-2.0
+// Backups, restores, rebuilds, drains and updates of a replicated volume.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import * as api from '@serai/api';
+import { must } from '#base';
+import { setKey } from '#state';
+import { startClusterRestore } from '../../../src/server/backup/cluster-restore.ts';
+import { stampNow } from '../../../src/server/core/stamp.ts';
+import { replicatedJob, replicatedScene } from './replicated-scene.ts';
+import { addMachine, type Scene } from './scene.ts';
+
+const all = (rows: string) => [rows, rows, rows];
+const dump = { Mode: 'dump', DumpCommand: ['dump'], RestoreCommand: ['load'] };
+const advice = async ({ cluster }: Scene) =>
+  JSON.stringify(await cluster.call(api.Job_Placement, { JobID: 'db' }));
+
+test('one healthy member is backed up, the primary last, and all show the same backups', async (t) => {
+  const db = await replicatedScene(t);
+  const { scene } = db;
+  for (const index of [1, 2, 0]) {
+    const before = scene.orders('backup').length;
+    assert.equal(
+      await scene.errorsOf(index === 1 ? scene.startBackup() : scene.startBackup(db.volume(1).ID)),
+      '',
+    );
+    assert.equal(scene.orders('backup').length, before + 1);
+    assert.equal(db.machine(index).orders.at(-1)?.Volumes?.[0]?.ID, db.volume(index).ID);
+    db.failing.add(index);
+    await db.pass(5);
+  }
+  assert.deepEqual(await scene.attention(), []);
+  assert.equal((await scene.source(db.volume(2).ID)).Backups?.length, 3);
+  assert.match(await scene.errorsOf(scene.startBackup()), /none of its members is healthy/);
+  assert.deepEqual(await scene.attention(), ['medium backup-late default/data[0]']);
+});
+
+for (const [Backup, rows] of [
+  [undefined, 'rows'],
+  [dump, 'loaded rows'],
+] as const)
+  test(`a restore takes all members back to ${rows}, and the others wait for the first`, async (t) => {
+    const db = await replicatedScene(t, { job: replicatedJob({ Backup }) });
+    const { scene, cluster } = db;
+    await scene.backUp();
+    await db.write('much later rows');
+    const keys = ['default/db/leader', 'default/db2/leader', 'lab/db/leader'].map(
+      (key) => `serai/jobs/${key}`,
+    );
+    await cluster.server.context.writes.write('test', (tx) =>
+      keys.map((Key) => setKey(tx, { Key, Value: '', Flags: 0 })),
+    );
+    db.failing.add(0);
+    assert.equal(await scene.errorsOf(db.startRestore(2)), '');
+    await scene.restart(t);
+    await db.pass(30);
+    assert.deepEqual(db.served(), [rows, undefined, undefined]);
+    assert.match(await advice(scene), /is to be rebuilt .* volume data\[0\] is not healthy/);
+    assert.deepEqual(
+      [...cluster.state.list('kvPairs')].map(({ Key }) => Key),
+      keys.slice(1),
+    );
+    db.failing.clear();
+    await db.pass(60);
+    assert.deepEqual([db.served(), await scene.attention()], [all(rows), []]);
+    const [kept] = (await scene.source(db.volume(1).ID)).Copies ?? [];
+    assert.equal(await scene.errorsOf(db.startRestore(1, must(kept, 'copy').ID)), '');
+    await db.pass(60);
+    assert.deepEqual(db.served(), all('much later rows'));
+  });
+
+test('a restore also holds for a job that was purged, and for a member that was deleted', async (t) => {
+  const db = await replicatedScene(t);
+  const { scene, cluster } = db;
+  await scene.backUp();
+  await db.write('later rows');
+  await cluster.call(api.Job_Deregister, { JobID: 'db', Purge: true });
+  await db.pass(5);
+  await db.remove(2);
+  await cluster.call(api.HostVolume_Delete, { VolumeID: db.volume(2).ID, Force: true });
+  db.machines.push(await addMachine(t, scene));
+  assert.equal(await scene.errorsOf(db.startRestore(1)), '');
+  await cluster.run(replicatedJob());
+  assert.deepEqual(db.served(), ['rows', undefined, undefined]);
+  await db.pass(60);
+  assert.deepEqual(db.served(), all('rows'));
+});
+
+test("a removed machine's member is rebuilt once it has a node and the others are healthy", async (t) => {
+  const db = await replicatedScene(t);
+  const { scene } = db;
+  await scene.backUp();
+  db.machine(0).node.goSilent();
+  await db.pass(120);
+  assert.match(await advice(scene), /serai node remove/);
+  assert.doesNotMatch(await advice(scene), /volume restore/);
+  await db.remove(0);
+  await scene.backUp();
+  await db.pass(30);
+  assert.match(await advice(scene), /join a machine/);
+  db.failing.add(1);
+  await db.pass(5);
+  db.machines.push(await addMachine(t, scene));
+  await db.pass(30);
+  assert.deepEqual([db.served(), scene.orders('stage')], [[undefined, 'rows', 'rows'], []]);
+  const others = [db.instance(1)?.ID, db.instance(2)?.ID];
+  db.failing.clear();
+  await db.pass(30);
+  assert.deepEqual([db.served(), db.instance(1)?.ID, db.instance(2)?.ID], [all('rows'), ...others]);
+  assert.equal((await scene.source(db.volume(0).ID)).Backups?.length, 2);
+});
+
+test('after the loss of all machines, nothing starts empty, and one member is restored', async (t) => {
+  const db = await replicatedScene(t, { job: replicatedJob({ Backup: dump }) });
+  const { scene, cluster } = db;
+  await scene.backUp();
+  for (const index of [0, 1, 2]) await db.remove(index);
+  db.machines.push(await addMachine(t, scene));
+  await db.pass(30);
+  assert.deepEqual(cluster.live('db'), []);
+  const { context } = cluster.server;
+  const { result } = await context.writes.write('test', (tx) =>
+    startClusterRestore(tx, api.make(api.ClusterRestore, {}), stampNow(context)),
+  );
+  await db.pass(30);
+  assert.equal(cluster.state.get('operations', result.ID)?.Status, 'succeeded');
+  assert.deepEqual(db.served(), ['loaded rows', undefined, undefined]);
+  db.machines.push(await addMachine(t, scene), await addMachine(t, scene));
+  await db.pass(60);
+  assert.deepEqual(db.served(), all('loaded rows'));
+});
+
+test('only a forced drain stops one of the last healthy members', async (t) => {
+  const db = await replicatedScene(t);
+  const { cluster } = db;
+  const drain = (index: number, Deadline: number) =>
+    cluster.call(api.Node_UpdateDrain, {
+      NodeID: db.machine(index).node.id,
+      DrainStrategy: api.make(api.DrainStrategy, { Deadline }),
+    });
+  db.failing.add(2);
+  await db.pass(5);
+  await assert.rejects(db.startRestore(1, 'empty'), /one of the last healthy members/);
+  await drain(1, 5 * api.second);
+  await drain(0, 5 * api.second);
+  await db.pass(30);
+  assert.deepEqual(db.served(), all('rows'));
+  db.failing.clear();
+  await db.pass(30);
+  assert.deepEqual(db.served(), ['rows', undefined, 'rows']);
+  await drain(0, -1);
+  await db.pass(5);
+  assert.deepEqual(db.served(), [undefined, undefined, 'rows']);
+});
+
+test('an update keeps a healthy majority whatever its max_parallel, and takes the primary last', async (t) => {
+  const db = await replicatedScene(t);
+  const replaced = () =>
+    db.cluster
+      .allocs('db')
+      .slice(3)
+      .map(({ Name }) => Name.at(-2))
+      .join();
+  db.failing.add(2);
+  await db.pass(5);
+  await db.cluster.run(replicatedJob({ version: '2' }));
+  await db.pass(30);
+  assert.equal(replaced(), '2');
+  db.failing.clear();
+  await db.pass(5);
+  assert.equal(replaced(), '2,1');
+  await db.pass(30);
+  assert.equal(replaced(), '2,1,0');
+});
+
+test('a replicated volume is rejected where the setting could have no effect', async (t) => {
+  const { cluster } = await replicatedScene(t);
+  const job = replicatedJob();
+  const group = must(job.TaskGroups?.[0], 'group');
+  const data = must(group.Volumes?.['data'], 'volume');
+  const run = (change: Partial<api.TaskGroup>) =>
+    cluster.run({ ...job, TaskGroups: [{ ...group, ...change }] });
+  await assert.rejects(run({ Services: null }), /needs a service whose check passes/);
+  await assert.rejects(
+    run({ Volumes: { data: { ...data, PerAlloc: false } } }),
+    /needs create = true and per_alloc/,
+  );
+  await assert.rejects(run({ Volumes: { data, log: { ...data, Source: 'log' } } }), /only one replicated/);
+  await assert.rejects(
+    run({ Update: { ...must(group.Update, 'update'), HealthCheck: 'task_states' } }),
+    /needs rolling updates/,
+  );
+});

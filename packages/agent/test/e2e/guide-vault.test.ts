@@ -32,8 +32,6 @@ const withoutImage = step('vault-job').replace(
 interface Scene {
   readonly stage: Stage;
   readonly server: TestAgent;
-  /** The guide's `vault` block. */
-  readonly block: string;
   /** Runs commands with `nomad`, `sentinel` and `vault` on the path, and returns all output. */
   readonly shell: (text: string) => Promise<string>;
 }
@@ -63,17 +61,17 @@ async function scene(t: TestContext): Promise<Scene> {
     VAULT_CACERT: tls.certFile,
     VAULT_TLS_SERVER_NAME: 'vault.example.com',
   });
-  return { stage, server, block, shell };
+  return { stage, server, shell };
 }
 
-async function vaultChapter({ stage, server, block, shell }: Scene): Promise<void> {
+async function vaultChapter({ stage, server, shell }: Scene): Promise<void> {
   const hcl = 'client { network_interface = "lo" }\nplugin "raw_exec" {\n config { enabled = true }\n}\n';
   const setup = {
     name: 'client',
     address: stage.address(),
     flags: ['-client', `-servers=${server.address}:4647`],
   };
-  const client = await stage.agent({ ...setup, hcl });
+  await stage.agent({ ...setup, hcl });
   await server.ready();
   await shell(step('vault-token'));
   writeFileSync(join(stage.directory, 'job.hcl'), withoutImage);
@@ -81,12 +79,6 @@ async function vaultChapter({ stage, server, block, shell }: Scene): Promise<voi
     shell(step('vault-secrets').replace('kv-v2', 'kv-v2 || true')),
   );
 
-  assert.match(
-    await shell('nomad job plan job.hcl || true'),
-    /uses Vault: add vault \{ enabled = true.* to the client configuration/,
-  );
-  await client.running.stop();
-  await stage.agent({ ...setup, hcl: hcl + block });
   await shell('nomad job run -detach job.hcl');
   const { ID: failed } = await server.alloc('webapp', 'failed');
   const [, advice = ''] =
@@ -103,6 +95,8 @@ async function vaultChapter({ stage, server, block, shell }: Scene): Promise<voi
     (await shell(`nomad alloc logs ${id}`)) === 'webapp:secure-password@db.example.com\n' ? true : undefined,
   );
   await shell('nomad job stop -purge webapp');
+  const holders = await shell('grep -rlsF -D skip -- "$(sed -n 3p tls/nomad-vault.key)" . || true');
+  assert.equal(holders, './tls/nomad-vault.key\n');
 }
 
 async function sentinelChapter({ stage, shell }: Scene): Promise<void> {

@@ -20,7 +20,7 @@ export const vaultConstraint = (cluster: string): Constraint => ({
 
 /** What to do about nodes that fail the constraint which a task's use of Vault implies. */
 export const vaultConstraintAdvice =
-  'add vault { enabled = true, address = "…" } to the client configuration; if it is there, the client log shows why Vault is unreachable';
+  'add vault { enabled = true, address = "…" } to the client configuration, with its own cert_file and key_file if Vault requires a client certificate. The client log shows why Vault is unreachable';
 
 /** Whether a constraint, as placement metrics print it, is the one that a task's use of Vault implies. */
 export function isVaultConstraintText(text: string): boolean {

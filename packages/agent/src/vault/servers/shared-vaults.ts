@@ -5,10 +5,10 @@ import type { VaultClusterOptions } from './options.ts';
 /** Maximum size in bytes of a Vault CA that servers pass on with each heartbeat. With a larger one, clients need their own block. */
 const maxSharedCaBytes = 8 * 1024;
 
-/** Returns the Vault clusters that clients can take from a server: not those with a client certificate or without verification. */
+/** Returns the Vault clusters that clients can take from a server: those that it verifies, without its client certificate. */
 export function sharedVaults(clusters: readonly VaultClusterOptions[]): SharedVault[] {
   return clusters.flatMap(({ name, jwtMount = '', server: { address, namespace, tls } }) =>
-    tls.certificate || tls.skipVerify || (tls.ca?.length ?? 0) > maxSharedCaBytes
+    tls.skipVerify || (tls.ca?.length ?? 0) > maxSharedCaBytes
       ? []
       : {
           Name: name,

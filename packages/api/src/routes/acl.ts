@@ -125,6 +125,7 @@ export const aclTokenRoutes = routeGroup('acl-tokens', {
   create: route({
     by: ACL_UpsertTokens,
     path: '/v1/acl/token',
+    query: { show_once: flag },
     request: body(ACLToken),
     response: json(ACLTokenResponse),
     security: { audit: 'critical' },

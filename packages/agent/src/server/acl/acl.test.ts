@@ -101,13 +101,14 @@ test("a token's secret is not stored in the state or shown to other tokens after
   const made = await token('dev');
   assert.match(made.SecretID, uuid);
   const read = (as: string, line: string) => value<ACLTokenResponse>(as, line);
-  assert.equal((await read(root, `GET /v1/acl/token/${made.AccessorID}`)).SecretID, '');
+  const admin = await value<ACLTokenResponse>(root, 'PUT /v1/acl/token', { Type: 'management' });
+  assert.equal((await read(admin.SecretID, `GET /v1/acl/token/${made.AccessorID}`)).SecretID, '');
   assert.equal((await read(made.SecretID, `GET /v1/acl/token/${made.AccessorID}`)).SecretID, made.SecretID);
   assert.equal((await read(made.SecretID, 'GET /v1/acl/token/self')).SecretID, made.SecretID);
   const stored = JSON.stringify([...cluster.state.list('aclTokens')]);
   for (const secret of [root, made.SecretID]) assert.ok(!stored.includes(secret));
   const list = await value<ACLTokenListStub[]>(root, 'GET /v1/acl/tokens');
-  assert.equal(list.length, 2);
+  assert.equal(list.length, 3);
   assert.ok(!/Secret/.test(JSON.stringify(list)));
 });
 

@@ -7,9 +7,11 @@ import type { ACLTokenResponse } from '@serai/api';
 import { aclCluster } from '#testing';
 import { isKeyInUse } from '../keyring/sealed-fields.ts';
 
-test("by default, a token's secret is returned once and not stored", async (t) => {
-  const { cluster, token, value, root } = await aclCluster(t);
-  const made = await token('dev');
+test("with show_once, a token's secret is returned once and not stored", async (t) => {
+  const { cluster, value, root } = await aclCluster(t);
+  const made = await value<ACLTokenResponse>(root, 'PUT /v1/acl/token?show_once=true', {
+    Type: 'management',
+  });
   assert.equal((await value<ACLTokenResponse>(root, `GET /v1/acl/token/${made.AccessorID}`)).SecretID, '');
   assert.equal(cluster.state.get('aclTokens', made.AccessorID)?.SealedSecret, undefined);
 });
@@ -36,11 +38,11 @@ test('with acl.token_secrets_readable, only management tokens can read a secret 
   assert.deepEqual([again.Name, again.SecretID], ['renamed', made.SecretID]);
 });
 
-test('Terraform reads the secret of a token that it created, and with another token gets an error', async (t) => {
+test('Terraform reads the secret of a token that it created, and another administrator reads the rest', async (t) => {
   const { cluster, port, ask, value, root } = await aclCluster(t);
   const terraform = (as: string, path: string, body?: object): Promise<Response> =>
     fetch(`http://127.0.0.1:${port}/v1/acl/${path}`, {
-      headers: { 'X-Nomad-Token': as, 'User-Agent': 'Go-http-client/1.1' },
+      headers: { 'X-Nomad-Token': as },
       ...(body && { method: 'PUT', body: JSON.stringify(body) }),
     });
   const fields = { Type: 'client', Policies: ['dev'] };
@@ -51,12 +53,15 @@ test('Terraform reads the secret of a token that it created, and with another to
   assert.deepEqual([read.Name, read.SecretID], ['renamed', made.SecretID]);
 
   const other = await value<ACLTokenResponse>(root, 'PUT /v1/acl/token', { Type: 'management' });
-  const denied = await terraform(other.SecretID, path);
-  assert.equal(denied.status, 400);
-  assert.match(await denied.text(), /only the token that created this token can read its secret/);
+  const seen = await value<ACLTokenResponse>(other.SecretID, `GET /v1/acl/${path}`);
+  assert.deepEqual([seen.Name, seen.SecretID], ['renamed', '']);
+  const once = await value<ACLTokenResponse>(root, 'PUT /v1/acl/token?show_once=true', fields);
+  assert.equal(cluster.state.get('aclTokens', once.AccessorID)?.CreatorSecret, undefined);
 
   const row = cluster.state.get('aclTokens', made.AccessorID);
   assert.ok(!JSON.stringify(row).includes(made.SecretID), 'stored encrypted');
-  for (const line of [`GET /v1/acl/${path}`, 'GET /v1/acl/tokens'])
-    assert.doesNotMatch((await ask(root, line)).text, new RegExp(`${made.SecretID}|CreatorSecret`));
+  assert.doesNotMatch(
+    (await ask(root, 'GET /v1/acl/tokens')).text,
+    new RegExp(`${made.SecretID}|CreatorSecret`),
+  );
 });

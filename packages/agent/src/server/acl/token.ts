@@ -116,18 +116,12 @@ export function readableTokenSecret(
 
 const creatorKey = (creatorSecret: string, accessorId: string): string => `${creatorSecret}/${accessorId}`;
 
-/**
- * Decrypts a token's secret for the token that created it. Returns '' if it was not stored for its creator.
- * @throws AppError for any other reader, which would replace the secret that it knows with an empty one
- */
+/** Decrypts a token's secret for the token that created it. Returns '' for any other, or if it was not stored. */
 export function secretForCreator({ AccessorID, CreatorSecret }: AclTokenRow, readerSecret: string): string {
   try {
     return CreatorSecret ? openWithSecret(CreatorSecret, creatorKey(readerSecret, AccessorID)) : '';
   } catch {
-    throw new AppError(
-      'invalid',
-      'only the token that created this token can read its secret: use that one, or set acl.token_secrets_readable and replace this token. "serai acl token info" shows it without its secret',
-    );
+    return '';
   }
 }
 

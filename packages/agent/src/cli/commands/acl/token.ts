@@ -58,7 +58,7 @@ Creates an ACL token with the permissions of its policies and roles. The secret 
     const { client } = connect(context, flags);
     const { Warnings, ...token } = await attempting(
       'Error creating token',
-      client.value(routes.aclTokens.create, { body }),
+      client.value(routes.aclTokens.create, { body, query: { show_once: true } }),
     );
     for (const warning of Warnings ?? []) context.ui.warn(warning);
     if (await printData(context, flags, { value: token, schema: schemaOf(routes.aclTokens.create) }))

@@ -24,7 +24,7 @@ export const aclTokenHandlers: HandlersOf<typeof routes.aclTokens> = {
     return json((Tokens ?? []).map(tokenResponse)[0] ?? null, { Index });
   },
 
-  create: (call) => put(call),
+  create: (call) => put(call, { isShownOnce: call.query.show_once === true }),
 
   self: async (call) => {
     const args = call.read();
@@ -39,7 +39,7 @@ export const aclTokenHandlers: HandlersOf<typeof routes.aclTokens> = {
   },
 
   get: async (call) => {
-    const args = { ...call.read(), AccessorID: call.params.accessor, ReadsSecrets: readsSecrets(call) };
+    const args = { ...call.read(), AccessorID: call.params.accessor, ReadsSecrets: true };
     const reply = await call.services.rpc.call(ACL_GetToken, args, call);
     return found(reply.Token && tokenResponse(reply.Token), reply, notFound);
   },
@@ -48,18 +48,16 @@ export const aclTokenHandlers: HandlersOf<typeof routes.aclTokens> = {
     if (call.body.AccessorID !== call.params.accessor) {
       throw new AppError('invalid', 'ACL token accessor does not match request path');
     }
-    return put(call);
+    return put(call, { isShownOnce: true });
   },
 };
 
-/** Terraform ignores the secret of a token that it creates and reads it back. It has only the User-Agent of Nomad's Go client. */
-const readsSecrets = ({ caller }: Pick<Call, 'caller'>): boolean =>
-  caller.browser.startsWith('Go-http-client/');
-
+/** Terraform ignores the secret of a token that it creates and reads it back, so that must work unless a client opts out. */
 async function put(
-  call: Pick<Call, 'write' | 'services' | 'signal' | 'caller'> & { readonly body: ACLToken },
+  call: Pick<Call, 'write' | 'services' | 'signal'> & { readonly body: ACLToken },
+  { isShownOnce }: { readonly isShownOnce: boolean },
 ): Promise<Outcome> {
-  const args = { ...call.write(), Tokens: [call.body], ReadsSecrets: readsSecrets(call) };
+  const args = { ...call.write(), Tokens: [call.body], ReadsSecrets: !isShownOnce };
   const { Tokens, Index, Warnings } = await call.services.rpc.call(ACL_UpsertTokens, args, call);
   const [token = null] = (Tokens ?? []).map(tokenResponse);
   return json(token && Warnings?.length ? { ...token, Warnings } : token, { Index });

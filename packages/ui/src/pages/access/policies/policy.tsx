@@ -136,7 +136,9 @@ function PolicyActions({
         Policies: [name],
         ExpirationTTL: 600_000_000_000,
       });
-      setSecret((await client().value(routes.aclTokens.create, { body })).SecretID);
+      setSecret(
+        (await client().value(routes.aclTokens.create, { body, query: { show_once: true } })).SecretID,
+      );
     }, '');
   return (
     <>

@@ -85,7 +85,10 @@ function TokenForm({ onCreated }: { readonly onCreated: (secret: string) => void
     });
     setBusy(true);
     try {
-      const made = await change(() => client().value(routes.aclTokens.create, { body }), '');
+      const made = await change(
+        () => client().value(routes.aclTokens.create, { body, query: { show_once: true } }),
+        '',
+      );
       onCreated(made.SecretID);
     } catch (error) {
       setFailure(error instanceof Error ? error.message : String(error));

@@ -21,6 +21,8 @@ export interface ReportedChecks {
   readonly byService: readonly (readonly ServiceCheckState[])[];
   /** Whether the node reports all services with their checks, so that a missing one is not registered. */
   readonly isComplete: boolean;
+  /** Whether nobody refreshes them, because the node's agent is silent. */
+  readonly isStale?: boolean;
 }
 
 /** The part of the cluster state that knows the results of health checks. */

@@ -16,6 +16,7 @@ export const isHealthyReplica = (checks: CheckSource, alloc: Allocation): boolea
   !alloc.DesiredTransition.Migrate &&
   !alloc.DesiredTransition.AwaitsDump &&
   !isAllocRestarting(alloc) &&
+  !checks.reportedChecks?.(alloc).isStale &&
   availabilityOf(checks, alloc) === 'available';
 
 /**

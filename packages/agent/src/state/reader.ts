@@ -27,6 +27,7 @@ import {
   type CsiVolumeRow,
   containerChecksOf,
   hasCsiController,
+  isAgentSilent,
   isLegacyNode,
   noQuotaUsage,
   type QuotaUsage,
@@ -261,7 +262,7 @@ export abstract class StateReader {
       services.length > 0
         ? services.map((service) => this.get('serviceChecks', service.ID)?.Checks ?? [])
         : this.checksOfAlloc(ID).map(({ check }) => [check]);
-    return { byService, isComplete: node !== undefined && !isLegacyNode(node) };
+    return { byService, isComplete: node !== undefined && !isLegacyNode(node), isStale: isAgentSilent(node) };
   }
   /** Returns an allocation's health checks with their services. Without a service, a container's goes by its task. */
   checksOfAlloc(allocId: string): readonly { readonly service: string; readonly check: ServiceCheckState }[] {

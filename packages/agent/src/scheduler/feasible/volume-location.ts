@@ -4,6 +4,7 @@
 import type { Job, Node, TaskGroup } from '@serai/api';
 import {
   allocIndex,
+  isHealthyReplica,
   isSystemLike,
   isUseOf,
   replicatedVolume,
@@ -14,7 +15,7 @@ import {
 import type { StateView } from '../fleet/state-view.ts';
 import type { VolumeUser } from './host-volumes.ts';
 
-type LocationState = Pick<StateView, 'node' | 'hostVolume' | 'volumeRecords'>;
+type LocationState = Pick<StateView, 'allocsByJob' | 'reportedChecks' | 'hostVolume' | 'volumeRecords'>;
 
 const held = 'is being moved or restored';
 
@@ -46,15 +47,21 @@ export function volumeLocationRule(
 function replicaWait(state: LocationState, { job, group, name }: VolumeUser): string | undefined {
   const source = replicatedVolume(group)?.Source;
   if (source === undefined) return undefined;
-  const nodeOf = (id: string): string | undefined => state.hostVolume?.(id)?.NodeID;
   const members = Array.from({ length: group.Count }, (_, index) =>
-    state.volumeRecords?.(job.Namespace, `${source}[${index}]`).find(({ ID }) => nodeOf(ID)),
+    state.volumeRecords?.(job.Namespace, `${source}[${index}]`).find(({ ID }) => state.hostVolume?.(ID)),
   );
-  const [own] = members.splice(allocIndex(name), 1);
-  const others = members.filter((member) => member !== undefined);
-  const hasOrigin = others.some(({ ID, HeldBy }) => HeldBy === '' && state.node(nodeOf(ID) ?? ''));
-  const isFirst = !own && others.length > 0 && !hasOrigin;
-  return isFirst || own?.IsOutdated || others.some(({ IsSeed }) => IsSeed)
+  const own = members[allocIndex(name)];
+  const hasOrigin = (): boolean =>
+    state
+      .allocsByJob(job.Namespace, job.ID)
+      .some(
+        (alloc) =>
+          alloc.TaskGroup === group.Name &&
+          members[allocIndex(alloc.Name)]?.HasData &&
+          isHealthyReplica(state, alloc),
+      );
+  const isFirst = !own?.HasData && members.some((member) => member?.HasData) && !hasOrigin();
+  return isFirst || own?.IsOutdated
     ? `volume ${source}[${allocIndex(name)}] waits for the data of another member`
     : undefined;
 }

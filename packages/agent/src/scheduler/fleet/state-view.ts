@@ -82,8 +82,8 @@ interface VolumeRecord {
   /** `volumeGeneration` reads these two. */
   readonly Generation?: number;
   readonly Pinned: boolean;
-  /** Of a replicated volume: the member that was restored, and the others. */
-  readonly IsSeed?: boolean;
+  /** Of a replicated volume: see `BackupSourceRow`. */
+  readonly HasData?: boolean;
   readonly IsOutdated?: boolean;
   readonly LastUser?: Pick<Allocation, 'JobID' | 'TaskGroup' | 'CreateIndex'> | null;
 }

@@ -2,7 +2,14 @@
 // How many allocations of a group may be replaced by the new version now.
 
 import type { Allocation, TaskGroup } from '@serai/api';
-import { availabilityOf, type CheckSource, instanceKey, instancesDownForRestart, updateSurge } from '#model';
+import {
+  availabilityOf,
+  type CheckSource,
+  instanceKey,
+  instancesDownForRestart,
+  replicatedVolume,
+  updateSurge,
+} from '#model';
 import { byIndex } from './alloc-lists.ts';
 import { type DeploymentProgress, hasUpdateStrategy } from './deployment-progress.ts';
 import { failingFirst } from './replacement-order.ts';
@@ -31,7 +38,7 @@ export function updateLimit(input: UpdateLimitInput): number {
   const { group, running } = input;
   const { current, paused, failed } = input.progress;
   if (!hasUpdateStrategy(group) || input.changing === 0) return group.Count;
-  let limit = updateSurge(group) || (group.Update?.MaxParallel ?? 0);
+  let limit = replicatedVolume(group) ? 1 : updateSurge(group) || (group.Update?.MaxParallel ?? 0);
   const restarting = new Set(input.restarting);
   if (!current) return Math.max(0, limit - restarting.size);
   if (paused || failed || input.isCanarying) return 0;

@@ -94,7 +94,7 @@ export function chooseDestination(state: StateReader, request: DestinationReques
   );
 }
 
-/** Returns a node on which a member of a replicated volume can run without its data: its own, or else the emptiest. */
+/** Returns a node on which a member of a replicated volume can run without its data: its own, or one that has no other. */
 export function rebuildDestination(
   state: StateReader,
   source: Source,
@@ -107,9 +107,12 @@ export function rebuildDestination(
     context,
     groups: groupsUsing(state, source.row),
   };
-  const taken = siblingsOf(state, source.row).map((row) => sourceOf(state, row).nodeId);
-  const rank = ({ ID }: Node): number => (ID === source.nodeId ? 0 : taken.includes(ID) ? 2 : 1);
+  const taken = siblingsOf(state, source.row).flatMap((row) =>
+    row.HasData ? sourceOf(state, row).nodeId : [],
+  );
+  const rank = ({ ID }: Node): number => Number(ID !== source.nodeId);
   return [...state.nodes()]
+    .filter(({ ID }) => ID === source.nodeId || !taken.includes(ID))
     .filter((node) => refusalsOf(state, node, request).length === 0)
     .map((node) => ({ node, freeMb: freeMemoryMb(state, node) }))
     .sort((a, b) => rank(a.node) - rank(b.node) || b.freeMb - a.freeMb)

@@ -6,6 +6,7 @@ import { requireSettledVolume, type Tx, updateBackupSource } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { rescheduleUsers } from './holds.ts';
 import { shrinksOf } from './records.ts';
+import { keeperOf } from './replica-set.ts';
 import { labelOf, type Source } from './sources.ts';
 
 /** Lets one item, or `all`, expire. Nothing is deleted at once. @throws AppError unless `item` is unambiguous */
@@ -17,7 +18,7 @@ export function dismiss(
   requireSettledVolume(tx, row);
   const kept = [
     ...row.Copies.filter(({ Diverged, NodeID }) => Diverged && tx.node(NodeID)).map(({ ID }) => ID),
-    ...shrinksOf(row).map(({ Backup }) => Backup),
+    ...shrinksOf(keeperOf(tx, row)).map(({ Backup }) => Backup),
     ...(isLost ? ['lost'] : []),
   ];
   const chosen = kept.filter((id) => item === 'all' || id.startsWith(item));
@@ -26,8 +27,10 @@ export function dismiss(
       'invalid',
       `nothing was dismissed: -item must name one kept item of ${labelOf(row)} (${kept.map((id) => id.slice(0, 8)).join(', ') || 'it has none'}). See "serai attention"`,
     );
-  updateBackupSource(tx, row, ({ Copies, Shrinks = [] }) => ({
+  updateBackupSource(tx, keeperOf(tx, row), ({ Shrinks = [] }) => ({
     Shrinks: Shrinks.filter(({ Backup }) => !chosen.includes(Backup)),
+  }));
+  updateBackupSource(tx, row, ({ Copies }) => ({
     Copies: Copies.map((copy) =>
       chosen.includes(copy.ID) ? { ...copy, Diverged: false, Dismissed: stamp.nowIso } : copy,
     ),

@@ -99,8 +99,8 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
       settings !== undefined &&
       !isTrialCluster(state) &&
       lateness(keeper, settings).overdueMs <= nowMs,
-    BeforeShrink: shrinksOf(source.row)[0]?.Backup ?? '',
-    BeforeEarlierShrinks: shrinksOf(source.row)
+    BeforeShrink: shrinksOf(keeper.row)[0]?.Backup ?? '',
+    BeforeEarlierShrinks: shrinksOf(keeper.row)
       .slice(1)
       .map(({ Backup }) => Backup),
     CutOff: state.node(source.nodeId) !== undefined && isCutOff(state, source.nodeId),

@@ -2,14 +2,14 @@
 // The leader's duty that gives a replicated volume its members back, one at a time, after a restore or a machine's removal.
 
 import { backoffMs } from '#base';
-import { type StateReader, type Tx, updateBackupSource } from '#state';
-import { type Stamp, stampFor } from '../core/stamp.ts';
+import { type BackupSourceRow, type StateReader, updateBackupSource } from '#state';
+import { stampFor } from '../core/stamp.ts';
 import type { BackupContext } from './context.ts';
 import { rebuildDestination } from './destination.ts';
 import { rescheduleUsers } from './holds.ts';
 import { operationOn } from './operation.ts';
 import { startRelocation } from './relocate.ts';
-import { healthyUser, isWantedMember, rebuildObstacle } from './replica-health.ts';
+import { hasDataNow, healthyUser, isWantedMember, rebuildObstacle } from './replica-health.ts';
 import { awaitsRebuild, membersOf } from './replica-set.ts';
 import { sourceOf } from './sources.ts';
 
@@ -20,6 +20,8 @@ const rebuildBackoff = { minMs: 15_000, maxMs: 900_000 };
 export class ReplicaRebuilder {
   readonly #context: BackupContext;
   readonly #attempts = new Map<string, { readonly count: number; readonly nextMs: number }>();
+  /** The IDs of the allocations that were healthy at the last tick. */
+  #healthy: ReadonlySet<string> = new Set();
 
   constructor(context: BackupContext) {
     this.#context = context;
@@ -27,39 +29,63 @@ export class ReplicaRebuilder {
 
   /** Returns the milliseconds until it must run again, unless the state changes. */
   async tick(): Promise<number> {
-    const { store, writes, clock } = this.#context;
-    const state = store.snapshot();
-    const ids = [...state.list('backupSources')]
-      .filter((row) => row.IsSeed || awaitsRebuild(state, row))
-      .map(({ ID }) => ID);
-    for (const id of this.#attempts.keys()) if (!ids.includes(id)) this.#attempts.delete(id);
-    for (const id of ids) {
-      const { count = 0, nextMs = 0 } = this.#attempts.get(id) ?? {};
-      if (clock.nowMs() < nextMs || !this.#nextStep(store.snapshot(), id)) continue;
-      this.#attempts.set(id, { count: count + 1, nextMs: clock.nowMs() + backoffMs(rebuildBackoff, count) });
-      const stamp = stampFor(this.#context);
-      await writes.write('rebuild replicated volume', (tx) => this.#nextStep(tx, id)?.(tx, stamp()));
+    const { store } = this.#context;
+    const members = [...store.snapshot().list('backupSources')].filter(({ ReplicaOf }) => ReplicaOf);
+    const healthy = new Set<string>();
+    for (const row of members) {
+      const alloc = healthyUser(store.snapshot(), sourceOf(store.snapshot(), row));
+      if (alloc) healthy.add(alloc.ID);
+      await this.#noteData(row, { isNewlyHealthy: alloc !== undefined && !this.#healthy.has(alloc.ID) });
     }
+    this.#healthy = healthy;
+    const waiting = members.filter((row) => awaitsRebuild(store.snapshot(), row));
+    for (const id of this.#attempts.keys())
+      if (!waiting.some(({ ID }) => ID === id)) this.#attempts.delete(id);
+    for (const row of waiting) await this.#rebuild(row);
     return this.#attempts.size > 0 ? 0 : Infinity;
   }
 
-  #nextStep(state: StateReader, id: string): ((tx: Tx, stamp: Stamp) => void) | undefined {
+  /** Records whether a member has the data, and has those placed that waited for a healthy one. */
+  async #noteData(
+    row: BackupSourceRow,
+    { isNewlyHealthy }: { readonly isNewlyHealthy: boolean },
+  ): Promise<void> {
+    const { store, writes } = this.#context;
+    if (!isNewlyHealthy && hasDataNow(store.snapshot(), row) === Boolean(row.HasData)) return;
+    const stamp = stampFor(this.#context);
+    await writes.write('note data of replicated volume', (tx) => {
+      updateBackupSource(tx, row, () => ({ HasData: hasDataNow(tx, row) }));
+      rescheduleUsers(tx, [row], stamp());
+    });
+  }
+
+  async #rebuild(known: BackupSourceRow): Promise<void> {
     const context = this.#context;
-    const row = state.get('backupSources', id);
-    if (!row) return undefined;
-    const source = sourceOf(state, row);
-    if (row.IsSeed && healthyUser(state, source))
-      return (tx, stamp) => {
-        updateBackupSource(tx, row, () => ({ IsSeed: false }));
-        rescheduleUsers(tx, [row], stamp);
-      };
-    if (!awaitsRebuild(state, row) || !isWantedMember(state, row) || rebuildObstacle(state, row))
-      return undefined;
-    const node = operationOn(state, membersOf(state, row))
-      ? undefined
-      : rebuildDestination(state, source, context);
-    if (!node) return undefined;
-    const request = { context, sources: [source], wanted: node.ID, backup: 'empty', by: null };
-    return (tx, stamp) => void startRelocation(tx, request, stamp);
+    const { store, writes, clock } = context;
+    const { count = 0, nextMs = 0 } = this.#attempts.get(known.ID) ?? {};
+    if (clock.nowMs() < nextMs || !this.#destination(store.snapshot(), known)) return;
+    this.#attempts.set(known.ID, {
+      count: count + 1,
+      nextMs: clock.nowMs() + backoffMs(rebuildBackoff, count),
+    });
+    const stamp = stampFor(context);
+    await writes.write('rebuild replicated volume', (tx) => {
+      const wanted = this.#destination(tx, known);
+      if (wanted)
+        startRelocation(
+          tx,
+          { context, sources: [sourceOf(tx, known)], wanted, backup: 'empty', by: null },
+          stamp(),
+        );
+    });
+  }
+
+  /** Returns the ID of the node on which a member is to be rebuilt now, if any. */
+  #destination(state: StateReader, known: BackupSourceRow): string | undefined {
+    const source = sourceOf(state, known);
+    const { row } = source;
+    const isDue = awaitsRebuild(state, row) && isWantedMember(state, row) && !rebuildObstacle(state, row);
+    if (!isDue || operationOn(state, membersOf(state, row))) return undefined;
+    return rebuildDestination(state, source, this.#context)?.ID;
   }
 }

@@ -3,15 +3,14 @@
 
 import type { Allocation } from '@serai/api';
 import { AppError } from '#base';
-import { findTaskGroup, isAgentSilent, isClientTerminal, isHealthyReplica, spareReplicas } from '#model';
+import { findTaskGroup, isClientTerminal, isHealthyReplica, spareReplicas } from '#model';
 import { failingFirst } from '#scheduler';
 import type { BackupSourceRow, StateReader } from '#state';
-import { awaitsRebuild, membersOf, siblingsOf } from './replica-set.ts';
+import { awaitsRebuild, isIntact, membersOf, siblingsOf } from './replica-set.ts';
 import { groupsUsing, labelOf, type Source, sourceOf } from './sources.ts';
 
 /** Returns the allocation that runs on a member, if its node reports it as healthy. */
-export function healthyUser(state: StateReader, { row, nodeId, users }: Source): Allocation | undefined {
-  if (isAgentSilent(state.node(nodeId))) return undefined;
+export function healthyUser(state: StateReader, { row, users }: Source): Allocation | undefined {
   return users.find(
     (alloc) =>
       alloc.JobID === row.ReplicaOf?.JobID &&
@@ -33,8 +32,8 @@ export const isWantedMember = (state: StateReader, row: BackupSourceRow): boolea
 export function backupReader(state: StateReader, source: Source): Source {
   if (!source.row.ReplicaOf) return source;
   const members = membersOf(state, source.row)
-    .filter((row) => !awaitsRebuild(state, row))
-    .map((row) => sourceOf(state, row));
+    .map((row) => sourceOf(state, row))
+    .filter((member) => isIntact(state, member.row) || healthyUser(state, member));
   const healthy = members.flatMap((member) => healthyUser(state, member) ?? []);
   const [best] = healthy.toSorted(failingFirst(state, healthy));
   const isStopped = members.every(
@@ -64,7 +63,17 @@ export function rebuildObstacle(state: StateReader, row: BackupSourceRow): strin
   const others = siblingsOf(state, row).filter(
     (other) => !awaitsRebuild(state, other) && isWantedMember(state, other),
   );
-  if (others.length === 0) return 'no other member has the data';
-  const weak = others.find((other) => other.IsSeed || !healthyUser(state, sourceOf(state, other)));
+  if (!others.some((other) => isIntact(state, other))) return 'no other member has the data';
+  const weak = others.find((other) => !healthyUser(state, sourceOf(state, other)));
   return weak && `the instance with ${labelOf(weak)} is not healthy`;
+}
+
+/** Whether a member has its group's data. One beyond the group's count falls behind while the others run. */
+export function hasDataNow(state: StateReader, known: BackupSourceRow): boolean {
+  const source = sourceOf(state, known);
+  const { row } = source;
+  if (healthyUser(state, source)) return true;
+  const isAhead = (other: BackupSourceRow): boolean =>
+    isWantedMember(state, other) && healthyUser(state, sourceOf(state, other)) !== undefined;
+  return row.HasData === true && (isWantedMember(state, row) || !siblingsOf(state, row).some(isAhead));
 }

@@ -48,6 +48,10 @@ export function awaitsRebuild(state: StateReader, row: BackupSourceRow): boolean
   return nodeId !== '' && (row.IsOutdated === true || !state.node(nodeId));
 }
 
+/** Whether a member has its group's data, on a machine of the cluster. */
+export const isIntact = (state: StateReader, row: BackupSourceRow): boolean =>
+  row.HasData === true && !row.IsIncomplete && !awaitsRebuild(state, row);
+
 /** Whether another member has the data that this one could copy. */
 export const hasIntactSibling = (state: StateReader, row: BackupSourceRow): boolean =>
-  siblingsOf(state, row).some((other) => !awaitsRebuild(state, other));
+  siblingsOf(state, row).some((other) => isIntact(state, other));

@@ -129,8 +129,7 @@ async function stopUsers(run: RelocationRun): Promise<void> {
 async function hold(run: RelocationRun, rows: readonly BackupSourceRow[]): Promise<void> {
   const { context, args } = run;
   const state = context.store.snapshot();
-  const { NodeID, OldNodeID } = must(transfersOf(run)[0], 'transfer');
-  const old = state.node(OldNodeID);
+  const { NodeID } = must(transfersOf(run)[0], 'transfer');
   // The node may have filled up during the copy.
   if (args.Listing.Kind === 'move')
     chooseDestination(state, {
@@ -139,10 +138,11 @@ async function hold(run: RelocationRun, rows: readonly BackupSourceRow[]): Promi
       wanted: NodeID,
       context,
     });
-  else if (old && isCutOff(state, old.ID))
-    await run.log(
-      `Node ${old.Name} is ${old.Status}, but its tasks may still serve and write to the old copy. Turn it off, or keep clients from it`,
-    );
+  for (const old of new Set(rows.flatMap((row) => state.node(volumeNodeId(state, row)) ?? [])))
+    if (args.Listing.Kind !== 'move' && isCutOff(state, old.ID))
+      await run.log(
+        `Node ${old.Name} is ${old.Status}, but its tasks may still serve and write to the old copy. Turn it off, or keep clients from it`,
+      );
   await run.save((tx, stamp) => {
     // The plan may have changed to a volume that this operation has not locked.
     for (const { Replaces } of transfersOf(run).filter((each) => each.Replaces !== '')) {
@@ -205,7 +205,8 @@ async function undoReplacement(run: RelocationRun, orders: TransferOrders): Prom
   const result = run.stored().Data.HasStages ? await orders.ask('unstage').catch(() => undefined) : undefined;
   const label = labelOf(volumeRow(run.context.store.snapshot(), ID));
   const advice = `restore it again. What was replaced is the kept copy ${CopyID.slice(0, 8)}`;
-  if (result?.Stage === 'committing') {
+  // A member that may have gone back must not start beside those that have not.
+  if (result?.Stage === 'committing' || (run.args.Seeds && result?.Stage !== '')) {
     await run.save(
       (tx) => void updateBackupSource(tx, volumeRow(tx, Replaces), () => ({ IsIncomplete: true })),
     );

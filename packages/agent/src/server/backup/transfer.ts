@@ -197,6 +197,7 @@ export function recordSwitch(
   if (kind === 'restore')
     updateBackupSource(tx, row, ({ Copies, Shrinks = [] }) => ({
       AwaitsDump: LoadsDump,
+      HasData: args.Seeds === true,
       RestoredMs: nowMs,
       // Restoring what was kept for a decision is that decision.
       Shrinks: Shrinks.filter((shrink) => shrink.Backup !== Backup),
@@ -208,8 +209,7 @@ export function recordSwitch(
 
 /** The job's keys in the catalog go too: they name a leader and a history that the restored data doesn't have. */
 function recordSeed(tx: Tx, row: BackupSourceRow, nowMs: number): void {
-  updateBackupSource(tx, row, () => ({ IsSeed: true }));
   for (const other of siblingsOf(tx, row))
-    updateBackupSource(tx, other, () => ({ IsSeed: false, IsOutdated: true, AwaitsDump: false }));
+    updateBackupSource(tx, other, () => ({ HasData: false, IsOutdated: true, AwaitsDump: false }));
   if (row.ReplicaOf) deleteTree(tx, jobKeyPrefix(row.Namespace, row.ReplicaOf.JobID), nowMs);
 }

@@ -353,6 +353,9 @@ function* goneNodes(state: StateReader, cutoffs: GcCutoffs, found: Found): Slice
     const isIngress = node.Attributes?.[ingressNodeAttribute] === 'true';
     if (isIngress && node.StatusUpdatedAt * 1_000 >= (cutoffs.ingressNodesMs ?? 0)) continue;
     if (state.allocsByNode(node.ID).some((a) => !isTerminal(a) && !found.gone.has(a.ID))) continue;
+    // Its members of replicated volumes would be given up, which is for a person to decide.
+    const volumes = state.byIndex('hostVolumes', 'node', node.ID);
+    if (volumes.some(({ ID }) => state.get('backupSources', ID)?.HasData)) continue;
     // A forced collection must not turn a short outage into the restart of a service that can run nowhere else.
     const isWaiting = (alloc: Allocation): boolean =>
       alloc.Job?.Type === 'service' && awaitsItsNode(state, alloc);

@@ -95,8 +95,8 @@ export interface BackupSourceRow {
   readonly IsIncomplete?: boolean;
   /** The group that replicates it, as its latest allocation declared. It outlives the job. */
   readonly ReplicaOf?: { readonly JobID: string; readonly TaskGroup: string } | null;
-  /** Whether this member was restored, and has not been healthy since. No other member is placed meanwhile. */
-  readonly IsSeed?: boolean;
+  /** Whether this member was restored or has been healthy, and was not emptied or left behind by scaling since. */
+  readonly HasData?: boolean;
   /** Whether another member was restored. This one stays held until it is emptied. */
   readonly IsOutdated?: boolean;
   /** Its newest allocation as of its last backup. It outlives that allocation. */

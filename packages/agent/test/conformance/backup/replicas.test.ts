@@ -93,6 +93,12 @@ test("a removed machine's member is rebuilt once it has a node and the others ar
   await scene.backUp();
   db.machine(0).node.goSilent();
   await db.pass(120);
+  await db.cluster.call(api.Job_Deregister, { JobID: 'db' });
+  await db.pass(5);
+  await db.cluster.call(api.System_GarbageCollect, {});
+  await db.pass(5);
+  await db.cluster.run(replicatedJob());
+  await db.pass(5);
   assert.match(await advice(scene), /serai node remove/);
   assert.doesNotMatch(await advice(scene), /volume restore/);
   await db.remove(0);
@@ -129,6 +135,58 @@ test('after the loss of all machines, nothing starts empty, and one member is re
   db.machines.push(await addMachine(t, scene), await addMachine(t, scene));
   await db.pass(60);
   assert.deepEqual(db.served(), all('loaded rows'));
+});
+
+test('an emptied member neither starts first nor is backed up', async (t) => {
+  const db = await replicatedScene(t);
+  const { scene, cluster } = db;
+  await cluster.call(api.Job_Deregister, { JobID: 'db' });
+  await db.pass(5);
+  assert.equal(await scene.errorsOf(db.startRestore(0, 'empty')), '');
+  await scene.backUp();
+  assert.deepEqual(
+    scene.orders('backup').map(({ Volumes }) => Volumes?.[0]?.ID),
+    [db.volume(1).ID],
+  );
+  await cluster.run(replicatedJob());
+  assert.deepEqual(db.served(), [undefined, 'rows', 'rows']);
+  await db.pass(15);
+  assert.deepEqual(db.served(), all('rows'));
+});
+
+test('members that scaling has left behind do not stand in for a lost one', async (t) => {
+  const db = await replicatedScene(t);
+  const job = replicatedJob();
+  await db.cluster.run({
+    ...job,
+    TaskGroups: (job.TaskGroups ?? []).map((group) => ({ ...group, Count: 1 })),
+  });
+  await db.write('later rows');
+  await db.scene.backUp();
+  await db.remove(0);
+  await db.cluster.run(job);
+  await db.pass(30);
+  assert.deepEqual(db.cluster.live('db'), []);
+  assert.match(await advice(db.scene), /serai volume restore/);
+});
+
+test('members that are deleted during a restore are created again, and keep the backups', async (t) => {
+  const db = await replicatedScene(t);
+  const { scene, cluster } = db;
+  await scene.backUp();
+  await cluster.call(api.Job_Deregister, { JobID: 'db' });
+  assert.equal(await scene.errorsOf(db.startRestore(0)), '');
+  for (const index of [0, 1, 2]) {
+    await db.remove(index);
+    await cluster.call(api.HostVolume_Delete, { VolumeID: db.volume(index).ID, Force: true });
+    db.machines.push(await addMachine(t, scene));
+  }
+  await cluster.run(replicatedJob());
+  await db.pass(10);
+  assert.deepEqual(db.served(), all(''));
+  assert.equal(await scene.errorsOf(db.startRestore(1)), '');
+  await db.pass(60);
+  assert.deepEqual(db.served(), all('rows'));
 });
 
 test('only a forced drain stops one of the last healthy members', async (t) => {
@@ -186,7 +244,10 @@ test('a replicated volume is rejected where the setting could have no effect', a
     run({ Volumes: { data: { ...data, PerAlloc: false } } }),
     /needs create = true and per_alloc/,
   );
-  await assert.rejects(run({ Volumes: { data, log: { ...data, Source: 'log' } } }), /only one replicated/);
+  await assert.rejects(
+    run({ Volumes: { data, log: { ...data, Source: 'log' } } }),
+    /no other created volume/,
+  );
   await assert.rejects(
     run({ Update: { ...must(group.Update, 'update'), HealthCheck: 'task_states' } }),
     /needs rolling updates/,

@@ -5,7 +5,6 @@ import type { Job, Static, Task, TaskCSIPluginConfig, TaskGroup, VolumeRequest }
 import { hasHealthCheck } from '../../availability.ts';
 import { isSystemLike } from '../../job-status.ts';
 import { unqualifiedVolumeName } from '../../release/created-volumes.ts';
-import { replicatedVolume } from '../../replicas.ts';
 import { type ErrorList, quote } from '../error-list.ts';
 
 /** The valid values of a CSI volume's `access_mode`, which says how many nodes may read and write it. */
@@ -67,7 +66,11 @@ function validateReplicatedVolume(
   );
   errors.addIf(volume.ReadOnly, 'a replicated volume cannot be read-only');
   errors.addIf(job.Type !== 'service', 'only service jobs can have a replicated volume');
-  errors.addIf(replicatedVolume(group) !== volume, 'a group can have only one replicated volume');
+  errors.addIf(
+    group.KeepImageVolumes === true ||
+      Object.values(group.Volumes ?? {}).some((other) => other !== volume && other.Create),
+    'a group with a replicated volume can have no other created volume, since a rebuilt member would lack it: keep all its data in this one',
+  );
   errors.addIf(
     !(group.Update?.MaxParallel && group.Update.HealthCheck === 'checks'),
     'a group with a replicated volume needs rolling updates: keep max_parallel above 0, and health_check = "checks"',

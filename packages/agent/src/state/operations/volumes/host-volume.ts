@@ -32,6 +32,15 @@ export function deleteHostVolume(tx: Tx, id: string): void {
   const claims = tx.byIndex('volumeClaims', 'volume', id).map(({ ID }) => ID);
   for (const claim of claims) tx.delete('volumeClaims', claim);
   tx.delete('hostVolumes', id);
+  const row = tx.get('backupSources', id);
+  if (row?.ReplicaOf)
+    updateBackupSource(tx, row, () => ({
+      HeldBy: '',
+      HasData: false,
+      IsOutdated: false,
+      IsIncomplete: false,
+      AwaitsDump: false,
+    }));
 }
 
 /** Deletes a task group's sticky claim on a host volume. */
@@ -49,7 +58,11 @@ export function recordCreatedVolumes(tx: Tx, alloc: Allocation): void {
     const Name = request.PerAlloc ? `${request.Source}[${allocIndex(alloc.Name)}]` : request.Source;
     const { Namespace, NodeID, CreateTime } = alloc;
     const existing = tx.byIndex('hostVolumes', 'node', NodeID).find((volume) => volume.Name === Name);
-    const ID = existing?.ID ?? derivedId(alloc.ID, Name);
+    // A member that is created again keeps its record, which may have the backups of all members.
+    const former = request.Replicated
+      ? tx.volumeRecords(Namespace, Name).find((row) => row.ReplicaOf && !tx.hostVolume(row.ID))
+      : undefined;
+    const ID = existing?.ID ?? former?.ID ?? derivedId(alloc.ID, Name);
     if (request.PerAlloc && !request.ReadOnly && alloc.Job?.Type === 'service')
       recordReplication(tx, { ID, Name }, { alloc, isReplicated: request.Replicated === true });
     if (existing) continue;
@@ -81,10 +94,9 @@ function recordReplication(
   const row =
     tx.get('backupSources', ID) ?? newBackupSource({ ID, Kind: 'host', Namespace, Name, NodeID: '' });
   const isOwn = row.ReplicaOf?.JobID === JobID && row.ReplicaOf.TaskGroup === TaskGroup;
-  if (isReplicated !== isOwn)
-    updateBackupSource(tx, row, () =>
-      isReplicated ? { ReplicaOf: { JobID, TaskGroup } } : { ReplicaOf: null, IsSeed: false },
-    );
+  if (isReplicated === isOwn) return;
+  const HasData = isReplicated && (row.ReplicaOf ? row.HasData === true : tx.hostVolume(ID) !== undefined);
+  updateBackupSource(tx, row, () => ({ ReplicaOf: isReplicated ? { JobID, TaskGroup } : null, HasData }));
 }
 
 /** Records a new allocation's `sticky` host volumes as claims of its task group. */

@@ -144,6 +144,10 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxTxnOps',
     'maxTreeBytes',
     'maxSessionTtlMs',
+    'maxJobKeys',
+    'maxJobKeyBytes',
+    'maxJobSessions',
+    'maxJobSessionBytes',
     'maxConsulWatches',
   ],
   'Service mesh': [

@@ -117,8 +117,8 @@ export class Client {
       node: () => this.node,
       allocs: () => this.#running.allocs.runners().map(({ alloc }) => alloc),
     });
-    const { serveTask: serve } = dependencies;
-    this.#taskApi = serve && new TaskApi({ serve, log: this.#log.child('task_api') });
+    const { serveTask: serve, catalogAddress } = dependencies;
+    this.#taskApi = serve && new TaskApi({ serve, catalogAddress, log: this.#log.child('task_api') });
   }
 
   /** Restores existing allocations and starts the background loops. It does not wait for the servers. */

@@ -181,6 +181,8 @@ export interface ClientDependencies {
   readonly webUi?: () => WebUiPort | undefined;
   /** Serves a Task API connection. Without it, tasks get no socket. */
   readonly serveTask?: (socket: Socket, api: 'nomad' | 'consul') => void;
+  /** Returns the address of the catalog's plain HTTP API on the host's network, if it has one. */
+  readonly catalogAddress?: () => string | undefined;
   /** The server's ID, on an agent that is also a server. */
   readonly serverId?: string;
   /** Issues an introduction token, on an agent that is also a server. */

@@ -11,7 +11,7 @@ import type { Node, ServiceCheckState, ServiceRegistration } from '@serai/api';
  * maintenance  an operator took it out of traffic
  * failing      a check fails
  * starting     a check has no verdict yet
- * standby      a check with `on_update = "ignore"` fails, which keeps traffic away but is no fault
+ * standby      it lacks its service's role, or a check with `on_update = "ignore"` fails: no traffic, but no fault
  * degraded     it serves, but a check warns
  * ready        it serves
  */
@@ -56,9 +56,19 @@ export function readinessReason(readiness: Readiness, checks: readonly ServiceCh
   return `check "${check.Name.slice(0, 100)}" is ${check.Pending ? 'pending' : serviceStatusOf([check])}`;
 }
 
-/** Whether a check selects among healthy instances, as one for a database's primary does. */
+/** Whether these checks belong to a service that names a role, and so select among healthy instances. */
 export const hasRoleCheck = (checks: readonly ServiceCheckState[]): boolean =>
-  checks.some(({ Readiness }) => Readiness);
+  checks.some(({ Role }) => Role);
+
+/** Whether these checks say that their instance is the primary, which only one can be. */
+export const claimsPrimary = (Checks: readonly ServiceCheckState[]): boolean =>
+  Checks.some(({ Role }) => Role === 'primary') && isServing(readinessOf({ Checks }));
+
+/** Returns the checks of a former primary that has not reported the loss of its role. */
+export const withoutRole = (checks: readonly ServiceCheckState[]): ServiceCheckState[] =>
+  checks.map((check) =>
+    check.Role ? { ...check, Status: 'critical', Output: 'Another instance has become the primary' } : check,
+  );
 
 /** The `StatusDescription` of a node whose agent has announced its stop. The node stays ready for a while. */
 export const agentRestarting = 'its agent is restarting';

@@ -17,6 +17,7 @@ export { listFirewall } from './firewall/firewall.ts';
 export * from './firewall/host-firewall.ts';
 export { runHostCommand } from './host-command.ts';
 export { resolvConf } from './names/resolv-conf.ts';
+export { listenInNamespace } from './namespace-listener.ts';
 export * from './network-detector.ts';
 export { type NetworkHost, networkHost } from './network-host.ts';
 export type { FirewallStatus, HostNetworkUse, NodeAddressFeed } from './node-firewall.ts';

@@ -121,6 +121,8 @@ export const CatalogSession = struct('CatalogSession', {
   TTL: str,
   NodeChecks: list(str),
   ServiceChecks: list(SessionCheck),
+  /** Serai extension: `<namespace>/<job>` if the session is private to a job. */
+  Job: opt(str),
   ...indexes,
 });
 /** A Consul session, which holds KV locks. */

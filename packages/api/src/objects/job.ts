@@ -364,6 +364,8 @@ export const Service = struct('Service', {
   Identity: opt(ptr(WorkloadIdentity)),
   Weights: opt(ptr(ServiceWeights)),
   Kind: opt(str),
+  /** Serai extension: `primary` or `replica`. The service's checks then say which instances have that role. */
+  Role: opt(str),
 });
 export interface Service extends Static<typeof Service> {}
 

@@ -21,6 +21,8 @@ export const ServiceCheckState = struct('ServiceCheckState', {
   SettingsDigest: opt(str),
   /** Set for a check with `on_update = "ignore"`, which decides about traffic but not about its job's health. */
   Readiness: opt(bool),
+  /** Set with `Readiness` if the service names a role: the instance has it while this check passes. */
+  Role: opt(str),
 });
 export interface ServiceCheckState extends Static<typeof ServiceCheckState> {}
 

@@ -2,7 +2,7 @@
 // Builds and starts an agent's client role, and connects it to the servers.
 
 import { fileURLToPath } from 'node:url';
-import { Conditions, installPaths } from '#base';
+import { Conditions, installPaths, joinHostPort } from '#base';
 import type { AgentTls } from '#certs';
 import {
   announceStop,
@@ -102,6 +102,7 @@ export async function startClient(
     ...(server
       ? { introduce: server.introduce.bind(server), serverId: server.context.options.serverId }
       : {}),
+    catalogAddress: () => localCatalogAddress(options),
     serveTask: (socket, api) => (late.ports ? late.ports.serveTask(socket, api) : socket.destroy()),
   });
   client.register(reverse);
@@ -137,4 +138,11 @@ function webUiPortOf(
     const host = ['0.0.0.0', '::'].includes(address.host) ? '127.0.0.1' : address.host;
     return { host, port: address.port, ca, servername };
   };
+}
+
+/** Returns where processes on the host reach the catalog's plain HTTP API. */
+function localCatalogAddress({ catalog }: AgentOptions): string | undefined {
+  const [address] = catalog?.http ?? [];
+  if (!address?.port) return undefined;
+  return joinHostPort(['0.0.0.0', '::'].includes(address.host) ? '127.0.0.1' : address.host, address.port);
 }

@@ -8,13 +8,14 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { AppError, type Logger, SafeDir, type SafeOwner } from '#base';
 import type { TaskContext } from '../task/task-hook.ts';
+import { CatalogPorts } from './catalog-ports.ts';
 
 /** Maximum number of concurrent connections to each of a task's sockets: the Task API, Consul's API and the SPIFFE Workload API. Further ones are closed. */
 const maxTaskConnections = 32;
 
 const apiSocketName = 'api.sock';
 /**
- * File name of the Unix socket, in the secrets directory of a Connect native task, that serves the agent's Consul API.
+ * File name of the Unix socket, in the secrets directory of a task, that serves the agent's Consul API.
  */
 export const consulSocketName = 'consul.sock';
 type Serve = (socket: Socket, api: 'nomad' | 'consul') => void;
@@ -32,11 +33,20 @@ interface OpenSocket {
 
 /** Serves the agent's HTTP API on a Unix socket in each task's secrets directory. */
 export class TaskApi {
+  readonly catalogPorts: CatalogPorts;
+  /** Returns the address of the catalog's plain HTTP API on the host's network, if it has one. */
+  readonly catalogAddress: (() => string | undefined) | undefined;
   readonly #serve: Serve;
   readonly #log: Logger;
   readonly #open = new Map<string, OpenSocket>();
 
-  constructor(dependencies: { readonly serve: Serve; readonly log: Logger }) {
+  constructor(dependencies: {
+    readonly serve: Serve;
+    readonly log: Logger;
+    readonly catalogAddress?: TaskApi['catalogAddress'];
+  }) {
+    this.catalogPorts = new CatalogPorts((socket) => dependencies.serve(socket, 'consul'), dependencies.log);
+    this.catalogAddress = dependencies.catalogAddress;
     this.#serve = dependencies.serve;
     this.#log = dependencies.log;
   }
@@ -79,6 +89,7 @@ export class TaskApi {
   }
 
   closeAll(): void {
+    this.catalogPorts.closeAll();
     for (const key of [...this.#open.keys()]) this.#close(key);
   }
 

@@ -335,7 +335,8 @@ export class AllocServices {
       const running = this.#checks.get(check.id) ?? (check.isOfContainer && this.#mirror(check));
       const report = nextCheckReport(check, running, { last: this.#reported.get(check.id), nowMs });
       this.#reported.set(check.id, report);
-      return report.state;
+      const { Role } = service.service;
+      return Role && report.state.Readiness ? { ...report.state, Role } : report.state;
     });
     return Checks.length === 0 ? service.registration : { ...service.registration, Checks };
   }

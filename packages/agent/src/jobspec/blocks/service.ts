@@ -76,6 +76,7 @@ export const serviceSpec: BlockSpec = blockSpec(Service, {
     on_update: 'OnUpdate',
     cluster: 'Cluster',
     kind: 'Kind',
+    role: 'Role',
   },
   maps: { meta: 'Meta', canary_meta: 'CanaryMeta', tagged_addresses: 'TaggedAddresses' },
   blocks: {

@@ -26,7 +26,7 @@ export function canonicalizeService(service: Input<Service>, parent: ServicePare
     BASE: base,
   });
   const provider = stringOr(service.Provider, 'consul');
-  const onUpdate = stringOr(service.OnUpdate, 'require_healthy');
+  const onUpdate = stringOr(service.OnUpdate, service.Role ? 'ignore' : 'require_healthy');
   return {
     ...service,
     Name: name,

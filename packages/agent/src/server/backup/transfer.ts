@@ -7,12 +7,12 @@ import { volumeGeneration } from '#model';
 import {
   type BackupSourceRow,
   deleteTree,
+  jobKeyPrefix,
   putHostVolume,
   type StateReader,
   type Tx,
   updateBackupSource,
 } from '#state';
-import { jobKeyPrefix } from '../consul/acl/attached-rules.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { arrivalOn } from './destination.ts';
 import type { BackupRun, Outcome } from './operation.ts';

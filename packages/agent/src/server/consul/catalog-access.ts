@@ -13,9 +13,9 @@ import {
 } from '@serai/api';
 import { AppError, shellQuote } from '#base';
 import { hasPermission, requirePermission } from '#consul';
-import { catalogNodeKey, namespacesUsing, outsideJobs, type StateReader } from '#state';
+import { catalogNodeKey, jobKeyPrefix, namespacesUsing, outsideJobs, type StateReader } from '#state';
 import type { Principal } from '../authz/principal.ts';
-import { jobKeyPrefix, taskPolicyName } from './acl/attached-rules.ts';
+import { taskPolicyName } from './acl/attached-rules.ts';
 import { policyByName } from './acl/built-in.ts';
 import type { CatalogPermissions } from './acl/token-resolver.ts';
 import { instanceNamespace, instancesByNamespace } from './service-owners.ts';

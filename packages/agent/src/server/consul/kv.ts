@@ -15,6 +15,7 @@ import {
   type Tx,
   treeIndex,
   unlockKey,
+  withinJobLimits,
   withOwnIndex,
 } from '#state';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
@@ -35,8 +36,11 @@ function writes(context: CatalogContext): Endpoint {
     if (key === '' && args.Op !== 'delete-tree')
       throw new AppError('invalid', 'Must provide key', { status: 500 });
     const nowMs = context.clock.nowMs();
+    const { limitedPrefix } = context.catalogTokenResolver.permissions(args.AuthToken);
     for (;;) {
-      const { index, result } = await context.writes.write('key', (tx) => apply(tx, args, nowMs));
+      const { index, result } = await context.writes.write('key', (tx) =>
+        withinJobLimits(tx, limitedPrefix, () => apply(tx, args, nowMs)),
+      );
       // A large tree goes piece by piece.
       if (result || args.Op !== 'delete-tree') return { Done: result, Index: index };
     }

@@ -3,12 +3,13 @@
 
 import { type CatalogSession, parseDuration, Session_Apply, Session_List, Session_Renew } from '@serai/api';
 import { AppError } from '#base';
-import { allows, requirePermission } from '#consul';
+import { allows } from '#consul';
 import { catalogNodeKey, createSession, endSession } from '#state';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import type { CatalogContext } from './context.ts';
-import { authorizerOf, visible } from './permissions.ts';
+import { visible } from './permissions.ts';
+import { requireSessionWrite, sessionAccess, withOwner } from './session-access.ts';
 
 /** Minimum TTL in milliseconds of a Consul session. Shorter ones are rejected. */
 export const minSessionTtlMs = 10_000;
@@ -21,20 +22,20 @@ const invalidRequest = (text: string): AppError => new AppError('invalid', text,
 export function sessionEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [
     endpoint(Session_Apply, async (args) => {
-      const { Op: op, Session: session } = args;
-      const authorizer = authorizerOf(context, args);
+      const caller = context.catalogTokenResolver.permissions(args.AuthToken);
+      const session = withOwner(caller, args.Session);
       const nowMs = context.clock.nowMs();
-      if (op === 'destroy') {
+      if (args.Op === 'destroy') {
         if (session.ID === '') throw invalidRequest('Must provide ID');
         const known = context.store.snapshot().get('catalogSessions', session.ID);
-        if (known) requirePermission(authorizer, 'session:write', known.Node);
+        if (known) requireSessionWrite(caller, known);
         const { index } = await context.writes.write('end session', (tx) =>
           endSession(tx, session.ID, nowMs),
         );
         return { ID: session.ID, Index: index };
       }
       checkSession(session);
-      requirePermission(authorizer, 'session:write', session.Node);
+      requireSessionWrite(caller, session);
       const ID = context.random.uuid();
       const { index } = await context.writes.write('session', (tx) => createSession(tx, { ...session, ID }));
       return { ID, Index: index };
@@ -43,7 +44,7 @@ export function sessionEndpoints(context: CatalogContext): readonly Endpoint[] {
       const state = context.store.snapshot();
       const session = state.get('catalogSessions', args.SessionID);
       if (!session) return { Session: null, Index: state.index };
-      requirePermission(authorizerOf(context, args), 'session:write', session.Node);
+      requireSessionWrite(context.catalogTokenResolver.permissions(args.AuthToken), session);
       context.sessions.renew(session);
       return { Session: session, Index: session.ModifyIndex };
     }),
@@ -65,7 +66,7 @@ function checkSession({ Node: node, Behavior: behavior, TTL, LockDelay: delay }:
 
 function reads(context: CatalogContext): Endpoint {
   return endpoint(Session_List, (args, rpc) => {
-    const authorizer = authorizerOf(context, args);
+    const caller = context.catalogTokenResolver.permissions(args.AuthToken);
     return query(context, { args, rpc }, (snapshot, watch) => {
       const node = catalogNodeKey(args.Node);
       if (args.SessionID !== '') watch.row('catalogSessions', args.SessionID);
@@ -80,7 +81,7 @@ function reads(context: CatalogContext): Endpoint {
           : args.Node !== ''
             ? snapshot.byIndex('catalogSessions', 'node', node)
             : [...snapshot.list('catalogSessions')];
-      const Sessions = visible(found, ({ Node }) => allows(authorizer.session(Node), 'read'));
+      const Sessions = visible(found, (each) => allows(sessionAccess(caller, each), 'read'));
       return { index: snapshot.tableIndex('catalogSessions'), value: { Sessions } };
     });
   });

@@ -31,6 +31,7 @@ import {
   runTransaction,
   type StateReader,
   TxnRolledBackError,
+  withinJobLimits,
 } from '#state';
 import { serverEntries } from '../cluster/server-list.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
@@ -123,9 +124,10 @@ function transactions(context: CatalogContext): Endpoint {
     });
     if (refused.length > 0) return { Results: null, Errors: refused, Index: state.index };
     const nowMs = context.clock.nowMs();
+    const { limitedPrefix } = context.catalogTokenResolver.permissions(args.AuthToken);
     try {
       const { index, result } = await context.writes.write('transaction', (tx) =>
-        runTransaction(tx, ops, nowMs),
+        withinJobLimits(tx, limitedPrefix, () => runTransaction(tx, ops, nowMs)),
       );
       const Results = result.filter((each) => maySee(each, authorizer));
       return { Results, Errors: null, Index: index };

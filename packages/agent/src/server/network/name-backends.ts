@@ -3,6 +3,7 @@
 
 import type { Allocation, NetworkEndpoint } from '@serai/api';
 import {
+  checkReadiness,
   containerChecksOf,
   hasRoleCheck,
   isAgentSilent,
@@ -10,7 +11,7 @@ import {
   isServing,
   readinessOf,
 } from '#model';
-import { isAddressInUse, type NetworkAddressRow, roleOverlapMs, type StateReader } from '#state';
+import { isAddressInUse, type NetworkAddressRow, type StateReader } from '#state';
 import {
   type Candidate,
   candidateOf,
@@ -111,28 +112,18 @@ const isContested = ({ isLost, names, candidates }: Offer, name: string): boolea
 /** Whether a change of another allocation with one of its names can change an allocation's endpoint. */
 export function dependsOnOthers(state: StateReader, row: NetworkAddressRow): boolean {
   const offer = offerOf(state, row);
-  return namesOf(row).some((name) => isContested(offer, name));
+  return (
+    offer.candidates.some(({ checks }) => hasRoleCheck(checks)) ||
+    namesOf(row).some((name) => isContested(offer, name))
+  );
 }
 
-/**
- * Whether a name has moved from one instance to `others`: to the replacement of a lost one, or to the one new holder of
- * a role. A readiness check that merely sheds load beside other instances keeps its connections.
- */
-function isSuperseded(state: StateReader, own: Offer, name: string, others: readonly Offer[]): boolean {
+/** Whether an instance gives up the connections of a name that others serve: it was replaced, or lacks the role. */
+function isSuperseded(own: Offer, name: string): boolean {
   if (own.isLost) return !own.names.has(name);
-  const [holder, ...more] = others.flatMap(({ candidates }) => named(candidates, name));
-  const [former] = named(own.candidates, name);
-  if (
-    !holder ||
-    !former ||
-    more.length > 0 ||
-    !hasRoleCheck(former.checks) ||
-    former.readiness === 'draining'
-  )
-    return false;
-  const { TookOver, Shared, PromotedMs = 0 } = state.get('serviceChecks', holder.service.ID) ?? {};
-  const lostMs = state.get('serviceChecks', former.service.ID)?.ServedUntilMs ?? Number.POSITIVE_INFINITY;
-  return TookOver || (!Shared && former.readiness === 'standby' && PromotedMs > lostMs - roleOverlapMs);
+  return named(own.candidates, name).some(({ checks }) =>
+    checks.some((check) => check.Role && checkReadiness(check) === 'standby'),
+  );
 }
 
 /** Returns the names that lead to an allocation, and those that have moved on from it. */
@@ -153,8 +144,7 @@ export function servedNames(
     if (fresh.length === 0 && own.names.has(name)) Ready.push(name);
     // Services come first. An alias needs them all, so it follows any of them.
     const followsService = !row.Services.includes(name) && Superseded.length > 0;
-    if (fresh.length > 0 && (followsService || isSuperseded(snapshot, own, name, fresh)))
-      Superseded.push(name);
+    if (fresh.length > 0 && (followsService || isSuperseded(own, name))) Superseded.push(name);
   }
   return {
     Ready,

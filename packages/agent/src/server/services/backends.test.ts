@@ -43,7 +43,11 @@ const group = (Count: number) =>
   });
 
 /** Runs one instance for each of these check states, on a node of its own. */
-async function start(t: TestContext, states: readonly string[], { isRole = false } = {}) {
+async function start(
+  t: TestContext,
+  states: readonly string[],
+  kind: { Readiness?: true; Role?: string } = {},
+) {
   const cluster = await TestCluster.start(t, { options: { catalog: true } });
   const { writes } = cluster.server.context;
   const { Attributes, NodeResources: base } = mockNode();
@@ -78,7 +82,7 @@ async function start(t: TestContext, states: readonly string[], { isRole = false
   const report = async (at: number, state: string): Promise<void> => {
     const [Pending, Starting] = [state === 'pending' || state === 'starting', state === 'starting'];
     const check = { ID: `up-${at}`, Name: 'up', Type: 'tcp', Output: '', Since: cluster.clock.nowIso() };
-    const Checks = [{ ...check, Status: Pending ? 'critical' : state, Pending, Starting, Readiness: isRole }];
+    const Checks = [{ ...check, Status: Pending ? 'critical' : state, Pending, Starting, ...kind }];
     const service = mockRegistration(allocs[at] as Allocation, {
       ServiceName: 'db',
       Address: addresses[at] as string,
@@ -141,6 +145,7 @@ async function start(t: TestContext, states: readonly string[], { isRole = false
   };
 }
 
+const primary = { Readiness: true, Role: 'primary' } as const;
 const everywhere = (...used: number[]) => ({ name: used, alias: used, mesh: used, ingress: used });
 
 test('instances that fail or have no verdict get no traffic', async (t) => {
@@ -199,9 +204,11 @@ test("an agent's restart ends no connection and moves no session of the ingress"
 });
 
 test('a new primary supersedes one whose agent is stopped, also after that agent is back', async (t) => {
-  const { cluster, backends, setAgent, superseded, report } = await start(t, ['passing', 'critical'], {
-    isRole: true,
-  });
+  const { cluster, backends, setAgent, superseded, report } = await start(
+    t,
+    ['passing', 'critical'],
+    primary,
+  );
   await setAgent(0, 'stopped');
   assert.deepEqual([await backends(), await superseded()], [everywhere(0), []]);
   await report(1, 'passing');
@@ -215,9 +222,7 @@ test('a new primary supersedes one whose agent is stopped, also after that agent
 });
 
 test('a primary whose agent was killed just before the switchover is superseded once its node is down', async (t) => {
-  const { cluster, nodes, superseded, report, backends } = await start(t, ['passing', 'critical'], {
-    isRole: true,
-  });
+  const { cluster, nodes, superseded, report, backends } = await start(t, ['passing', 'critical'], primary);
   nodes[0]?.goSilent();
   await report(1, 'passing');
   await cluster.until(() => cluster.state.node(nodes[0]?.id ?? '')?.Status === 'down', 60_000);
@@ -227,16 +232,43 @@ test('a primary whose agent was killed just before the switchover is superseded 
 });
 
 test('a primary is superseded if it notices the switchover last', async (t) => {
-  const { cluster, superseded, report } = await start(t, ['passing', 'critical'], { isRole: true });
+  const { cluster, superseded, report } = await start(t, ['passing', 'critical'], primary);
   await report(1, 'passing');
   await cluster.advance(2_000);
   await report(0, 'critical');
   assert.deepEqual(await superseded(), [0]);
 });
 
+test('the newer of two primaries gets all connections, for as long as it claims the role', async (t) => {
+  const { backends, superseded, report } = await start(t, ['passing', 'critical'], primary);
+  await backends();
+  await report(1, 'passing');
+  assert.deepEqual([await backends(), await superseded()], [everywhere(1), [0]]);
+  await report(1, 'critical');
+  assert.deepEqual([await backends(), await superseded()], [everywhere(0), [1]]);
+});
+
+test('replicas serve side by side, and one that loses the role loses its connections', async (t) => {
+  const { backends, superseded, report } = await start(t, ['passing', 'critical'], {
+    ...primary,
+    Role: 'replica',
+  });
+  await report(1, 'passing');
+  assert.deepEqual([await backends(), await superseded()], [everywhere(0, 1), []]);
+  await report(0, 'critical');
+  assert.deepEqual([await backends(), await superseded()], [everywhere(1), [0]]);
+});
+
+test('without a role, a handover between checks with on_update = "ignore" ends no connection', async (t) => {
+  const { backends, superseded, report } = await start(t, ['passing', 'critical'], { Readiness: true });
+  await report(0, 'critical');
+  await report(1, 'passing');
+  assert.deepEqual([await backends(), await superseded()], [everywhere(1), []]);
+});
+
 test('a readiness check that sheds load keeps its connections', async (t) => {
   const { cluster, backends, superseded, report, setAgent } = await start(t, ['critical', 'critical'], {
-    isRole: true,
+    Readiness: true,
   });
   await report(1, 'passing');
   await report(0, 'passing');
@@ -254,7 +286,7 @@ test('a readiness check that sheds load keeps its connections', async (t) => {
 });
 
 test('a route and a name without a ready instance are listed after 10 seconds, and are one alert after 30', async (t) => {
-  const { cluster, report, issues, alerts } = await start(t, ['passing', 'critical'], { isRole: true });
+  const { cluster, report, issues, alerts } = await start(t, ['passing', 'critical'], primary);
   await cluster.advance(60_000);
   await report(0, 'critical');
   await cluster.advance(9_000);

@@ -6,6 +6,7 @@
 
 import { type Allocation, type ServiceCheckState, type ServiceRegistration, zeroTime } from '@serai/api';
 import {
+  claimsPrimary,
   clusterNamesOf,
   findTaskGroup,
   isAgentSilent,
@@ -14,8 +15,9 @@ import {
   type Readiness,
   readinessOf,
   tasksUpdated,
+  withoutRole,
 } from '#model';
-import { findCertSubject, jobKey, type StateReader, type WatchSet } from '#state';
+import { findCertSubject, hasNewerPrimary, jobKey, type StateReader, type WatchSet } from '#state';
 import { isExpelled, isReplaced } from '../nodes/lost-allocs.ts';
 import { failingNodeChecks, withServiceHealth } from './service-instances.ts';
 
@@ -31,7 +33,14 @@ export interface Candidate {
 export function candidateOf(state: StateReader, service: ServiceRegistration, watch?: WatchSet): Candidate {
   const instance = withServiceHealth(state, service, watch);
   const isStale = isAgentSilent(state.node(service.NodeID));
-  return { service, checks: instance.Checks, readiness: readinessOf(instance), isStale };
+  const isFormer = claimsPrimary(instance.Checks) && hasNewerPrimary(state, service);
+  const checks = isFormer ? withoutRole(instance.Checks) : instance.Checks;
+  return {
+    service,
+    checks,
+    readiness: readinessOf(isFormer ? { ...instance, Checks: checks } : instance),
+    isStale,
+  };
 }
 
 /** Returns the candidates that get new connections: the serving ones with fresh results, or else those with stale ones. */

@@ -3,7 +3,7 @@
 // them as a last resort, because its tasks may have outlived its agent.
 
 import type { ServiceRegistration } from '@serai/api';
-import { isServing, isTerminal, type Readiness, readinessOf } from '#model';
+import { claimsPrimary, isServing, isTerminal, type Readiness, readinessOf } from '#model';
 import type { StateReader } from '../reader.ts';
 import { hasIngressTag } from '../tables/ingress-rows.ts';
 import { jobKey } from '../tables/keys.ts';
@@ -70,7 +70,7 @@ function succeeds(
   const alloc = state.alloc(AllocID);
   if (!alloc || alloc.DeploymentStatus?.Canary) return false;
   const lostIndex = state.node(lost.NodeID)?.LastMissedHeartbeatIndex ?? 0;
-  return alloc.CreateIndex >= lostIndex || state.get('serviceChecks', ID)?.TookOver === true;
+  return alloc.CreateIndex >= lostIndex || claimsPrimary(state.get('serviceChecks', ID)?.Checks ?? []);
 }
 
 /**

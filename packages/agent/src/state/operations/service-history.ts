@@ -3,16 +3,12 @@
 // role over.
 
 import type { ServiceCheckState, ServiceRegistration } from '@serai/api';
-import { checkReadiness, hasRoleCheck, isAgentSilent, isServing, readinessOf } from '#model';
+import { checkReadiness, claimsPrimary, isAgentSilent, isServing, readinessOf, withoutRole } from '#model';
+import type { StateReader } from '../reader.ts';
 import type { Tx } from '../tx.ts';
 
 /** Number of an instance's latest check failures whose times are stored. */
 export const rememberedFailures = 3;
-
-/** How long after the new holder of a role the old one may notice its loss, in milliseconds. */
-export const roleOverlapMs = 30_000;
-/** How long an agent may have been dead when its node is marked down, in milliseconds. */
-const unnoticedMs = 150_000;
 
 const sinceMs = (checks: readonly ServiceCheckState[]): number =>
   Math.max(...checks.map(({ Since = '' }) => Date.parse(Since) || 0));
@@ -28,68 +24,42 @@ export function storeServiceChecks(
   const row = { ...before, ID: service.ID, Checks };
   if (was && isServing(was) && !isServing(is)) {
     row.ServedUntilMs = Date.parse(Checks.find((check) => checkReadiness(check) === is)?.Since ?? '') || 0;
-    if (hasRoleCheck(Checks) && noteSharing(tx, service, row.ServedUntilMs)) row.Shared = true;
     if (is === 'failing')
       row.FailuresMs = [...(row.FailuresMs ?? []), row.ServedUntilMs].slice(-rememberedFailures);
   }
-  const isPromoted = was === 'standby' && isServing(is);
-  if (isPromoted) row.PromotedMs = sinceMs(Checks);
-  if (hasRoleCheck(Checks))
-    row.TookOver =
-      isServing(is) && !row.Shared && !sharesRole(tx, service) && (isPromoted || row.TookOver === true);
-  if (isPromoted && row.TookOver) demoteStaleHolders(tx, service);
+  if (was === 'standby' && claimsPrimary(Checks)) {
+    const rivals = otherPrimaries(tx, service);
+    // The nodes' clocks may differ.
+    row.PromotedMs = Math.max(sinceMs(Checks), ...rivals.map((rival) => (rival.row.PromotedMs ?? 0) + 1));
+    for (const rival of rivals) if (rival.isStale) demote(tx, rival.row.ID);
+  }
   tx.put('serviceChecks', row);
 }
 
-/** Marks the instances that have served beside one for longer than a handover takes. Returns whether there are any. */
-function noteSharing(tx: Tx, { ID, Namespace, ServiceName }: ServiceRegistration, untilMs: number): boolean {
-  const lasting = tx
-    .servicesByName(Namespace, ServiceName)
-    .flatMap((each) => tx.get('serviceChecks', each.ID) ?? [])
-    .filter((row) => isServing(readinessOf(row)) && sinceMs(row.Checks) < untilMs - roleOverlapMs);
-  if (lasting.length < 2 || !lasting.some((row) => row.ID === ID)) return false;
-  for (const row of lasting) if (!row.Shared) tx.put('serviceChecks', { ...row, Shared: true });
-  return true;
+/** Returns the other instances of a job's service whose last results say that they are its primary. */
+function otherPrimaries(state: StateReader, { ID, Namespace, JobID, ServiceName }: ServiceRegistration) {
+  return state.servicesByName(Namespace, ServiceName).flatMap((other) => {
+    const row = other.ID !== ID && other.JobID === JobID && state.get('serviceChecks', other.ID);
+    return row && claimsPrimary(row.Checks) ? { row, isStale: isAgentSilent(state.node(other.NodeID)) } : [];
+  });
 }
 
-/**
- * Completes the takeovers from a node that has just been lost. Until then its results looked fresh, so the new holder of
- * a role seemed to share it.
- */
+/** Whether another instance has become the primary after this one. A dead machine's results look fresh for a while. */
+export function hasNewerPrimary(state: StateReader, service: ServiceRegistration): boolean {
+  const ownMs = state.get('serviceChecks', service.ID)?.PromotedMs ?? 0;
+  return otherPrimaries(state, service).some(({ row, isStale }) => !isStale && (row.PromotedMs ?? 0) > ownMs);
+}
+
+/** Puts the primaries of a node that has just been lost on standby, if they have a successor. */
 export function settleRolesOf(tx: Tx, nodeId: string): void {
-  const lostMs = (tx.node(nodeId)?.StatusUpdatedAt ?? 0) * 1_000;
   for (const lost of tx.servicesByNode(nodeId)) {
-    if (!hasRoleCheck(tx.get('serviceChecks', lost.ID)?.Checks ?? [])) continue;
-    for (const other of tx.servicesByName(lost.Namespace, lost.ServiceName)) {
-      const row = isAgentSilent(tx.node(other.NodeID)) ? undefined : tx.get('serviceChecks', other.ID);
-      if (!row?.PromotedMs || row.PromotedMs < lostMs - unnoticedMs || row.Shared) continue;
-      if (!isServing(readinessOf(row)) || sharesRole(tx, other)) continue;
-      tx.put('serviceChecks', { ...row, TookOver: true });
-      demoteStaleHolders(tx, other);
-    }
+    const wasPrimary = claimsPrimary(tx.get('serviceChecks', lost.ID)?.Checks ?? []);
+    if (wasPrimary && otherPrimaries(tx, lost).some(({ isStale }) => !isStale)) demote(tx, lost.ID);
   }
 }
 
-/** Puts the instances on standby whose agents can't report that they lost a role. Their next real result counts again. */
-function demoteStaleHolders(tx: Tx, { Namespace, ServiceName }: ServiceRegistration): void {
-  const Output = "Another instance took over while this one's agent was not responding";
-  for (const { ID, NodeID } of tx.servicesByName(Namespace, ServiceName)) {
-    const row = isAgentSilent(tx.node(NodeID)) ? tx.get('serviceChecks', ID) : undefined;
-    if (!row || !isServing(readinessOf(row))) continue;
-    const Checks = row.Checks.map((check) =>
-      check.Readiness ? { ...check, Status: 'critical', Output } : check,
-    );
-    tx.put('serviceChecks', { ...row, Checks, TookOver: false });
-  }
-}
-
-/** Whether another instance of the service is known to serve too. That one then no longer counts as the only holder. */
-function sharesRole(tx: Tx, { ID, Namespace, ServiceName }: ServiceRegistration): boolean {
-  for (const other of tx.servicesByName(Namespace, ServiceName)) {
-    const row = other.ID === ID ? undefined : tx.get('serviceChecks', other.ID);
-    if (!row || !isServing(readinessOf(row)) || isAgentSilent(tx.node(other.NodeID))) continue;
-    if (row.TookOver) tx.put('serviceChecks', { ...row, TookOver: false });
-    return true;
-  }
-  return false;
+/** Puts an instance on standby whose agent can't report that it lost its role. Its next real result counts again. */
+function demote(tx: Tx, id: string): void {
+  const row = tx.get('serviceChecks', id);
+  if (row) tx.put('serviceChecks', { ...row, Checks: withoutRole(row.Checks) });
 }

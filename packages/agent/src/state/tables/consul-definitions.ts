@@ -50,7 +50,10 @@ export const catalogDefinitions = {
   serviceChecks: { key: (row: ServiceChecksRow) => row.ID, indexes: {} },
   catalogSessions: {
     key: (session: CatalogSession) => session.ID,
-    indexes: { node: (session: CatalogSession) => catalogNodeKey(session.Node) },
+    indexes: {
+      node: (session: CatalogSession) => catalogNodeKey(session.Node),
+      job: (session: CatalogSession) => session.Job,
+    },
   },
   kvPairs: {
     key: (pair: KvPair) => pair.Key,

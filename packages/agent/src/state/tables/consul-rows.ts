@@ -28,12 +28,8 @@ export interface ServiceChecksRow {
   readonly ServedUntilMs?: number;
   /** When it last went from serving to failing, oldest first. */
   readonly FailuresMs?: readonly number[];
-  /** When it last went from standby to serving. */
+  /** When it last went from standby to being the primary. */
   readonly PromotedMs?: number;
-  /** Set once it has served beside another instance for long, so that its readiness check selects no role. */
-  readonly Shared?: true;
-  /** Whether it went from standby to being the only instance that serves, and still is. */
-  readonly TookOver?: boolean;
 }
 
 /**

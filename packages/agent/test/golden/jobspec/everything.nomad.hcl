@@ -281,6 +281,7 @@ job "everything" {
       enable_tag_override = true
       task                = "main"
       on_update           = "ignore_warnings"
+      role                = "primary"
       cluster             = "default"
       kind                = "api"
       meta {

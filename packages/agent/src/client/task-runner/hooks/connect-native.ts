@@ -31,7 +31,7 @@ export interface ConnectNativeDependencies {
 }
 
 /** Returns the name of the task's first native service. */
-function nativeService({ group, task }: TaskContext): string | undefined {
+export function nativeService({ group, task }: TaskContext): string | undefined {
   const ofGroup = (group.Services ?? []).filter(({ TaskName }) => TaskName === '' || TaskName === task.Name);
   return [...ofGroup, ...(task.Services ?? [])].find(({ Connect }) => Connect?.Native)?.Name;
 }

@@ -13,6 +13,7 @@ import type { TemplateDependencies } from '../../templates/task-templates.ts';
 import type { TaskVaults } from '../../vault/task-vaults.ts';
 import type { CsiVolumes } from '../../volumes/open-csi.ts';
 import { type ArtifactHookDependencies, artifactsHook } from './artifacts.ts';
+import { catalogAddressHook } from './catalog-address.ts';
 import { type ConnectNativeDependencies, connectNativeHook } from './connect-native.ts';
 import { type ConsulTokenDependencies, consulTokenHook } from './consul-token.ts';
 import { csiPluginHook } from './csi-plugin.ts';
@@ -86,6 +87,7 @@ export const taskHooks = (
   vaultHook(deps),
   taskApiHook(deps),
   consulTokenHook(deps),
+  catalogAddressHook(deps),
   connectNativeHook(deps),
   secretsHook(deps),
   envReferencesHook,

@@ -28,6 +28,13 @@ test('a service with a check is valid', () => {
   assert.equal(ofService({ Name: '${attr.unique.hostname}_x' }), '');
 });
 
+test('a role must be known, and have a check that selects it', () => {
+  assert.equal(ofCheck({}, { Role: 'primary' }), '');
+  assert.match(ofCheck({}, { Role: 'boss' }), /role must be "primary" or "replica"/);
+  assert.match(ofService({ Role: 'replica' }), /needs a check/);
+  assert.match(ofCheck({ OnUpdate: 'require_healthy' }, { Role: 'primary' }), /needs a check/);
+});
+
 test('names follow RFC 1123', () => {
   for (const Name of ['a_b', '-a', 'a-', 'x'.repeat(64), 'a.b'])
     assert.match(ofService({ Name }), /Service name must be valid per RFC 1123/, Name);

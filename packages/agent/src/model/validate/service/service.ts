@@ -60,6 +60,7 @@ function validateService(errors: ErrorList, service: Service, owner: ServiceOwne
     !['require_healthy', 'ignore_warnings', 'ignore'].includes(service.OnUpdate),
     `Service on_update must be "require_healthy", "ignore_warnings" or "ignore"; not ${quote(service.OnUpdate)}`,
   );
+  validateRole(errors, service);
   validateSize(errors, service);
   validateAddress(errors, service, owner);
   validateServicePort(errors, service, owner);
@@ -67,6 +68,18 @@ function validateService(errors: ErrorList, service: Service, owner: ServiceOwne
   if (service.Provider === 'nomad') validateNative(errors, service);
   if (service.Connect) validateConnect(errors, service, owner);
   validateChecks(errors, service, owner);
+}
+
+function validateRole(errors: ErrorList, { Role, Checks }: Service): void {
+  if (!Role) return;
+  errors.addIf(
+    Role !== 'primary' && Role !== 'replica',
+    `Service role must be "primary" or "replica"; not ${quote(Role)}`,
+  );
+  errors.addIf(
+    !Checks?.some(({ OnUpdate }) => OnUpdate === 'ignore'),
+    `Service role ${quote(Role)} needs a check that passes only on the instances with that role: add one, and leave on_update unset`,
+  );
 }
 
 function validateSize(errors: ErrorList, service: Service): void {

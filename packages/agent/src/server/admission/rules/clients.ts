@@ -133,6 +133,9 @@ function ignoredByNomad(
     ...(group.Tasks?.some(({ Lifecycle }) => Lifecycle?.IgnoreFailure) ? ['lifecycle.ignore_failure'] : []),
     ...(ports.some(({ Protocol }) => Protocol) ? ['port.protocol'] : []),
     ...(group.Tasks?.some(({ WaitForHealthy }) => WaitForHealthy?.length) ? ['wait_for_healthy'] : []),
+    ...([group, ...(group.Tasks ?? [])].some(({ Services }) => Services?.some(({ Role }) => Role))
+      ? ['service.role']
+      : []),
   ];
   if (settings.length === 0) return [];
   const constraints = [...(job.Constraints ?? []), ...(group.Constraints ?? [])];

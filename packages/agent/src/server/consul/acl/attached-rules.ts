@@ -3,6 +3,8 @@
 // the region's own policies.
 
 import { type Authorizer, allows, type ConsulRuleSet, type Rule } from '#consul';
+import { findTaskGroup, requestsConsulToken } from '#model';
+import { jobKeyPrefix, type StateReader } from '#state';
 import type { Principal } from '../../authz/principal.ts';
 
 /**
@@ -10,12 +12,6 @@ import type { Principal } from '../../authz/principal.ts';
  * tasks of a namespace.
  */
 export const taskPolicyName = (namespace: string): string => `serai-tasks-${namespace}`;
-
-/**
- * Returns the Consul KV prefix that a job's tasks may always read: `serai/jobs/<namespace>/<job>/`. A namespace's name
- * has no slash, so namespaces can't overlap.
- */
-export const jobKeyPrefix = (namespace: string, jobId: string): string => `serai/jobs/${namespace}/${jobId}/`;
 
 /**
  * Returns the names of the Consul ACL policies that, if they exist, apply automatically to a Nomad-style ACL token or a
@@ -44,9 +40,28 @@ export function impliedRules({ acl }: Principal): readonly ConsulRuleSet[] {
 export function withJobKeys<A extends Authorizer>(authorizer: A, { namespace, jobId }: Principal): A {
   if (namespace === undefined || jobId === undefined) return authorizer;
   const prefix = jobKeyPrefix(namespace, jobId);
+  // Serai 0.4.0 did not escape the ID, and templates still read their keys there.
+  const unescaped = /%2[5F]/.test(jobId) ? prefix : `serai/jobs/${namespace}/${jobId}/`;
   const key: Authorizer['key'] = (path) => {
     const level = authorizer.key(path);
-    return path.startsWith(prefix) && !allows(level, 'list') ? 'list' : level;
+    return (path.startsWith(prefix) || path.startsWith(unescaped)) && !allows(level, 'list') ? 'list' : level;
   };
   return { ...authorizer, key };
+}
+
+/** Returns the KV prefix that a caller may write as its job's own. Only a task with a `consul` block has one. */
+export function writablePrefixOf(state: StateReader, { id, claims }: Principal): string | undefined {
+  if (!claims) return undefined;
+  const tasks = findTaskGroup(state.alloc(id)?.Job ?? null, claims.group)?.Tasks;
+  const hasBlock = tasks?.some((task) => task.Name === claims.task && requestsConsulToken(task));
+  return hasBlock ? jobKeyPrefix(claims.namespace, claims.jobId) : undefined;
+}
+
+/** Returns the rule that lets a task write its job's keys. As with any rule, a more specific one wins. */
+export function ownKeyRules(name: string): ConsulRuleSet {
+  const block = `key_prefix ${JSON.stringify(name)}`;
+  return {
+    name: "the task's consul block",
+    rules: [{ on: 'key', name, isPrefix: true, level: 'write', block, line: 0 }],
+  };
 }

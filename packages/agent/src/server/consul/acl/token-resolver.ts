@@ -29,7 +29,13 @@ import {
 } from '#state';
 import type { RegionAuthorizer } from '../../authz/authorizer.ts';
 import { anonymousCaller, type Principal } from '../../authz/principal.ts';
-import { attachedPolicyNames, impliedRules, withJobKeys } from './attached-rules.ts';
+import {
+  attachedPolicyNames,
+  impliedRules,
+  ownKeyRules,
+  withJobKeys,
+  writablePrefixOf,
+} from './attached-rules.ts';
 import { anonymousSecret, managementPolicyId, policyById, policyByName, tokenById } from './built-in.ts';
 
 /** Maximum number of Consul tokens whose compiled permissions a server caches. The oldest are evicted first. */
@@ -76,6 +82,10 @@ export interface CatalogPermissions {
   readonly ruleSets: readonly ConsulRuleSet[];
   readonly authorizer: CompiledAuthorizer;
   readonly token: CatalogTokenRow | undefined;
+  /** Whether it is a task with a `consul` block, which has its job's own keys and sessions. */
+  readonly actsForJob?: boolean;
+  /** The prefix of those keys if the job's limits apply, which they do unless an operator has granted it too. */
+  readonly limitedPrefix?: string | undefined;
 }
 
 /** The encryption purpose of the token that identifies a server's own agent. Only servers have the root keys. */
@@ -156,7 +166,9 @@ export class CatalogTokenResolver {
   /** Returns the permissions of a region token, a task or a node. */
   ofPrincipal(principal: Principal): CatalogPermissions {
     const state = this.#state();
-    const key = `${principal.kind}/${principal.id}/${principal.name}`;
+    const prefix = writablePrefixOf(state, principal);
+    const actsForJob = prefix !== undefined;
+    const key = `${principal.kind}/${principal.id}/${actsForJob}/${principal.name}`;
     const known = this.#known.get(key);
     if (known) return known;
     const base = { principal, accessorId: '', management: false, byNamespace: false, token: undefined };
@@ -170,10 +182,12 @@ export class CatalogTokenResolver {
       .flatMap((name) => policyByName(state, name) ?? [])
       .filter(({ Datacenters }) => this.#isHere(Datacenters));
     const ruleSets = [...attached.map((policy) => this.#read(policy)), ...impliedRules(principal)];
+    const limitedPrefix = prefix && this.#compile(ruleSets).key(prefix) !== 'write' ? prefix : undefined;
+    if (limitedPrefix) ruleSets.push(ownKeyRules(limitedPrefix));
     const authorizer = withJobKeys({ ...this.#compile(ruleSets), accessorId: principal.id }, principal);
     // Where everything is allowed by default, a token must not see less than a caller without one.
     const byNamespace = this.options.enabled && !this.options.allowByDefault;
-    return this.#keep(key, { ...base, byNamespace, ruleSets, authorizer });
+    return this.#keep(key, { ...base, byNamespace, ruleSets, authorizer, actsForJob, limitedPrefix });
   }
 
   /**

@@ -6,6 +6,7 @@ import { AppError } from '#base';
 import { jobKey } from '../../tables/keys.ts';
 import { jobVersionOf } from '../../tables/rows.ts';
 import type { Tx } from '../../tx.ts';
+import { endSessionsOfJob } from '../consul/session.ts';
 import { upsertDeployment } from '../deployment-row.ts';
 import { upsertEvals } from '../evaluation.ts';
 import { recordProjectVersion, withProjectPast } from '../project/project.ts';
@@ -159,6 +160,7 @@ export function deleteJob(tx: Tx, input: DeleteJob): void {
   tx.delete('jobSummaries', jobKey(namespace, jobId));
   tx.delete('projects', jobKey(namespace, jobId));
   deleteScaling(tx, namespace, jobId);
+  endSessionsOfJob(tx, namespace, jobId);
   forgetPeriodicLaunch(tx, job);
   deleteVolumeClaims(tx, namespace, jobId);
   pruneVersions(tx, namespace, jobId);

@@ -47,6 +47,7 @@ const steps: readonly Step[] = [
     name: 'Nomad and Serai side by side',
     args: ['--test', 'packages/agent/test/e2e/machines/mixed.ts'],
   },
+  { name: 'replicated PostgreSQL', args: ['scripts/run-suite.ts', 'scenario', 'database', '--rounds', '5'] },
   { name: 'simulated clusters', args: ['packages/agent/test/sim/run.ts', '--seeds', '1000'] },
 ];
 

@@ -3,7 +3,7 @@
 // `npm run test:system` runs this script first.
 
 import { spawnSync } from 'node:child_process';
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 
@@ -58,6 +58,7 @@ const programs: Readonly<Record<string, string>> = {
   rclone: 'rclone',
   sqlite3: 'sqlite3',
   'redis-server': 'redis-server',
+  '/usr/bin/pip3': 'python3-pip',
   // Only `npm run nightly` uses it.
   ...(process.arch === 'x64' && process.env['SERAI_TEST_FULL'] === '1' && { wine: 'wine' }),
 };
@@ -129,6 +130,19 @@ async function installPeers(directory: string): Promise<void> {
   }
 }
 
+/** Installs the Patroni of examples/postgres from PyPI. */
+async function installPatroni(directory: string): Promise<void> {
+  const requirements = join(import.meta.dirname, '../examples/postgres/requirements.txt');
+  const version = readFileSync(requirements, 'utf8').trim().split('==')[1];
+  if (existsSync(join(directory, `patroni-${version}.dist-info`)) || !found('/usr/bin/pip3')) return;
+  if (!(await mayInstall(`Patroni ${version} from PyPI, in ${directory}`))) return;
+  console.log(`\n# installing Patroni ${version}`);
+  rmSync(directory, { recursive: true, force: true });
+  const args = ['install', '--target', directory, '-r', requirements];
+  const { status } = spawnSync('/usr/bin/pip3', args, { stdio: 'ignore', timeout: 300_000 });
+  if (status !== 0) console.log('not installed: Patroni; the tests that need it are skipped');
+}
+
 /**
  * Installs missing packages when run as root on Debian or Ubuntu. Elsewhere, the tests that need them are skipped with
  * a message.
@@ -160,4 +174,5 @@ async function installPackages(): Promise<void> {
 }
 
 await installPackages();
+await installPatroni(join(import.meta.dirname, '../.cache/peers/patroni'));
 await installPeers(join(import.meta.dirname, '../.cache/peers'));

@@ -99,6 +99,12 @@ export const suites: readonly Suite[] = [
   },
   {
     kind: 'scenario',
+    name: 'database',
+    summary: 'replicated PostgreSQL through failures, maintenance and restores',
+    file: 'e2e/machines/database.ts',
+  },
+  {
+    kind: 'scenario',
     name: 'faults',
     summary: 'fault injection with a linearizability check',
     file: 'e2e/machines/faults.ts',

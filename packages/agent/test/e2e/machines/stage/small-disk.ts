@@ -36,6 +36,20 @@ export class SmallDisk {
     this.#run(`mount -o loop "${this.#image}" "${this.#place}"`);
   }
 
+  /** Stops the file system as a power cut does: whatever was not synced is lost. */
+  dropUnsynced(): void {
+    const script = [
+      'import fcntl, os, struct, sys',
+      'disk = os.open(sys.argv[1], os.O_RDONLY)',
+      'device = os.fstat(disk).st_dev',
+      'image = open(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/loop/backing_file").read().strip()',
+      'assert os.path.samefile(image, sys.argv[2])',
+      // EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH.
+      'fcntl.ioctl(disk, 0x8004587D, struct.pack("I", 2))',
+    ];
+    this.#run(`/usr/bin/python3 -Ic '${script.join('; ')}' "${this.#place}" "${this.#image}"`);
+  }
+
   /** Fills the disk to the last byte. */
   fill(): void {
     const room = `$(($(df -B1 --output=avail "${this.#place}" | tail -n 1) - ${restBytes}))`;

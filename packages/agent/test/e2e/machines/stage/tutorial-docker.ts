@@ -19,10 +19,13 @@ import type { TestContext } from 'node:test';
 import { makeRoot, removeCgroups } from '../../../integration/docker/docker-box.ts';
 import { startOn } from './ingress.ts';
 import { holds } from './mesh.ts';
+import type { Newcomer } from './newcomer.ts';
 import type { TutorialMachines } from './tutorial.ts';
 
 interface Image {
   readonly name: string;
+  /** Whether only builds use it, as they do the first of a list. */
+  readonly isBase?: true;
   /** The host's binaries that it has on its PATH. */
   readonly programs: readonly string[];
   /** Patterns of the host's files and directories that it has too. */
@@ -38,6 +41,8 @@ const postgresUser = 999;
 const scripts = {
   // The programs that the example installs are there already.
   apk: 'exit 0',
+  'apt-get': 'exit 0',
+  pip: 'exit 0',
   'start-postgres': `export PGDATA=${postgresData}
 if [ ! -e $PGDATA/PG_VERSION ]; then
   echo "$POSTGRES_PASSWORD" >/tmp/password
@@ -47,7 +52,8 @@ fi
 exec postgres -h 0.0.0.0`,
 };
 
-function images(): Image[] {
+/** Returns the images of examples/shop. The first is its base image. */
+export function images(): Image[] {
   const server = globSync('/usr/lib/postgresql/*/bin/postgres').sort().at(-1);
   const home = dirname(dirname(server ?? assert.fail('the PostgreSQL server is not installed')));
   const python = `/usr/lib/${basename(realpathSync('/usr/bin/python3'))}`;
@@ -95,6 +101,34 @@ export function gunicornImages(): Image[] {
   ];
 }
 
+/** Returns the base image of examples/postgres, with what its Dockerfile installs. `patroni` is that program's path. */
+export function patroniImage(patroni: string): Image {
+  const [python = assert.fail(), postgres = assert.fail()] = images();
+  const [library, bin] = [python.files, postgres.programs].map(([first = '']) => dirname(first));
+  const packages = realpathSync(dirname(dirname(patroni)));
+  const tools = ['pg_ctl', 'pg_controldata', 'pg_basebackup', 'pg_rewind', 'pg_waldump'];
+  return {
+    name: 'postgres:17-bookworm',
+    isBase: true,
+    programs: [
+      '/usr/bin/python3',
+      `${packages}/bin/patroni`,
+      `${packages}/bin/patronictl`,
+      ...postgres.programs,
+      ...tools.map((name) => `${bin}/${name}`),
+    ],
+    files: [
+      ...python.files,
+      ...postgres.files,
+      `${library}/{asyncio,concurrent,ctypes,json,logging,multiprocessing,zoneinfo}`,
+      `${bin}/../lib/libpqwalreceiver.so`,
+      packages,
+      `${packages}/{psycopg2,psutil,yaml}/*.so`,
+    ],
+    changes: [`ENV PYTHONPATH=${packages}`, 'STOPSIGNAL SIGINT', `VOLUME ${postgresData}`],
+  };
+}
+
 /** Writes the root directory of an image, with the libraries that its binaries need. */
 function writeRoot(root: string, { programs, files }: Image): void {
   makeRoot(root);
@@ -129,30 +163,32 @@ export function writePostgresRoot(root: string): void {
   writeRoot(root, image);
 }
 
-/** Starts Docker on every machine. The laptop gets the base image, and the nodes get the images that they would pull. */
+/**
+ * Starts Docker on every machine. The laptop gets the base image, and the nodes get the images that they would pull.
+ * Returns a function that does the same for a node that boots later.
+ */
 export async function startDocker(
   t: TestContext,
   machines: TutorialMachines,
   all: readonly Image[] = images(),
-): Promise<void> {
+): Promise<(node: Newcomer) => Promise<void>> {
   const { visitor: laptop, nodes } = machines;
   const cgroup = `serai-tutorial-${process.pid}`;
   t.after(() => removeCgroups(cgroup));
   const off = ['iptables', 'ip6tables', 'ip-masq', 'ip-forward'].map((name) => `--${name}=false`);
-  await Promise.all(
-    [laptop, ...nodes].map(async (each) => {
-      await machines.shell('mkdir /var/lib/docker; mount -t tmpfs docker /var/lib/docker', each.name);
-      const log = join(each.home, 'dockerd.log');
-      startOn(each, [
-        'sh',
-        '-c',
-        `XDG_RUNTIME_DIR=/run exec dockerd --cgroup-parent=/${cgroup} ${off.join(' ')} >${log} 2>&1`,
-      ]);
-      await holds('Docker responds', () =>
-        machines.shell(`docker version || { tail ${log}; false; }`, each.name),
-      );
-    }),
-  );
+  const start = async (each: Newcomer): Promise<void> => {
+    await machines.shell('mkdir -p /var/lib/docker; mount -t tmpfs docker /var/lib/docker', each.name);
+    const log = join(each.home, 'dockerd.log');
+    startOn(each, [
+      'sh',
+      '-c',
+      `XDG_RUNTIME_DIR=/run exec dockerd --cgroup-parent=/${cgroup} ${off.join(' ')} >${log} 2>&1`,
+    ]);
+    await holds('Docker responds', () =>
+      machines.shell(`docker version || { tail ${log}; false; }`, each.name),
+    );
+  };
+  await Promise.all([laptop, ...nodes].map(start));
   for (const [at, image] of all.entries()) {
     const root = join(laptop.home, `image-${at}`);
     writeRoot(root, image);
@@ -165,11 +201,19 @@ export async function startDocker(
   }
   // An image without a registry is pinned by its ID, so all nodes need the same one.
   const archive = join(laptop.home, 'images.tar');
-  const pulled = all.slice(1).map(({ name }) => name);
+  const pulled = all
+    .slice(1)
+    .filter(({ isBase }) => !isBase)
+    .map(({ name }) => name);
+  if (pulled.length === 0) return start;
   await machines.shell(`docker save -o ${archive} ${pulled.join(' ')}`, laptop.name);
   // A container keeps each from being garbage collected, since it could not be pulled again.
   const load = [`docker load -i ${archive}`, ...pulled.map((name) => `docker create ${name} true`)].join(
     '; ',
   );
   await Promise.all(nodes.map(({ name }) => machines.shell(load, name)));
+  return async (node) => {
+    await start(node);
+    await machines.shell(load, node.name);
+  };
 }

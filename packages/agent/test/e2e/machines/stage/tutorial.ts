@@ -29,7 +29,7 @@ export interface TutorialStep {
 
 /** Returns a tutorial's commands in order, and the one file that it shows. Commands run on `usual` unless a comment names machines. */
 function readTutorial(name: string, usual: string): { steps: TutorialStep[]; file: string } {
-  const path = `docs/tutorials/${name}.md`;
+  const path = `docs/${name}.md`;
   const page = readFileSync(join(root, path), 'utf8');
   const lines = page.split('\n');
   const blocks = codeBlocks({ path, text: page, lines });
@@ -46,9 +46,11 @@ function readTutorial(name: string, usual: string): { steps: TutorialStep[]; fil
 }
 
 /** The main tutorial, which deploys examples/shop. */
-export const appTutorial = readTutorial('production-app', 'laptop');
+export const appTutorial = readTutorial('tutorials/production-app', 'laptop');
 /** The tutorial for a job file. */
-export const jobTutorial = readTutorial('nomad-job', 'm1');
+export const jobTutorial = readTutorial('tutorials/nomad-job', 'm1');
+/** The guide that deploys examples/postgres. */
+export const databaseGuide = readTutorial('guides/postgresql', 'laptop');
 
 /** Whether a step only installs packages, which the test's host already has. */
 export const isInstallation = ({ command }: TutorialStep): boolean => /^(apt|systemctl) /.test(command);
@@ -134,8 +136,16 @@ export class TutorialMachines {
     return node;
   }
 
+  /** Boots a machine again that is off. It keeps its `/var/lib`. */
+  async reboot(old: Newcomer): Promise<Newcomer> {
+    const node = await this.#boot(old.name, old.address);
+    this.nodes[this.nodes.indexOf(old)] = node;
+    await this.#prepare(node);
+    return node;
+  }
+
   async #prepare({ name, home }: Newcomer): Promise<void> {
-    mkdirSync(join(home, 'lib'));
+    mkdirSync(join(home, 'lib'), { recursive: true });
     writeFileSync(join(home, 'hosts'), hostsWith('10.0.0.3'));
     await this.shell(
       'mount --bind lib /var/lib; mount --bind hosts /etc/hosts; mount -t tmpfs run /run',

@@ -47,3 +47,6 @@ export const usesNodeAccess = (job: Pick<Job, 'TaskGroups'>): boolean =>
 /** Whether a namespace can allow its confined tasks a host account. Clients also reject other names for root. */
 export const isAllowableUser = (user: string): boolean =>
   /^\w[\w.-]*$/.test(user) && !/^(root|0+)$/.test(user);
+
+/** Whether a capability's name is that for creating device files, which a confined job doesn't get. */
+export const isDeviceCapability = (name: string): boolean => /^\s*(cap_)?mknod\s*$/i.test(name);

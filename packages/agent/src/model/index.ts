@@ -23,6 +23,7 @@ export {
   confinesAttribute,
   confinesTasks,
   isAllowableUser,
+  isDeviceCapability,
   keepsUser,
   predatesAllowedUsers,
   predatesConfinement,

@@ -15,5 +15,7 @@ test("a confined job's container can't create device files", () => {
 
 test('an allowed account is never root under another name', () => {
   const toor = { name: 'toor', uid: 0, gid: 0, groups: [0], home: '/' };
-  assert.throws(() => confinedHostAccount(7, toor), /is root on this node/);
+  assert.throws(() => confinedHostAccount(7, toor), /is root/);
+  assert.throws(() => confinedHostAccount(7, { ...toor, uid: 5 }), /in its group/);
+  assert.ok(!confinedHostAccount(7, { ...toor, uid: 5, gid: 5, groups: [5, 999] }).groups.includes(999));
 });

@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import type { Job, TaskGroup } from '@serai/api';
 import { AppError } from '#base';
-import { confinedGid } from '#model';
+import { confinedGid, isDeviceCapability } from '#model';
 import type { UserIdentity } from '#supervisor';
 
 /** The IDs for a host that is itself a container with 65,536 of them. */
@@ -41,16 +41,17 @@ export function withoutDeviceFiles(job: Job, config: unknown): unknown {
     Record<'cap_add' | 'cap_drop', readonly string[]>
   >;
   if (!job.ConfinedAs || !added || !dropped) return config;
-  const cap_add = added.filter((name) => !/^\s*(cap_)?mknod\s*$/i.test(name));
+  const cap_add = added.filter((name) => !isDeviceCapability(name));
   return { ...(config as object), cap_add, cap_drop: [...dropped, 'mknod'] };
 }
 
 /** Returns a host account that a namespace allows, confined like the account `id`. @throws AppError `denied` for root */
 export function confinedHostAccount(id: number, account: UserIdentity): UserIdentity {
-  if (account.uid === 0)
+  if (account.uid === 0 || account.gid === 0)
     throw new AppError(
       'denied',
-      `a confined task can't run as "${account.name}", which is root on this node`,
+      `a confined task can't run as "${account.name}", which is root or in its group on this node`,
     );
-  return { ...account, groups: [...account.groups, id, confinedGid], isConfined: true };
+  // A supplementary group such as docker or disk would amount to root.
+  return { ...account, groups: [account.gid, id, confinedGid], isConfined: true };
 }

@@ -54,7 +54,12 @@ function namespacesWithRemainingJobs(state: StateReader, reaching: readonly Reac
   if (nodes.length === 0) return [];
   const reported = new Set(reaching.map(({ namespace }) => namespace));
   const allConfine = usable.every(confinesTasks);
-  const isExposed = (job: Job): boolean => usesRawExec(job) && !(job.ConfinedAs && allConfine);
+  const hasFormerUser = ({ Namespace, ConfinedUsers }: Job): boolean =>
+    (ConfinedUsers ?? []).some(
+      (user) => !state.namespace(Namespace)?.Capabilities?.AllowedUsers?.includes(user),
+    );
+  const isExposed = (job: Job): boolean =>
+    usesRawExec(job) && (!(job.ConfinedAs && allConfine) || hasFormerUser(job));
   const remaining = state
     .jobs()
     .filter((job) => !reported.has(job.Namespace) && runnableVersions(state, job).some(isExposed));
@@ -136,7 +141,13 @@ export function rawExecWarnings(state: StateReader, subject: string, policies: r
   const acl = new AclCache().of(state, policies);
   const reached = reachingNamespaces(state).filter(({ namespace }) => maySubmit(acl, namespace));
   const [first] = reached;
-  if (!first) return [];
+  if (!first)
+    return namespacesWithRemainingJobs(state, [])
+      .filter(({ namespace }) => maySubmit(acl, namespace))
+      .map(
+        ({ namespace, remainingJobs = [] }) =>
+          `${subject} can influence what the unconfined raw_exec job ${abbreviateNames(remainingJobs)} in namespace ${namespace} runs, which gives control of its nodes. Keep such jobs in a namespace of their own`,
+      );
   const namespaces = abbreviateNames(reached.map(({ namespace }) => namespace));
   const nodes = abbreviateNames([...new Set(reached.flatMap(({ nodes }) => nodes))]);
   const remedy = state.schedulerConfig().ConfineTenants

@@ -18,7 +18,13 @@ function submitAsTenant(submitted: Job, stored?: Job): { job: Job; warnings: str
   state.write((tx) => {
     tx.put('schedulerConfig', { ...tx.schedulerConfig(), ConfineTenants: true });
     tx.put('namespaces', allowing('app'));
-    tx.put('nodes', mockNode({ HTTPAddr: '192.0.2.1:4646' }));
+    tx.put('nodes', mockNode({ Name: 'm1', HTTPAddr: '192.0.2.1:4646' }));
+    tx.put('networkAddresses', {
+      AllocID: 'a',
+      Namespace: 'lab',
+      NodeID: 'n',
+      Address: '172.29.0.2',
+    } as never);
     if (stored) tx.put('jobs', stored);
   });
   const job = withConfinement(state.snapshot, submitted, { controlsNodes: () => false });
@@ -55,6 +61,15 @@ test('an artifact that the node will deny is reported at submission', () => {
   const about = (GetterSource: string): string =>
     submitAsTenant(jobOf({ Artifacts: [make(TaskArtifact, { GetterSource })] })).warnings;
   assert.match(about('http://192.0.2.1:8099/a'), /will fail.*port 8099 of a node/);
+  for (const host of ['m1', '${attr.unique.network.ip-address}'])
+    assert.match(about(`http://${host}:8099/a`), /of a node/);
   assert.match(about('git::http://localhost/a'), /loopback/);
   assert.deepEqual(['https://192.0.2.1/a', 'http://192.0.2.2:8099/a', 'a.test/b'].map(about), ['', '', '']);
+});
+
+test("losing other namespaces' addresses, or a capability, is reported at submission", () => {
+  const job = jobOf({ Driver: 'exec' });
+  assert.match(submitAsTenant({ ...job, Meta: { a: 'b' } }, job).warnings, /intention create 'default\/\*'/);
+  assert.equal(submitAsTenant(job).warnings, '');
+  assert.match(submitAsTenant(jobOf({ Driver: 'docker', Config: { cap_add: ['MKNOD'] } })).warnings, /mknod/);
 });

@@ -152,6 +152,7 @@ export const aclTokenRoutes = routeGroup('acl-tokens', {
   }),
   get: route({
     by: ACL_GetToken,
+    query: { show_once: flag },
     path: '/v1/acl/token/:accessor',
     response: json(ACLTokenResponse),
     blocking: true,

@@ -82,7 +82,7 @@ export const ACL_ListTokens = method('ACL.ListTokens', readsShared('management',
 export const ACL_GetToken = method('ACL.GetToken', readsOwnedObjects, {
   request: struct('ACLTokenSpecificRequest', {
     AccessorID: str,
-    /** Without it, a server of 0.4.0 doesn't return the secret of a token that the caller created. */
+    /** Whether the client expects the secret of a token that it created. */
     ReadsSecrets: opt(bool),
     ...queryOptions,
   }),

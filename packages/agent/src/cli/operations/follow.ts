@@ -68,8 +68,9 @@ export async function lostTrack(
 ): Promise<Error> {
   const { operation } = following;
   const { ID, Description } = operation;
-  const cancel = following.isLockout ? '' : `, or cancel it with "serai operation cancel ${shortId(ID)}"`;
-  const advice = `Follow it with "serai operation follow ${shortId(ID)}"${cancel}`;
+  const advice = following.isLockout
+    ? 'Run this command again to follow it'
+    : `Follow it with "serai operation follow ${shortId(ID)}", or cancel it with "serai operation cancel ${shortId(ID)}"`;
   if (!terminal.signal.aborted)
     return new Error(
       `Lost track of the ${Description}, which may continue: ${(error as Error).message}. ${advice}`,

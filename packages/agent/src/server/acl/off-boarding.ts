@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // Off-boards a person: deletes their tokens, and replaces the credentials of tasks that they could copy.
 
-import { deleteReferenced, openOperations, recordCascade, requestVaultRecheck, resetExposure } from '#state';
+import {
+  deleteReferenced,
+  deletionOf,
+  openOperations,
+  recordCascade,
+  requestVaultRecheck,
+  resetExposure,
+} from '#state';
 import { jwtMounts } from '#vault';
 import type { CascadeCall } from '../core/cascade.ts';
 import { stampFor } from '../core/stamp.ts';
@@ -44,6 +51,11 @@ export const personCascadeKind: OperationKind<AclContext, PersonArgs> = {
     vault: vaultKeysStep,
     vaultTokens: vaultTokensStep,
   },
+  // From now on, a repetition only lists the secrets.
+  onEnd: (tx, { Status, Args: { Name: name } }) => {
+    const row = deletionOf(tx, 'user', name);
+    if (row && Status === 'succeeded') tx.put('deletions', { ...row, Exposed: [], ModifyIndex: tx.index });
+  },
 };
 
 /**
@@ -60,7 +72,11 @@ export async function offBoardPerson(
   const user = { kind: 'user', name } as const;
   const lock = `user/${name}`;
   const withdraws = namespaces.length > 0 && hasRelyingParties(context);
-  const Notes = [missingHistory, ...secrets].filter(Boolean).map((line) => line.slice(0, maxNoteLength));
+  const Notes = [missingHistory, ...secrets]
+    .filter(Boolean)
+    .map((line) =>
+      line.length > maxNoteLength ? `${line.slice(0, maxNoteLength)}… (all: ${offBoardCommand(name)})` : line,
+    );
   const request = {
     kind: personCascadeKind,
     namespace: '',
@@ -78,8 +94,10 @@ export async function offBoardPerson(
   const { index } = await context.writes.write('delete ACL tokens', (tx) => {
     deleteReferenced(tx, user, cascade);
     resetExposure(tx, `user/${name}`);
-    if (isCurrent) recordCascade(tx, user, { Exposed: namespaces });
-    else if (withdraws) requestVaultRecheck(tx);
+    const Withdrawn = !isCurrent && isWithdrawnSinceDeletion(tx, 'user', name);
+    if (isCurrent || secrets.length > 0)
+      recordCascade(tx, user, { Exposed: namespaces, Secrets: secrets, Withdrawn });
+    if (!isCurrent && withdraws) requestVaultRecheck(tx);
     if (isCurrent || openOperations(tx, lock).length === 0) startOperation(tx, request, stamp());
   });
   await awaitLockout(context, { lock, signal });

@@ -17,6 +17,9 @@ import {
 import { describeAffected } from '../core/dependents.ts';
 import type { AclContext } from './context.ts';
 
+/** Maximum number of secrets of one kind that an off-boarding names. It counts the rest. */
+const maxNamedSecrets = 1_000;
+
 /** The services that off-boarding a person needs. */
 export type OffBoardingContext = Pick<AclContext, 'authorizer' | 'store'>;
 
@@ -29,7 +32,7 @@ export interface Person {
 
 /** What a person could copy or read. */
 interface PersonExposure {
-  /** The namespaces with tasks that have credentials for other systems, including those of an earlier off-boarding. */
+  /** The namespaces with tasks that have credentials for other systems, including those of an unfinished off-boarding. */
   readonly namespaces: readonly string[];
   /** Whether one of them was exposed after the last off-boarding. */
   readonly isCurrent: boolean;
@@ -69,20 +72,23 @@ function secretsOf(
       .map((each) => `${each.Namespace}/${each.JobID}`);
     return Array.from(new Set(names), (label) => ({ what, label }));
   };
-  return describeAffected([
-    ...variables.map(({ Namespace, Path }) => ({ what: 'variable', label: `${Path} in ${Namespace}` })),
-    ...jobs('the Vault secrets of job', reached, ({ Vault }) => Vault),
-    ...collected.map((label) => ({
-      what: 'the secrets in Vault or other systems of the finished job',
-      label,
-    })),
-    ...jobs('the secret blocks of job', reached, ({ Secrets }) => Secrets?.length),
-    ...jobs(
-      'NOMAD_TOKEN, which works in this cluster until "serai job restart -reschedule", of job',
-      reached.filter((alloc) => !isTerminal(alloc)),
-      ({ Identity }) => Identity?.Env || Identity?.File,
-    ),
-  ]);
+  return describeAffected(
+    [
+      ...variables.map(({ Namespace, Path }) => ({ what: 'variable', label: `${Path} in ${Namespace}` })),
+      ...jobs('the Vault secrets of job', reached, ({ Vault }) => Vault),
+      ...collected.map((label) => ({
+        what: 'the secrets in Vault or other systems of the finished job',
+        label,
+      })),
+      ...jobs('the secret blocks of job', reached, ({ Secrets }) => Secrets?.length),
+      ...jobs(
+        'NOMAD_TOKEN, which works in this cluster until "serai job restart -reschedule", of job',
+        reached.filter((alloc) => !isTerminal(alloc)),
+        ({ Identity }) => Identity?.Env || Identity?.File,
+      ),
+    ],
+    maxNamedSecrets,
+  );
 }
 
 /** Works out what a user's former tokens, and those that a cascade deletes, could copy or read. */
@@ -97,10 +103,16 @@ export function exposureOfPerson(
     is?.kind === 'token' && fate === 'removed' ? (authorizer.byAccessor(is.name)?.acl ?? []) : [],
   );
   const record = state.get('exposures', `user/${name}`);
-  const earlier = deletionOf(state, 'user', name)?.Exposed ?? [];
+  const last = deletionOf(state, 'user', name);
+  const earlier = last?.Exposed ?? [];
+  const hasFormerTokens = Object.keys(record?.Held ?? {}).length > 0;
+  const hasTrace = hasFormerTokens || live.length > 0;
   const { Policies = [], Namespaces = [], Access = [] } = record?.Held ?? {};
   // A name without any trace may be misspelled, so only the operator can say that it had access.
-  const isKnown = !hadFullAccess && record?.IsComplete !== false;
+  const isKnown =
+    !hadFullAccess &&
+    record?.IsComplete !== false &&
+    (!hasTrace || isExposureComplete(state, allUsersExposure));
   const everything = [{ allows: () => true }];
   const hadAll = !isKnown || Access.includes('management');
   const open = new Set([...Namespaces, ...revealedNamespaces(state, hadAll ? everything : live)]);
@@ -124,9 +136,11 @@ export function exposureOfPerson(
   return {
     namespaces: [...new Set([...earlier, ...current])].sort(),
     isCurrent: current.length > 0,
-    secrets: secretsOf(state, acls, new Set([...open, ...earlier])),
-    hasFormerTokens: Object.keys(record?.Held ?? {}).length > 0,
-    missingHistory: hadFullAccess ? '' : historyGap(state, name, { isKnown, hadAll }),
+    secrets:
+      (isKnown && !hasTrace && last?.Secrets) || secretsOf(state, acls, new Set([...open, ...earlier])),
+    hasFormerTokens,
+    missingHistory:
+      hadFullAccess || (!hasTrace && last?.Secrets) ? '' : historyGap(state, name, { isKnown, hadAll }),
   };
 }
 

@@ -55,6 +55,7 @@ test('Terraform reads the secret of a token that it created, and another adminis
   const other = await value<ACLTokenResponse>(root, 'PUT /v1/acl/token', { Type: 'management' });
   const seen = await value<ACLTokenResponse>(other.SecretID, `GET /v1/acl/${path}`);
   assert.deepEqual([seen.Name, seen.SecretID], ['renamed', '']);
+  assert.equal((await value<ACLTokenResponse>(root, `GET /v1/acl/${path}?show_once=true`)).SecretID, '');
   const once = await value<ACLTokenResponse>(root, 'PUT /v1/acl/token?show_once=true', fields);
   assert.equal(cluster.state.get('aclTokens', once.AccessorID)?.CreatorSecret, undefined);
 

@@ -142,7 +142,7 @@ function readEndpoints(context: AclContext): readonly Endpoint[] {
         if (!own) rpc.guard.demand({ on: 'management' });
         const row = aclToken(snapshot, args.AccessorID);
         const stored = (of: AclTokenRow): string =>
-          readableTokenSecret(of, context) || secretForCreator(of, args.AuthToken);
+          readableTokenSecret(of, context) || (args.ReadsSecrets ? secretForCreator(of, args.AuthToken) : '');
         const secret = own ? shownSecret(args.AuthToken) : row && stored(row);
         const Token = row ? toApiToken({ ...row, Roles: currentRoles(snapshot, row) }, secret) : null;
         return { index: row?.ModifyIndex ?? snapshot.tableIndex('aclTokens'), value: { Token } };

@@ -7,11 +7,14 @@ import { type Affected, affectedBy, isStored, type Referenced, type StateReader,
 const maxNamedDependents = 20;
 
 /** Returns one line for each kind of dependent, such as `stopped job: web, db`. */
-export function describeAffected(affected: readonly Pick<Affected, 'what' | 'label'>[]): string[] {
+export function describeAffected(
+  affected: readonly Pick<Affected, 'what' | 'label'>[],
+  most = maxNamedDependents,
+): string[] {
   return [...Map.groupBy(affected, ({ what }) => what)].map(([what, all]) => {
-    const more = all.length > maxNamedDependents ? ` and ${all.length - maxNamedDependents} more` : '';
+    const more = all.length > most ? ` and ${all.length - most} more` : '';
     return `${what}: ${all
-      .slice(0, maxNamedDependents)
+      .slice(0, most)
       .map(({ label }) => label)
       .join(', ')}${more}`;
   });

@@ -45,6 +45,10 @@ function hasSuccessor(state: StateReader, { Locks, Args, IsRewound }: OperationR
   );
 }
 
+/** Whether a machine's lockout has steps left that only the servers can take. */
+export const hasPendingSteps = (state: StateReader, { Locks }: OperationRow): boolean =>
+  Locks.some((holder) => state.get('pkiHolders', holder)?.Theft?.Steps.length);
+
 function ofOperation(state: StateReader, row: OperationRow): Unfinished {
   const id = row.ID.slice(0, 8);
   const obstacle = row.Needs ? `someone has to ${row.Needs}` : row.Error;
@@ -58,6 +62,7 @@ function ofOperation(state: StateReader, row: OperationRow): Unfinished {
       : 'wait for it',
     command: obstacle ? (row.FinishWith ?? '') : `serai operation follow ${id}`,
     sinceMs: Date.parse(row.Created),
+    ...(obstacle && hasPendingSteps(state, row) && { next: 'fix the cause, and run the command again' }),
     ...(obstacle &&
       hasSuccessor(state, row) && {
         next: "a namespace of that name exists again, which the command would empty. Revoke the old team's credentials by hand, then close this",

@@ -76,7 +76,7 @@ export async function offBoardTeams(
   names: readonly string[],
   { cascade, by, signal }: CascadeCall,
 ): Promise<void> {
-  const steps = [
+  const allSteps = [
     'empty',
     'stop',
     ...(hasRelyingParties(context) ? ['identity', 'vault'] : []),
@@ -91,6 +91,7 @@ export async function offBoardTeams(
       if (tx.namespace(Name) || !wasDeleted(tx, 'namespace', Name)) requireDeletableNamespace(tx, Name);
       if (isCovered(tx, Name, { cascade, withdraws: hasRelyingParties(context) })) continue;
       const args = { Name, Spared: cascade.spared, Index: tx.index };
+      const steps = allSteps.filter((step) => step !== 'identity' || !isStillWithdrawn(tx, Name));
       const description = `off-boarding of namespace ${Name}`;
       startOperation(
         tx,
@@ -125,6 +126,18 @@ function isCovered(
   return state.namespace(name)
     ? isInUse(state, name)
     : !withdraws || isWithdrawnSinceDeletion(state, 'namespace', name);
+}
+
+/** Whether the latest cascade got past the replacement of the signing key, and the namespace has had no job since. */
+function isStillWithdrawn(state: StateReader, namespace: string): boolean {
+  const last = latestOperation(state, lockOf(namespace));
+  if (!last || last.IsRewound || isReplaced(state, last.Args as TeamArgs)) return false;
+  const hasReachedVault = last.Steps?.slice(0, last.Position + 1).some(({ Name }) => Name === 'vault');
+  return (
+    hasReachedVault === true &&
+    state.namespace(namespace) !== undefined &&
+    [...state.jobs({ namespace })].length === 0
+  );
 }
 
 const isReplaced = (state: StateReader, { Name, Index }: TeamArgs): boolean =>

@@ -17,6 +17,7 @@ import { cancelOperation, type OperationRow, type StateReader, type Tx, updateOp
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { namespaceOf, query } from '../core/query.ts';
+import { hasPendingSteps } from '../keyring/unfinished-lockouts.ts';
 import { kindOf, type OperationContext } from './context.ts';
 import { callerName, operationView } from './start.ts';
 
@@ -92,6 +93,11 @@ export function operationEndpoints(context: OperationContext): readonly Endpoint
 }
 
 function resolve(tx: Tx, row: OperationRow): void {
+  if (row.Status === 'failed' && row.FinishWith && hasPendingSteps(tx, row))
+    throw new AppError(
+      'conflict',
+      `keys that the machine held are still valid: fix the cause, and run ${row.FinishWith}`,
+    );
   if (row.Needs) updateOperation(tx, row.ID, { Needs: '', ResolvedAt: row.Position });
   else if (row.Status === 'failed' && row.FinishWith) updateOperation(tx, row.ID, { FinishWith: '' });
   else if (row.ResolvedAt === undefined)

@@ -40,7 +40,8 @@ async function advance(
   const lock = holder.ID;
   const before = holder.Theft ?? exposureOf(context, machine);
   const theftIn = (state: StateReader): Theft => state.get('pkiHolders', holder.ID)?.Theft ?? before;
-  const VaultMounts = before.VaultJobs.length === 0 ? [] : jwtMounts(context.vaults.all);
+  const isFinished = latestOperation(context.store.snapshot(), lock)?.Status === 'succeeded';
+  const VaultMounts = isFinished || before.VaultJobs.length === 0 ? [] : jwtMounts(context.vaults.all);
   if (args.Advance) {
     const stamp = stampFor(context);
     await context.writes.write('record stolen machine', (tx) => {
@@ -67,7 +68,12 @@ async function advance(
     // The caller is not kept waiting for agents, since it has to renew its own certificate meanwhile.
     const [next] = before.Steps;
     if (next !== undefined && next !== 'oldRoot')
-      await awaitLockout(context, { lock, signal, isEnough: (_, state) => theftIn(state).Steps[0] !== next });
+      await awaitLockout(context, {
+        lock,
+        signal,
+        isEnough: ({ Steps, Position }, state) =>
+          theftIn(state).Steps[0] !== next || Steps?.[Position]?.Name === 'oldRoot',
+      });
   }
   const theft = theftIn(context.store.snapshot());
   const OperationID = latestOperation(context.store.snapshot(), lock)?.ID;

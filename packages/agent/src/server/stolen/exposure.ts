@@ -5,6 +5,7 @@ import type { Job, Node, TaskGroup } from '@serai/api';
 import { AppError } from '#base';
 import { findTaskGroup } from '#model';
 import {
+  aclBootstrapKey,
   type CertSubjectRow,
   type Exposure,
   exposureOfGroup,
@@ -106,11 +107,31 @@ function secretsOf(state: StateReader, job: string): string[] {
 const missingHistory =
   'The servers have no complete record of what ran on this machine: it joined before an upgrade or a restore, or ran too many jobs. They assume that it ran every job, and take every step.';
 
+/** The token in a server's `operator-token`: its own if it joined, or the bootstrap token if it created the cluster. */
+export function operatorToken(
+  state: StateReader,
+  { CreateIndex, Holder }: CertSubjectRow,
+): string | undefined {
+  if (state.get('aclTokens', Holder)) return Holder;
+  const bootstrapped = state.get('aclBootstrap', aclBootstrapKey)?.ResetIndex ?? 0;
+  if (CreateIndex > bootstrapped) return undefined;
+  return state
+    .list('aclTokens')
+    .find((token) => token.CreateIndex === bootstrapped && token.Type === 'management')?.AccessorID;
+}
+
 /** The secrets in the state that only an operator can replace. */
-function storedSecrets(state: StateReader): string[] {
-  const sealedTokens = [...state.list('aclTokens'), ...state.list('catalogTokens')].filter(
-    ({ SealedSecret }) => SealedSecret,
-  );
+function storedSecrets(state: StateReader, server: CertSubjectRow): string[] {
+  const onDisk = operatorToken(state, server) ?? '';
+  const sealedTokens = [
+    ...state
+      .list('aclTokens')
+      .filter(
+        ({ SealedSecret, CreatorSecret, Issuers }) =>
+          SealedSecret || (CreatorSecret && Issuers?.includes(onDisk)),
+      ),
+    ...state.list('catalogTokens').filter(({ SealedSecret }) => SealedSecret),
+  ];
   return [
     ...[...state.list('gitSources')].map(
       ({ Name }) =>
@@ -186,7 +207,7 @@ export function exposureOf({ store, vaults }: StolenContext, machine: CertifiedM
           ({ ID, Source }) =>
             `${Source === 'supplied' ? 'replace and ' : ''}revoke the old ingress certificate ${ID} at its CA`,
         ),
-      ...(isServer ? storedSecrets(state) : backupCredentials(state)),
+      ...(isServer ? storedSecrets(state, holder) : backupCredentials(state)),
       ...Secrets,
       ...Jobs.flatMap((job) => secretsOf(state, job)),
     ]),

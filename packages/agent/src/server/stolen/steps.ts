@@ -3,7 +3,6 @@
 
 import { AppError, must, poll } from '#base';
 import {
-  aclBootstrapKey,
   activeCa,
   type CertSubjectRow,
   deleteReferenced,
@@ -22,6 +21,7 @@ import { revokeCertificates } from '../pki/endpoints/ca-endpoints.ts';
 import { requirePki } from '../pki/endpoints/require-pki.ts';
 import { subjectsOnOldRoots } from '../pki/rotation.ts';
 import type { StolenContext } from './context.ts';
+import { operatorToken } from './exposure.ts';
 import { addSealingKey, replaceGossipKey } from './server-keys.ts';
 
 interface LockoutArgs {
@@ -58,16 +58,6 @@ const cliRenewalMs = 20_000;
 interface Step {
   readonly description: string;
   readonly run: (context: StolenContext, input: StepInput) => Promise<Outcome>;
-}
-
-/** The token in a server's `operator-token`: its own if it joined, or the bootstrap token if it created the cluster. */
-function operatorToken(state: StateReader, { CreateIndex, Holder }: CertSubjectRow): string | undefined {
-  if (state.get('aclTokens', Holder)) return Holder;
-  const bootstrapped = state.get('aclBootstrap', aclBootstrapKey)?.ResetIndex ?? 0;
-  if (CreateIndex > bootstrapped) return undefined;
-  return state
-    .list('aclTokens')
-    .find((token) => token.CreateIndex === bootstrapped && token.Type === 'management')?.AccessorID;
 }
 
 async function deleteStoredTokens(
@@ -224,7 +214,7 @@ export const steps: Readonly<Record<string, Step>> = {
 };
 
 /** Takes a step unless it is done. The machine's row keeps that, for a later operation and for a leader of 0.4.0. */
-async function take(name: string, step: Step, run: Run): Promise<void> {
+async function take(name: string, run: Run): Promise<void> {
   const read = (state: StateReader): Pick<StepInput, 'holder' | 'theft'> => {
     const holder = must(state.get('pkiHolders', run.args.Holder), 'stolen machine');
     return { holder, theft: must(holder.Theft, 'report of the theft') };
@@ -232,7 +222,11 @@ async function take(name: string, step: Step, run: Run): Promise<void> {
   const machine = read(run.context.store.snapshot());
   if (!machine.theft.Steps.includes(name)) return;
   if (machine.theft.MissingHistory) await run.log(machine.theft.MissingHistory);
-  const { remaining = [] } = await step.run(run.context, { ...machine, run, signal: run.signal });
+  const { remaining = [] } = await must(steps[name], 'step').run(run.context, {
+    ...machine,
+    run,
+    signal: run.signal,
+  });
   if (machine.theft.Steps.length === 1)
     await run.log(`This lists the secrets that you have to replace: ${stolenCommand(run.args.Holder)}`);
   await run.save((tx) => {
@@ -248,6 +242,22 @@ async function take(name: string, step: Step, run: Run): Promise<void> {
   });
 }
 
+/** The steps that need Vault, to which the servers log in with an old key. */
+const vaultSteps = ['vault', 'oldKeys'];
+
+/** A Vault that is sealed or unreachable must not keep a stolen root CA trusted, so its steps then come after that. */
+async function takeInTurn(name: string, run: Run): Promise<void> {
+  const pending = run.context.store.snapshot().get('pkiHolders', run.args.Holder)?.Theft?.Steps ?? [];
+  if (name === 'oldKeys' && pending.includes('vault')) return;
+  try {
+    await take(name, run);
+  } catch (error) {
+    if (name !== 'vault' || !pending.includes('oldRoot')) throw error;
+    await run.warn(`${AppError.from(error).message}. That is tried again at the end`);
+  }
+  if (name === 'oldRoot') for (const deferred of vaultSteps) await take(deferred, run);
+}
+
 /** The operation that locks out a stolen machine. */
 export const machineLockoutKind: OperationKind<StolenContext, LockoutArgs, LockoutData> = {
   name: 'machine-lockout',
@@ -258,7 +268,7 @@ export const machineLockoutKind: OperationKind<StolenContext, LockoutArgs, Locko
     ...Object.fromEntries(
       Object.entries(steps).map(([name, step]) => [
         name,
-        { description: step.description, run: (run: Run) => take(name, step, run) },
+        { description: step.description, run: (run: Run) => takeInTurn(name, run) },
       ]),
     ),
     vaultTokens: vaultTokensStep,

@@ -35,7 +35,7 @@ export const deletionOf = (state: StateReader, kind: string, name: string): Dele
 export function recordCascade(
   tx: Tx,
   { kind, name }: { readonly kind: string; readonly name: string },
-  details: Pick<DeletionRow, 'Withdrawn' | 'Exposed'>,
+  details: Pick<DeletionRow, 'Withdrawn' | 'Exposed' | 'Secrets'>,
 ): void {
   recordDeletion(tx, kind, name);
   const row = deletionOf(tx, kind, name);

@@ -67,10 +67,12 @@ export interface DeletionRow {
   readonly Kind: string;
   /** The object's name, or the hash of the secret. */
   readonly Name: string;
-  /** For a namespace: whether its workload identities were withdrawn as part of the deletion. */
+  /** For a namespace or user: whether workload identities were withdrawn as part of the deletion. */
   readonly Withdrawn?: boolean;
-  /** For a user: the namespaces whose tasks' credentials the person could copy. */
+  /** For a user: the namespaces whose tasks' credentials the person could copy, until those are replaced. */
   readonly Exposed?: readonly string[];
+  /** For a user: the secrets that the person could read, as they were listed. */
+  readonly Secrets?: readonly string[];
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }

@@ -5,7 +5,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as api from '@serai/api';
 import { AppError, must } from '#base';
-import { isExposureComplete, recordCascade, recordExposure, recordLeader, resetExposure } from '#state';
+import {
+  activeRootKey,
+  isExposureComplete,
+  recordCascade,
+  recordExposure,
+  recordLeader,
+  resetExposure,
+  trustedRoots,
+} from '#state';
 import { preserveTrust } from '../../../src/server/operator/preserve-trust.ts';
 import { type LockoutScene, lockoutScene, machineId } from './lockout-scene.ts';
 
@@ -58,6 +66,7 @@ test('after a leader of 0.4.0, the worst is assumed, and the plan says why', asy
   const machine = await scene.call(api.Pki_RevokeStolen, { Machine: 'worker' });
   const person = await ofPerson(scene, 'alice');
   assert.deepEqual([machine.VaultJobs, person.ExposedNamespaces], [['*'], undefined]);
+  assert.deepEqual((await ofPerson(scene, 'bob')).ExposedNamespaces, ['acme', 'default']);
   await scene.call(api.ACL_DeleteTokens, { User: 'alcie', Cascade: true });
   assert.equal(await scene.isOldKeyPublished(), true, 'a misspelled name changes nothing');
   assert.deepEqual((await ofPerson(scene, 'alice', true)).ExposedNamespaces, ['acme', 'default']);
@@ -157,4 +166,86 @@ test('the advice for an unfinished cascade does not empty a new namespace of tha
   assert.match(await findings(scene), /namespace delete -cascade old$/);
   await create();
   assert.match(await findings(scene), /serai operation resolve \w+$/);
+});
+
+test("a sealed Vault doesn't keep a stolen root CA trusted, and the rest can't be declared done", async (t) => {
+  const scene = await lockoutScene(t, {}, { rsa: true });
+  const id = '22222222-2222-4222-8222-222222222222';
+  await scene.enroll('server', id, 'two');
+  scene.node.stop();
+  const [old] = trustedRoots(scene.cluster.state);
+  scene.vault.failure = new AppError('unavailable', 'sealed');
+  await scene.call(api.Pki_RevokeStolen, { Machine: 'two', Advance: true });
+  const { ID: OperationID, Error: error } = await scene.operation(`server/${id}`);
+  assert.match(error, /may still accept/);
+  assert.deepEqual(
+    trustedRoots(scene.cluster.state).map(({ ID }) => ID === old?.ID),
+    [false],
+  );
+  await assert.rejects(scene.call(api.Operation_Resolve, { OperationID }), /still valid/);
+  scene.vault.failure = undefined;
+  scene.vault.secrets.set('auth/jwt-nomad/config', { jwks_url: 'http://serai.test' });
+  await scene.call(api.Pki_RevokeStolen, { Machine: 'two', Advance: true });
+  await scene.operation(`server/${id}`);
+  assert.match(await findings(scene), /^someone has to revoke.*$/);
+});
+
+test('a stolen server gives away the tokens whose secrets its own token decrypts', async (t) => {
+  const scene = await lockoutScene(t);
+  const { AccessorID, SecretID: AuthToken } = await scene.token({ Type: 'management' });
+  await scene.enroll('server', AccessorID, 'two');
+  const create = async (args: object) =>
+    (
+      await scene.call(api.ACL_UpsertTokens, {
+        Tokens: [api.make(api.ACLToken, { Type: 'management' })],
+        ...args,
+      })
+    ).Tokens?.[0];
+  const readable = await create({ AuthToken, ReadsSecrets: true });
+  await Promise.all([create({ AuthToken }), create({ ReadsSecrets: true })]);
+  const { Remaining } = await scene.call(api.Pki_RevokeStolen, { Machine: 'two' });
+  assert.deepEqual(
+    Remaining?.filter((line) => line.startsWith('token ')),
+    [`token ${readable?.AccessorID}, whose secret is readable`],
+  );
+});
+
+// maxNamedSecrets
+test('repeating a finished off-boarding lists its secrets again, and does nothing else', async (t) => {
+  const scene = await lockoutScene(t);
+  await scene.token({ Name: 'alice', Type: 'management' });
+  await Promise.all(
+    Array.from({ length: 1_001 }, (_, n) =>
+      scene.call(api.Variables_Apply, {
+        Op: 'set',
+        Var: api.make(api.Variable, { Path: `keys/${n}`, Items: { a: 'b' } }),
+      }),
+    ),
+  );
+  const { Exposed } = await ofPerson(scene, 'alice');
+  assert.match(String(Exposed), /keys\/998 in default and 1 more/);
+  const offBoard = () => scene.call(api.ACL_DeleteTokens, { User: 'alice', Cascade: true });
+  await offBoard();
+  await scene.call(api.Operation_Resolve, { OperationID: (await scene.operation('user/alice')).ID });
+  await scene.operation('user/alice');
+  await offBoard();
+  const again = await ofPerson(scene, 'alice');
+  assert.deepEqual([again.Exposed, again.VaultMounts, await findings(scene)], [Exposed, undefined, '']);
+});
+
+test("repeating a team's cascade while Vault is sealed replaces the signing key only once", async (t) => {
+  const scene = await lockoutScene(t, {}, { rsa: true });
+  await scene.call(api.Namespace_UpsertNamespaces, {
+    Namespaces: [api.make(api.Namespace, { Name: 'old' })],
+  });
+  scene.vault.failure = new AppError('unavailable', 'sealed');
+  const keys = new Set([activeRootKey(scene.cluster.state)?.KeyID]);
+  for (let round = 0; round < 3; round++) {
+    await assert.rejects(
+      scene.call(api.Namespace_DeleteNamespaces, { Namespaces: ['old'], Cascade: true }),
+      /sealed/,
+    );
+    keys.add(activeRootKey(scene.cluster.state)?.KeyID);
+  }
+  assert.equal(keys.size, 2);
 });

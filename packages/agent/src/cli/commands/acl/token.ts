@@ -157,7 +157,10 @@ export const info = showCommand({
   argument: 'the accessor id of the token',
   attempt: 'Error fetching token',
   route: routes.aclTokens.get,
-  input: async ({ api, argument }) => ({ params: { accessor: await findTokenAccessorId(api, argument) } }),
+  input: async ({ api, argument }) => ({
+    params: { accessor: await findTokenAccessorId(api, argument) },
+    query: { show_once: true },
+  }),
   text: (token, { ui }) => tokenText(token, ui),
 });
 

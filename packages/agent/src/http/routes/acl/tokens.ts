@@ -39,7 +39,7 @@ export const aclTokenHandlers: HandlersOf<typeof routes.aclTokens> = {
   },
 
   get: async (call) => {
-    const args = { ...call.read(), AccessorID: call.params.accessor, ReadsSecrets: true };
+    const args = { ...call.read(), AccessorID: call.params.accessor, ReadsSecrets: !call.query.show_once };
     const reply = await call.services.rpc.call(ACL_GetToken, args, call);
     return found(reply.Token && tokenResponse(reply.Token), reply, notFound);
   },

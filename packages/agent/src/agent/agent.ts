@@ -10,6 +10,7 @@ import { buildAgent, type RestartReason, type RunningAgent } from './build/build
 import type { StartOptions } from './build/certificates.ts';
 import type { AgentOptions } from './options.ts';
 import { type ConfigSource, RunningConfig } from './reload/running-config.ts';
+import { setResetNotice } from './servers/reset-notice.ts';
 
 /** How an agent shuts down. */
 interface StopOptions {
@@ -71,6 +72,7 @@ export class Agent {
     if (marker === 'reset') this.#running?.announceOnStop('reset');
     else if (!leaves && tasks === 'keep' && !options.dev) this.#running?.announceOnStop('restart');
     const { client, side } = this.#running ?? {};
+    if (marker === 'reset' && side && !client?.status.registered) await setResetNotice(side.server, true);
     if (tasks === 'destroy') client?.endTasksOnStop();
     if (tasks === 'interrupt') await client?.interruptTasks();
     if (leaves) {

@@ -48,6 +48,12 @@ export const ServerJoin_OperatorToken = method('ServerJoin.OperatorToken', write
   reply: struct('OperatorTokenResponse', writeMeta),
 });
 
+/** RPC with which a server announces the reset of its machine, or withdraws that. It is removed once it has left. */
+export const ServerJoin_Reset = method('ServerJoin.Reset', writesBetweenServers, {
+  request: struct('ServerResetRequest', { ServerID: str, IsResetting: bool, ...writeRequest }),
+  reply: struct('ServerResetResponse', writeMeta),
+});
+
 /** Who called the server that passes the call on, as its certificate and connection have proven. */
 const callerFields = {
   Caller: struct('PassedCaller', {

@@ -58,6 +58,7 @@ import {
 import type { AgentOptions } from '../options.ts';
 import { gitSourceReader } from './git-reader.ts';
 import { registerOperatorToken } from './operator-token.ts';
+import { setResetNotice } from './reset-notice.ts';
 import { startStateEngine } from './state-engine.ts';
 import { watchForRecovery } from './superseded.ts';
 
@@ -186,6 +187,8 @@ class ServerStart {
       watch?.();
       managed?.allowMove();
       await registerOperatorToken(server, this.#options.dataDir, log);
+      // A server that could not leave was not reset.
+      await setResetNotice(server, false);
       return { server, gossip, leaveOnStop: () => managed?.leaveOnStop() };
     } finally {
       await this.#calls.stop();

@@ -72,7 +72,7 @@ The command asks first. Without a terminal, it needs -yes.`,
     await retireConfig(layout);
     ui.output('==> This machine no longer belongs to a cluster');
     for (const { name, path } of volumes) ui.output(`    Kept host volume ${name}: ${path}`);
-    ui.output(`    If "serai node status" still lists it there, run "serai node remove <name>".
+    ui.output(`    If "serai node status" or "serai server members" still lists it there, run "serai node remove <name>".
     To use it again, run "serai join" or "serai up" with -data-dir=${dataDir} and the flags of its first start.`);
     return 0;
   },

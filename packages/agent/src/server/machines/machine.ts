@@ -25,6 +25,17 @@ export const machineOf = (state: StateReader, node: Node): Machine => ({
   nodeId: node.ID,
 });
 
+/** Lists the machines whose servers have announced a reset, and that are not removed yet. */
+export function resettingServers(state: StateReader): Machine[] {
+  return [...state.list('pkiHolders', { prefix: 'server/' })]
+    .filter(({ IsResetting, Revoked }) => IsResetting && Revoked === zeroTime)
+    .map(({ Holder: id, NodeName: name }) => ({
+      name,
+      serverId: id,
+      nodeId: nodeOfServer(state, { id, name })?.ID,
+    }));
+}
+
 /** Lists the region's machines that have any record other than a revoked certificate. */
 export function listMachines({ store, servers, options }: MachineContext): Machine[] {
   const state = store.snapshot();

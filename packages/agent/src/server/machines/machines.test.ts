@@ -17,13 +17,22 @@ import {
   Operator_SnapshotRestore,
   Operator_SnapshotSave,
   ServerJoin_OperatorToken,
+  ServerJoin_Reset,
   System_GarbageCollect,
   serverAttribute,
   VolumeRequest,
+  zeroTime,
 } from '@serai/api';
 import { systemRandom } from '#base';
 import { releasesAttribute } from '#model';
-import { isHolderRevoked, putHostVolume, secretHash } from '#state';
+import {
+  findCertSubject,
+  isHolderRevoked,
+  putHostVolume,
+  revokeUnknownHolder,
+  secretHash,
+  upsertAclTokens,
+} from '#state';
 import {
   aclCluster,
   memoryServerOptions,
@@ -227,4 +236,47 @@ test("a server registers a management token for its own machine's CLI, and for n
   assert.equal((await ask(secret, 'GET /v1/acl/tokens')).status, 403);
   await register(memoryServerOptions.serverId);
   assert.equal((await ask(secret, 'GET /v1/acl/tokens')).status, 200);
+});
+
+/** Stores a valid certificate holder for a server. */
+async function putServer(cluster: TestCluster, Holder: string, IsResetting: boolean): Promise<void> {
+  const { writes, clock } = cluster.server.context;
+  await writes.write('setup', (tx) => {
+    revokeUnknownHolder(tx, { Role: 'server', Holder, Region: 'global' }, { at: clock.nowIso(), reason: '' });
+    const row = findCertSubject(tx, 'server', Holder) ?? assert.fail('no holder');
+    tx.put('pkiHolders', { ...row, Revoked: zeroTime, IsResetting });
+  });
+}
+
+test('a server without a node loses its token and certificate after a reset, but not for being away', async (t) => {
+  const { cluster, ask } = await aclCluster(t);
+  const [id, secret] = [systemRandom.uuid(), systemRandom.uuid()];
+  const [management = assert.fail('no token')] = cluster.state.list('aclTokens');
+  await cluster.server.context.writes.write('setup', (tx) =>
+    upsertAclTokens(tx, [{ ...management, AccessorID: id, SecretHash: secretHash(secret) }]),
+  );
+  for (const isResetting of [false, true]) {
+    await putServer(cluster, id, isResetting);
+    await cluster.advance(3_000, 1_000);
+    assert.equal((await ask(secret, 'GET /v1/acl/tokens')).status, isResetting ? 403 : 200);
+    assert.equal(isHolderRevoked(cluster.state, 'server', id), isResetting);
+  }
+});
+
+test('a server announces and withdraws only its own reset, and a leader does not remove itself', async (t) => {
+  const cluster = await start(t);
+  const { serverId: ServerID } = memoryServerOptions;
+  await putServer(cluster, ServerID, false);
+  await assert.rejects(
+    cluster.call(ServerJoin_Reset, { ServerID: systemRandom.uuid(), IsResetting: true }),
+    /requires a verified server certificate/,
+  );
+  for (const IsResetting of [true, false]) {
+    await cluster.call(ServerJoin_Reset, { ServerID, IsResetting });
+    await cluster.advance(3_000, 1_000);
+    assert.partialDeepStrictEqual(findCertSubject(cluster.state, 'server', ServerID), {
+      IsResetting,
+      Revoked: zeroTime,
+    });
+  }
 });

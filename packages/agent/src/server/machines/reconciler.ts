@@ -9,17 +9,18 @@ import { cleanUpDeadServers } from '../cluster/dead-servers.ts';
 import { nodeDescriptions } from '../nodes/node-descriptions.ts';
 import { serverIdOf } from '../nodes/node-server.ts';
 import type { MachineContext } from './context.ts';
-import { machineOf } from './machine.ts';
+import { type Machine, machineId, machineOf, resettingServers } from './machine.ts';
 import { isServerMachineUp, pingNodes } from './probes.ts';
 import { removeMachine } from './removal.ts';
 
-/** The nodes that the reconciler works on, as of one version of the nodes table. */
+/** What the reconciler works on, as of one version of the tables of nodes and certificate holders. */
 interface Watched {
-  readonly table: unknown;
+  readonly nodes: unknown;
+  readonly pkiHolders: unknown;
   /** The live nodes in the agents of other servers. */
   readonly ofServers: readonly { readonly node: Node; readonly serverId: string }[];
-  /** The nodes whose machines have announced their reset. */
-  readonly reset: readonly Node[];
+  /** The other machines that have announced their reset. */
+  readonly reset: readonly Machine[];
   /** Whether no other agent has a live node. */
   readonly isAlone: boolean;
 }
@@ -60,7 +61,7 @@ export class MachineReconciler {
         const isUp = await isServerMachineUp(context, each, signal);
         if (!signal.aborted) heartbeats.probed(each.node.ID, isUp);
       });
-    for (const node of reset) this.#once(`remove ${node.ID}`, () => this.#finishReset(node));
+    for (const machine of reset) this.#once(`remove ${machineId(machine)}`, () => this.#finishReset(machine));
   }
 
   /** Removes replaced servers and stale gossip members, and shares the region's settings. Call it every few seconds. */
@@ -77,26 +78,28 @@ export class MachineReconciler {
   }
 
   #watch(state: StateSnapshot): Watched {
-    const table = state.tables.nodes;
-    if (this.#watched?.table === table) return this.#watched;
+    const { nodes, pkiHolders } = state.tables;
+    if (this.#watched?.nodes === nodes && this.#watched.pkiHolders === pkiHolders) return this.#watched;
     const ofServers: Watched['ofServers'][number][] = [];
-    const reset: Node[] = [];
+    const reset = resettingServers(state).filter(
+      ({ serverId }) => serverId !== this.#context.options.serverId,
+    );
     let isAlone = true;
     for (const node of state.nodes()) {
       const serverId = serverIdOf(state, node);
       if (serverId === this.#context.options.serverId) continue;
       if (node.Status !== 'down') isAlone = false;
       if (node.Status !== 'down' && serverId !== undefined) ofServers.push({ node, serverId });
-      if (node.Status === 'down' && node.StatusDescription === nodeDescriptions.reset) reset.push(node);
+      if (node.Status === 'down' && node.StatusDescription === nodeDescriptions.reset)
+        reset.push(machineOf(state, node));
     }
-    this.#watched = { table, ofServers, reset, isAlone };
+    this.#watched = { nodes, pkiHolders, ofServers, reset, isAlone };
     return this.#watched;
   }
 
   /** Removes a machine that was reset. A server must have left first: if it could not, it keeps its data and may return. */
-  async #finishReset(node: Node): Promise<void> {
-    const { store, servers, stateMembers } = this.#context;
-    const machine = machineOf(store.snapshot(), node);
+  async #finishReset(machine: Machine): Promise<void> {
+    const { servers, stateMembers } = this.#context;
     const { serverId } = machine;
     if (serverId !== undefined) {
       if (servers.livePeers.some(({ id }) => id === serverId)) return;

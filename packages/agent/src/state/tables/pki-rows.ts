@@ -57,6 +57,8 @@ export interface CertSubjectRow extends Issued {
   readonly RevokedReason: string;
   /** Set once the machine is reported as stolen. */
   readonly Theft?: Theft;
+  /** Whether this server has announced the reset of its machine. */
+  readonly IsResetting?: boolean;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }

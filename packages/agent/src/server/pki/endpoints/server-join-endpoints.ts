@@ -13,6 +13,7 @@ import {
   ServerJoin_OperatorToken,
   ServerJoin_Rejoin,
   ServerJoin_Renew,
+  ServerJoin_Reset,
   ServerJoin_SealingKeys,
   ServerJoin_State,
   ServerJoin_Welcome,
@@ -68,6 +69,7 @@ export function serverJoinEndpoints(context: PkiContext): readonly Endpoint[] {
       return ownEtcd(context, Version);
     }),
     endpoint(ServerJoin_OperatorToken, (args, rpc) => registerOperatorToken(context, args, rpc)),
+    endpoint(ServerJoin_Reset, (args, rpc) => recordReset(context, args, rpc)),
     endpoint(ServerJoin_Renew, (args, rpc) => unpack(Pki_Renew, args, rpc)),
     endpoint(ServerJoin_Claim, (args, rpc) => unpack(Join_Claim, args, rpc)),
     endpoint(ServerJoin_Rejoin, (args, rpc) => unpack(Join_Rejoin, args, rpc)),
@@ -131,10 +133,7 @@ async function registerOperatorToken(
   { ServerID, Name, SecretHash }: Args<typeof ServerJoin_OperatorToken>,
   rpc: ServerCall,
 ): Promise<Reply<typeof ServerJoin_OperatorToken>> {
-  const isOwn = rpc.origin === 'local' && ServerID === context.options.serverId;
-  if (!isOwn) mustBeServer(context, rpc);
-  if (!isOwn && rpc.peer?.certified?.holder !== ServerID)
-    throw new AppError('denied', 'a server may only register the token of its own machine');
+  mustComeFrom(context, ServerID, rpc);
   if (!context.options.acl.enabled) throw new AppError('invalid', 'ACL support disabled');
   if (SecretHash === '') throw new AppError('invalid', 'missing hash of the secret');
   const state = context.store.snapshot();
@@ -146,6 +145,27 @@ async function registerOperatorToken(
     upsertAclTokens(tx, [{ ...row, ...(Issuers && { Issuers }), AccessorID: ServerID, SecretHash }]),
   );
   return { Index: index };
+}
+
+async function recordReset(
+  context: PkiContext,
+  { ServerID, IsResetting }: Args<typeof ServerJoin_Reset>,
+  rpc: ServerCall,
+): Promise<Reply<typeof ServerJoin_Reset>> {
+  mustComeFrom(context, ServerID, rpc);
+  const { index } = await context.writes.write('announce server reset', (tx) => {
+    const holder = findCertSubject(tx, 'server', ServerID);
+    if (holder) tx.put('pkiHolders', { ...holder, IsResetting, ModifyIndex: tx.index });
+  });
+  return { Index: index };
+}
+
+/** Requires that the caller is the server with this ID. */
+function mustComeFrom(context: PkiContext, serverId: string, rpc: ServerCall): void {
+  if (rpc.origin === 'local' && serverId === context.options.serverId) return;
+  mustBeServer(context, rpc);
+  if (rpc.peer?.certified?.holder !== serverId)
+    throw new AppError('denied', 'a server may make this call only for its own machine');
 }
 
 /** The peer URL of an etcd that listens itself or is reached through its agent. */

@@ -72,6 +72,7 @@ export function recordCertificate(tx: Tx, issued: IssuedLeaf): void {
   const Issuers = issued.node?.Issuers ?? known?.Issuers;
   tx.put('pkiHolders', {
     ...(Issuers && { Issuers }),
+    ...(known?.IsResetting && { IsResetting: true }),
     ID: certSubjectKey(Role, Holder),
     Role,
     Holder,

@@ -3,6 +3,7 @@
 // audit log records.
 
 import assert from 'node:assert/strict';
+import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { type IncomingMessage, request as plainRequest } from 'node:http';
@@ -445,6 +446,43 @@ async function execSessions(cluster: Cluster): Promise<void> {
   );
 }
 
+async function crossOrigin({ address, root }: Cluster): Promise<void> {
+  const createFrom = async (origin: string): Promise<string> => {
+    const request = secureRequest(`https://${address}:4649/v1/namespace/new`, {
+      method: 'PUT',
+      rejectUnauthorized: false,
+      headers: { origin, authorization: `Bearer ${root}` },
+    });
+    const [response] = (await once(request.end('{"Name":"new"}'), 'response')) as [IncomingMessage];
+    return `${response.statusCode} ${(await response.toArray()).join('')}`;
+  };
+  assert.match(await createFrom('https://other.test'), /^403 .*cross-origin requests may not make changes/);
+  assert.match(await createFrom(`https://${address}:4649`), /^200 /);
+}
+
+/** Leaves the agent with a default token. */
+async function dnsPort(cluster: Cluster): Promise<void> {
+  await cluster.put('catalog', '/v1/catalog/register', {
+    Node: 'db',
+    Address: '127.0.0.2',
+    Service: { Service: 'db' },
+  });
+  const resolve = (host: string): Promise<string[]> => {
+    // A new resolver has no cached response.
+    const resolver = new Resolver();
+    resolver.setServers([`${cluster.address}:8600`]);
+    return resolver.resolve4(host);
+  };
+  const hosts = ['db.service.consul', 'db.node.consul'];
+  for (const host of hosts) await assert.rejects(resolve(host), { code: 'ENOTFOUND' });
+  const Rules = 'service_prefix "" { policy = "read" }\nnode_prefix "" { policy = "read" }';
+  await cluster.put('catalog', '/v1/acl/policy', { Name: 'dns', Rules });
+  const { SecretID } = await cluster.put<Token>('catalog', '/v1/acl/token', { Policies: [{ Name: 'dns' }] });
+  await cluster.put('catalog', '/v1/agent/token/default', { Token: SecretID });
+  for (const host of hosts)
+    assert.deepEqual(await eventually(host, waitTimeoutMs, () => resolve(host)), ['127.0.0.2']);
+}
+
 test('a cluster created by serai up', async (t) => {
   const cluster = new Cluster(t);
   await cluster.start();
@@ -459,4 +497,8 @@ test('a cluster created by serai up', async (t) => {
   await t.test("a service's token can't replace a check of the node", () => foreignCheck(cluster));
   await t.test('no job registers the service "consul"', () => reservedService(cluster));
   await t.test('each exec session has one audit record with its actual outcome', () => execSessions(cluster));
+  await t.test('a page of another origin changes nothing, even with a token', () => crossOrigin(cluster));
+  await t.test('the DNS port resolves no service or node until the agent has a default token', () =>
+    dnsPort(cluster),
+  );
 });

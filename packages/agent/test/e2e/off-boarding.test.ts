@@ -83,12 +83,27 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
   await admin.ok('var put nomad/jobs/web password=x level=info');
   const bystander = await run('default');
 
-  await t.test('a team', async () => {
+  await t.test('a team', async (t) => {
     await admin.ok('namespace apply acme');
     await admin.ok(`acl policy apply acme ${file('p.hcl', 'namespace "acme" { policy = "write" }')}`);
     const token = await create('-policy=acme -name=team');
     await admin.ok('var put -namespace=acme secret a=b');
     const stolen = await run('acme', `-token=${token} `);
+    await t.test(
+      "a job reads its Vault secrets, but not those of another namespace's job of that name",
+      async () => {
+        for (const [namespace, own, other] of [
+          ['acme', stolen, bystander],
+          ['default', bystander, stolen],
+        ] as const) {
+          const path = `secret/data/${namespace}/web/db`;
+          await vault.call(path, { data: { password: `of-${namespace}` } });
+          const { data } = await vault.client().call({ path, token: own.token });
+          assert.match(JSON.stringify(data), new RegExp(`"password":"of-${namespace}"`));
+          await assert.rejects(vault.client().call({ path, token: other.token }), { code: 'denied' });
+        }
+      },
+    );
     const second = readFileSync(join(admin.directory, 'web.hcl'), 'utf8').replace('"web"', '"worker"');
     await admin.ok(`job run -detach -namespace=acme -token=${token} ${file('worker.hcl', second)}`);
     assert.match(
@@ -180,8 +195,12 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
     await assert.rejects(lookUpSelf(vault.client(), bystander.token), { code: 'denied' });
   });
 
+  const nodeSecret = readFileSync(join(worker.data, 'client/secret-id'), 'utf8').trim();
+  const certificates = async (): Promise<string> => (await admin.ok('cert list -role client')).stdout;
+  const beforeLockout = await certificates();
+  await admin.ok('operator snapshot save trusted.snap');
+
   await t.test('a machine after garbage collection, with the command killed half way', async () => {
-    const nodeSecret = readFileSync(join(worker.data, 'client/secret-id'), 'utf8').trim();
     const { jwt, token } = await eventually('the task has a valid identity', waitTimeoutMs, async () => {
       const jwt = readFileSync(bystander.path, 'utf8');
       return { jwt, token: (await logIn(jwt)).token };
@@ -202,6 +221,15 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
     assert.doesNotMatch(await withVault('node revoke -stolen worker'), /==>/);
     await assert.rejects(lookUpSelf(vault.client(), token), { code: 'denied' });
     assert.doesNotMatch((await admin.serai(['attention'])).stdout, /is not finished/);
+    assert.match((await admin.serai(['node', 'status', `-token=${nodeSecret}`])).stderr, /403/);
+  });
+
+  await t.test('the machine stays locked out after a restore', async () => {
+    assert.match(beforeLockout, / valid$/m);
+    await admin.ok('operator snapshot restore trusted.snap');
+    const restored = await certificates();
+    assert.match(restored, / revoked$/m);
+    assert.doesNotMatch(restored, / valid$/m);
     assert.match((await admin.serai(['node', 'status', `-token=${nodeSecret}`])).stderr, /403/);
   });
 });

@@ -3,15 +3,18 @@
 // sandbox.
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { gzipSync } from 'node:zlib';
 import type { AllocListStub, PushedImage } from '@serai/api';
 import { buildImage } from '#images';
 import { ComposeMachine } from './stage/compose-machine.ts';
 import { eventually, waitTimeoutMs } from './stage/program.ts';
 
-const machine = await ComposeMachine.start();
+const machine = await ComposeMachine.start({ isDefault: true });
 const { daemon, directory } = machine;
 after(() => machine.stop());
 
@@ -130,4 +133,32 @@ test('an image is pushed, run, replaced and rolled back, and stays private to it
     t.diagnostic(readFileSync(join(directory, 'data/log/serai.log'), 'utf8').slice(-20_000));
     throw error;
   });
+});
+
+test('a layer is accepted only under its own digest', async () => {
+  const { env } = await tenant('uploads');
+  const url = `https://127.0.0.1:4649/v1/images/blob/sha256:${hash('sha256', 'layer')}?namespace=uploads`;
+  const options = [
+    '-sSk',
+    '--noproxy',
+    '*',
+    '-m',
+    '60',
+    '-X',
+    'PUT',
+    '--data-binary',
+    '@-',
+    '-w',
+    ' %{http_code}',
+  ];
+  const headers = [
+    '-H',
+    `X-Nomad-Token: ${env['NOMAD_TOKEN']}`,
+    '-H',
+    'Content-Type: application/octet-stream',
+  ];
+  const upload = (content: string): string =>
+    execFileSync('curl', [...options, ...headers, url], { input: gzipSync(content), encoding: 'utf8' });
+  assert.match(upload('another layer'), /is damaged.* 400$/s);
+  assert.match(upload('layer'), / 200$/);
 });

@@ -193,7 +193,35 @@ async function volumes(a: Env, b: Env): Promise<void> {
   await fails(b, /Permission denied/, 'job run foreign.nomad.hcl');
 }
 
-test('a release pulls, migrates and replaces in order, and a failed one leaves the old one serving', async () => {
+async function hostAccess(a: Env): Promise<void> {
+  const write = (option: string): void => {
+    const text = task('t', 'db:local', '"exit 0"').replace('config {', `config {\n${option}`);
+    writeFileSync(join(home, 'plain.nomad.hcl'), `job "plain" {\ntype = "batch"\n${text}\n}`);
+  };
+  for (const [option, description] of Object.entries({
+    'privileged = true': 'privileged',
+    'pid_mode = "host"': 'pid_mode',
+    'network_mode = "host"': 'network_mode',
+    'cap_add = ["sys_admin"]': 'cap_add',
+    [`volumes = ["${home}/data:/agent"]`]: 'the host path',
+  })) {
+    write(option);
+    await fails(
+      a,
+      new RegExp(`asks for ${description} .*which no client allows`),
+      'job run -detach plain.nomad.hcl',
+    );
+  }
+  write('');
+  await ok(a, 'job run -detach plain.nomad.hcl');
+  await eventually('only the plain container has run', waitTimeoutMs, async () => {
+    const allocs = JSON.parse(await ok(a, 'job allocs -json plain'));
+    assert.partialDeepStrictEqual(allocs, [{ JobVersion: 0, ClientStatus: 'complete' }]);
+    return true;
+  });
+}
+
+test('a release pulls, migrates and replaces in order, and a failed one leaves the old one serving', async (t) => {
   // This image is in no registry, and its directory belongs to the task's user.
   build(`${registry}/db:local`, 'busybox mkdir /data; echo seed >/data/seed; busybox chown 1000 /data');
   publish(1);
@@ -203,6 +231,7 @@ test('a release pulls, migrates and replaces in order, and a failed one leaves t
     const [a, b] = [await tenant('a'), await tenant('b')];
     await releases(a);
     await volumes(a, b);
+    await t.test("a tenant's container runs only without access to the host", () => hostAccess(a));
   } catch (error) {
     process.stderr.write(readFileSync(join(home, 'data/log/serai.log'), 'utf8').slice(-20_000));
     throw error;

@@ -63,9 +63,7 @@ test("a tenant's templates affect only its own tasks and leak no secrets", { ski
     unmountBelow(directory);
     rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
   });
-  await ok(
-    `up -raw-exec=false -data-dir=${data} -http-port=5646 -bind=127.${randomInt(1, 255)}.${randomInt(0, 255)}.1`,
-  );
+  await ok(`up -data-dir=${data} -http-port=5646 -bind=127.${randomInt(1, 255)}.${randomInt(0, 255)}.1`);
   for (const [name, tasks] of Object.entries(groups)) {
     writeFileSync(join(directory, 'policy.hcl'), `namespace "${name}" { capabilities = ["submit-job"] }`);
     const job = `job "app" {\n  namespace = "${name}"\n  type = "batch"${tasks.join('')}\n}\n`;

@@ -28,8 +28,7 @@ describe('tenants on one node', { skip: noContainers }, () => {
   let directory = '';
   let data = '';
 
-  const up = (): Promise<string> =>
-    ok(['up', `-data-dir=${data}`, '-http-port=5646', `-bind=${address}`, '-raw-exec=false']);
+  const up = (): Promise<string> => ok(['up', `-data-dir=${data}`, '-http-port=5646', `-bind=${address}`]);
 
   /** Runs as the tenant of a namespace, or as the operator. */
   function serai(args: readonly string[], namespace?: string): Promise<Result> {

@@ -17,11 +17,14 @@ import { type IncomingMessage, request as plainRequest } from 'node:http';
 import { request as secureRequest } from 'node:https';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { TestCa } from '#testing';
 import { processIdentity as running } from '../../src/bootstrap/process/process-identity.ts';
 import { withoutEtcd } from '../fixtures/engine/test-etcd.ts';
 import { Newcomer } from './stage/newcomer.ts';
 import { leftBehind, processesOf, processIdentity } from './stage/processes.ts';
 import { eventually, runProgram, waitTimeoutMs } from './stage/program.ts';
+import { acceptsRpc, type KeyPair } from './stage/rpc-ping.ts';
 
 const job = `job "proof" {
   group "g" {
@@ -71,9 +74,10 @@ function answered(
   send: typeof plainRequest,
   url: string,
   headers: Readonly<Record<string, string>> = {},
+  pair?: KeyPair,
 ): Promise<string> {
   return new Promise((resolve) => {
-    const options = { rejectUnauthorized: false, agent: false, timeout: 5_000, headers } as const;
+    const options = { rejectUnauthorized: false, agent: false, timeout: 5_000, headers, ...pair } as const;
     const call = send(url, options, (response) => {
       response.resume();
       resolve(`status ${response.statusCode}`);
@@ -94,6 +98,26 @@ function readableForOthers(directory: string): string[] {
     if (entry.isDirectory()) return readableForOthers(path);
     return entry.isFile() && (lstatSync(path).mode & 0o004) !== 0 ? [path] : [];
   });
+}
+
+const operatorToken = ({ data }: Newcomer): string =>
+  readFileSync(join(data, 'operator-token'), 'utf8').trim();
+
+/** Checks that the token and the certificate of a joined server are valid before `remove`, and not after it. */
+async function checkRemoval(user: Newcomer, token: string, remove: () => Promise<unknown>): Promise<void> {
+  const self = ['acl', 'token', 'self', `-token=${token}`];
+  const { stdout } = await user.ok(self);
+  assert.match(stdout, /Type += management/);
+  // The token's accessor is the server's ID.
+  const valid = new RegExp(`server/${/Accessor ID += (\S+)/.exec(stdout)?.[1]} .* valid$`, 'm');
+  assert.match((await user.ok('cert list -role server')).stdout, valid);
+  await remove();
+  await eventually(
+    'its token is deleted',
+    waitTimeoutMs,
+    async () => /403 \(/.test((await user.serai(self)).stderr) || undefined,
+  );
+  assert.doesNotMatch((await user.ok('cert list -role server')).stdout, valid);
 }
 
 test('one command creates a secured cluster, and later commands need no environment variables', async (t) => {
@@ -147,6 +171,24 @@ test('one command creates a secured cluster, and later commands need no environm
   const context = join(user.directory, 'home', '.config', 'serai');
   for (const name of readdirSync(context))
     assert.equal(lstatSync(join(context, name)).mode & 0o777, 0o600, name);
+
+  const pairIn = (directory: string, cert: string, key: string): KeyPair => ({
+    cert: readFileSync(join(directory, cert), 'utf8'),
+    key: readFileSync(join(directory, key), 'utf8'),
+  });
+  const cli = pairIn(context, 'cli.pem', 'cli-key.pem');
+  const { certificatePem, keyPem } = await (await TestCa.create()).issue({ role: 'server' });
+  const foreign = { cert: certificatePem, key: keyPem };
+  await t.test("the HTTP API rejects another CA's certificate, even with a token", async () => {
+    const headers = { 'x-nomad-token': operatorToken(user) };
+    assert.equal(await answered(secureRequest, `https://${url}`, headers, cli), 'status 200');
+    assert.match(await answered(secureRequest, `https://${url}`, headers, foreign), /^error /);
+  });
+  await t.test("the RPC port accepts only an agent's certificate from the cluster's CA", async () => {
+    assert.ok(await acceptsRpc(user, pairIn(join(user.data, 'server/pki'), 'certificate.pem', 'key.pem')));
+    for (const [name, pair] of Object.entries({ none: undefined, cli, foreign }))
+      assert.equal(await acceptsRpc(user, pair), false, name);
+  });
 });
 
 test('profiling a secured agent requires agent write permission', async (t) => {
@@ -305,6 +347,15 @@ test('an agent on another machine joins with a single-use token', async (t) => {
   await eventually('two is ready again', waitTimeoutMs, async () =>
     /two .*ready$/m.test((await user.ok('node status')).stdout) ? true : undefined,
   );
+
+  await t.test('a join token expires, after 24 hours at most', async () => {
+    const brief = /serai-1-client-\S+/.exec((await user.ok('join-token create -ttl=1s')).stdout)?.[0];
+    const [tooLong] = await Promise.all([user.serai(['join-token', 'create', '-ttl=25h']), sleep(1_000)]);
+    assert.match(tooLong.stderr, /between 1 second and 24 hours/);
+    const late = await third.serai(['join', ...third.place, '-name=three', `${brief}@${user.address}`]);
+    assert.match(late.stderr, /the join token is not valid/);
+    assert.equal(late.code, 1);
+  });
 });
 
 test('a joined server explains how to replace a lost management token, and a used reset file does no harm', {
@@ -318,6 +369,7 @@ test('a joined server explains how to replace a lost management token, and a use
     ...['join', '-server', '-no-client', ...joiner.place, '-name=two'],
     `${token}@${user.address}`,
   ]);
+  const lostToken = operatorToken(joiner);
   for (const path of ['data/operator-token', 'home/.config/serai'])
     rmSync(join(joiner.directory, path), { recursive: true });
   const { stderr } = await joiner.ok(`up -data-dir=${joiner.data}`);
@@ -329,6 +381,10 @@ test('a joined server explains how to replace a lost management token, and a use
 
   await user.ok(`up -data-dir=${user.data}`);
   await user.ok('acl token self');
+
+  await t.test('resetting a server without a client deletes its token and revokes its certificate', () =>
+    checkRemoval(user, lostToken, () => joiner.ok(`reset -yes -data-dir=${joiner.data}`)),
+  );
 });
 
 test('a second server joins and leaves, and the first continues alone and migrates back to embedded storage', {
@@ -348,6 +404,11 @@ test('a second server joins and leaves, and the first continues alone and migrat
   assert.doesNotMatch((await joiner.ok(leave)).stderr, /did not leave the cluster/);
   assert.doesNotMatch((await user.ok('operator raft list-peers')).stdout, /^two\./m);
   assert.match((await user.ok('server members')).stdout, /^two\..* left /m);
+  await t.test('a server that left keeps its token and certificate until it is removed', () =>
+    checkRemoval(user, operatorToken(joiner), async () =>
+      assert.match((await user.ok('node remove -yes two')).stderr, /deletes the management token of its CLI/),
+    ),
+  );
 
   // The only server has no cluster to leave.
   const stayed = await user.serai(['down', '-leave']);

@@ -28,7 +28,7 @@ const podman = {
 };
 
 /** The machine has no systemd and may not raise limits. */
-const containersConf = `[containers]
+export const containersConf = `[containers]
 default_ulimits = ["nofile=1024:1024", "nproc=4096:4096"]
 init_path = "/usr/bin/tini-static"
 [engine]

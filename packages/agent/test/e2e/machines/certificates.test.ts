@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { IngressStatus } from '@serai/api';
@@ -91,9 +91,13 @@ test('sites get trusted certificates through a DNS provider, a wildcard and port
   const hosts = write(server, 'hosts', `127.0.0.1 localhost\n${dnsAddress} ns.example.com\n`);
   run(server, 'mount', '--bind', hosts, '/etc/hosts');
   const knotLog = startKnot(dns);
+  const legoUsers = write(server, 'lego-users', '');
+  chmodSync(legoUsers, 0o666);
+  chmodSync(write(server, 'lego', `#!/bin/sh\nid -u >>${legoUsers}\nexec /usr/bin/lego "$@"\n`), 0o755);
   const up = async (...flags: string[]): Promise<void> => {
     const { code, stdout, stderr } = await server.serai(['up', ...flags, ...server.place()], {
       TMPDIR: server.home,
+      PATH: `${server.home}:${process.env['PATH']}`,
     });
     assert.equal(code, 0, stdout + stderr);
   };
@@ -136,6 +140,13 @@ test('sites get trusted certificates through a DNS provider, a wildcard and port
       (await server.serai(provider(tsigSecret, 'LD_PRELOAD=/x.so'))).stderr,
       /line 5 .* is no variable/,
     );
+  });
+
+  await step('no setting makes lego read a file or run a command', async () => {
+    const withFile = provider(tsigSecret, `RFC2136_TSIG_SECRET_FILE=${hosts}`);
+    assert.match((await server.serai(withFile)).stderr, /line 5 .* names a file on the servers/);
+    const withCommand = provider(tsigSecret).with(2, '-dns-provider=exec');
+    assert.match((await server.serai(withCommand)).stderr, /"exec" is not allowed on a server/);
   });
 
   await step(
@@ -219,5 +230,9 @@ test('sites get trusted certificates through a DNS provider, a wildcard and port
     assert.ok(all.includes('RFC2136_TSIG_SECRET'));
     for (const secret of [tsigSecret, wrongSecret]) assert.ok(!all.includes(secret));
     assert.deepEqual(globSync(join(server.home, 'serai-lego-*/**/*.key')), []);
+  });
+
+  await t.test('lego has run only under its own account', () => {
+    assert.match(readFileSync(legoUsers, 'utf8'), /^(65527\n)+$/);
   });
 });

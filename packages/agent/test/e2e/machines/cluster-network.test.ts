@@ -8,8 +8,16 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { NetworkStatus, ServiceRegistration } from '@serai/api';
 import { Running } from '../stage/program.ts';
+import { storedState } from '../stage/stored-files.ts';
 import { Capture, whyNoCapture } from './stage/capture.ts';
-import { bootBehindNat, clusterGroup, fetchScript, pageScript, shellOn } from './stage/cluster-network.ts';
+import {
+  bootBehindNat,
+  checkPrivateNameServer,
+  clusterGroup,
+  fetchScript,
+  pageScript,
+  shellOn,
+} from './stage/cluster-network.ts';
 import { curlOn } from './stage/ingress.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
 import { apiGroup, callerService, holds, meshNetwork, meshTenant, onNode, taskLines } from './stage/mesh.ts';
@@ -203,12 +211,36 @@ async function testIsolation(t: TestContext, cluster: Cluster): Promise<void> {
     );
   });
   await t.test('the wire has no plaintext, and no port of a task is open', async () => {
+    // A UDP header to port 4651, followed by WireGuard's message type for data.
+    assert.ok(
+      /122b.{8}04000000/.test((await capture.bytes()).toString('hex')),
+      'the capture has tunnel traffic',
+    );
     assert.doesNotMatch((await capture.bytes()).toString('latin1'), /red-rows|red-page|echo-\d/);
     const neighbor = `ip route add ${redDb.split(':')[0]} via ${a.address}; curl -sm 1 ${redDb} || echo closed`;
     assert.equal(await shellOn(routers[0].machine, neighbor), 'closed\n');
     assert.doesNotMatch(await shellOn(a.machine, 'nft list ruleset'), /dport \d+ dnat/);
     assert.equal(await curlOn(visitor, ['http://10.77.0.1:8088']), 'red-page-v2\n');
   });
+  await t.test("the server gets a node's public key, but not its private key", async () => {
+    const keyOf = async (kind: string): Promise<string> => {
+      const printed = await shellOn(
+        a.machine,
+        `wg show $(grep -o 'srw-[0-9a-f]*' /proc/net/dev) ${kind}-key`,
+      );
+      assert.match(printed, /^[\w+/]{43}=\n$/);
+      // WireGuard clamps the first and the last byte of a private key.
+      return printed.slice(4, 40);
+    };
+    const [publicKey, privateKey] = [await keyOf('public'), await keyOf('private')];
+    const known = [storedState(server.data), Buffer.from(JSON.stringify(await cluster.status()))];
+    for (const bytes of known) assert.ok(bytes.includes(publicKey));
+    for (const bytes of [...known, await capture.bytes()])
+      assert.ok(!bytes.includes(privateKey) && !bytes.includes(Buffer.from(privateKey, 'base64')));
+  });
+  await t.test('only a group reaches its name server', () =>
+    checkPrivateNameServer(server, { node: a, namespace: 'red', group: 'db' }),
+  );
   await t.test('an intention admits another namespace', async () => {
     await server.ok(['consul', 'intention', 'create', 'blue/*', 'red/db']);
     await gets('blue', 'db.service.red.ns.consul:5432', 'red-rows');

@@ -2,8 +2,11 @@
 // The backend port of a route with a password or an allow list is no way around the ingress.
 
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import type { ServiceRegistration } from '@serai/api';
+import { checkPrivateNameServer } from './stage/cluster-network.ts';
 import { curlOn } from './stage/ingress.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
 import { holds, meshNetwork, meshTenant, onNode, shellTask } from './stage/mesh.ts';
@@ -52,4 +55,23 @@ test("a guarded route's backend accepts only the cluster's nodes", {
   const token = /serai-1-client-\S+/.exec(await server.ok(['join-token', 'create', '-role=client']))?.[0];
   await visitor.ok(['join', ...visitor.place(), `${token}@${server.address}`]);
   await gets(visitor, 'host', open);
+
+  await t.test('only a bridge group reaches its name server', () =>
+    checkPrivateNameServer(server, { node: server, namespace: 'default', group: 'bridge' }),
+  );
+  await t.test("a namespace can forbid a driver and the host's network", async () => {
+    const file = join(server.home, 'namespace.hcl');
+    const rules = 'enabled_network_modes = ["cluster", "bridge"]\ndisabled_task_drivers = ["raw_exec"]';
+    writeFileSync(file, `name = "default"\ncapabilities {\n${rules}\n}\n`);
+    await server.ok(['namespace', 'apply', file]);
+    await assert.rejects(
+      tenant.run([site('host', [])]),
+      /network mode "host" is not allowed in namespace "default"/,
+    );
+    await assert.rejects(
+      tenant.run([site('bridge', []).replace('"exec"', '"raw_exec"')]),
+      /driver "raw_exec" is not allowed in namespace "default"/,
+    );
+    await tenant.run([site('bridge', [])]);
+  });
 });

@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -12,6 +13,7 @@ import { Capture, whyNoCapture } from './stage/capture.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
 import {
   apiGroup,
+  assertUnprivileged,
   callerService,
   holds,
   meshNetwork,
@@ -305,6 +307,20 @@ test('Connect jobs on two machines: denied, allowed, and no request lost', {
         );
       assert.match(metrics, /^nomad_client_mesh_state_age_seconds/m);
     });
+  });
+
+  await t.test('the proxies are unprivileged', () => {
+    for (const node of [server, client]) assertUnprivileged(node, 'mesh-worker', 65_530);
+  });
+
+  await t.test("the mesh's roots are independent of the cluster's CA", async () => {
+    const clusterCa = new X509Certificate(readFileSync(join(server.data, 'server/pki/ca.pem')));
+    const { Roots } = JSON.parse((await nativeRequest(client, 'red-native', { path: 'ca/roots' })).text);
+    assert.ok(Roots.length > 0);
+    for (const { RootCert } of Roots) {
+      const root = new X509Certificate(RootCert);
+      assert.deepEqual([root.verify(root.publicKey), root.verify(clusterCa.publicKey)], [true, false]);
+    }
   });
 
   await t.test('a deny intention overrides the job and closes the open connection', async () => {

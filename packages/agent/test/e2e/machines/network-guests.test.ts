@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Two tenants' tasks of three drivers and three network modes call both tenants' servers in the cluster network: on the servers'
+// Two tenants' tasks of five drivers and three network modes call both tenants' servers in the cluster network: on the servers'
 // node, and from one that has no allocation in that network.
 
 import assert from 'node:assert/strict';
@@ -8,6 +8,7 @@ import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
+import { containersConf, localImage } from '../../conformance/podman/podman-machine.ts';
 import { makeRoot, removeCgroups } from '../../integration/docker/docker-box.ts';
 import { clusterGroup, pageScript, shellOn } from './stage/cluster-network.ts';
 import { curlOn, startOn } from './stage/ingress.ts';
@@ -15,7 +16,7 @@ import { makeCgroup, skipWithoutMachines } from './stage/machine.ts';
 import { holds, meshNetwork, meshTenant, onNode, shellTask } from './stage/mesh.ts';
 import type { Newcomer } from './stage/newcomer.ts';
 
-const missing = ['wg', 'wireguard-go', 'nft', 'dockerd'].find((name) =>
+const missing = ['wg', 'wireguard-go', 'nft', 'dockerd', 'podman', 'java'].find((name) =>
   ['/usr/bin', '/usr/sbin'].every((path) => !existsSync(join(path, name))),
 );
 const skip = skipWithoutMachines() || (missing !== undefined && `needs ${missing}`);
@@ -26,27 +27,65 @@ interface Caller {
   readonly node: Newcomer;
   readonly driver: string;
   readonly mode: string;
+  /** A container's `network_mode`. */
+  readonly engineMode?: string;
+}
+
+/** Returns a task whose JVM runs a shell script. */
+const javaTask = (name: string, script: string): string => `task "${name}" {
+  driver = "java"
+  template {
+    destination = "local/Run.java"
+    data        = "class Run { public static void main(String[] words) throws Exception { new ProcessBuilder(words).inheritIO().start().waitFor(); } }"
+  }
+  config {
+    class       = "/local/Run.java"
+    jvm_options = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx64m"]
+    args        = ["/bin/busybox", "sh", "-c", ${JSON.stringify(script)}]
+  }
+  resources {
+    cpu    = 100
+    memory = 200
+  }
+}`;
+
+function callerTask({ name, driver, engineMode }: Caller, script: string): string {
+  if (driver === 'java') return javaTask(name, script);
+  const image = { docker: 'busybox:1', podman: localImage }[driver];
+  return shellTask(name, script, 'kill_timeout = "100ms"')
+    .replace('"exec"', `"${driver}"`)
+    .replace('config {', image ? `$&\n image = "${image}"` : '$&')
+    .replace('config {', engineMode ? `$&\n network_mode = "${engineMode}"` : '$&');
 }
 
 /** Returns a group that records the pages of `targets` when it starts, and whenever `local/round` changes. */
-function callerGroup({ name, node, driver, mode }: Caller, targets: readonly string[]): string {
+function callerGroup(caller: Caller, targets: readonly string[]): string {
+  const { name, node, mode } = caller;
   const pages = targets.map((to) => `$(busybox timeout 3 busybox wget -qO- http://${to}/)`).join(',');
   const script = `last=none; while :; do read now 2>/dev/null <$NOMAD_TASK_DIR/round; [ "$now" = "$last" ] || echo "$now=${pages}" >>$NOMAD_TASK_DIR/pages; last=$now; busybox sleep 0.5; done`;
-  const task = shellTask(name, script)
-    .replace('"exec"', `"${driver}"`)
-    .replace('config {', driver === 'docker' ? 'config {\n image = "busybox:1"' : '$&');
+  const task = callerTask(caller, script);
   const network = mode === 'default' ? '' : `network { mode = "${mode}" }`;
   return `group "${name}" {\ndisconnect {\n lost_after = "1h"\n replace = false\n}\n${onNode(node.name)}\n${network}\n${task}\n}`;
 }
 
-async function startDocker(node: Newcomer, cgroup: string): Promise<void> {
-  const [command = '', ...enter] = node.machine.enter();
-  const shell = (script: string) => promisify(execFile)(command, [...enter, 'sh', '-ec', script]);
-  await shell('mount -t tmpfs run /run; mount -t tmpfs lib /var/lib; mount --make-rshared /');
+async function shell({ machine }: Newcomer, script: string): Promise<string> {
+  const [command = '', ...enter] = machine.enter();
+  return (await promisify(execFile)(command, [...enter, 'sh', '-ec', script])).stdout;
+}
+
+const podman = ({ home }: Newcomer): string => `env CONTAINERS_CONF=${home}/containers.conf podman`;
+
+async function startEngines(node: Newcomer, cgroup: string): Promise<void> {
+  await shell(
+    node,
+    'for d in /run /var/lib /dev/shm; do mount -t tmpfs tmpfs $d; done; mount --make-rshared /; mkdir /run/podman',
+  );
+  writeFileSync(join(node.home, 'containers.conf'), containersConf);
+  startOn(node, ['sh', '-c', `${podman(node)} system service --time=0 unix:///run/podman/podman.sock`]);
   startOn(node, ['env', 'XDG_RUNTIME_DIR=/run', 'dockerd', `--cgroup-parent=/${cgroup}`]);
   makeRoot(join(node.home, 'image'));
-  await holds('Docker responds', () => shell('docker version'));
-  await shell(`tar -C ${node.home}/image -c . | docker import - busybox:1`);
+  await holds('Docker responds', () => shell(node, 'docker version'));
+  await shell(node, `tar -C ${node.home}/image -c . | docker import - busybox:1`);
 }
 
 async function startCluster(t: TestContext) {
@@ -54,7 +93,7 @@ async function startCluster(t: TestContext) {
   const cgroup = `serai-guests-${process.pid}`;
   t.after(() => removeCgroups(cgroup));
   const [near, far] = [await boot('near', '10.77.0.1'), await boot('far', '10.77.0.2')];
-  await Promise.all([startDocker(near, cgroup), startDocker(far, cgroup)]);
+  await Promise.all([startEngines(near, cgroup), startEngines(far, cgroup)]);
   await shellOn(far.machine, 'echo 1 >/proc/sys/net/ipv4/conf/all/rp_filter');
   await near.ok(['up', ...near.place()]);
   const token = /serai-1-client-\S+/.exec(await near.ok(['join-token', 'create', '-role=client']))?.[0];
@@ -142,11 +181,81 @@ async function checkSharedAccount(node: Newcomer, targets: readonly string[]): P
   }
 }
 
+/** Each of these drivers has its own job, which runs only during its test. */
+async function testOtherDrivers(
+  t: TestContext,
+  { near, far, red, targets }: Awaited<ReturnType<typeof startCluster>>,
+): Promise<void> {
+  const caller = (node: Newcomer, driver: string, mode: string): Caller => ({
+    name: `red-${node.name}-${driver}-${mode}`,
+    tenant: 'red',
+    node,
+    driver,
+    mode,
+  });
+  const inEveryMode = (driver: string): Caller[] => [
+    ...['default', 'bridge', 'cluster'].map((mode) => caller(near, driver, mode)),
+    ...['default', 'bridge'].map((mode) => caller(far, driver, mode)),
+  ];
+  const submit = (job: string, callers: readonly Caller[]): Promise<string> => {
+    const file = join(near.home, `${job}.hcl`);
+    writeFileSync(file, `job "${job}" {\n${callers.map((each) => callerGroup(each, targets)).join('\n')}\n}`);
+    return red.ok('job', 'run', '-detach', file);
+  };
+  const check = async (job: string, callers: readonly Caller[]): Promise<void> => {
+    await submit(job, callers);
+    try {
+      await expectPages(callers, { red: 'red,' });
+      for (const { node, name } of callers) assert.doesNotMatch(pagesOf(node, name).join(), /blue/, name);
+    } catch (error) {
+      t.diagnostic(
+        (await red.ok('job', 'allocs', '-json', job)).match(/"DisplayMessage".*/g)?.join('\n') ?? 'no events',
+      );
+      throw error;
+    } finally {
+      await red.ok('job', 'stop', '-detach', job);
+    }
+  };
+  await t.test('a Java task reaches only its namespace', () => check('java', inEveryMode('java')));
+  await t.test(
+    'a Podman container reaches only its namespace, even if it asks for a user-mode network',
+    async () => {
+      for (const node of [near, far])
+        await shell(
+          node,
+          `tar -C ${node.home}/image -cf /run/image.tar .; ${podman(node)} import -q /run/image.tar ${localImage}`,
+        );
+      const userMode = { ...caller(near, 'podman', 'default'), name: 'red-slirp', engineMode: 'slirp4netns' };
+      await check('podman', [...inEveryMode('podman'), userMode]);
+      // The cgroups of running containers would outlive their machines.
+      for (const node of [near, far])
+        await holds(
+          'the containers have stopped',
+          async () => (await shell(node, `${podman(node)} ps -q`)) === '',
+        );
+    },
+  );
+  await t.test('a Docker container in a group of mode host reaches only its namespace', () =>
+    check(
+      'docker',
+      [near, far].map((node) => caller(node, 'docker', 'host')),
+    ),
+  );
+  for (const driver of ['docker', 'podman'])
+    await t.test(`a ${driver} task can't join the host's network`, () =>
+      assert.rejects(
+        submit('host', [{ ...caller(near, driver, 'default'), engineMode: 'host' }]),
+        /asks for network_mode = "host", which no client allows/,
+      ),
+    );
+}
+
 test('a confined task belongs to its namespace in every network mode', {
   skip,
   timeout: 900_000,
 }, async (t) => {
-  const { near, far, red, targets, callers, published } = await startCluster(t);
+  const cluster = await startCluster(t);
+  const { near, far, red, targets, callers, published } = cluster;
   const own = { red: 'red,', blue: ',blue' };
   await expectPages(callers, own);
   await t.test('no task has reached the other namespace, not even as it started', () => {
@@ -201,4 +310,9 @@ test('a confined task belongs to its namespace in every network mode', {
       );
     },
   );
+  await testOtherDrivers(t, cluster);
+  await t.test('a running agent restores flushed rules', async () => {
+    assert.equal(await shellOn(far.machine, 'nft flush ruleset'), '');
+    await expectPages(remote, own);
+  });
 });

@@ -6,12 +6,13 @@ import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { hashSync } from 'bcryptjs';
-import { curlOn } from './stage/ingress.ts';
+import { curlOn, publishedGroup } from './stage/ingress.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
-import { holds, meshNetwork, meshTenant, shellTask } from './stage/mesh.ts';
+import { assertUnprivileged, holds, meshNetwork, meshTenant, shellTask } from './stage/mesh.ts';
 
-/** Admits the cookie that has the name of its own namespace. */
+/** Admits the cookie that has the name of its own namespace, and hangs on the cookie `slow`. */
 const check = `#!/bin/busybox sh
+[ "$HTTP_COOKIE" = slow ] && /bin/busybox sleep 60
 [ "$HTTP_COOKIE" = NAMESPACE ] && printf "X-User: ann\\r\\n\\r\\n" || printf "Status: 401 Unauthorized\\r\\n\\r\\n"`;
 const user = '#!/bin/busybox sh\nprintf "\\r\\nuser $HTTP_X_USER"';
 
@@ -102,6 +103,45 @@ test('jobs are served from their Traefik tags, with their logins', {
     await responds('admin.red.test/', / 401/, '-u', 'ann:wrong');
     await responds('admin.red.test/old/page', / 302 https:\/\/admin.red.test\/page$/, '-u', 'ann:secret');
 
+    const published = (host: string): string => publishedGroup({ tags: [`host=${host}`], node: 'server' });
+    await t.test("a tenant can't publish an address or a port that it was not allocated", async () => {
+      const group = published('new.blue.test');
+      await assert.rejects(
+        blue.run([group.replace('port = "http"', `$&\naddress = "${server.address}"`)]),
+        /remove "address"/,
+      );
+      await assert.rejects(
+        blue.run([group.replace('port "http" {}', 'port "http" { static = 8080 }')]),
+        /port "http" is static/,
+      );
+    });
+    await t.test("a tenant can't publish below another namespace's host", () =>
+      assert.rejects(
+        blue.run([published('new.web.red.test')]),
+        /is below web\.red\.test, which another namespace publishes/,
+      ),
+    );
+    await t.test('a tenant sees its certificates, but not their keys', async () => {
+      const status = await blue.ok('ingress', 'status', '-json');
+      assert.match(JSON.stringify(JSON.parse(status).Certificates), /web\.blue\.test/);
+      assert.doesNotMatch(status, /PRIVATE KEY/);
+    });
+    await t.test("forward authentication does not reach another namespace's instance", async () => {
+      const [{ Address, Port }] = JSON.parse(await red.ok('service', 'info', '-json', 'auth'));
+      const foreign = site('foreign', 'nomad', [
+        rule('foreign'),
+        'routers.foreign.middlewares=other',
+        `middlewares.other.forwardauth.address=http://${Address}:${Port}/cgi-bin/check`,
+      ]);
+      await blue.run(jobOf('blue', foreign));
+      const denied = /authentication server has no healthy instance.* 503/s;
+      await responds('foreign.blue.test/', denied, '-H', 'Cookie: red');
+    });
+    await t.test('a slow authentication server denies the request', async () => {
+      await responds('web.red.test/', / 504 $/, '-H', 'Cookie: slow');
+    });
+    await t.test('the ingress is unprivileged', () => assertUnprivileged(server, 'ingress-worker', 65_529));
+
     await holds('the job is deployed and scaled', () =>
       red.ok('job', 'scale', '-detach', 'app', 'auth', '0'),
     );
@@ -112,6 +152,14 @@ test('jobs are served from their Traefik tags, with their logins', {
       'Cookie: red',
     );
     await responds('web.blue.test/', /^web of blue\s+200/, '-H', 'Cookie: blue');
+
+    await t.test('logins stay in force without the agent', async () => {
+      server.killAgent();
+      await responds('admin.red.test/', /^admin of red\s+200/, '-u', 'ann:secret');
+      await responds('admin.red.test/', / 401/, '-u', 'ann:wrong');
+      await responds('web.blue.test/', /^web of blue\s+200/, '-H', 'Cookie: blue');
+      await responds('web.blue.test/', / 401/, '-H', 'Cookie: red');
+    });
   } catch (error) {
     for (const log of globSync(join(server.data, '{log/*.log,*/ingress/worker.log}')))
       t.diagnostic(`${log}:\n${readFileSync(log, 'utf8').slice(-20_000)}`);

@@ -3,14 +3,17 @@
 // machines are captured, and none reveals anything to an eavesdropper.
 
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { endProcessesOf } from '../stage/processes.ts';
 import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import { Capture, whyNoCapture } from './stage/capture.ts';
+import { shellOn } from './stage/cluster-network.ts';
+import { curlOn, startOn } from './stage/ingress.ts';
 import { Machine, Switch, skipWithoutMachines } from './stage/machine.ts';
+import { holds } from './stage/mesh.ts';
 import { Newcomer } from './stage/newcomer.ts';
 
 const serverAddress = '10.77.0.1';
@@ -122,6 +125,36 @@ const tellTales = [
   'PRIVATE KEY',
 ];
 
+async function checkLoopbackPorts(server: Newcomer, other: Newcomer): Promise<void> {
+  const sockets = (await shellOn(server.machine, 'ss -Hlntu')).split(/\s+/);
+  for (const port of [4649, 8500, 8501, 8600]) {
+    const bound = sockets.filter((address) => address.endsWith(`:${port}`));
+    assert.deepEqual(new Set(bound), new Set([`127.0.0.1:${port}`]));
+    assert.match(await curlOn(other, [`http://${serverAddress}:${port}/`]), /^curl: \(7\)/);
+  }
+  assert.match(await curlOn(server, ['http://127.0.0.1:8500/v1/status/leader']), /^"[\d.:]+"/);
+}
+
+/** Joins a real Serf agent. It advertises its own region, so it is only a gossip member. */
+async function checkGossip(server: Newcomer, other: Newcomer, capture: Capture): Promise<void> {
+  const tags = ['role=nomad', 'region=watch', 'dc=dc1', 'port=4647', 'build=1.6.5'].map(
+    (tag) => `-tag=${tag}`,
+  );
+  const serf = `serf agent -bind=${other.address}:4648 -join=${serverAddress}:4648 ${tags.join(' ')}`;
+  assert.match(
+    await shellOn(other.machine, `timeout 60 ${serf} -node=keyless.watch 2>&1; echo exit $?`),
+    /Joining cluster.*exit 1\n$/s,
+  );
+  const key = /^(\S{44}) /m.exec(await server.ok(['operator', 'gossip', 'keyring', 'list']))?.[1];
+  startOn(other, [...serf.split(' '), '-node=serf.watch', `-encrypt=${key}`]);
+  await holds('only the agent with the key is a member', async () => {
+    const members = await server.ok(['server', 'members']);
+    assert.match(members, /^serf\.watch .* alive /m);
+    assert.doesNotMatch(members, /keyless/);
+  });
+  assert.ok(!(await capture.bytes()).includes('serf.watch'));
+}
+
 const skip = skipWithoutMachines() || (whyNoCapture() ?? false);
 
 test('up, join, job run and revoke send no plaintext, and a revoked holder loses access', {
@@ -186,5 +219,10 @@ test('up, join, job run and revoke send no plaintext, and a revoked holder loses
   assert.match(`${plain.stdout}${plain.stderr}`, /HTTPS server|requires TLS/);
   await eventually('the recorder sees plain text', waitTimeoutMs, async () =>
     (await capture.bytes()).includes(mark) ? true : undefined,
+  );
+
+  await t.test('the catalog and the web UI listen only on loopback', () => checkLoopbackPorts(server, c2));
+  await t.test('gossip requires its key', { skip: !existsSync('/usr/bin/serf') && 'needs serf' }, () =>
+    checkGossip(server, c2, capture),
   );
 });

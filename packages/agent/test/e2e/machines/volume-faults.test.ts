@@ -3,10 +3,10 @@
 // full target, a drill and an append-only target. Then all machines are lost, and one command restores the cluster.
 
 import assert from 'node:assert/strict';
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import type { BackupOverview } from '@serai/api';
 import { restic } from '../stage/backup-targets.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
@@ -227,6 +227,34 @@ async function appendOnly({ server, at, run, source, tenant }: Scene): Promise<v
   assert.equal(execFileSync(command, [...words, 'sh', '-c', script], { encoding: 'utf8' }), '200 403 403 ');
 }
 
+async function testAccess(t: TestContext, { at, run, source, tenant }: Scene): Promise<void> {
+  const [own, other] = await Promise.all([source('default/data'), source('lab/data')]);
+  const openAsNode = (repository: string): string => {
+    const script = `. ${at('node-env')}; ${restic} --no-cache --no-lock -r ${at(`target/${repository}`)} cat config 2>&1`;
+    return spawnSync('sh', ['-c', script], { encoding: 'utf8' }).stdout;
+  };
+  await t.test("a node's password opens its volume's backups, but not the state or another volume's", () => {
+    assert.match(openAsNode(own.Repository), /"chunker_polynomial"/);
+    for (const repository of ['state', other.Repository])
+      assert.match(openAsNode(repository), /wrong password or no key found/);
+  });
+  await t.test('only the right recovery key opens the backups', async () => {
+    const list = `restore -list -data-dir=${at('unused')}`;
+    const env = { SERAI_RECOVERY_KEY: `serai-recovery-${'0'.repeat(64)}` };
+    assert.match(await run(`${list} ${at('target')}`, { env, code: 1 }), /the recovery key does not open/);
+    assert.match(await run(`${list} -key-file=${at('key')} ${at('target')}`), /^[0-9a-f]{8} /m);
+  });
+  await t.test("a tenant neither lists nor restores another namespace's backups", async () => {
+    const listed = await run('backup list -namespace=*', tenant);
+    assert.match(listed, /default\/data/);
+    assert.doesNotMatch(listed, /lab\/|cluster state/);
+    assert.match(
+      await run(`volume restore -yes -namespace=lab ${other.ID}`, { ...tenant, code: 1 }),
+      /Permission denied/,
+    );
+  });
+}
+
 /** A trial has production's monitor, alert channel and log sink, and sends nothing to them. */
 async function drill({ server, at, run, tenant }: Scene, trial: Newcomer): Promise<void> {
   const receiver = `http.createServer((q, r) => r.end(fs.appendFileSync('${at('received')}', q.socket.remoteAddress + q.url + ' '))).listen(8099, '${server.address}')`;
@@ -284,6 +312,7 @@ test('a volume loses no row to leader changes, a hung dump, a full target or the
     const scene = await prepare(nodes);
     for (const step of [move, hangDump, fillTarget]) await step(scene);
     await appendOnly(scene);
+    await testAccess(t, scene);
     await drill(scene, await boot('trial', '10.77.0.4'));
     await restoreCluster(scene, await restore(scene));
   } catch (error) {

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Machines behind NAT, and the groups of the cluster network's tests.
 
+import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { dirname } from 'node:path';
 import type { TestContext } from 'node:test';
 import { Machine } from './machine.ts';
-import { onNode, shellTask } from './mesh.ts';
+import { holds, onNode, shellTask } from './mesh.ts';
 import { Newcomer } from './newcomer.ts';
 
 /** Runs a shell script in a machine's network, and returns all that it prints. */
@@ -14,6 +15,25 @@ export function shellOn(machine: Machine, script: string): Promise<string> {
   return new Promise((resolve) => {
     execFile(command, [...enter, 'sh', '-c', script], (_, out, error) => resolve(out + error));
   });
+}
+
+/** Checks that a group of the job `app` resolves the service of its name, and that its node can't query that name server. */
+export async function checkPrivateNameServer(
+  server: Newcomer,
+  { node, namespace, group }: { readonly node: Newcomer; readonly namespace: string; readonly group: string },
+): Promise<void> {
+  const exec = ['alloc', 'exec', '-i=false', `-namespace=${namespace}`, '-job', `-group=${group}`, 'app'];
+  const name = `${group}.service.consul`;
+  let response = '';
+  await holds(`the group resolves ${name}`, async () => {
+    response = await server.ok([...exec, '/bin/busybox', 'nslookup', '-type=a', name]);
+    assert.match(response, /^Name:/m);
+  });
+  const address = /^Server:\s+(127\.[\d.]+)/m.exec(response)?.[1] ?? assert.fail(response);
+  assert.match(
+    await shellOn(node.machine, `dig +tries=1 @${address} ${name}`),
+    /no servers could be reached/,
+  );
 }
 
 /** Boots a machine in a private network of `router`, whose NAT picks a random port for each peer, so that none can be guessed. */

@@ -134,20 +134,33 @@ export function taskLines({ data }: Newcomer, task: string): string[] {
 }
 
 /** Returns the IDs of a machine's mesh proxy processes, as the test sees them. */
-export function meshProxiesOf({ machine }: Newcomer): number[] {
+export const meshProxiesOf = (node: Newcomer): number[] => workersOf(node, 'mesh-worker');
+
+/** Asserts that a machine runs a worker, and only with this user ID and without capabilities. */
+export function assertUnprivileged(node: Newcomer, worker: string, uid: number): void {
+  const pids = workersOf(node, worker);
+  assert.ok(pids.length > 0, `${node.name} runs no ${worker}`);
+  for (const pid of pids) {
+    const status = readFileSync(`/proc/${pid}/status`, 'utf8');
+    assert.match(status, new RegExp(`^Uid:(\\t${uid}){4}$`, 'm'));
+    assert.match(status, /^CapEff:\t0+$/m);
+  }
+}
+
+function workersOf({ machine }: Newcomer, worker: string): number[] {
   const own = readlinkSync(`/proc/${machine.pid}/ns/pid`);
-  const isProxy = (pid: string): boolean => {
+  const isWorker = (pid: string): boolean => {
     try {
       return (
         readlinkSync(`/proc/${pid}/ns/pid`) === own &&
-        readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('mesh-worker')
+        readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(worker)
       );
     } catch {
       return false;
     }
   };
   return readdirSync('/proc')
-    .filter((name) => /^\d+$/.test(name) && isProxy(name))
+    .filter((name) => /^\d+$/.test(name) && isWorker(name))
     .map(Number);
 }
 
